@@ -32,7 +32,7 @@ static SPECS: LazyLock<Vec<Arc<DeviceSpec>>> = LazyLock::new(|| {
 /// The result of a dialogue: the output of the device, and the final state of the plugs.
 #[derive(Debug, Default, PartialEq)]
 pub(crate) struct DialogueResult {
-    pub(crate) heard: Vec<u8>,
+    pub(crate) received: Vec<u8>,
     pub(crate) plugs: Vec<Power>,
 }
 
@@ -42,13 +42,13 @@ fn play(spec: &Arc<DeviceSpec>, face: usize, dialogue: &[(Direction, Vec<u8>)]) 
     let mut device = Device::new(Arc::clone(spec), &Credentials::default(), 1);
     let mut now = Duration::ZERO;
     let mut end = DialogueResult::default();
-    let mut hear = |device: &mut Device, now| {
+    let mut receive = |device: &mut Device, now| {
         for output in device.take_output(now) {
-            end.heard.extend(output.bytes);
+            end.received.extend(output.bytes);
         }
     };
     device.connect(now, face, peer, Some("lab"));
-    hear(&mut device, now);
+    receive(&mut device, now);
     for (direction, bytes) in dialogue {
         match direction {
             // Empty bytes would end the stream.
@@ -56,12 +56,12 @@ fn play(spec: &Arc<DeviceSpec>, face: usize, dialogue: &[(Direction, Vec<u8>)]) 
             Direction::ToDevice => device.handle(now, face, peer, bytes),
             Direction::FromDevice => now += Duration::from_secs(bytes.len() as u64),
         }
-        hear(&mut device, now);
+        receive(&mut device, now);
         assert!(device.sessions() <= 1);
     }
     device.handle(now, face, peer, b"");
     now += Duration::from_secs(3600);
-    hear(&mut device, now);
+    receive(&mut device, now);
     device.advance(now);
     end.plugs = device.plant().plugs().iter().map(|plug| plug.power()).collect();
     end

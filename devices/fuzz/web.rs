@@ -25,12 +25,12 @@ static SPECS: LazyLock<Vec<Arc<DeviceSpec>>> = LazyLock::new(|| {
 });
 
 /// Sends the input in pieces of this size, and returns all output of the next hour.
-fn exchange_bytes(spec: &Arc<DeviceSpec>, said: &[u8], piece: usize) -> Vec<u8> {
+fn exchange_bytes(spec: &Arc<DeviceSpec>, sent: &[u8], piece: usize) -> Vec<u8> {
     let peer = SocketAddr::from(([127, 0, 0, 1], 40_000));
     let start = Duration::ZERO;
     let mut device = Device::new(Arc::clone(spec), &Credentials::default(), 1);
     device.connect(start, 0, peer, None);
-    for piece in said.chunks(piece) {
+    for piece in sent.chunks(piece) {
         device.handle(start, 0, peer, piece);
     }
     device.take_output(Duration::from_secs(3600)).into_iter().flat_map(|output| output.bytes).collect()
@@ -39,10 +39,10 @@ fn exchange_bytes(spec: &Arc<DeviceSpec>, said: &[u8], piece: usize) -> Vec<u8> 
 /// Sends the input, and returns the output. The device must not panic, and the output must not depend on how
 /// the input is split.
 pub(crate) fn send_input(input: &[u8]) -> Vec<u8> {
-    let Some((which, said)) = input.split_first() else { return Vec::new() };
+    let Some((which, sent)) = input.split_first() else { return Vec::new() };
     let Some(spec) = SPECS.get(usize::from(*which) % SPECS.len()) else { return Vec::new() };
-    let whole = exchange_bytes(spec, said, usize::MAX);
-    assert_eq!(exchange_bytes(spec, said, 7), whole);
+    let whole = exchange_bytes(spec, sent, usize::MAX);
+    assert_eq!(exchange_bytes(spec, sent, 7), whole);
     whole
 }
 

@@ -188,8 +188,8 @@ impl Device {
     /// Hands the replies of an endpoint to the network.
     fn send_replies(&mut self, now: Duration, face: usize, replies: Vec<(SocketAddr, FaceReply)>) {
         let stream = self.is_stream(face);
-        for (to, FaceReply { bytes, delay, op, tells }) in replies {
-            let output = DeviceOutput { face, to, bytes, tells };
+        for (to, FaceReply { bytes, delay, op, reported }) in replies {
+            let output = DeviceOutput { face, to, bytes, reported };
             self.network.leave(now.saturating_add(delay), &mut self.faults, op, stream, output);
         }
     }

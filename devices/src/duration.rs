@@ -71,7 +71,7 @@ mod tests {
     }
 
     #[test]
-    fn says_how_to_mend() {
+    fn says_how_to_fix() {
         assert!(parse("3").unwrap_err().contains("`3s`"));
         assert!(parse("3 days").unwrap_err().contains("no unit of time"));
         for bad in ["", "s", ".", "1.2.3s", "-1s", "99999999999999999999999999999999999999999s", "1e9s"] {

@@ -16,7 +16,7 @@ pub struct Error {
     /// What is wrong, in lower case.
     pub what: String,
     /// How to fix it, where that is known.
-    pub mend: Option<String>,
+    pub hint: Option<String>,
 }
 
 impl std::error::Error for Error {}
@@ -31,8 +31,8 @@ impl fmt::Display for Error {
             f.write_str(": ")?;
         }
         f.write_str(&self.what)?;
-        match &self.mend {
-            Some(mend) => write!(f, "; {mend}"),
+        match &self.hint {
+            Some(hint) => write!(f, "; {hint}"),
             None => Ok(()),
         }
     }
@@ -40,8 +40,8 @@ impl fmt::Display for Error {
 
 impl Error {
     /// Creates an error about a whole file.
-    pub(crate) fn in_file(file: &Path, what: impl Into<String>, mend: Option<String>) -> Self {
-        Self { file: file.to_owned(), position: None, what: what.into(), mend }
+    pub(crate) fn in_file(file: &Path, what: impl Into<String>, hint: Option<String>) -> Self {
+        Self { file: file.to_owned(), position: None, what: what.into(), hint }
     }
 
     /// Creates an error at a byte offset of `text`.
@@ -50,10 +50,10 @@ impl Error {
         text: &str,
         byte: usize,
         what: impl Into<String>,
-        mend: Option<String>,
+        hint: Option<String>,
     ) -> Self {
         let TextPosition { line, column } = TextPosition::from_offset(text, byte);
-        Self { file: file.to_owned(), position: Some((line, column)), what: what.into(), mend }
+        Self { file: file.to_owned(), position: Some((line, column)), what: what.into(), hint }
     }
 }
 

@@ -120,7 +120,7 @@ pub struct FaceReply {
     /// The kind of request that it answers.
     pub(crate) op: RequestKind,
     /// The plug states that it reports, for protocols where only the device knows them.
-    pub(crate) tells: Vec<ReportedPower>,
+    pub(crate) reported: Vec<ReportedPower>,
 }
 
 /// The power that an answer reports for one plug.
@@ -136,7 +136,7 @@ impl FaceReply {
     /// Creates an answer that is sent as one datagram after `delay`.
     #[must_use]
     pub fn new(bytes: Vec<u8>, delay: Duration, op: RequestKind) -> Self {
-        Self { bytes, delay, op, tells: Vec::new() }
+        Self { bytes, delay, op, reported: Vec::new() }
     }
 
     /// Creates the reply that ends a stream.

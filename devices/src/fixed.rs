@@ -1,8 +1,8 @@
 //! Endpoints with a fixed set of requests over a stream. The protocol only decodes requests and encodes answers; connections,
 //! rules, faults and the log are handled here.
 
+pub(crate) mod classifier;
 mod rules;
-pub(crate) mod screen;
 mod spec;
 mod turn;
 
@@ -61,7 +61,7 @@ struct FixedConnection<C: StreamProtocol> {
     decoder: C::Decoder,
     /// The beginning of the next request.
     input: Vec<u8>,
-    last_heard: Duration,
+    last_received: Duration,
 }
 
 /// The requests that some bytes of a connection complete.
@@ -91,7 +91,7 @@ impl<C: StreamProtocol> FixedEndpoint<C> {
 
 impl<C: StreamProtocol> Debug for FixedEndpoint<C> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("Endpoint").field("connections", &self.connections.keys()).finish_non_exhaustive()
+        f.debug_struct("FixedEndpoint").field("connections", &self.connections.keys()).finish_non_exhaustive()
     }
 }
 
@@ -141,7 +141,7 @@ impl<C: StreamProtocol> RequestHandler for FixedEndpoint<C> {
         if !turn.hangs_up {
             self.connections.insert(
                 peer,
-                FixedConnection { conversation, decoder: batch.decoder, input, last_heard: now },
+                FixedConnection { conversation, decoder: batch.decoder, input, last_received: now },
             );
         }
         to(peer, turn.into_replies())
@@ -170,18 +170,18 @@ impl<C: StreamProtocol> Face for FixedEndpoint<C> {
         let conversation = self.start.clone();
         let decoder = conversation.decoder();
         self.connections
-            .insert(peer, FixedConnection { conversation, decoder, input: Vec::new(), last_heard: now });
+            .insert(peer, FixedConnection { conversation, decoder, input: Vec::new(), last_received: now });
         Vec::new()
     }
 
     fn next_wake(&self) -> Option<Duration> {
-        self.connections.values().map(|connection| connection.last_heard.saturating_add(IDLE)).min()
+        self.connections.values().map(|connection| connection.last_received.saturating_add(IDLE)).min()
     }
 
     fn wake(&mut self, now: Duration, _: &mut FaceContext<'_>) -> AddressedReplies {
         let idle = self
             .connections
-            .extract_if(.., |_, connection| connection.last_heard.saturating_add(IDLE) <= now);
+            .extract_if(.., |_, connection| connection.last_received.saturating_add(IDLE) <= now);
         idle.map(|(peer, _)| (peer, FaceReply::end(RequestKind::Other))).collect()
     }
 }

@@ -31,6 +31,7 @@
 //! # Ok::<(), Box<dyn std::error::Error>>(())
 //! ```
 
+pub mod classifier;
 pub mod corpus;
 mod credentials;
 mod device;
@@ -47,7 +48,6 @@ pub mod protocol;
 pub mod quirk;
 pub mod replay;
 pub mod rule;
-pub mod screen;
 pub mod shape;
 pub mod spec;
 

@@ -62,8 +62,8 @@ impl DeviceSpec {
         let header = transcript.header.clone();
         let Some(face) = ReplayFace::new(transcript) else {
             let what = format!("a transcript of `{}` cannot be replayed", header.link.protocol);
-            let mend = format!("available: {}", replayed_names().join(", "));
-            return Err(Error::in_file(Path::new("transcript"), what, Some(mend)));
+            let hint = format!("available: {}", replayed_names().join(", "));
+            return Err(Error::in_file(Path::new("transcript"), what, Some(hint)));
         };
         let plugs = face.plugs_at_start();
         let slug = |text: &str| text.to_lowercase().replace(char::is_whitespace, "-");
@@ -96,8 +96,8 @@ pub(crate) fn read(folder: &DeviceFolder) -> Result<(PathBuf, String), Error> {
     const NAME: &str = "device.toml";
     let file = folder.path.join(NAME);
     let about = |error: std::io::Error| {
-        let mend = "a device is a folder with a device.toml (see DEVICE.md)".to_owned();
-        Error::in_file(&file, format!("cannot be read: {error}"), Some(mend))
+        let hint = "a device is a folder with a device.toml (see DEVICE.md)".to_owned();
+        Error::in_file(&file, format!("cannot be read: {error}"), Some(hint))
     };
     let size = folder.size(NAME).map_err(about)?;
     if size > FILE_LIMIT {
@@ -113,8 +113,8 @@ fn device(raw: raw::RawDeviceFile, place: &SpecSource<'_>) -> Result<DeviceSpec,
     lower::format_version(&raw.format, place)?;
     let provenance = raw.device.provenance.get_ref();
     if provenance.from.is_empty() {
-        let mend = "name at least one document, capture or agent in `from`".to_owned();
-        return Err(place.error(&raw.device.provenance, "a provenance without a source", Some(mend)));
+        let hint = "name at least one document, capture or agent in `from`".to_owned();
+        return Err(place.error(&raw.device.provenance, "a provenance without a source", Some(hint)));
     }
     let mut evidence = Vec::new();
     for name in &raw.device.evidence {
@@ -220,8 +220,8 @@ fn faces(file: &Path, text: &str, face: Spanned<DeValue<'_>>) -> Result<Vec<Box<
     }
     if faces.is_empty() {
         let names = names().join(", ").replace('`', "");
-        let mend = format!("describe a table of [face], one for each of its protocols: {names}");
-        return Err(Error::at(file, text, span.start, "a device without an endpoint", Some(mend)));
+        let hint = format!("describe a table of [face], one for each of its protocols: {names}");
+        return Err(Error::at(file, text, span.start, "a device without an endpoint", Some(hint)));
     }
     faces.sort_by_key(|(at, _)| *at);
     Ok(faces.into_iter().map(|(_, read)| read).collect())
@@ -230,13 +230,13 @@ fn faces(file: &Path, text: &str, face: Spanned<DeValue<'_>>) -> Result<Vec<Box<
 /// Converts an error of the TOML parser, and adds a suggestion for a misspelt key.
 fn from_toml(file: &Path, text: &str, message: &str, span: Option<Range<usize>>) -> Error {
     let message = message.trim().replace('\n', ", ");
-    let mend = misspelt(&message);
+    let hint = misspelt(&message);
     // The list of all that could stand here only buries the suggestion.
-    let listed = message.find(", expected one of").filter(|_| mend.is_some());
+    let listed = message.find(", expected one of").filter(|_| hint.is_some());
     let message = listed.and_then(|end| message.get(..end)).unwrap_or(&message);
     match span {
-        Some(span) => Error::at(file, text, span.start, message, mend),
-        None => Error::in_file(file, message, mend),
+        Some(span) => Error::at(file, text, span.start, message, hint),
+        None => Error::in_file(file, message, hint),
     }
 }
 

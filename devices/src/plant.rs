@@ -581,7 +581,7 @@ mod tests {
     }
 
     #[test]
-    fn unknown_plug_is_told() {
+    fn unknown_plug_is_reported() {
         let mut plant = plant();
         assert!(!plant.command(at(0), "3", PowerCommand::Off, PowerCause::Control));
         assert!(!plant.set(at(0), "3", Power::Off));

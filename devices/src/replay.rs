@@ -63,13 +63,13 @@ pub(crate) struct ReplaySupport {
 
 impl std::fmt::Debug for ReplaySupport {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.debug_tuple("Replayed").field(&self.names).finish()
+        f.debug_tuple("ReplaySupport").field(&self.names).finish()
     }
 }
 
 /// Counts the distinct messages that the client sent inside sessions and that `is_request` accepts.
 pub(crate) fn count_messages(transcript: &Transcript, is_request: impl Fn(&Value) -> bool) -> usize {
-    let said = transcript.events.iter().filter_map(|event| match &event.kind {
+    let messages = transcript.events.iter().filter_map(|event| match &event.kind {
         EventKind::Say { from: Side::Agent, body: MessageBody::Object { value, .. } }
             if event.session != 0 =>
         {
@@ -77,5 +77,5 @@ pub(crate) fn count_messages(transcript: &Transcript, is_request: impl Fn(&Value
         }
         _ => None,
     });
-    said.collect::<BTreeSet<_>>().len()
+    messages.collect::<BTreeSet<_>>().len()
 }

@@ -106,8 +106,8 @@ impl FromStr for SiteVariation {
                 }
                 "quirk" => shape.quirk.replace(Quirk::named(value).map_err(wrong)?.name).is_some(),
                 other => {
-                    let mend = suggest(other, ["plugs", "names", "banner", "quirk"]).unwrap_or_default();
-                    return Err(wrong(format!("there is no `{other}`; {mend}")));
+                    let hint = suggest(other, ["plugs", "names", "banner", "quirk"]).unwrap_or_default();
+                    return Err(wrong(format!("there is no `{other}`; {hint}")));
                 }
             };
             if twice {
@@ -125,8 +125,8 @@ fn length(value: &str) -> Option<u16> {
 
 fn word<T: Copy>(value: &str, all: &[(&'static str, T)]) -> Result<T, String> {
     all.iter().find(|(name, _)| *name == value).map(|(_, kind)| *kind).ok_or_else(|| {
-        let mend = suggest(value, all.iter().map(|(name, _)| *name)).unwrap_or_default();
-        format!("there is no kind `{value}`; {mend}")
+        let hint = suggest(value, all.iter().map(|(name, _)| *name)).unwrap_or_default();
+        format!("there is no kind `{value}`; {hint}")
     })
 }
 
@@ -350,7 +350,7 @@ mod tests {
     }
 
     #[test]
-    fn errors_say_what_and_how_to_mend() {
+    fn errors_say_what_and_how_to_fix() {
         for (text, part) in [
             ("plugs", "write, for example, `plugs=100`"),
             ("plugs=0", "1 to 65535"),

@@ -21,9 +21,9 @@ use self::steps::ClassifiedSteps;
 use self::template::{TemplatePiece, TextPadding};
 use crate::device::{EvidenceCheck, LearnOptions, LearnedDevice, NamedTranscript};
 use crate::error::LearnError;
+use crate::knowledge::{PlugEvidence, PowerKnowledge};
 use crate::note::{Certainty, LearnNote};
 use crate::story::ActionGoal;
-use crate::truth::{PlugEvidence, PowerKnowledge};
 use fencelab_devices::Credentials;
 use fencelab_devices::Power;
 use fencelab_devices::protocol::console::replay::script::ConsoleScript;
@@ -100,16 +100,16 @@ fn find(read: &ConsoleEvidence, steps: &ClassifiedSteps<'_>) -> Result<ConsoleMo
     check_learnable(read, steps)?;
     let story = timing::story(read, steps);
     // The true state of each plug at each line of each recording.
-    let truths: Vec<BTreeMap<&String, PowerKnowledge>> = story
+    let knowledge_by_file: Vec<BTreeMap<&String, PowerKnowledge>> = story
         .iter()
         .map(|recording| {
             let witness = PlugEvidence::new(recording);
-            steps.plugs.iter().map(|plug| (plug, witness.truth(plug))).collect()
+            steps.plugs.iter().map(|plug| (plug, witness.knowledge(plug))).collect()
         })
         .collect();
     let powers = |file: usize, line: usize| -> KnownPowers {
-        let truths = truths.get(file).into_iter().flatten();
-        truths.filter_map(|(plug, truth)| Some(((*plug).clone(), truth.at(line)?.0))).collect()
+        let by_plug = knowledge_by_file.get(file).into_iter().flatten();
+        by_plug.filter_map(|(plug, knowledge)| Some(((*plug).clone(), knowledge.at(line)?.0))).collect()
     };
     let begins = read.acts.iter().map(|acts| acts.first().map_or(0, |act| act.begin));
     let starts = begins.enumerate().map(|(file, line)| powers(file, line)).collect();
@@ -187,7 +187,7 @@ fn login(read: &ConsoleEvidence, notes: &mut Vec<LearnNote>) -> Option<LearnedLo
     let (greeting, question) = read::split(&first.greeting);
     let mask = first.login.last().and_then(|step| step.mask).map(String::from).unwrap_or_default();
     let (user, password) = match first.login.iter().rev().nth(1) {
-        Some(name) => (Some(question.to_owned()), name.said.clone()),
+        Some(name) => (Some(question.to_owned()), name.output.clone()),
         None => (None, question.to_owned()),
     };
     let mut names: Vec<String> = asked

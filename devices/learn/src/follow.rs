@@ -4,8 +4,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use crate::knowledge::{PlugEvidence, PowerKnowledge};
 use crate::story::{ActionGoal, EvidenceLine, FieldExchange, FieldRecordings};
-use crate::truth::{PlugEvidence, PowerKnowledge};
 use fencelab_devices::Power;
 
 /// The values that a field showed while a plug's power was known, each with the first line that shows it.
@@ -30,7 +30,7 @@ pub(crate) struct PowerValues {
     pub(crate) on: BTreeMap<String, EvidenceLine>,
     pub(crate) off: BTreeMap<String, EvidenceLine>,
     /// Whether both powers were known from marks. Otherwise one was presumed.
-    pub(crate) told: bool,
+    pub(crate) is_reported: bool,
 }
 
 impl ObservedValues {
@@ -46,14 +46,14 @@ impl ObservedValues {
             !on.is_empty() && !off.is_empty() && on.keys().all(|value| !off.contains_key(value))
         };
         if apart(&self.on, &self.off) {
-            return Some(PowerValues { on: self.on.clone(), off: self.off.clone(), told: true });
+            return Some(PowerValues { on: self.on.clone(), off: self.off.clone(), is_reported: true });
         }
         let on = if self.on.is_empty() { &self.maybe_on } else { &self.on };
         let off = if self.off.is_empty() { &self.maybe_off } else { &self.off };
         (apart(on, off) && (self.on.is_empty() || self.off.is_empty())).then(|| PowerValues {
             on: on.clone(),
             off: off.clone(),
-            told: false,
+            is_reported: false,
         })
     }
 }
@@ -83,12 +83,12 @@ impl<'a, K: Clone + Ord> ReadingIndex<'a, K> {
     /// while it was off. No other field can follow the plug, and a table of all plugs and all fields would be
     /// large.
     pub(crate) fn observed_values(&self, plug: &str) -> BTreeMap<K, ObservedValues> {
-        let truths = self.truths(plug);
+        let knowledge_by_file = self.knowledge_by_file(plug);
         let named =
             self.witnesses.iter().flat_map(|witness| witness.exchanges_on(plug)).filter(|it| it.named);
         let asked: BTreeSet<&K> = named.flat_map(fields_read).map(|(field, _)| field).collect();
         // A plug spends most of the time in one state, so the readings in the other one are few.
-        let [on, off] = [Power::On, Power::Off].map(|power| self.during(&truths, power));
+        let [on, off] = [Power::On, Power::Off].map(|power| self.during(&knowledge_by_file, power));
         let length = |during: &[&[FieldExchange<K>]]| during.iter().map(|some| some.len()).sum::<usize>();
         let shorter = if length(&on) < length(&off) { on } else { off };
         let seen = shorter.into_iter().flatten().flat_map(fields_read).map(|(field, _)| field);
@@ -96,7 +96,8 @@ impl<'a, K: Clone + Ord> ReadingIndex<'a, K> {
         let shown = fields.into_iter().map(|field| {
             let mut shown = ObservedValues { asked: asked.contains(field), ..ObservedValues::default() };
             for (file, place, value) in self.fields.get(field).into_iter().flatten() {
-                let values = match truths.get(*file).and_then(|truth| truth.at(place.line)) {
+                let values = match knowledge_by_file.get(*file).and_then(|knowledge| knowledge.at(place.line))
+                {
                     Some((Power::On, true)) => &mut shown.on,
                     Some((Power::Off, true)) => &mut shown.off,
                     Some((Power::On, false)) => &mut shown.maybe_on,
@@ -114,26 +115,28 @@ impl<'a, K: Clone + Ord> ReadingIndex<'a, K> {
 
     /// Returns the number of fields that were seen while a plug was known to be on, and to be off.
     pub(crate) fn count_fields(&self, plug: &str) -> [usize; 2] {
-        let truths = self.truths(plug);
+        let knowledge_by_file = self.knowledge_by_file(plug);
         [Power::On, Power::Off].map(|power| {
-            let told = |(file, place, _): &(usize, &EvidenceLine, &String)| {
-                truths.get(*file).is_some_and(|truth| truth.at(place.line) == Some((power, true)))
+            let is_reported = |(file, place, _): &(usize, &EvidenceLine, &String)| {
+                knowledge_by_file
+                    .get(*file)
+                    .is_some_and(|knowledge| knowledge.at(place.line) == Some((power, true)))
             };
-            self.fields.values().filter(|looks| looks.iter().any(told)).count()
+            self.fields.values().filter(|looks| looks.iter().any(is_reported)).count()
         })
     }
 
-    fn truths(&self, plug: &str) -> Vec<PowerKnowledge> {
-        self.witnesses.iter().map(|witness| witness.truth(plug)).collect()
+    fn knowledge_by_file(&self, plug: &str) -> Vec<PowerKnowledge> {
+        self.witnesses.iter().map(|witness| witness.knowledge(plug)).collect()
     }
 
     /// Returns the exchanges during which a plug had this power. Exchanges are sorted by line.
-    fn during(&self, truths: &[PowerKnowledge], power: Power) -> Vec<&'a [FieldExchange<K>]> {
+    fn during(&self, knowledge_by_file: &[PowerKnowledge], power: Power) -> Vec<&'a [FieldExchange<K>]> {
         let mut during = Vec::new();
-        for (recording, truth) in self.story.iter().zip(truths) {
+        for (recording, knowledge) in self.story.iter().zip(knowledge_by_file) {
             let before =
                 |line: usize| recording.exchanges.partition_point(|exchange| exchange.place.line < line);
-            let spans = truth.spans(power).map(|span| before(span.start)..before(span.end));
+            let spans = knowledge.spans(power).map(|span| before(span.start)..before(span.end));
             during.extend(spans.filter_map(|span| recording.exchanges.get(span)));
         }
         during
@@ -143,7 +146,7 @@ impl<'a, K: Clone + Ord> ReadingIndex<'a, K> {
 /// Returns the fields that an exchange reads. The answer to a write does not count, because it only repeats
 /// the written value.
 fn fields_read<K>(exchange: &FieldExchange<K>) -> impl Iterator<Item = &(K, String)> {
-    exchange.told.iter().filter(|_| exchange.wrote.is_empty())
+    exchange.reported.iter().filter(|_| exchange.wrote.is_empty())
 }
 
 /// An order that the device accepted during a successful action.
@@ -278,7 +281,7 @@ pub(crate) fn delay<K: Clone + Ord>(
                     break;
                 }
                 let since = look.at.saturating_sub(*sent);
-                for (_, value) in look.told.iter().filter(|(field, _)| status(plug, field)) {
+                for (_, value) in look.reported.iter().filter(|(field, _)| status(plug, field)) {
                     match reads(value) {
                         Some(seen) if seen == power => {
                             arrived = true;

@@ -40,9 +40,9 @@ impl MarkedRecording {
 
     /// Returns each action with its exchanges.
     fn actions(&self) -> impl Iterator<Item = (&AgentAction, &[ParsedExchange])> {
-        let heard = &self.recording.heard;
-        let from = move |line| heard.partition_point(|heard| heard.place.line < line);
-        self.acts.iter().map(move |act| (act, &heard[from(act.begin)..from(act.end)]))
+        let exchanges = &self.recording.exchanges;
+        let from = move |line| exchanges.partition_point(|exchange| exchange.place.line < line);
+        self.acts.iter().map(move |act| (act, &exchanges[from(act.begin)..from(act.end)]))
     }
 }
 
@@ -90,9 +90,9 @@ pub(super) fn check(
         left_out += marked.recording.missing;
         let mut device = Device::new(Arc::clone(spec), &Credentials::default(), 1);
         // The first action on each plug shows its initial power.
-        for (act, heard) in marked.actions().collect::<Vec<_>>().into_iter().rev() {
+        for (act, exchanges) in marked.actions().collect::<Vec<_>>().into_iter().rev() {
             let power = match (act.wish, act.exit) {
-                (ActionGoal::Power(wanted), _) if plugs::change(heard).is_some() => wanted.opposite(),
+                (ActionGoal::Power(wanted), _) if plugs::change(exchanges).is_some() => wanted.opposite(),
                 (ActionGoal::Power(wanted), _) => wanted,
                 (ActionGoal::Look, Some(2)) => Power::Off,
                 _ => Power::On,
@@ -101,22 +101,22 @@ pub(super) fn check(
         }
         // Each order takes a different time on a device, so the states that an agent sees while it waits may
         // differ.
-        let waits = marked
-            .actions()
-            .filter_map(|(_, heard)| plugs::change(heard).map(|(first, last)| &heard[first + 1..last]));
-        let waiting: BTreeSet<usize> = waits.flatten().map(|heard| heard.place.line).collect();
+        let waits = marked.actions().filter_map(|(_, exchanges)| {
+            plugs::change(exchanges).map(|(first, last)| &exchanges[first + 1..last])
+        });
+        let waiting: BTreeSet<usize> = waits.flatten().map(|exchange| exchange.place.line).collect();
         let mut asker = HttpReplayClient::new(device, index);
-        for heard in &marked.recording.heard {
-            let learnt = asker.ask(heard);
-            if heard.response.status == 401 {
+        for exchange in &marked.recording.exchanges {
+            let learnt = asker.ask(exchange);
+            if exchange.response.status == 401 {
                 left_out += 1;
                 continue;
             }
-            let is_refused = learnt.as_ref().is_none_or(|learnt| learnt.status != heard.response.status);
+            let is_refused = learnt.as_ref().is_none_or(|learnt| learnt.status != exchange.response.status);
             let shown = |answer: &fencelab_wire::http::Response| {
                 format!("status {}\n{}", answer.status, String::from_utf8_lossy(&answer.body))
             };
-            let recorded = shown(&heard.response);
+            let recorded = shown(&exchange.response);
             let learnt = learnt.as_ref().map_or_else(|| "no answer".to_owned(), shown);
             proof.asked += 1;
             if recorded == learnt {
@@ -126,10 +126,10 @@ pub(super) fn check(
             let power = is_refused
                 || states(&recorded) != states(&learnt)
                     && !asker.is_turning()
-                    && !waiting.contains(&heard.place.line);
-            let request = format!("{} {}", heard.request.method, heard.request.target);
+                    && !waiting.contains(&exchange.place.line);
+            let request = format!("{} {}", exchange.request.method, exchange.request.target);
             proof.differences.push(AnswerDifference {
-                place: heard.place.clone(),
+                place: exchange.place.clone(),
                 request,
                 recorded,
                 learnt,

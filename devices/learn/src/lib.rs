@@ -5,7 +5,7 @@
 //! of recorded objects. Notes say how certain each result is and what is unknown. Every recorded request is
 //! also sent to the learnt device, and the answers are compared. `docs/learning.md` explains its decisions.
 //!
-//! The core (`story`, `truth`, `follow`) knows exchanges of fields and marked actions, but no protocol. Each
+//! The core (`story`, `knowledge`, `follow`) knows exchanges of fields and marked actions, but no protocol. Each
 //! protocol's module converts its transcripts into that common model, and writes the results as its endpoint.
 
 mod console;
@@ -17,12 +17,12 @@ mod escape;
 mod follow;
 mod http;
 mod ipmi;
+mod knowledge;
 mod note;
 mod redfish;
 mod snmp;
 mod story;
 mod timing;
-mod truth;
 
 use std::collections::BTreeSet;
 use std::sync::Arc;

@@ -93,9 +93,9 @@ pub(crate) fn check(
 /// Returns each resource as it was first read.
 fn resources(recordings: &[HttpRecording]) -> BTreeMap<String, Value> {
     let mut resources = BTreeMap::new();
-    for heard in recordings.iter().flat_map(|recording| &recording.heard) {
-        if let Some(resource) = heard.resource() {
-            resources.entry(heard.address().to_owned()).or_insert(resource);
+    for exchange in recordings.iter().flat_map(|recording| &recording.exchanges) {
+        if let Some(resource) = exchange.resource() {
+            resources.entry(exchange.address().to_owned()).or_insert(resource);
         }
     }
     resources
@@ -108,12 +108,12 @@ fn with_identity(
     resources: &RedfishResources,
 ) -> LearnOptions {
     let known = transcripts.iter().any(|named| named.transcript.header.device.vendor != "unknown");
-    let told = |given: &Option<String>, property: &str| {
+    let given_or_recorded = |given: &Option<String>, property: &str| {
         given.clone().or_else(|| resources.system_property(property).filter(|_| !known).map(str::to_owned))
     };
     LearnOptions {
-        vendor: told(&options.vendor, "Manufacturer"),
-        model: told(&options.model, "Model"),
+        vendor: given_or_recorded(&options.vendor, "Manufacturer"),
+        model: given_or_recorded(&options.model, "Model"),
         firmware: options.firmware.clone(),
     }
 }
@@ -122,11 +122,12 @@ fn with_identity(
 fn delay(recordings: &[HttpRecording], command: PowerCommand, power: Power) -> Option<DelayBounds> {
     let mut delay = None;
     for recording in recordings {
-        for (index, order) in recording.heard.iter().enumerate() {
+        for (index, order) in recording.exchanges.iter().enumerate() {
             let given = order.order().filter(|(_, given)| *given == command && order.is_accepted());
             let Some((system, _)) = given else { continue };
             let delay = delay.get_or_insert_with(DelayBounds::default);
-            let later = recording.heard.iter().skip(index + 1).take_while(|other| other.order().is_none());
+            let later =
+                recording.exchanges.iter().skip(index + 1).take_while(|other| other.order().is_none());
             for look in later {
                 let Some(shown) = look.reported_power(&system) else { continue };
                 let since = (look.at.saturating_sub(order.at), look.place.clone());

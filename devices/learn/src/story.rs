@@ -56,8 +56,9 @@ pub(crate) struct AgentAction {
 impl AgentAction {
     /// Returns whether the action is known to have reached its goal.
     pub(crate) fn has_succeeded(&self) -> bool {
-        let told = |plug: &String| self.after.iter().find(|(name, _)| name == plug).map(|(_, power)| *power);
-        match (self.exit, self.wish, self.plug.as_ref().and_then(told)) {
+        let reported_after =
+            |plug: &String| self.after.iter().find(|(name, _)| name == plug).map(|(_, power)| *power);
+        match (self.exit, self.wish, self.plug.as_ref().and_then(reported_after)) {
             (_, ActionGoal::Power(wanted), Some(found)) => wanted == found,
             (exit, ..) => exit == Some(0),
         }
@@ -81,7 +82,7 @@ pub(crate) struct FieldExchange<K> {
     /// Whether an answer confirmed the write.
     pub(crate) accepted: bool,
     /// The fields that the answer reports.
-    pub(crate) told: Vec<(K, String)>,
+    pub(crate) reported: Vec<(K, String)>,
 }
 
 /// One recording in the common model: its exchanges and its marked actions.

@@ -22,7 +22,7 @@ pub struct DeviceOutput {
     pub bytes: Vec<u8>,
     /// The plug states that these bytes report, for protocols where only the device knows them. Empty if a
     /// fault has damaged the bytes.
-    pub tells: Vec<ReportedPower>,
+    pub reported: Vec<ReportedPower>,
 }
 
 /// A datagram on its way to an endpoint.
@@ -62,7 +62,7 @@ struct QueuedDatagram {
     face: usize,
     peer: SocketAddr,
     bytes: Vec<u8>,
-    tells: Vec<ReportedPower>,
+    reported: Vec<ReportedPower>,
 }
 
 const QUEUE_LIMIT: usize = 1024;
@@ -106,9 +106,9 @@ impl SimulatedNetwork {
         stream: bool,
         output: DeviceOutput,
     ) {
-        let DeviceOutput { face, to, bytes, tells } = output;
+        let DeviceOutput { face, to, bytes, reported } = output;
         let is_end = stream && bytes.is_empty();
-        let mut datagrams = vec![TimedDatagram::new(at, faults.exchange(), bytes, tells)];
+        let mut datagrams = vec![TimedDatagram::new(at, faults.exchange(), bytes, reported)];
         if !faults.is_empty() && !is_end {
             datagrams = datagrams
                 .into_iter()
@@ -160,8 +160,8 @@ impl SimulatedNetwork {
     pub(super) fn take_due(&mut self, now: Duration) -> Vec<(Duration, DeviceOutput)> {
         let departed = std::iter::from_fn(|| self.departures.pop(now));
         departed
-            .map(|QueuedDatagram { due, face, peer, bytes, tells, .. }| {
-                (due, DeviceOutput { face, to: peer, bytes, tells })
+            .map(|QueuedDatagram { due, face, peer, bytes, reported, .. }| {
+                (due, DeviceOutput { face, to: peer, bytes, reported })
             })
             .collect()
     }
@@ -170,8 +170,8 @@ impl SimulatedNetwork {
     pub(super) fn take_due_for(&mut self, now: Duration, face: usize) -> Vec<(Duration, DeviceOutput)> {
         let departed = std::iter::from_fn(|| self.departures.pop_for(now, face));
         departed
-            .map(|QueuedDatagram { due, face, peer, bytes, tells, .. }| {
-                (due, DeviceOutput { face, to: peer, bytes, tells })
+            .map(|QueuedDatagram { due, face, peer, bytes, reported, .. }| {
+                (due, DeviceOutput { face, to: peer, bytes, reported })
             })
             .collect()
     }
@@ -197,9 +197,9 @@ impl SimulatedNetwork {
 
 impl DatagramQueue {
     fn push(&mut self, datagram: TimedDatagram, face: usize, peer: SocketAddr) {
-        let TimedDatagram { due, exchange, held, bytes, tells } = datagram;
+        let TimedDatagram { due, exchange, held, bytes, reported } = datagram;
         let due = if held { due.saturating_add(REORDER_LIMIT) } else { due };
-        self.insert(QueuedDatagram { due, exchange, held, face, peer, bytes, tells });
+        self.insert(QueuedDatagram { due, exchange, held, face, peer, bytes, reported });
         if !held {
             self.release(due);
         }
@@ -245,17 +245,17 @@ struct TimedDatagram {
     exchange: u32,
     held: bool,
     bytes: Vec<u8>,
-    tells: Vec<ReportedPower>,
+    reported: Vec<ReportedPower>,
 }
 
 impl TimedDatagram {
-    fn new(due: Duration, exchange: u32, bytes: Vec<u8>, tells: Vec<ReportedPower>) -> Self {
-        Self { due, exchange, held: false, bytes, tells }
+    fn new(due: Duration, exchange: u32, bytes: Vec<u8>, reported: Vec<ReportedPower>) -> Self {
+        Self { due, exchange, held: false, bytes, reported }
     }
 
     /// Marks the bytes as damaged, so that they no longer report any state.
     fn mark_changed(&mut self) {
-        self.tells.clear();
+        self.reported.clear();
     }
 }
 
@@ -329,7 +329,7 @@ fn split(mut datagram: TimedDatagram, length: usize, later: Duration) -> Vec<Tim
     }
     let rest = TimedDatagram {
         bytes: datagram.bytes.split_off(length),
-        tells: std::mem::take(&mut datagram.tells),
+        reported: std::mem::take(&mut datagram.reported),
         due: datagram.due.saturating_add(later),
         ..datagram
     };

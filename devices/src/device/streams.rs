@@ -119,7 +119,7 @@ impl Device {
 
     /// Records the due output, and passes it through the serial line if the endpoint has one.
     pub(super) fn deliver_output(&mut self, due: Vec<(Duration, DeviceOutput)>) -> Vec<DeviceOutput> {
-        let mut told = Vec::with_capacity(due.len());
+        let mut outputs = Vec::with_capacity(due.len());
         for (at, mut output) in due {
             let wire =
                 self.wires.get_mut(output.face).and_then(Option::as_mut).filter(|_| output.to == SERIAL_PEER);
@@ -130,10 +130,10 @@ impl Device {
                 recording.record_output(at, &output);
             }
             match wire {
-                Some(wire) => told.extend(wire.send(output)),
-                None => told.push(output),
+                Some(wire) => outputs.extend(wire.send(output)),
+                None => outputs.push(output),
             }
         }
-        told
+        outputs
     }
 }

@@ -89,7 +89,7 @@ impl SerialWire {
     pub(super) fn distort(&self, output: &mut DeviceOutput) {
         if !self.is_understood() {
             output.bytes.iter_mut().for_each(garble);
-            output.tells.clear();
+            output.reported.clear();
         }
     }
 

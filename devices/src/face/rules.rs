@@ -14,7 +14,7 @@ pub(crate) struct RuleTracker {
     /// The counts by rule and plug. The plug is `None` for requests about no plug.
     counts: HashMap<(usize, Option<usize>), MatchCount>,
     /// When each kind of order was last acknowledged for each plug.
-    told: HashMap<(RuleEvent, usize), Duration>,
+    event_times: HashMap<(RuleEvent, usize), Duration>,
     reset: Option<Duration>,
 }
 
@@ -95,8 +95,10 @@ impl RuleTracker {
             | RuleEvent::OffCommand
             | RuleEvent::CycleCommand
             | RuleEvent::ResetCommand => match plug {
-                Some(plug) => self.told.get(&(event, plug)).copied(),
-                None => self.told.iter().filter(|((told, _), _)| *told == event).map(|(_, at)| *at).max(),
+                Some(plug) => self.event_times.get(&(event, plug)).copied(),
+                None => {
+                    self.event_times.iter().filter(|((other, _), _)| *other == event).map(|(_, at)| *at).max()
+                }
             },
             RuleEvent::BmcReset => self.reset,
             RuleEvent::Start => Some(Duration::ZERO),
@@ -113,7 +115,7 @@ impl RuleTracker {
             PowerCommand::Reset => RuleEvent::ResetCommand,
             PowerCommand::Nmi | PowerCommand::Cancel => return,
         };
-        self.told.insert((event, plug), now);
+        self.event_times.insert((event, plug), now);
     }
 
     /// Returns whether the controller is silent because it restarts.

@@ -56,9 +56,9 @@ impl<'a> ExpressionPart<'a> {
         }
     }
 
-    fn error(self, what: impl Into<String>, mend: Option<String>) -> FaultError {
+    fn error(self, what: impl Into<String>, hint: Option<String>) -> FaultError {
         let what = what.into();
-        FaultError { at: self.at, what: mend.map_or_else(|| what.clone(), |mend| format!("{what}; {mend}")) }
+        FaultError { at: self.at, what: hint.map_or_else(|| what.clone(), |hint| format!("{what}; {hint}")) }
     }
 }
 
@@ -153,8 +153,8 @@ fn kind(
             _ => Err(argument.error(format!("`{}` is not {min} to {max}", argument.text), None)),
         },
         FaultArgument::OneOf(_) if !words(entry).contains(&argument.text) => {
-            let mend = suggest(argument.text, words(entry));
-            Err(argument.error(format!("`{}` takes no `{}`", entry.name, argument.text), mend))
+            let hint = suggest(argument.text, words(entry));
+            Err(argument.error(format!("`{}` takes no `{}`", entry.name, argument.text), hint))
         }
         FaultArgument::OneOf(_) => Ok(entry.with(0, zero, argument.text, ResetPhase::During)),
         FaultArgument::Edge if !WordEdge::ALL.iter().any(|edge| edge.name() == argument.text) => {
@@ -210,8 +210,8 @@ fn scope(part: ExpressionPart<'_>, entry: &Entry) -> Result<FaultScope, FaultErr
                     scope.window = Some(duration::parse(value.text).map_err(|what| value.error(what, None))?);
                 }
                 other => {
-                    let mend = suggest(other, ["exchange", "nth", "first", "for"]);
-                    return Err(name.error(format!("unknown scope `{other}`"), mend));
+                    let hint = suggest(other, ["exchange", "nth", "first", "for"]);
+                    return Err(name.error(format!("unknown scope `{other}`"), hint));
                 }
             },
             None => {
@@ -273,7 +273,7 @@ mod tests {
     }
 
     #[test]
-    fn errors_say_where_and_how_to_mend() {
+    fn errors_say_where_and_how_to_fix() {
         for (text, at, part) in [
             ("dorp", 1, "did you mean `drop`?"),
             ("drop + delay", 8, "`delay` needs a duration"),

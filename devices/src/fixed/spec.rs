@@ -5,11 +5,11 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use super::{FixedBehaviour, FixedEndpoint, RawFixedRule, StreamProtocol};
+use crate::classifier::RequestClassifier;
 use crate::credentials::{Credentials, DeviceLogin};
 use crate::error::Error;
 use crate::face::{DynFace, RandomSource};
 use crate::fault::FaultSupport;
-use crate::screen::RequestClassifier;
 use crate::spec::place::SpecSource;
 use crate::spec::raw::{RawFace, RawIdentity};
 use crate::spec::{CallBack, DeviceSpec, DocumentedState, FaceSpec, FaceTransport, PlantSpec};
@@ -33,8 +33,8 @@ pub(crate) trait FixedProtocol: Clone + Debug + Send + Sync + 'static {
 
     fn rules(&self) -> &[RawFixedRule];
 
-    /// See [`FaceSpec::screen`].
-    fn screen(self: &Arc<Self>, plant: PlantSpec) -> Box<dyn RequestClassifier>;
+    /// See [`FaceSpec::classifier`].
+    fn classifier(self: &Arc<Self>, plant: PlantSpec) -> Box<dyn RequestClassifier>;
 
     /// Returns a connection that has just begun.
     fn begin(self: &Arc<Self>, device: &DeviceSpec) -> impl StreamProtocol + 'static;
@@ -97,12 +97,12 @@ impl<T: FixedProtocol> FaceSpec for FixedFace<T> {
         FixedEndpoint::open(&self.behaviour, credentials, self.table.begin(device))
     }
 
-    fn screen(
+    fn classifier(
         self: Arc<Self>,
         plant: &PlantSpec,
         _login: &DeviceLogin,
     ) -> Option<Box<dyn RequestClassifier>> {
-        Some(self.table.screen(plant.clone()))
+        Some(self.table.classifier(plant.clone()))
     }
 
     fn states(&self) -> Vec<&DocumentedState> {

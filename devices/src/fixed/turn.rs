@@ -63,7 +63,7 @@ struct CurrentRequest {
     op: Option<RequestKind>,
     faults: Vec<FaultKind>,
     lies: Vec<FalseReport>,
-    tells: Vec<ReportedPower>,
+    reported: Vec<ReportedPower>,
     is_silent: bool,
 }
 
@@ -108,7 +108,7 @@ impl<'t, 'c> RequestTurn<'t, 'c> {
         self.delay = self.delay.saturating_add(timing.until(command) + restart);
         let power = Some(if command == PowerCommand::On { Power::On } else { Power::Off });
         self.current
-            .tells
+            .reported
             .push(ReportedPower { plug: self.context.plant.plugs()[plug].name().to_owned(), power });
     }
 
@@ -204,7 +204,7 @@ impl<'t, 'c> RequestTurn<'t, 'c> {
             Some(FalseReport::Number(number)) => Err(number.to_string()),
             Some(FalseReport::Empty) => Err(String::new()),
         };
-        self.current.tells.push(ReportedPower { plug: plug.name().to_owned(), power: shown.clone().ok() });
+        self.current.reported.push(ReportedPower { plug: plug.name().to_owned(), power: shown.clone().ok() });
         shown
     }
 
@@ -218,13 +218,13 @@ impl<'t, 'c> RequestTurn<'t, 'c> {
 
     /// Sends the answer to the last request, with a pause after `cut` bytes.
     pub(crate) fn answer(&mut self, mut bytes: Vec<u8>, cut: Option<usize>) {
-        let CurrentRequest { op, faults, mut tells, is_silent, .. } = std::mem::take(&mut self.current);
+        let CurrentRequest { op, faults, mut reported, is_silent, .. } = std::mem::take(&mut self.current);
         let op = op.unwrap_or(RequestKind::Other);
         for fault in faults {
             match fault {
                 FaultKind::Short(left) if usize::from(left) < bytes.len() => {
                     bytes.truncate(left.into());
-                    tells.clear();
+                    reported.clear();
                 }
                 FaultKind::Longer(more) => bytes.resize(bytes.len() + usize::from(more), b'x'),
                 _ => {}
@@ -237,7 +237,7 @@ impl<'t, 'c> RequestTurn<'t, 'c> {
             self.replies.push(FaceReply::new(bytes.drain(..cut).collect(), self.delay, op));
             self.delay = self.delay.saturating_add(PAUSE);
         }
-        self.replies.push(FaceReply { bytes, delay: self.delay, op, tells });
+        self.replies.push(FaceReply { bytes, delay: self.delay, op, reported });
     }
 
     pub(super) fn into_replies(mut self) -> Vec<FaceReply> {

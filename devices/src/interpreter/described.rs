@@ -9,17 +9,18 @@ use std::time::Duration;
 use fencelab_wire::serial::Line;
 use regex::{Captures, Regex};
 
+use crate::classifier::PlugAlias;
 use crate::fault::RequestKind;
 use crate::plant::{Power, PowerCommand};
 use crate::rule::longest_window;
-use crate::screen::PlugAlias;
 use crate::spec::{ConsoleCarrier, DeviceLabels, PlantSpec};
 
 pub(crate) use text::{ConsoleText, PlugColumn, PlugView, ReportedPlugs, TemplateInput, TemplateSet};
 
-/// The description of a console, shared by all carriers over which it is reached.
+/// The description of the commands and texts of a console or of a generic HTTP service. All carriers over
+/// which the device is reached share it.
 #[derive(Clone, Debug)]
-pub struct ConsoleSpec {
+pub struct InterpreterSpec {
     /// Whether telnet options are negotiated. If not, bytes pass unchanged.
     pub negotiates: bool,
     /// What the device ends its lines with.
@@ -296,7 +297,7 @@ pub struct ConsoleChange {
     pub error: Option<String>,
 }
 
-impl ConsoleSpec {
+impl InterpreterSpec {
     /// Returns the mode at this index. A console has at least one mode.
     #[must_use]
     pub fn mode(&self, index: usize) -> Option<&ConsoleMode> {
@@ -395,12 +396,12 @@ impl ConsoleSpec {
                 .map(|(index, (plug, _))| (plug.clone(), column.text_for(index, plug, plugs.len())))
                 .collect()
         };
-        let tells_apart = |names: &BTreeMap<String, String>| {
+        let distinguishes = |names: &BTreeMap<String, String>| {
             let texts: BTreeSet<&String> = names.values().collect();
             let is_own = |text: &&String| plugs.iter().any(|(plug, _)| plug == *text);
             texts.len() == names.len() && !texts.iter().any(|text| text.is_empty() || is_own(text))
         };
-        self.columns_of.iter().map(|(_, column)| of(column)).find(tells_apart).unwrap_or_default()
+        self.columns_of.iter().map(|(_, column)| of(column)).find(distinguishes).unwrap_or_default()
     }
 
     /// Returns how long the console may still behave unusually after the faults have ended.

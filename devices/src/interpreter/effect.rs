@@ -1,6 +1,6 @@
 //! What a command of a console can do to power, according to its description. The guard and `lint` both use this.
 
-use super::described::{CommandTrigger, ConsoleCommand, ConsoleMode, ConsoleSpec, ConsoleText};
+use super::described::{CommandTrigger, ConsoleCommand, ConsoleMode, ConsoleText, InterpreterSpec};
 use crate::plant::PowerCommand;
 
 /// A command that shows power counts as a query without `harmless = true`, unless its name or pattern contains one of these.
@@ -61,7 +61,7 @@ impl ConsoleMode {
     }
 }
 
-impl ConsoleSpec {
+impl InterpreterSpec {
     /// Returns what a command can do to power.
     pub(crate) fn effect(&self, command: &ConsoleCommand) -> PowerEffect {
         let question = command.go.and_then(|mode| self.mode(mode)).and_then(ConsoleMode::confirms);

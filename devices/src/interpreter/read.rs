@@ -11,8 +11,8 @@ use toml::Spanned;
 
 use crate::error::{Error, suggest};
 use crate::interpreter::described::{
-    ConsoleAppearance, ConsoleLogin, ConsoleMode, ConsoleSpec, ConsoleState, ConsoleText, EmptyLineAction,
-    EnterKey, InputUnit, PagerSpec, PlugColumn, PowerWords, SessionLimits, text,
+    ConsoleAppearance, ConsoleLogin, ConsoleMode, ConsoleState, ConsoleText, EmptyLineAction, EnterKey,
+    InputUnit, InterpreterSpec, PagerSpec, PlugColumn, PowerWords, SessionLimits, text,
 };
 use crate::interpreter::written as raw;
 use crate::rule::{DocumentedState, StateMeaning};
@@ -47,8 +47,8 @@ pub(crate) fn carriers(
         carriers.push((carrier, raw.port.get(carrier.name()).copied().unwrap_or(carrier.port())));
     }
     if carriers.is_empty() {
-        let mend = "write over = [\"telnet\"], \"ssh\", \"serial\" or \"rfc2217\"".to_owned();
-        return Err(place.error(&raw.over, "a console without a way to reach it", Some(mend)));
+        let hint = "write over = [\"telnet\"], \"ssh\", \"serial\" or \"rfc2217\"".to_owned();
+        return Err(place.error(&raw.over, "a console without a way to reach it", Some(hint)));
     }
     Ok(carriers)
 }
@@ -73,9 +73,9 @@ impl TextReader<'_, '_> {
                 .filter(|name| *name != "loop")
                 .chain(typed.iter().map(String::as_str))
                 .collect();
-            let mend =
+            let hint =
                 error.what.starts_with("there is no `").then(|| format!("available: {}", names.join(", ")));
-            self.place.error(written, format!("{}{line}", error.what), mend)
+            self.place.error(written, format!("{}{line}", error.what), hint)
         })
     }
 
@@ -92,7 +92,7 @@ pub(crate) fn face(
     raw: &raw::RawConsoleFace,
     plant: &PlantSpec,
     place: &SpecSource<'_>,
-) -> Result<ConsoleSpec, Error> {
+) -> Result<InterpreterSpec, Error> {
     let patterns = commands::patterns(raw, place)?;
     let typed = patterns.iter().flatten().flatten().flat_map(|pattern| pattern.capture_names().flatten());
     let typed = typed.chain(raw.dialect.names.iter().copied()).map(str::to_owned).collect();
@@ -123,7 +123,7 @@ pub(crate) fn face(
     };
     let rules =
         raw.rule.iter().map(|raw| rule::rule(&dialect, raw, &states, place)).collect::<Result<_, _>>()?;
-    Ok(ConsoleSpec {
+    Ok(InterpreterSpec {
         negotiates: raw.negotiates.unwrap_or(true),
         eol: raw.eol.as_ref().map_or_else(|| "\r\n".to_owned(), |eol| eol.get_ref().clone()),
         enter: enter(raw.enter.as_ref(), place)?,
@@ -156,8 +156,8 @@ fn known_error(
     if words.errors.contains(&name) {
         return Ok(());
     }
-    let mend = suggest(name, words.errors.iter().copied());
-    Err(place.error(at, format!("there is no error `{name}`"), mend))
+    let hint = suggest(name, words.errors.iter().copied());
+    Err(place.error(at, format!("there is no error `{name}`"), hint))
 }
 
 fn positive(number: Option<&Spanned<u16>>, place: &SpecSource<'_>) -> Result<Option<u16>, Error> {
@@ -230,8 +230,8 @@ fn key(text: &SpannedText, place: &SpecSource<'_>) -> Result<u8, Error> {
         [byte] => Ok(*byte),
         [b'^', byte @ b'?'..=b'_'] => Ok(byte ^ 0x40),
         _ => {
-            let mend = "write one character, or for example ^C, ^[ (escape), ^M (enter)".to_owned();
-            Err(place.error(text, format!("`{}` is no key", text.get_ref()), Some(mend)))
+            let hint = "write one character, or for example ^C, ^[ (escape), ^M (enter)".to_owned();
+            Err(place.error(text, format!("`{}` is no key", text.get_ref()), Some(hint)))
         }
     }
 }

@@ -23,7 +23,7 @@ use crate::face::{
     TrafficListener,
 };
 use crate::fault::{FaultSupport, RequestKind};
-use crate::interpreter::described::{ConsoleSpec, ConsoleText};
+use crate::interpreter::described::{ConsoleText, InterpreterSpec};
 use crate::plant::Plant;
 use crate::rule::ResetKind;
 use crate::spec::ConsoleCarrier;
@@ -44,10 +44,10 @@ pub const HALF_OPEN_TIME: Duration = Duration::from_secs(60);
 /// The maximum number of clients that have not logged in. Beyond it, the oldest is disconnected.
 pub const HALF_OPEN_LIMIT: usize = 256;
 
-/// A running console, with its sessions.
+/// A running interpreter with its sessions. It serves a console, or the requests of a generic HTTP service.
 #[derive(Debug)]
-pub(crate) struct ConsoleEndpoint {
-    spec: Arc<ConsoleSpec>,
+pub(crate) struct InterpreterEndpoint {
+    spec: Arc<InterpreterSpec>,
     carrier: ConsoleCarrier,
     faults: &'static FaultSupport,
     credentials: Credentials,
@@ -71,9 +71,9 @@ struct SessionTurn<'t, 'c> {
     context: &'t mut FaceContext<'c>,
 }
 
-impl ConsoleEndpoint {
+impl InterpreterEndpoint {
     pub(crate) fn new(
-        spec: &Arc<ConsoleSpec>,
+        spec: &Arc<InterpreterSpec>,
         carrier: ConsoleCarrier,
         faults: &'static FaultSupport,
         credentials: &Credentials,
@@ -153,7 +153,7 @@ impl ConsoleEndpoint {
             return None;
         }
         let limit = if line.is_logged_in() { self.spec.sessions.idle? } else { HALF_OPEN_TIME };
-        Some(line.heard.saturating_add(limit))
+        Some(line.last_received.saturating_add(limit))
     }
 
     /// Disconnects the oldest client that has not logged in, if there are too many of them.
@@ -162,7 +162,8 @@ impl ConsoleEndpoint {
         if half_open().count() < HALF_OPEN_LIMIT {
             return Vec::new();
         }
-        let oldest = half_open().min_by_key(|(_, line)| (line.heard, line.number)).map(|(peer, _)| *peer);
+        let oldest =
+            half_open().min_by_key(|(_, line)| (line.last_received, line.number)).map(|(peer, _)| *peer);
         oldest
             .into_iter()
             .map(|peer| {
@@ -205,7 +206,7 @@ impl ConsoleEndpoint {
     }
 }
 
-impl RequestHandler for ConsoleEndpoint {
+impl RequestHandler for InterpreterEndpoint {
     type Request = Option<DecodedKeystrokes>;
 
     fn decode(&self, input: IncomingBytes<'_>) -> DecodedRequest<Self::Request> {
@@ -223,7 +224,7 @@ impl RequestHandler for ConsoleEndpoint {
         let Some(DecodedKeystrokes { mut line, mut output, first, mut rest }) = request else {
             return Vec::new();
         };
-        (line.heard, line.is_fresh) = (now, false);
+        (line.last_received, line.is_fresh) = (now, false);
         let mut others = Vec::new();
         let mut next = first;
         while let Some(input) = next {
@@ -237,7 +238,7 @@ impl RequestHandler for ConsoleEndpoint {
     }
 }
 
-impl Face for ConsoleEndpoint {
+impl Face for InterpreterEndpoint {
     fn sessions(&self) -> usize {
         self.lines.values().filter(|line| line.is_logged_in()).count()
     }

@@ -1,8 +1,8 @@
 //! Text consoles, reached over telnet, SSH, TLS or a serial line.
 
+mod classifier;
 mod faults;
 pub mod replay;
-mod screen;
 mod shaped;
 
 use std::collections::BTreeMap;
@@ -12,14 +12,14 @@ use std::time::Duration;
 use fencelab_transcript::TranscriptEvent;
 use fencelab_wire::serial::Line;
 
+use crate::classifier::RequestClassifier;
 use crate::credentials::{Credentials, DeviceLogin};
 use crate::error::Error;
 use crate::face::{DynFace, RandomSource};
-use crate::interpreter::described::ConsoleSpec;
+use crate::interpreter::described::InterpreterSpec;
 use crate::interpreter::{read, session, written};
 use crate::protocol::ProtocolEntry;
 use crate::rule::longest_window;
-use crate::screen::RequestClassifier;
 use crate::shape::{BannerKind, NamingScheme};
 use crate::spec::ConsoleCarrier;
 use crate::spec::DeviceLabels;
@@ -34,7 +34,7 @@ pub use crate::interpreter::session::{HALF_OPEN_LIMIT, HALF_OPEN_TIME, NOT_FOUND
 #[derive(Clone, Debug)]
 pub struct ConsoleFace {
     /// The console, which all its endpoints share.
-    pub console: Arc<ConsoleSpec>,
+    pub console: Arc<InterpreterSpec>,
     /// What carries the bytes.
     pub carrier: ConsoleCarrier,
     /// The port that agents use by default.
@@ -68,7 +68,7 @@ impl FaceSpec for ConsoleFace {
         credentials: &Credentials,
         _random: RandomSource<'_>,
     ) -> Box<dyn DynFace> {
-        Box::new(session::ConsoleEndpoint::new(
+        Box::new(session::InterpreterEndpoint::new(
             &self.console,
             self.carrier,
             &faults::FAULTS,
@@ -89,8 +89,12 @@ impl FaceSpec for ConsoleFace {
         self.carrier.is_line().then_some(self.console.line)
     }
 
-    fn screen(self: Arc<Self>, plant: &PlantSpec, login: &DeviceLogin) -> Option<Box<dyn RequestClassifier>> {
-        Some(Box::new(screen::ConsoleClassifier::new(self, plant, login.credentials())))
+    fn classifier(
+        self: Arc<Self>,
+        plant: &PlantSpec,
+        login: &DeviceLogin,
+    ) -> Option<Box<dyn RequestClassifier>> {
+        Some(Box::new(classifier::ConsoleClassifier::new(self, plant, login.credentials())))
     }
 
     fn labelled(&self, device: &DeviceSpec, labels: &DeviceLabels) -> Option<Arc<dyn FaceSpec>> {

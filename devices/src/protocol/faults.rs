@@ -102,9 +102,9 @@ impl DeviceSpec {
             {
                 let words: Vec<&str> =
                     protocols().flat_map(|protocol| fault.kind.entry().words(protocol)).copied().collect();
-                let mend = suggest(name, words).map_or_else(String::new, |mend| format!("; {mend}"));
+                let hint = suggest(name, words).map_or_else(String::new, |hint| format!("; {hint}"));
                 let spoken = protocols().collect::<Vec<_>>().join(" and ");
-                return Err(format!("`{}` speaks {spoken}, which has no error `{name}`{mend}", self.id));
+                return Err(format!("`{}` speaks {spoken}, which has no error `{name}`{hint}", self.id));
             }
             _ => return Ok(()),
         };
@@ -112,8 +112,8 @@ impl DeviceSpec {
             return Ok(());
         }
         let names: Vec<&str> = self.states().map(|state| state.name.as_str()).collect();
-        let mend = suggest(name, names.iter().copied()).map_or_else(String::new, |mend| format!("; {mend}"));
-        Err(format!("`{}` documents no state `{name}`{mend}", self.id))
+        let hint = suggest(name, names.iter().copied()).map_or_else(String::new, |hint| format!("; {hint}"));
+        Err(format!("`{}` documents no state `{name}`{hint}", self.id))
     }
 
     /// Checks that a fault applies to this device.

@@ -1,10 +1,10 @@
 //! HTTP, plain or inside TLS: devices that are described by their requests and answers.
 
+pub(crate) mod classifier;
 pub(crate) mod described;
 pub(super) mod faults;
 mod read;
 pub mod replay;
-pub(crate) mod screen;
 pub(crate) mod server;
 pub(crate) mod service;
 mod single_call;
@@ -17,12 +17,12 @@ use std::time::Duration;
 use self::described::HttpFace;
 use self::server::HttpEndpoint;
 use self::service::HttpService;
+use crate::classifier::RequestClassifier;
 use crate::credentials::{Credentials, DeviceLogin};
 use crate::error::Error;
 use crate::face::{DynFace, RandomSource};
 use crate::protocol::ProtocolEntry;
 use crate::rule::longest_window;
-use crate::screen::RequestClassifier;
 use crate::shape::NamingScheme;
 use crate::spec::place::SpecSource;
 use crate::spec::raw::{RawFace, RawIdentity};
@@ -66,12 +66,12 @@ impl FaceSpec for HttpFace {
         self.carrier.transport()
     }
 
-    fn screen(
+    fn classifier(
         self: Arc<Self>,
         plant: &PlantSpec,
         _login: &DeviceLogin,
     ) -> Option<Box<dyn RequestClassifier>> {
-        Some(screen::described_classifier(&self.console, plant))
+        Some(classifier::described_classifier(&self.console, plant))
     }
 
     fn states(&self) -> Vec<&DocumentedState> {

@@ -2,6 +2,7 @@
 
 pub(crate) mod bmc;
 mod claims;
+mod classifier;
 pub mod commands;
 mod datagram;
 pub(crate) mod described;
@@ -9,7 +10,6 @@ mod faults;
 pub(crate) mod read;
 pub mod recorded;
 pub mod replay;
-mod screen;
 pub(crate) mod written;
 
 use std::sync::Arc;
@@ -17,6 +17,7 @@ use std::time::Duration;
 
 use fencelab_transcript::TranscriptEvent;
 
+use crate::classifier::RequestClassifier;
 use crate::credentials::{Credentials, DeviceLogin};
 use crate::error::Error;
 use crate::face::{DynFace, RandomSource};
@@ -24,7 +25,6 @@ use crate::protocol::ProtocolEntry;
 use crate::protocol::ipmi::bmc::Bmc;
 use crate::protocol::ipmi::described::IpmiFace;
 use crate::rule::longest_window;
-use crate::screen::RequestClassifier;
 use crate::shape::{BannerKind, NamingScheme};
 use crate::spec::DeviceLabels;
 use crate::spec::place::SpecSource;
@@ -59,8 +59,12 @@ impl FaceSpec for IpmiFace {
         Box::new(Bmc::new(&self, &device.plant, credentials, random))
     }
 
-    fn screen(self: Arc<Self>, plant: &PlantSpec, login: &DeviceLogin) -> Option<Box<dyn RequestClassifier>> {
-        Some(Box::new(screen::IpmiClassifier::new(&self, plant, &login.credentials())))
+    fn classifier(
+        self: Arc<Self>,
+        plant: &PlantSpec,
+        login: &DeviceLogin,
+    ) -> Option<Box<dyn RequestClassifier>> {
+        Some(Box::new(classifier::IpmiClassifier::new(&self, plant, &login.credentials())))
     }
 
     fn labelled(&self, device: &DeviceSpec, labels: &DeviceLabels) -> Option<Arc<dyn FaceSpec>> {

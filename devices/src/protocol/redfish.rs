@@ -1,12 +1,12 @@
 //! Redfish: JSON over HTTPS.
 
+mod classifier;
 pub mod described;
 mod faults;
 mod messages;
 mod read;
 mod request;
 pub(crate) mod resources;
-mod screen;
 mod service;
 mod tree;
 mod written;
@@ -14,6 +14,7 @@ mod written;
 use std::sync::Arc;
 use std::time::Duration;
 
+use crate::classifier::RequestClassifier;
 use crate::credentials::{Credentials, DeviceLogin};
 use crate::error::Error;
 use crate::face::{DynFace, RandomSource};
@@ -22,7 +23,6 @@ use crate::protocol::redfish::described::RedfishFace;
 use crate::protocol::redfish::service::RedfishService;
 use crate::protocol::{ProtocolEntry, http};
 use crate::rule::longest_window;
-use crate::screen::RequestClassifier;
 use crate::shape::{BannerKind, NamingScheme};
 use crate::spec::DeviceLabels;
 use crate::spec::place::SpecSource;
@@ -61,12 +61,12 @@ impl FaceSpec for RedfishFace {
         FaceTransport::Tls
     }
 
-    fn screen(
+    fn classifier(
         self: Arc<Self>,
         _plant: &PlantSpec,
         _login: &DeviceLogin,
     ) -> Option<Box<dyn RequestClassifier>> {
-        Some(super::http::screen::new_classifier(move |request| screen::intent(&self, request)))
+        Some(super::http::classifier::new_classifier(move |request| classifier::intent(&self, request)))
     }
 
     fn labelled(&self, _device: &DeviceSpec, labels: &DeviceLabels) -> Option<Arc<dyn FaceSpec>> {

@@ -8,15 +8,15 @@ use fencelab_wire::http::{HttpParseError, Request, RequestParser, Response};
 use fencelab_wire::ribcl::RibclTag;
 use serde::Deserialize;
 
+use crate::classifier::{RequestClassifier, RequestIntent};
 use crate::face::FaceReply;
 use crate::fault::{FaultSupport, RequestKind, WordEdge};
 use crate::fixed::{
-    FixedProtocol, RawFixedRule, RefusalReason, RequestTurn, StreamDecoder, StreamProtocol, screen,
+    FixedProtocol, RawFixedRule, RefusalReason, RequestTurn, StreamDecoder, StreamProtocol, classifier,
 };
 use crate::plant::{Power, PowerCommand};
 use crate::protocol::ProtocolEntry;
 use crate::protocol::http::service::from_xml;
-use crate::screen::{RequestClassifier, RequestIntent};
 use crate::spec::reader;
 use crate::spec::{DeviceSpec, FaceTransport, PlantSpec};
 
@@ -78,10 +78,10 @@ impl FixedProtocol for RawRibclFace {
         &self.rule
     }
 
-    fn screen(self: &Arc<Self>, _: PlantSpec) -> Box<dyn RequestClassifier> {
+    fn classifier(self: &Arc<Self>, _: PlantSpec) -> Box<dyn RequestClassifier> {
         let ilo = Arc::clone(self);
         if ilo.http {
-            return super::http::screen::new_classifier(move |request| {
+            return super::http::classifier::new_classifier(move |request| {
                 let intents = tags(&request.body).map(|tag| ilo.intent(&tag));
                 if request.target == "/ribcl" {
                     intents.fold(RequestIntent::Harmless(RequestKind::Other), RequestIntent::and)
@@ -92,7 +92,7 @@ impl FixedProtocol for RawRibclFace {
         }
         // Only tags may pass, so HTTP is never tried.
         let mut decoder = IloDecoder { ilo: Arc::clone(self), has_seen_tag: true };
-        screen::new_classifier(move |input: &[u8]| match input.len() - input.trim_ascii_start().len() {
+        classifier::new_classifier(move |input: &[u8]| match input.len() - input.trim_ascii_start().len() {
             // An iLO 2 also serves its web pages here.
             0 if *input.first()? != b'<' || input.starts_with(b"<!") => {
                 Some((input.len(), "text outside a tag".to_owned(), RequestIntent::Unknown))
@@ -254,7 +254,7 @@ impl RibclScript {
         );
         for reply in turn.replies.drain(..) {
             response.body.extend(reply.bytes);
-            whole.tells.extend(reply.tells);
+            whole.reported.extend(reply.reported);
             whole.delay = reply.delay;
         }
         turn.replies

@@ -5,13 +5,13 @@ use std::sync::Arc;
 use fencelab_wire::smapi::{SmapiRequest, response};
 use serde::Deserialize;
 
+use crate::classifier::{RequestClassifier, RequestIntent};
 use crate::fault::{FaultSupport, RequestKind};
 use crate::fixed::{
-    FixedProtocol, RawFixedRule, RefusalReason, RequestTurn, StreamDecoder, StreamProtocol, screen,
+    FixedProtocol, RawFixedRule, RefusalReason, RequestTurn, StreamDecoder, StreamProtocol, classifier,
 };
 use crate::plant::{Power, PowerCommand};
 use crate::protocol::ProtocolEntry;
-use crate::screen::{RequestClassifier, RequestIntent};
 use crate::spec::reader;
 use crate::spec::{DeviceSpec, FaceTransport, PlantSpec};
 
@@ -83,8 +83,8 @@ impl FixedProtocol for RawSmapiFace {
         &self.rule
     }
 
-    fn screen(self: &Arc<Self>, plant: PlantSpec) -> Box<dyn RequestClassifier> {
-        screen::new_classifier(move |input: &[u8]| {
+    fn classifier(self: &Arc<Self>, plant: PlantSpec) -> Box<dyn RequestClassifier> {
+        classifier::new_classifier(move |input: &[u8]| {
             let (request, size) = SmapiConnection.decode(input)?;
             let plug = plant.plugs.iter().position(|(name, _)| name.eq_ignore_ascii_case(&request.target));
             let intent = op(&request).map_or(RequestIntent::Unknown, |op| RequestIntent::for_plug(op, plug));

@@ -2,12 +2,12 @@
 
 pub(crate) mod agent;
 mod claims;
+mod classifier;
 pub mod described;
 mod faults;
 pub(crate) mod read;
 mod real;
 pub(crate) mod replay;
-mod screen;
 mod shaped;
 pub(crate) mod written;
 
@@ -18,6 +18,7 @@ use std::time::Duration;
 use fencelab_transcript::TranscriptEvent;
 use fencelab_wire::snmp::Version;
 
+use crate::classifier::RequestClassifier;
 use crate::credentials::{Credentials, DeviceLogin};
 use crate::error::Error;
 use crate::face::{DynFace, RandomSource};
@@ -25,7 +26,6 @@ use crate::protocol::ProtocolEntry;
 use crate::protocol::snmp::agent::SnmpAgent;
 use crate::protocol::snmp::described::SnmpFace;
 use crate::rule::longest_window;
-use crate::screen::RequestClassifier;
 use crate::shape::{BannerKind, NamingScheme};
 use crate::spec::DeviceLabels;
 use crate::spec::place::SpecSource;
@@ -65,12 +65,12 @@ impl FaceSpec for SnmpFace {
         Box::new(SnmpAgent::new(&self, credentials, random))
     }
 
-    fn screen(
+    fn classifier(
         self: Arc<Self>,
         _plant: &PlantSpec,
         login: &DeviceLogin,
     ) -> Option<Box<dyn RequestClassifier>> {
-        Some(Box::new(screen::SnmpClassifier::new(self, login).ok()?))
+        Some(Box::new(classifier::SnmpClassifier::new(self, login).ok()?))
     }
 
     fn labelled(&self, device: &DeviceSpec, labels: &DeviceLabels) -> Option<Arc<dyn FaceSpec>> {

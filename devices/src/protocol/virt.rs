@@ -6,13 +6,13 @@ use std::sync::Arc;
 use fencelab_wire::virt::{FIELD, GROUP, ListedMachine, PORT, VirtHash, VirtRequest, result, verb};
 use serde::Deserialize;
 
+use crate::classifier::{RequestClassifier, RequestIntent};
 use crate::fault::{FaultSupport, RequestKind};
 use crate::fixed::{
-    FixedProtocol, RawFixedRule, RefusalReason, RequestTurn, StreamDecoder, StreamProtocol, screen,
+    FixedProtocol, RawFixedRule, RefusalReason, RequestTurn, StreamDecoder, StreamProtocol, classifier,
 };
 use crate::plant::{Power, PowerCommand};
 use crate::protocol::ProtocolEntry;
-use crate::screen::{RequestClassifier, RequestIntent};
 use crate::spec::reader;
 use crate::spec::{CallBack, DeviceSpec, FaceTransport, PlantSpec};
 
@@ -81,9 +81,9 @@ impl<const IS_MULTICAST: bool> FixedProtocol for VirtDaemon<IS_MULTICAST> {
         &self.0.rule
     }
 
-    fn screen(self: &Arc<Self>, plant: PlantSpec) -> Box<dyn RequestClassifier> {
+    fn classifier(self: &Arc<Self>, plant: PlantSpec) -> Box<dyn RequestClassifier> {
         let mut decoder = VirtConnection::Request;
-        screen::new_classifier(move |input: &[u8]| {
+        classifier::new_classifier(move |input: &[u8]| {
             let (message, size) = decoder.decode(input)?;
             let (name, intent) = match message {
                 ClientMessage::Request(request, _) => {

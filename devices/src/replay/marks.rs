@@ -30,7 +30,7 @@ impl MarkedPlugs {
         };
         let action = mark.action.as_deref().unwrap_or_default();
         let begins = mark.phase == ActionMark::BEGIN;
-        let told = match (action, mark.exit) {
+        let reported = match (action, mark.exit) {
             _ if begins => state(&mark.before),
             // The end of an action shows the initial state only if nothing can have been switched before.
             ("status", Some(0)) => Some(Power::On),
@@ -38,8 +38,8 @@ impl MarkedPlugs {
             _ => None,
         };
         match self.plugs.iter_mut().find(|(name, _)| name == plug) {
-            Some((_, power)) => *power = power.or(told),
-            None => self.plugs.push((plug.clone(), told)),
+            Some((_, power)) => *power = power.or(reported),
+            None => self.plugs.push((plug.clone(), reported)),
         }
         let brings = match action {
             "off" | "disable" => vec![Power::Off],

@@ -67,7 +67,7 @@ pub(crate) fn is_unclear<A>(look: &&WireState<A>) -> bool {
 }
 
 /// The extra field of an event that holds the reported states. It maps each plug to `on`, `off` or `unknown`.
-pub(crate) const TELLS: &str = "tells";
+pub(crate) const REPORTED_KEY: &str = "tells";
 
 /// The extra field that marks an event as a repetition.
 pub(crate) const AGAIN: &str = "again";
@@ -76,7 +76,7 @@ pub(crate) const AGAIN: &str = "again";
 /// them in the events itself, because only it knows which word is about which plug.
 pub(crate) fn stream_claims(dialogue: &[TranscriptEvent]) -> Vec<PowerClaim> {
     let of_event = |event: &TranscriptEvent| {
-        let tells = event.extra.get(TELLS)?.as_object()?.clone();
+        let reported = event.extra.get(REPORTED_KEY)?.as_object()?.clone();
         let again = event.extra.contains_key(AGAIN);
         let claim = |(plug, power): (String, serde_json::Value)| {
             let power = power.as_str().and_then(|word| match word {
@@ -86,7 +86,7 @@ pub(crate) fn stream_claims(dialogue: &[TranscriptEvent]) -> Vec<PowerClaim> {
             });
             PowerClaim { at: event.at, plug, power, again }
         };
-        Some(tells.into_iter().map(claim).collect::<Vec<_>>())
+        Some(reported.into_iter().map(claim).collect::<Vec<_>>())
     };
     dialogue.iter().filter_map(of_event).flatten().collect()
 }

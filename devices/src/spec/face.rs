@@ -9,10 +9,10 @@ use std::time::Duration;
 use fencelab_transcript::TranscriptEvent;
 use fencelab_wire::serial::Line;
 
+use crate::classifier::RequestClassifier;
 use crate::credentials::{Credentials, DeviceLogin};
 use crate::face::{DynFace, RandomSource};
 use crate::rule::DocumentedState;
-use crate::screen::RequestClassifier;
 use crate::spec::ConsoleCarrier;
 use crate::spec::claims::PowerClaim;
 use crate::spec::{DeviceLabels, DeviceSpec, PlantSpec};
@@ -85,7 +85,7 @@ pub trait FaceSpec: Any + Debug + Send + Sync {
     ) -> Box<dyn DynFace>;
 
     /// Returns a reader of the requests to a real device of this kind, or `None` if the protocol has none.
-    fn screen(
+    fn classifier(
         self: Arc<Self>,
         _plant: &PlantSpec,
         _login: &DeviceLogin,

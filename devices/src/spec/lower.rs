@@ -62,11 +62,11 @@ pub(crate) fn plant(raw: &raw::RawPlant, place: &SpecSource<'_>) -> Result<Plant
     let mut known = HashSet::new();
     for (name, _) in &plugs {
         if name.is_empty() || !known.insert(name.as_str()) {
-            let mend = "give each plug a name of its own".to_owned();
+            let hint = "give each plug a name of its own".to_owned();
             return Err(place.error(
                 &raw.plugs,
                 format!("the plug name `{name}` is empty or used twice"),
-                Some(mend),
+                Some(hint),
             ));
         }
     }
@@ -97,8 +97,8 @@ pub(crate) fn entry_plugs(
         }
         (None, Some(name)) if entry.from.is_none() => Ok(vec![(name.clone(), power)]),
         (None, _) => {
-            let mend = "write { name = \"1\" } or { count = 8 }".to_owned();
-            Err(place.error(&raw.plugs, "an entry without `name` or `count`", Some(mend)))
+            let hint = "write { name = \"1\" } or { count = 8 }".to_owned();
+            Err(place.error(&raw.plugs, "an entry without `name` or `count`", Some(hint)))
         }
     }
 }
@@ -116,8 +116,8 @@ pub(crate) fn time_or(
 }
 
 pub(crate) fn bytes(text: &SpannedText, place: &SpecSource<'_>) -> Result<Vec<u8>, Error> {
-    let mend = || Some("write hexadecimal bytes, for example \"21 10 00\"".to_owned());
-    let bytes = hex(text.get_ref()).map_err(|what| place.error(text, what, mend()))?;
+    let hint = || Some("write hexadecimal bytes, for example \"21 10 00\"".to_owned());
+    let bytes = hex(text.get_ref()).map_err(|what| place.error(text, what, hint()))?;
     // An IPMI message over LAN carries less than 256 bytes of data, an engine id 32.
     if bytes.len() > 255 {
         return Err(place.error(text, format!("{} bytes are too many; the limit is 255", bytes.len()), None));
@@ -137,8 +137,8 @@ pub(crate) fn plug<T>(
     place: &SpecSource<'_>,
 ) -> Result<usize, Error> {
     plant.plugs.iter().position(|(known, _)| known == name).ok_or_else(|| {
-        let mend = suggest(name, plant.plugs.iter().map(|(known, _)| known.as_str()));
-        place.error(at, format!("there is no plug `{name}`"), mend)
+        let hint = suggest(name, plant.plugs.iter().map(|(known, _)| known.as_str()));
+        place.error(at, format!("there is no plug `{name}`"), hint)
     })
 }
 
@@ -165,8 +165,8 @@ pub(crate) fn word<T: Copy>(
     match words.iter().find(|(name, _)| name == text.get_ref()) {
         Some((_, value)) => Ok(*value),
         None => {
-            let mend = suggest(text.get_ref(), words.iter().map(|(name, _)| *name));
-            Err(place.error(text, format!("unknown word `{}`", text.get_ref()), mend))
+            let hint = suggest(text.get_ref(), words.iter().map(|(name, _)| *name));
+            Err(place.error(text, format!("unknown word `{}`", text.get_ref()), hint))
         }
     }
 }

@@ -22,8 +22,8 @@ impl<'a> SpecSource<'a> {
         Self { file, text, folder, lines: std::iter::once(0).chain(behind_ends).collect() }
     }
 
-    pub(crate) fn error<T>(&self, at: &Spanned<T>, what: impl Into<String>, mend: Option<String>) -> Error {
-        Error::at(self.file, self.text, at.span().start, what, mend)
+    pub(crate) fn error<T>(&self, at: &Spanned<T>, what: impl Into<String>, hint: Option<String>) -> Error {
+        Error::at(self.file, self.text, at.span().start, what, hint)
     }
 
     pub(crate) fn line<T>(&self, at: &Spanned<T>) -> usize {

@@ -85,7 +85,7 @@ impl<'a> ValueReader<'a> {
             ReaderInput::Key(key) => VisitorInput::Text(key),
             ReaderInput::Offset(offset) => VisitorInput::Integer(integer(offset.try_into().ok())?),
             ReaderInput::Toml(DeValue::String(text)) => VisitorInput::Text(text),
-            ReaderInput::Toml(DeValue::Boolean(truth)) => VisitorInput::Bool(*truth),
+            ReaderInput::Toml(DeValue::Boolean(flag)) => VisitorInput::Bool(*flag),
             ReaderInput::Toml(DeValue::Integer(number)) => VisitorInput::Integer(integer(to_i64(number))?),
             ReaderInput::Toml(DeValue::Float(number)) => VisitorInput::Float(
                 number.as_str().parse().map_err(|_| self.error("the number cannot be read"))?,
@@ -110,7 +110,7 @@ impl<'a> ValueReader<'a> {
 
     fn mismatch(content: &VisitorInput<'_>, expected: &dyn Expected) -> ReadError {
         let unexpected = match content {
-            VisitorInput::Bool(truth) => Unexpected::Bool(*truth),
+            VisitorInput::Bool(flag) => Unexpected::Bool(*flag),
             VisitorInput::Integer(number) => Unexpected::Signed(*number),
             VisitorInput::Float(number) => Unexpected::Float(*number),
             VisitorInput::Text(text) => Unexpected::Str(text),
@@ -146,7 +146,7 @@ impl<'a> de::Deserializer<'a> for ValueReader<'a> {
 
     fn deserialize_any<V: Visitor<'a>>(self, visitor: V) -> Result<V::Value, ReadError> {
         match self.content()? {
-            VisitorInput::Bool(truth) => visitor.visit_bool(truth),
+            VisitorInput::Bool(flag) => visitor.visit_bool(flag),
             VisitorInput::Integer(number) => visitor.visit_i64(number),
             VisitorInput::Float(number) => visitor.visit_f64(number),
             VisitorInput::Text(text) => visitor.visit_borrowed_str(text),

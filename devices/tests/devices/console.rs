@@ -143,7 +143,7 @@ fn a_login_and_what_follows() {
 }
 
 #[test]
-fn a_line_can_be_mended_and_ended_in_every_way() {
+fn a_line_can_be_edited_and_ended_in_every_way() {
     let mut terminal = open(TELNET);
     terminal.login();
     assert_eq!(
@@ -243,7 +243,7 @@ fn over_ssh_the_carrier_asks() {
 }
 
 #[test]
-fn faults_of_the_status_are_told_in_the_devices_words() {
+fn faults_of_the_status_are_reported_in_the_devices_words() {
     let asked = |faults: &str| faulty(faults).type_text("status 3\r\n");
     assert_eq!(asked("state(stuck)"), "status 3\r\nOutlet 3 is ??\r\n> ");
     assert_eq!(asked("state-unknown"), "status 3\r\nOutlet 3 is ??\r\n> ");
@@ -264,7 +264,7 @@ fn faults_of_the_status_are_told_in_the_devices_words() {
     let mut other = faulty("others-state");
     other.device.plant_mut().set(s(0), "4", Power::Off);
     assert_eq!(other.type_text("status 3\r\n"), "status 3\r\nOutlet 3 is OFF\r\n> ");
-    assert_eq!(other.told, [ReportedPower { plug: "3".to_owned(), power: Some(Power::Off) }]);
+    assert_eq!(other.reported, [ReportedPower { plug: "3".to_owned(), power: Some(Power::Off) }]);
 }
 
 #[test]
@@ -298,20 +298,20 @@ fn faults_of_orders_and_sessions() {
 }
 
 #[test]
-fn what_a_text_tells_is_told_only_if_it_comes_whole() {
-    let told = |faults: &str| {
+fn the_state_in_a_text_is_reported_only_if_it_comes_whole() {
+    let reported = |faults: &str| {
         let mut terminal = faulty(faults);
         terminal.type_text("status 3\r\n");
         terminal.sleep(s(1));
-        terminal.told.len()
+        terminal.reported.len()
     };
-    assert_eq!(told(""), 1);
-    assert_eq!(told("split(12)"), 1);
-    assert_eq!(told("cut(12)@from-device"), 0);
+    assert_eq!(reported(""), 1);
+    assert_eq!(reported("split(12)"), 1);
+    assert_eq!(reported("cut(12)@from-device"), 0);
     // All but one byte can still be read.
-    assert_eq!(told("garble(12)@from-device"), 1);
-    assert_eq!(told("short(5)"), 0);
-    assert_eq!(told("drop@from-device"), 0);
+    assert_eq!(reported("garble(12)@from-device"), 1);
+    assert_eq!(reported("short(5)"), 0);
+    assert_eq!(reported("drop@from-device"), 0);
 }
 
 /// An answer about another plug counts for that plug only if it names it. Otherwise a client cannot know.
@@ -319,12 +319,12 @@ fn what_a_text_tells_is_told_only_if_it_comes_whole() {
 fn an_answer_about_another_plug_is_of_that_plug_only_where_it_says_so() {
     let mut terminal = faulty("other-object");
     terminal.device.plant_mut().set(Duration::ZERO, "3", Power::Off);
-    terminal.told.clear();
+    terminal.reported.clear();
     assert!(terminal.type_text("status 2\r").contains("Outlet 3 is OFF"));
     assert!(terminal.type_text("state 2\r").contains("OFF"));
-    let told: Vec<(&str, Option<Power>)> =
-        terminal.told.iter().map(|told| (told.plug.as_str(), told.power)).collect();
-    assert_eq!(told, [("3", Some(Power::Off)), ("2", Some(Power::Off))]);
+    let reported: Vec<(&str, Option<Power>)> =
+        terminal.reported.iter().map(|state| (state.plug.as_str(), state.power)).collect();
+    assert_eq!(reported, [("3", Some(Power::Off)), ("2", Some(Power::Off))]);
 }
 
 #[test]
@@ -446,8 +446,8 @@ proptest! {
     fn it_does_not_matter_how_the_typing_is_cut(cuts in proptest::collection::vec(1usize..8, 1..60)) {
         const TYPED: &str = "lab\r\nfencelab\r\nstatus 3\r\nlist\r\n qmenu\r\n\r\n1\r\noff 5\r\nstatus 5\r\nquit\r\n";
         let mut whole = open(TELNET);
-        let mut heard = whole.connect(None);
-        heard += &whole.type_text(TYPED);
+        let mut received = whole.connect(None);
+        received += &whole.type_text(TYPED);
         let mut cut = open(TELNET);
         let mut pieces = cut.connect(None);
         let mut rest = TYPED;
@@ -457,7 +457,7 @@ proptest! {
             pieces += &cut.type_text(&rest[..length]);
             rest = &rest[length..];
         }
-        prop_assert_eq!(heard, pieces);
+        prop_assert_eq!(received, pieces);
         prop_assert_eq!(whole.power("5"), cut.power("5"));
     }
 }

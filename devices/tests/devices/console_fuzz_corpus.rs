@@ -27,7 +27,7 @@ fn lines(device: u8, lines: &[&str], piece: usize) -> Vec<u8> {
 fn synthesised() -> Vec<(String, Vec<u8>)> {
     const LOGIN: [&str; 2] = ["lab", "fencelab"];
     let mut files = Vec::new();
-    for (device, (name, said)) in [
+    for (device, (name, typed)) in [
         ("menus", &["1", "2", "1", "", "4", "1", "2", "YES", "", "\x1b", "?"][..]),
         ("commands", &["/s", "/off 2,y", "/on 3,y", "/boot 3", "n", "/h", "/s", "/x"]),
         ("command-line", &["olStatus all", "olOff 3", "olOn 99", "help", "olStatus 1 2 3", "exit"]),
@@ -38,14 +38,14 @@ fn synthesised() -> Vec<(String, Vec<u8>)> {
     .enumerate()
     {
         let device = device as u8;
-        let whole: Vec<&str> = LOGIN.into_iter().chain(said.iter().copied()).collect();
+        let whole: Vec<&str> = LOGIN.into_iter().chain(typed.iter().copied()).collect();
         files.push((name.to_owned(), lines(device, &whole, usize::MAX)));
         files.push((format!("{name}-by-key"), lines(device, &whole, 1)));
         files.push((
             format!("{name}-locked"),
             lines(device, &["lab", "x", "lab", "y", "lab", "z", "", ""], 3),
         ));
-        files.push((format!("{name}-already-in"), lines(device, said, 4)));
+        files.push((format!("{name}-already-in"), lines(device, typed, 4)));
     }
     for (name, bytes) in [
         (
@@ -84,8 +84,8 @@ fn the_corpus_gets_behind_the_login_and_switches() {
             let (_, bytes) = files.iter().find(|(file, _)| *file == name).unwrap();
             let ends = type_input(bytes);
             let switched = ends.iter().any(|end| end.plugs.iter().any(|power| *power != end.plugs[0]));
-            let heard = String::from_utf8_lossy(&ends[0].heard);
-            assert!(switched, "{name}: {heard}");
+            let received = String::from_utf8_lossy(&ends[0].received);
+            assert!(switched, "{name}: {received}");
         }
     }
 }

@@ -13,7 +13,7 @@ fn error(text: &str) -> String {
 }
 
 #[test]
-fn errors_have_place_and_mend() {
+fn errors_have_place_and_hint() {
     for (face, wanted) in [
         ("cipher-suits = [3]", "d.toml:10:1: unknown field `cipher-suits`"),
         ("cipher-suits = [3]", "did you mean `cipher-suites`?"),

@@ -29,7 +29,7 @@ fn drop_is_lost_only_where_it_says() {
     assert_eq!(bench.control(OFF), None);
     assert_eq!(bench.device.requests().len(), 4);
     assert_eq!(bench.status(), Some(Ok(Power::On)));
-    assert_eq!(bench.truth(), Power::On);
+    assert_eq!(bench.true_power(), Power::On);
     bench.device.clear_faults();
     assert_eq!(bench.control(OFF), Some(0));
 }
@@ -125,7 +125,7 @@ fn close_refuse_and_one_session() {
         assert!(matches!(bench.open(interface), Some(Err(_))));
         bench.sleep(ms(61_000));
         assert!(matches!(bench.open(interface), Some(Ok(()))));
-        assert_eq!(bench.truth(), Power::On);
+        assert_eq!(bench.true_power(), Power::On);
     }
 }
 
@@ -135,13 +135,13 @@ fn not_done_and_done_late() {
     bench.fault("not-done@off");
     assert_eq!(bench.control(OFF), Some(0));
     bench.sleep(ms(10_000));
-    assert_eq!(bench.truth(), Power::On);
+    assert_eq!(bench.true_power(), Power::On);
     bench.fault("done-late(3s)");
     assert_eq!(bench.control(OFF), Some(0));
     bench.sleep(ms(3499));
-    assert_eq!(bench.truth(), Power::On);
+    assert_eq!(bench.true_power(), Power::On);
     bench.sleep(ms(1));
-    assert_eq!(bench.truth(), Power::Off);
+    assert_eq!(bench.true_power(), Power::Off);
 }
 
 #[test]
@@ -157,7 +157,7 @@ fn states_are_shown_as_documented() {
     bench.fault("state(power-on)");
     bench.control(OFF);
     bench.sleep(ms(500));
-    assert_eq!(bench.truth(), Power::Off);
+    assert_eq!(bench.true_power(), Power::Off);
     assert_eq!(bench.status(), Some(Ok(Power::On)));
     // A state that this device does not document must at least not report a power.
     bench.fault("state(nonsense)");
@@ -189,7 +189,7 @@ fn absent_plug() {
     assert_eq!(bench.status(), Some(Err(0xcb)));
     assert_eq!(bench.control(OFF), Some(0xcb));
     bench.sleep(ms(500));
-    assert_eq!(bench.truth(), Power::On);
+    assert_eq!(bench.true_power(), Power::On);
 }
 
 #[test]
@@ -199,12 +199,12 @@ fn wrong_plug_reaches_the_neighbour() {
     bench.fault("wrong-plug@off");
     assert_eq!(bench.control(OFF), Some(0));
     bench.sleep(ms(500));
-    assert_eq!(bench.truth(), Power::On);
+    assert_eq!(bench.true_power(), Power::On);
     for command in bench.device.take_neighbour_commands() {
         neighbour.device.apply_neighbour_command(&command);
     }
     neighbour.now = bench.now;
-    assert_eq!(neighbour.truth(), Power::Off);
+    assert_eq!(neighbour.true_power(), Power::Off);
     assert_eq!(neighbour.device.plant().timeline()[0].cause, PowerCause::Neighbour);
     assert!(bench.device.take_neighbour_commands().is_empty());
 }
@@ -230,7 +230,7 @@ fn flap_falls_back_and_recovers() {
     let asked = bench.now;
     assert_eq!(bench.control(OFF), Some(0));
     bench.sleep(ms(60_000));
-    bench.truth();
+    bench.true_power();
     let steps: Vec<_> =
         bench.device.plant().timeline().iter().map(|change| (change.at - asked, change.power)).collect();
     assert_eq!(steps, [(ms(500), Power::Off), (ms(2500), Power::On), (ms(4500), Power::Off)]);
@@ -238,7 +238,7 @@ fn flap_falls_back_and_recovers() {
     assert!(matches!(bench.open(LANPLUS), Some(Ok(()))));
     assert_eq!(bench.control(OFF), Some(0));
     bench.sleep(ms(50_000));
-    bench.truth();
+    bench.true_power();
     assert_eq!(bench.device.plant().timeline().len(), 3);
 }
 
@@ -255,7 +255,7 @@ fn the_controller_restarts_in_each_phase() {
         assert!(bench.open(LANPLUS).is_none(), "{phase}");
         bench.now = asked + ms(20_000);
         assert!(matches!(bench.open(LANPLUS), Some(Ok(()))), "{phase}");
-        assert_eq!(bench.truth() == Power::Off, done, "{phase}");
+        assert_eq!(bench.true_power() == Power::Off, done, "{phase}");
     }
 }
 
@@ -286,7 +286,7 @@ fn errors_have_names_and_do_nothing() {
         assert_eq!(raw_status(&mut bench), (code, healthy.clone()), "{name}");
         assert_eq!(bench.control(OFF), Some(code), "{name}");
         bench.sleep(ms(1000));
-        assert_eq!(bench.truth(), Power::On, "{name}");
+        assert_eq!(bench.true_power(), Power::On, "{name}");
     }
     // The fault acts only on the selected requests, and only the given number of times.
     bench.fault("error(node-busy)@status,first=1");
@@ -320,7 +320,7 @@ fn status_says_numbers_nothing_and_the_opposite() {
     assert_eq!(bench.status(), Some(Ok(Power::Off)), "the opposite: there is one plug");
     assert_eq!(bench.control(OFF), Some(0), "a command is none of its business");
     bench.sleep(ms(500));
-    assert_eq!((bench.truth(), bench.status()), (Power::Off, Some(Ok(Power::On))));
+    assert_eq!((bench.true_power(), bench.status()), (Power::Off, Some(Ok(Power::On))));
 }
 
 /// The checkers read bit 0 of a complete answer on the wire, whatever else the answer says.
@@ -367,7 +367,7 @@ fn answers_end_early_and_go_on_in_right_framing() {
         }
         assert_eq!(bench.control(OFF), Some(0), "it is done");
         bench.sleep(ms(500));
-        assert_eq!(bench.truth(), Power::Off);
+        assert_eq!(bench.true_power(), Power::Off);
     }
 }
 
@@ -394,12 +394,12 @@ fn an_exchange_is_counted_over_all_requests() {
     assert_eq!(bench.status(), Some(Ok(Power::On)));
     // Control faults, too.
     bench.fault("not-done@exchange=2");
-    assert_eq!((bench.control(OFF), bench.truth()), (Some(0), Power::On));
+    assert_eq!((bench.control(OFF), bench.true_power()), (Some(0), Power::On));
     bench.sleep(ms(500));
-    assert_eq!(bench.truth(), Power::Off);
+    assert_eq!(bench.true_power(), Power::Off);
     assert_eq!(bench.control(ON), Some(0));
     bench.sleep(ms(500));
-    assert_eq!(bench.truth(), Power::Off, "the second one is not done");
+    assert_eq!(bench.true_power(), Power::Off, "the second one is not done");
 }
 
 /// A delayed request keeps its number. Requests from before the current faults have none.

@@ -36,8 +36,8 @@ fn ask(device: &mut Device, now: Duration, head: &str, body: &str) -> String {
 /// Logs in, and returns the cookie with the ticket.
 fn log_in(device: &mut Device, now: Duration) -> String {
     let login = "username=lab&password=fence%6Cab";
-    let said = ask(device, now, "POST /api2/json/access/ticket HTTP/1.1", login);
-    let ticket = said.split("\"ticket\":\"").nth(1).unwrap().split('"').next().unwrap();
+    let reply = ask(device, now, "POST /api2/json/access/ticket HTTP/1.1", login);
+    let ticket = reply.split("\"ticket\":\"").nth(1).unwrap().split('"').next().unwrap();
     format!("Cookie: PVEAuthCookie={ticket}; version=0")
 }
 
@@ -50,13 +50,13 @@ fn a_ticket_lets_in_until_it_is_old() {
     assert!(wrong.starts_with("HTTP/1.1 401 "), "{wrong}");
     let cookie = log_in(&mut pve, SECOND);
     let with_it = format!("{status}\r\n{cookie}");
-    let said = ask(&mut pve, 2 * SECOND, &with_it, "");
-    assert!(said.contains("Content-Type: application/json;charset=UTF-8\r\n"), "{said}");
+    let reply = ask(&mut pve, 2 * SECOND, &with_it, "");
+    assert!(reply.contains("Content-Type: application/json;charset=UTF-8\r\n"), "{reply}");
     assert!(
-        said.ends_with(
+        reply.ends_with(
             "{\"data\":{\"vmid\":101,\"name\":\"vm2\",\"status\":\"running\",\"qmpstatus\":\"running\"}}"
         ),
-        "{said}"
+        "{reply}"
     );
     // The idle connection has been closed.
     let later = 8_000 * SECOND;
@@ -69,39 +69,39 @@ fn a_ticket_lets_in_until_it_is_old() {
 fn orders_move_the_plug_that_is_named_and_no_other() {
     let mut vcenter = device("vmware/vcenter-rest");
     let basic = "Authorization: Basic bGFiOmZlbmNlbGFi";
-    let said =
+    let reply =
         ask(&mut vcenter, SECOND, &format!("POST /rest/com/vmware/cis/session HTTP/1.1\r\n{basic}"), "");
-    let token = said.split("\"value\":\"").nth(1).unwrap().trim_end_matches("\"}");
+    let token = reply.split("\"value\":\"").nth(1).unwrap().trim_end_matches("\"}");
     let with = |line: &str| format!("{line} HTTP/1.1\r\nvmware-api-session-id: {token}");
     // A login in each request is not enough here.
     let bare = ask(&mut vcenter, SECOND, &format!("GET /rest/vcenter/vm HTTP/1.1\r\n{basic}"), "");
     assert!(bare.starts_with("HTTP/1.1 401 "), "{bare}");
-    let said = ask(&mut vcenter, SECOND, &with("POST /rest/vcenter/vm/vm-2/power/stop"), "");
-    assert!(said.starts_with("HTTP/1.1 200 "), "{said}");
+    let reply = ask(&mut vcenter, SECOND, &with("POST /rest/vcenter/vm/vm-2/power/stop"), "");
+    assert!(reply.starts_with("HTTP/1.1 200 "), "{reply}");
     let now = 5 * SECOND;
     vcenter.advance(now);
     let powers = ["node1", "node2", "node3"].map(|plug| vcenter.plant().power_at(plug, now));
     assert_eq!(powers, [Some(Power::On), Some(Power::Off), Some(Power::On)]);
-    let said = ask(&mut vcenter, now, &with("GET /rest/vcenter/vm?filter.names=node2"), "");
-    assert!(said.contains("\"power_state\":\"POWERED_OFF\""), "{said}");
-    let said = ask(&mut vcenter, now, &with("GET /rest/vcenter/vm?filter.names=node9"), "");
-    assert!(said.starts_with("HTTP/1.1 404 ") && said.ends_with("{\"value\":[]}"), "{said}");
+    let reply = ask(&mut vcenter, now, &with("GET /rest/vcenter/vm?filter.names=node2"), "");
+    assert!(reply.contains("\"power_state\":\"POWERED_OFF\""), "{reply}");
+    let reply = ask(&mut vcenter, now, &with("GET /rest/vcenter/vm?filter.names=node9"), "");
+    assert!(reply.starts_with("HTTP/1.1 404 ") && reply.ends_with("{\"value\":[]}"), "{reply}");
     assert!(ask(&mut vcenter, now, &with("GET /rest/appliance"), "").starts_with("HTTP/1.1 404 "));
 }
 
 #[test]
-fn faults_are_told_in_the_words_of_http() {
-    let said = |fault: &str| {
+fn faults_are_reported_in_the_words_of_http() {
+    let reply = |fault: &str| {
         let mut docker = device("docker/engine");
         docker.set_faults(Fault::parse_all(fault).unwrap());
         ask(&mut docker, SECOND, "GET /v1.11/containers/node1/json HTTP/1.1", "")
     };
-    assert!(said("error(http-503)").starts_with("HTTP/1.1 503 "));
-    assert!(said("state(not-running)").contains("\"Running\":false"));
-    assert!(said("plug-absent").ends_with("{\"message\":\"No such container\"}"));
-    let both = said("error-with-body(http-500)");
+    assert!(reply("error(http-503)").starts_with("HTTP/1.1 503 "));
+    assert!(reply("state(not-running)").contains("\"Running\":false"));
+    assert!(reply("plug-absent").ends_with("{\"message\":\"No such container\"}"));
+    let both = reply("error-with-body(http-500)");
     assert!(both.starts_with("HTTP/1.1 500 ") && both.contains("\"Running\":true"), "{both}");
-    let short = said("short(5)");
+    let short = reply("short(5)");
     assert!(short.contains("Content-Length: 5\r\n") && short.ends_with("{\"Id\""), "{short}");
 }
 
@@ -128,9 +128,10 @@ fn a_shelly_switches_the_output_that_is_named() {
     };
     call(SECOND, r#""Switch.Set", "params": {"id": 2, "on": false}"#);
     for (id, output) in [(1, true), (2, false)] {
-        let said = call(5 * SECOND, &format!(r#""Switch.GetStatus", "params": {{"id": {id}}}"#));
-        let answer: serde_json::Value = serde_json::from_str(said.split_once("\r\n\r\n").unwrap().1).unwrap();
-        assert_eq!((&answer["id"], &answer["result"]["output"]), (&7.into(), &output.into()), "{said}");
+        let reply = call(5 * SECOND, &format!(r#""Switch.GetStatus", "params": {{"id": {id}}}"#));
+        let answer: serde_json::Value =
+            serde_json::from_str(reply.split_once("\r\n\r\n").unwrap().1).unwrap();
+        assert_eq!((&answer["id"], &answer["result"]["output"]), (&7.into(), &output.into()), "{reply}");
     }
 }
 
@@ -159,14 +160,14 @@ proptest! {
 
 #[test]
 fn the_server_follows_rfc_9112_on_targets_hosts_and_expectations() {
-    let said = |pieces: &[&str]| {
+    let reply = |pieces: &[&str]| {
         let mut docker = device("docker/engine");
         pieces.iter().for_each(|piece| docker.handle(SECOND, 0, peer(), piece.as_bytes()));
         let output = docker.take_output(2 * SECOND).into_iter().flat_map(|output| output.bytes);
         String::from_utf8(output.collect()).unwrap()
     };
     let status =
-        |target: &str, rest: &str| said(&[&format!("GET {target} {rest}\r\n\r\n")])[9..12].to_owned();
+        |target: &str, rest: &str| reply(&[&format!("GET {target} {rest}\r\n\r\n")])[9..12].to_owned();
     let path = "/v1.11/containers/json";
     assert_eq!(status(&format!("https://device:443{path}"), "HTTP/1.1\r\nHost: device"), "200");
     assert_eq!(status(path, "HTTP/1.0"), "200");
@@ -174,7 +175,7 @@ fn the_server_follows_rfc_9112_on_targets_hosts_and_expectations() {
         assert_eq!(status(path, rest), "400", "{rest}");
     }
     let head = "POST /a HTTP/1.1\r\nHost: device\r\nExpect: 100-continue\r\nContent-Length: 2\r\n\r\n";
-    assert!(said(&[head, "a", "b"]).starts_with("HTTP/1.1 100 Continue\r\n\r\nHTTP/1.1 404 "));
+    assert!(reply(&[head, "a", "b"]).starts_with("HTTP/1.1 100 Continue\r\n\r\nHTTP/1.1 404 "));
 }
 
 #[test]
@@ -188,6 +189,6 @@ fn the_links_of_a_recording_lead_to_its_replay() {
     let mut replay =
         Device::new(DeviceSpec::from_transcript(transcript).unwrap(), &Credentials::default(), 1);
     replay.connect(Duration::ZERO, 0, peer(), None);
-    let said = ask(&mut replay, SECOND, "POST / HTTP/1.1", "//device/a");
-    assert_eq!(said, "HTTP/1.1 200 OK\r\nContent-Length: 15\r\n\r\nhttp://device/b");
+    let reply = ask(&mut replay, SECOND, "POST / HTTP/1.1", "//device/a");
+    assert_eq!(reply, "HTTP/1.1 200 OK\r\nContent-Length: 15\r\n\r\nhttp://device/b");
 }

@@ -1,10 +1,10 @@
 //! Learning an SNMP device from start to end, and the helpers that the tests in the submodules share.
 
 mod behaviour;
+pub(crate) mod builder;
 mod plugs;
 mod recordings;
 mod refused;
-pub(crate) mod tape;
 
 use std::time::Duration;
 
@@ -13,7 +13,7 @@ use fencelab_learn::{Certainty, LearnError, LearnOptions, LearnedDevice, NamedTr
 use fencelab_wire::Secret;
 use fencelab_wire::snmp::{Binding, Message, Pdu, PduBody, PduKind, Value, Version};
 
-use tape::{CONTROL, NAMES, RecordedPdu, STATUS, oid};
+use builder::{CONTROL, NAMES, RecordedPdu, STATUS, oid};
 
 /// Learns a device, and asserts that it reproduces all recordings.
 fn learn_exactly(transcripts: &[NamedTranscript]) -> LearnedDevice {
@@ -77,7 +77,7 @@ fn whole_recording() -> Vec<NamedTranscript> {
     pdu.switch("off", 5);
     pdu.switch("on", 5);
     pdu.status(7);
-    vec![pdu.tape.cut("all.jsonl")]
+    vec![pdu.recording.cut("all.jsonl")]
 }
 
 #[test]

@@ -1,6 +1,6 @@
 //! Checks that learning from a damaged recording ends with a device or an error, and never panics.
 
-use crate::learn::tape::{RecordedPdu, RecordingBuilder};
+use crate::learn::builder::{RecordedPdu, RecordingBuilder};
 use fencelab_learn::{LearnOptions, NamedTranscript, learn};
 use fencelab_transcript::{EventKind, MessageBody, TranscriptEvent};
 use proptest::prelude::*;
@@ -94,20 +94,20 @@ fn recordings() -> Vec<NamedTranscript> {
         pdu.switch("off", plug);
         pdu.switch("on", plug);
     }
-    let mut tape = RecordingBuilder::new(&[]);
+    let mut recording = RecordingBuilder::new(&[]);
     let object = "1.3.6.1.4.1.99.2.13.0";
     let mut state = ["1"; 6];
     for (action, code) in [("off", "0"), ("on", "1")] {
-        tape.text(object, &state.join(","));
-        tape.begin(action, "2");
-        tape.get(object);
+        recording.text(object, &state.join(","));
+        recording.begin(action, "2");
+        recording.get(object);
         state[1] = code;
-        tape.set_text(object, &state.join(","));
-        tape.text(object, &state.join(","));
-        tape.get(object);
-        tape.end(action, "2", 0);
+        recording.set_text(object, &state.join(","));
+        recording.text(object, &state.join(","));
+        recording.get(object);
+        recording.end(action, "2", 0);
     }
-    vec![pdu.tape.cut("column.jsonl"), tape.cut("text.jsonl")]
+    vec![pdu.recording.cut("column.jsonl"), recording.cut("text.jsonl")]
 }
 
 /// Returns the seed for the generated damage.

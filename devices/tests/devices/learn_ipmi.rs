@@ -28,7 +28,7 @@ fn corpus(device: &str) -> Vec<NamedTranscript> {
 }
 
 /// Returns the traffic of a device as a transcript.
-fn tape(bench: &mut IpmiBench) -> NamedTranscript {
+fn record(bench: &mut IpmiBench) -> NamedTranscript {
     let header =
         TranscriptHeader::new(DeviceIdentity::new("unknown", "unknown"), LinkInfo::new("ipmi", "udp", 623));
     let transcript = Transcript { header, events: bench.device.take_events() };
@@ -87,8 +87,8 @@ source = "this test"
     assert_eq!(bench.status(), Some(Ok(Power::Off)));
     bench.sleep(ms(1_000));
     assert_eq!(bench.status(), Some(Ok(Power::On)));
-    let tape = tape(&mut bench);
-    let learned = learned(std::slice::from_ref(&tape));
+    let recording = record(&mut bench);
+    let learned = learned(std::slice::from_ref(&recording));
     let has = |certainty, part: &str| {
         assert!(
             learned.notes.iter().any(|note| note.certainty == certainty && note.text.contains(part)),
@@ -113,9 +113,9 @@ source = "this test"
 
     // A description with another cipher suite does not fit the recording.
     let other = support::spec("cipher-suites = [17]");
-    let proof = check(&other, std::slice::from_ref(&tape)).unwrap();
+    let proof = check(&other, std::slice::from_ref(&recording)).unwrap();
     assert!(!proof.serves() && proof.agreed < proof.asked, "{proof:?}");
-    assert!(check(&learned.spec, &[tape]).unwrap().serves());
+    assert!(check(&learned.spec, &[recording]).unwrap().serves());
 }
 
 #[test]
@@ -139,13 +139,13 @@ source = "this test"
     bench.control(0);
     bench.sleep(ms(1_000));
     bench.status();
-    let learned = learned(&[tape(&mut bench)]);
+    let learned = learned(&[record(&mut bench)]);
     assert!(learned.toml.contains(r#"data = "20 00 40""#), "{}", learned.toml);
 }
 
 #[test]
 fn a_recording_without_a_command_teaches_nothing() {
     let mut bench = recorded("");
-    let error = learn(&[tape(&mut bench)], &LearnOptions::default()).unwrap_err();
+    let error = learn(&[record(&mut bench)], &LearnOptions::default()).unwrap_err();
     assert_eq!(error, LearnError::NoCommands { file: "bmc.jsonl".to_owned() });
 }

@@ -1,5 +1,6 @@
 //! The tests of the emulated devices that need no other program. They are one program, which builds much faster than one for each file.
 
+mod classifiers;
 mod console;
 mod console_fuzz_corpus;
 mod console_guard;
@@ -18,7 +19,6 @@ mod replay;
 mod replay_console;
 mod replay_snmp;
 mod rules;
-mod screens;
 mod serial;
 mod serving;
 mod shapes;

@@ -67,10 +67,10 @@ impl RedfishClient {
         let length = body.len();
         let head =
             format!("{method} {target} HTTP/1.1\r\nHost: x\r\nContent-Length: {length}\r\n{headers}\r\n");
-        let mut said = self.send(head.as_bytes());
-        said.extend(if body.is_empty() { Vec::new() } else { self.send(body.as_bytes()) });
-        let said = String::from_utf8(said).unwrap();
-        let (head, body) = said.split_once("\r\n\r\n").unwrap_or_else(|| panic!("{said:?}"));
+        let mut reply = self.send(head.as_bytes());
+        reply.extend(if body.is_empty() { Vec::new() } else { self.send(body.as_bytes()) });
+        let reply = String::from_utf8(reply).unwrap();
+        let (head, body) = reply.split_once("\r\n\r\n").unwrap_or_else(|| panic!("{reply:?}"));
         let status = head.split(' ').nth(1).unwrap().parse().unwrap();
         (status, head.to_owned(), serde_json::from_str(body).unwrap_or_default())
     }
@@ -218,10 +218,10 @@ fn quirks_change_the_answers() {
     assert_eq!(service.power("1"), "Off");
     assert_eq!(service.get("/redfish/v1/Chassis/1").2["PowerState"], "On");
     assert_eq!(service.ask("PATCH", &format!("{SYSTEMS}/1"), LOGIN, "{}").0, 428);
-    let said =
+    let reply =
         String::from_utf8(service.send(format!("GET {SYSTEMS} HTTP/1.1\r\nHost: bmc\r\n\r\n").as_bytes()))
             .unwrap();
-    assert!(said.contains("Transfer-Encoding: chunked") && !said.ends_with("0\r\n\r\n"), "{said}");
+    assert!(reply.contains("Transfer-Encoding: chunked") && !reply.ends_with("0\r\n\r\n"), "{reply}");
 }
 
 #[test]
@@ -236,7 +236,7 @@ fn wrong_logins_lock_everybody_out() {
 }
 
 #[test]
-fn faults_change_what_is_said() {
+fn faults_change_the_answer() {
     let faulty = |fault: &str| {
         let mut service = RedfishClient::new("generic/redfish");
         service.device.set_faults(Fault::parse_all(fault).unwrap());

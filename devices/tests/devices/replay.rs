@@ -48,9 +48,9 @@ fn the_same_dialogue_gets_the_same_answers_again_and_again() {
             assert!(bench.ask(6, 1, &[]).unwrap().data.len() >= 11);
             assert_eq!(bench.control(if before == Power::On { 0 } else { 1 }), Some(0));
             assert_eq!(bench.status(), Some(Ok(before)));
-            assert_eq!(bench.truth(), before);
+            assert_eq!(bench.true_power(), before);
             assert_eq!(bench.status(), Some(Ok(after)));
-            assert_eq!(bench.truth(), after);
+            assert_eq!(bench.true_power(), after);
             bench.close();
         }
     }
@@ -58,7 +58,7 @@ fn the_same_dialogue_gets_the_same_answers_again_and_again() {
 }
 
 #[test]
-fn a_deviation_is_told_with_its_line_and_answered_with_an_error() {
+fn a_deviation_is_reported_with_its_line_and_answered_with_an_error() {
     let mut bench = replay();
     assert!(matches!(bench.open(LANPLUS), Some(Ok(()))));
     assert_eq!(bench.status(), Some(Ok(Power::On)));

@@ -83,16 +83,16 @@ impl ReplayTerminal {
 
     /// Types the recorded off with this line ending, in one piece or byte by byte.
     fn off(&mut self, enter: &str, cut: bool) -> String {
-        let mut heard = self.connect();
+        let mut received = self.connect();
         for line in ["lab", "fencelab", "status 3", "off 3", "status 3", "\u{1b}exit"] {
             let line = format!("{line}{enter}");
             if cut {
-                heard.extend(line.chars().map(|c| self.type_text(&c.to_string())));
+                received.extend(line.chars().map(|c| self.type_text(&c.to_string())));
             } else {
-                heard.push_str(&self.type_text(&line));
+                received.push_str(&self.type_text(&line));
             }
         }
-        heard
+        received
     }
 
     fn divergences(&self) -> Vec<String> {
@@ -101,20 +101,20 @@ impl ReplayTerminal {
 }
 
 #[test]
-fn what_was_recorded_is_said_however_the_questions_are_cut() {
+fn what_was_recorded_is_sent_however_the_questions_are_cut() {
     for enter in ["\r\n", "\r", "\n", "\r\0"] {
         for cut in [false, true] {
             let mut partner = ReplayTerminal::new();
-            let heard = partner.off(enter, cut);
-            let said = "User: apc\r\nPassword: \r\n> status 3\r\n3 is on\r\n> off 3\r\nok\r\n> status 3\r\n3 is off\r\n> Bye\r\n";
-            assert_eq!(heard, said, "{enter:?} {cut}");
+            let received = partner.off(enter, cut);
+            let expected = "User: apc\r\nPassword: \r\n> status 3\r\n3 is on\r\n> off 3\r\nok\r\n> status 3\r\n3 is off\r\n> Bye\r\n";
+            assert_eq!(received, expected, "{enter:?} {cut}");
             assert!(partner.is_over && partner.divergences().is_empty(), "{:?}", partner.divergences());
             let asked: Vec<&str> =
                 partner.device.requests().iter().map(|request| request.request.as_str()).collect();
             assert_eq!(asked, ["apc", "********", "status 3", "off 3", "status 3", "\u{1b}exit"]);
-            let tape: String =
+            let recording: String =
                 partner.device.take_events().iter().map(|event| format!("{event:?}")).collect();
-            assert!(!tape.contains("fencelab"), "{tape}");
+            assert!(!recording.contains("fencelab"), "{recording}");
         }
     }
 }
@@ -184,7 +184,7 @@ fn each_connection_takes_the_next_session() {
 }
 
 #[test]
-fn who_deviates_is_hung_up_and_told_by_line() {
+fn who_deviates_is_hung_up_and_reported_by_line() {
     let mut partner = ReplayTerminal::new();
     partner.connect();
     partner.type_text("lab\r");
@@ -293,9 +293,9 @@ fn anything() -> impl Strategy<Value = Transcript> {
             TranscriptEvent::say_hex(Duration::ZERO, 1, side, bytes)
         }),
     ];
-    prop::collection::vec(event, 0..40).prop_map(|said| {
+    prop::collection::vec(event, 0..40).prop_map(|messages| {
         let mut events = vec![TranscriptEvent::open(Duration::ZERO, 1, Default::default())];
-        events.extend(said);
+        events.extend(messages);
         let header =
             TranscriptHeader::new(DeviceIdentity::new("ACME", "any"), LinkInfo::new("telnet", "tcp", None));
         Transcript { header, events }

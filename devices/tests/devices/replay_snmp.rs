@@ -20,30 +20,30 @@ const OUTLET: &str = "1.3.6.1.4.1.318.1.1.4.4.2.1.3";
 fn recorded(open: &serde_json::Value) -> Transcript {
     let get = |n: u32, id: i32| json!({"pdu": "get", "id": id, "vars": [[format!("{OUTLET}.{n}")]]});
     let value = |pdu: &str, n: u32, id: i32, value: i64| json!({"pdu": pdu, "id": id, "vars": [[format!("{OUTLET}.{n}"), "integer", value]]});
-    let says =
+    let message_event =
         |t: f64, from: &str, snmp: serde_json::Value| json!({"t": t, "s": 1, "from": from, "snmp": snmp});
     let lines = [
         json!({"transcript": "1.0", "device": {"vendor": "APC", "model": "MasterSwitch"}, "link": {"protocol": "snmp", "transport": "udp", "port": 161}}),
         json!({"t": 0.0, "s": 0, "mark": "begin", "action": "off", "plug": "3", "before": {"3": "on"}}),
         json!({"t": 0.1, "s": 1, "open": open}),
-        says(0.1, "agent", get(3, 11)),
-        says(0.12, "device", value("response", 3, 11, 1)),
-        says(0.2, "agent", value("set", 3, 12, 2)),
+        message_event(0.1, "agent", get(3, 11)),
+        message_event(0.12, "device", value("response", 3, 11, 1)),
+        message_event(0.2, "agent", value("set", 3, 12, 2)),
         // The answer was late, and the agent has asked once more.
-        says(1.2, "agent", value("set", 3, 12, 2)),
-        says(1.25, "device", value("response", 3, 12, 2)),
-        says(2.0, "agent", get(3, 13)),
-        says(2.07, "device", value("response", 3, 13, 2)),
+        message_event(1.2, "agent", value("set", 3, 12, 2)),
+        message_event(1.25, "device", value("response", 3, 12, 2)),
+        message_event(2.0, "agent", get(3, 13)),
+        message_event(2.07, "device", value("response", 3, 13, 2)),
         json!({"t": 2.1, "s": 0, "mark": "end", "action": "off", "plug": "3", "exit": 0}),
         json!({"t": 2.2, "s": 0, "mark": "begin", "action": "reboot", "plug": "5"}),
-        says(2.3, "agent", value("set", 5, 14, 2)),
-        says(2.4, "device", value("response", 5, 14, 2)),
-        says(2.5, "agent", value("set", 5, 15, 1)),
-        says(2.6, "device", value("response", 5, 15, 1)),
+        message_event(2.3, "agent", value("set", 5, 14, 2)),
+        message_event(2.4, "device", value("response", 5, 14, 2)),
+        message_event(2.5, "agent", value("set", 5, 15, 1)),
+        message_event(2.6, "device", value("response", 5, 15, 1)),
         json!({"t": 2.7, "s": 0, "mark": "end", "action": "reboot", "plug": "5", "exit": 0}),
         json!({"t": 2.8, "s": 0, "mark": "begin", "action": "status", "plug": "7"}),
-        says(2.9, "agent", get(7, 16)),
-        says(3.0, "device", value("response", 7, 16, 2)),
+        message_event(2.9, "agent", get(7, 16)),
+        message_event(3.0, "device", value("response", 7, 16, 2)),
         json!({"t": 3.1, "s": 0, "mark": "end", "action": "status", "plug": "7", "exit": 2}),
     ];
     let text: String = lines.iter().map(|line| format!("{line}\n")).collect();
@@ -136,7 +136,7 @@ impl ReplayManager {
         first_value(self.ask(PduKind::Set, 0, 0, asked))
     }
 
-    fn truth(&mut self, plug: &str) -> Option<Power> {
+    fn true_power(&mut self, plug: &str) -> Option<Power> {
         self.device.advance(self.now);
         self.device.plant().power_at(plug, self.now)
     }
@@ -145,12 +145,12 @@ impl ReplayManager {
     fn all(&mut self) {
         assert_eq!(self.get(3), Ok(Value::Integer(1)));
         assert_eq!(self.set(3, 2), Ok(Value::Integer(2)));
-        assert_eq!(self.truth("3"), Some(Power::Off));
+        assert_eq!(self.true_power("3"), Some(Power::Off));
         assert_eq!(self.get(3), Ok(Value::Integer(2)));
         assert_eq!(self.set(5, 2), Ok(Value::Integer(2)));
-        assert_eq!(self.truth("5"), Some(Power::Off));
+        assert_eq!(self.true_power("5"), Some(Power::Off));
         assert_eq!(self.set(5, 1), Ok(Value::Integer(1)));
-        assert_eq!(self.truth("5"), Some(Power::On));
+        assert_eq!(self.true_power("5"), Some(Power::On));
         assert_eq!(self.get(7), Ok(Value::Integer(2)));
     }
 }
@@ -178,13 +178,13 @@ fn plugs_are_those_of_the_marks_as_they_were_at_the_start() {
     assert_eq!(names, ["3", "5", "7"]);
     // The initial power comes from `before`, from nothing, and from a status that exited with 2.
     assert_eq!(
-        ["3", "5", "7", "4"].map(|plug| partner.truth(plug)),
+        ["3", "5", "7", "4"].map(|plug| partner.true_power(plug)),
         [Some(Power::On), Some(Power::On), Some(Power::Off), None]
     );
 }
 
 #[test]
-fn a_deviation_is_told_with_its_line_and_answered_with_an_error() {
+fn a_deviation_is_reported_with_its_line_and_answered_with_an_error() {
     let mut partner = ReplayManager::v2c();
     assert_eq!(partner.get(3), Ok(Value::Integer(1)));
     assert_eq!(partner.set(4, 2), Err(ErrorStatus::GEN_ERR));
@@ -193,13 +193,13 @@ fn a_deviation_is_told_with_its_line_and_answered_with_an_error() {
     assert_eq!(divergence.line, Some(6));
     assert_eq!(divergence.expected, format!("set {OUTLET}.3"));
     assert_eq!(divergence.came, format!("set {OUTLET}.4"));
-    assert_eq!(partner.truth("3"), Some(Power::On));
+    assert_eq!(partner.true_power("3"), Some(Power::On));
     // Another value is another request, too.
     assert_eq!(partner.set(3, 1), Err(ErrorStatus::GEN_ERR));
     assert_eq!(partner.device.divergences().len(), 2);
     // The replay continues where it was.
     assert_eq!(partner.set(3, 2), Ok(Value::Integer(2)));
-    assert_eq!(partner.truth("3"), Some(Power::Off));
+    assert_eq!(partner.true_power("3"), Some(Power::Off));
     assert_eq!(partner.device.divergences().len(), 2);
 }
 
@@ -213,7 +213,7 @@ fn a_request_that_is_sent_again_is_answered_again_and_moves_nothing() {
     let now = partner.now;
     assert!(plant.set(now, "3", Power::On));
     assert_eq!(partner.set(3, 2), Ok(Value::Integer(2)));
-    assert_eq!(partner.truth("3"), Some(Power::On), "the retransmission moved the plug");
+    assert_eq!(partner.true_power("3"), Some(Power::On), "the retransmission moved the plug");
     assert_eq!(partner.get(3), Ok(Value::Integer(2)));
     assert_eq!(partner.device.divergences(), []);
 }
@@ -311,8 +311,8 @@ fn turns(transcript: &Transcript) -> Vec<RecordedTurn> {
                 versions.push((event.session, version.parse::<Version>().unwrap()));
             }
             EventKind::Say { from, body: MessageBody::Object { protocol, value } } if protocol == "snmp" => {
-                let (said, _) = body::from_json(value).unwrap();
-                let Some(pdu) = said.pdu() else { continue };
+                let (message, _) = body::from_json(value).unwrap();
+                let Some(pdu) = message.pdu() else { continue };
                 match from {
                     // Discovery asks for nothing.
                     Side::Agent if !pdu.bindings.is_empty() => {

@@ -35,7 +35,7 @@ fn without_rules_power_follows_the_relays() {
         assert_eq!(bench.control(9), Some(0xcc));
         assert_eq!(bench.control(ON), Some(0));
         bench.sleep(ms(300));
-        assert_eq!(bench.truth(), Power::On);
+        assert_eq!(bench.true_power(), Power::On);
         bench.close();
         assert_eq!(bench.device.sessions(), 0);
     }
@@ -46,9 +46,9 @@ fn done_after() {
     let mut bench = rule("on = { command = \"chassis-control\", value = \"off\" }\ndone-after = \"3s\"");
     assert_eq!(bench.control(OFF), Some(0));
     bench.sleep(ms(2999));
-    assert_eq!(bench.truth(), Power::On);
+    assert_eq!(bench.true_power(), Power::On);
     bench.sleep(ms(1));
-    assert_eq!(bench.truth(), Power::Off);
+    assert_eq!(bench.true_power(), Power::Off);
     let log = bench.device.requests().last().unwrap().clone();
     assert_eq!(log.request, "chassis-control off");
     assert!(log.effect.unwrap().contains("off of system in 3s"));
@@ -60,10 +60,10 @@ fn acknowledged_but_not_done() {
     assert_eq!(bench.control(OFF), Some(0));
     bench.sleep(ms(60_000 - 1));
     assert!(matches!(bench.open(LANPLUS), Some(Ok(()))));
-    assert_eq!(bench.truth(), Power::On);
+    assert_eq!(bench.true_power(), Power::On);
     assert_eq!(bench.control(OFF), Some(0));
     bench.sleep(ms(500));
-    assert_eq!(bench.truth(), Power::Off);
+    assert_eq!(bench.true_power(), Power::Off);
 }
 
 #[test]
@@ -75,7 +75,7 @@ fn cycle_of_an_off_node_may_power_up() {
     bench.sleep(ms(500));
     assert_eq!(bench.control(RESET), Some(0));
     bench.sleep(ms(300));
-    assert_eq!(bench.truth(), Power::On);
+    assert_eq!(bench.true_power(), Power::On);
 }
 
 #[test]
@@ -83,7 +83,7 @@ fn refused_command_moves_nothing() {
     let mut bench = rule("on = { command = \"chassis-control\" }\nanswer = { completion = 0xC0 }");
     assert_eq!(bench.control(OFF), Some(0xc0));
     bench.sleep(ms(10_000));
-    assert_eq!(bench.truth(), Power::On);
+    assert_eq!(bench.true_power(), Power::On);
 }
 
 #[test]
@@ -165,7 +165,7 @@ fn the_controller_resets_itself() {
     assert!(bench.open(LANPLUS).is_none());
     bench.now = answered + ms(20_000);
     assert!(matches!(bench.open(LANPLUS), Some(Ok(()))));
-    assert_eq!(bench.truth(), Power::On);
+    assert_eq!(bench.true_power(), Power::On);
 }
 
 #[test]
@@ -207,7 +207,7 @@ fn the_session_layer_can_be_silenced_and_delayed() {
 }
 
 #[test]
-fn oem_bytes_are_said_before_the_session() {
+fn oem_bytes_are_sent_before_the_session() {
     let mut bench = IpmiBench::new("oem = { id = 0x2A2, aux = 7 }");
     let question =
         [6, 0, 0xff, 7, 0, 0, 0, 0, 0, 0, 0, 0, 0, 9, 0x20, 0x18, 0xc8, 0x81, 0x04, 0x38, 0x0e, 0x04, 0x31];
@@ -228,7 +228,7 @@ fn too_low_a_privilege_is_refused() {
     assert_eq!(bench.control(OFF), Some(0xd4));
     assert_eq!(bench.ask(6, 0x2f, &[]).unwrap().completion.0, 0);
     bench.sleep(ms(1000));
-    assert_eq!(bench.truth(), Power::On);
+    assert_eq!(bench.true_power(), Power::On);
 }
 
 /// Opens a session with the node at 0x82, behind a BMC with these rules.
@@ -253,7 +253,7 @@ source = "test""#,
     assert_eq!(bench.control(OFF), Some(0xc0));
     bench.sleep(ms(500));
     assert_eq!(bench.status(), Some(Ok(Power::Off)));
-    assert_eq!(bench.truth(), Power::On, "the first plug is the BMC's");
+    assert_eq!(bench.true_power(), Power::On, "the first plug is the BMC's");
     let log = bench.device.requests()[0].clone();
     assert_eq!(log.request, "send-message to 0x82: chassis-control off");
     assert_eq!(log.answer, "ok, then ok");

@@ -90,8 +90,8 @@ fn faults_that_hang_up_lead_back_to_the_login() {
 
     let mut terminal = logged_in();
     terminal.device.set_faults(Fault::parse_all("bmc-reset(during,5s)").unwrap());
-    let heard = type_and_wait(&mut terminal, "off 3\r");
-    assert!(!heard.contains("login"), "{heard:?}");
+    let received = type_and_wait(&mut terminal, "off 3\r");
+    assert!(!received.contains("login"), "{received:?}");
     terminal.device.clear_faults();
     assert_eq!(type_and_wait(&mut terminal, "\r"), "", "it is restarting");
     assert_eq!(terminal.sleep(s(5)), "ACME\r\nlogin: ");
@@ -129,12 +129,12 @@ fn time_of_long(line: &str, pace: &str) -> Duration {
         terminal.sleep(s(10));
     }
     let start = terminal.now;
-    let mut heard = terminal.type_text("long\r");
-    while let Some(next) = terminal.device.next_wake().filter(|_| heard.len() < 6 + 960 + 2) {
+    let mut received = terminal.type_text("long\r");
+    while let Some(next) = terminal.device.next_wake().filter(|_| received.len() < 6 + 960 + 2) {
         terminal.now = next;
-        heard += &terminal.take_output();
+        received += &terminal.take_output();
     }
-    assert!(heard.starts_with("long\r\n0123") && heard.ends_with("789> "), "{heard}");
+    assert!(received.starts_with("long\r\n0123") && received.ends_with("789> "), "{received}");
     terminal.now - start
 }
 
@@ -154,7 +154,7 @@ fn a_byte_takes_as_long_as_its_bits() {
 }
 
 #[test]
-fn a_recording_holds_what_was_said_while_somebody_was_there() {
+fn a_recording_holds_what_was_sent_while_somebody_was_there() {
     let mut terminal = logged_in();
     terminal.type_text("");
     terminal.device.record();
@@ -163,17 +163,17 @@ fn a_recording_holds_what_was_said_while_somebody_was_there() {
     type_and_wait(&mut terminal, "status 2\r");
     terminal.type_text("");
     let events = terminal.device.take_events();
-    let told = format!("{events:?}");
-    assert!(told.contains("2 is ON") && !told.contains("1 is ON"), "{told}");
+    let recorded = format!("{events:?}");
+    assert!(recorded.contains("2 is ON") && !recorded.contains("1 is ON"), "{recorded}");
     let closed = |kind: &EventKind| matches!(kind, EventKind::Close(Side::Agent));
-    assert!(events.last().is_some_and(|event| closed(&event.kind)), "{told}");
+    assert!(events.last().is_some_and(|event| closed(&event.kind)), "{recorded}");
 }
 
 /// An RFC 2217 client of the port server.
 struct PortServerClient {
     terminal: TestTerminal,
     telnet: Telnet,
-    told: Vec<ComPort>,
+    notifications: Vec<ComPort>,
     text: Vec<u8>,
 }
 
@@ -185,7 +185,7 @@ impl PortServerClient {
         let mut terminal = open(PORT_SERVER);
         terminal.device.connect(terminal.now, PORT_SERVER, terminal.peer, None);
         let opening = telnet.open();
-        let mut client = Self { terminal, telnet, told: Vec::new(), text: Vec::new() };
+        let mut client = Self { terminal, telnet, notifications: Vec::new(), text: Vec::new() };
         client.send(&opening);
         assert!(client.telnet.is_on(TelnetOption::COM_PORT, OptionSide::Ours));
         // The device has just started, and has sent its greeting.
@@ -206,8 +206,11 @@ impl PortServerClient {
                     device.handle(*now, PORT_SERVER, *peer, &received.reply);
                 }
                 self.text.extend(received.data);
-                let told = received.told.iter().filter_map(|(_, inside)| ComPort::parse(inside));
-                self.told.extend(told.filter_map(|(from_server, said)| from_server.then_some(said)));
+                let notifications = received.told.iter().filter_map(|(_, inside)| ComPort::parse(inside));
+                self.notifications.extend(
+                    notifications
+                        .filter_map(|(from_server, notification)| from_server.then_some(notification)),
+                );
             }
         }
     }
@@ -220,7 +223,7 @@ impl PortServerClient {
 
     fn asks(&mut self, asked: &ComPort) -> Option<ComPort> {
         self.send(&Telnet::encode_subnegotiation(TelnetOption::COM_PORT, &asked.emit(false)));
-        self.told.pop()
+        self.notifications.pop()
     }
 }
 
@@ -231,7 +234,7 @@ fn behind_a_port_server_the_line_is_set_and_used() {
     for asked in ComPort::settings(&line) {
         assert_eq!(client.asks(&asked), Some(asked));
     }
-    assert!(client.told.contains(&ComPort::ModemState(0xb0)));
+    assert!(client.notifications.contains(&ComPort::ModemState(0xb0)));
     assert_eq!(client.type_text("\r"), b"\r\nlogin: ");
     assert_eq!(client.type_text("lab\r"), b"lab\r\nPassword: ");
     assert_eq!(client.type_text("fencelab\r"), b"\r\n> ");

@@ -15,17 +15,17 @@ fn an_order_moves_the_plug_and_the_status_follows() {
     let mut bench = asker();
     assert_eq!(bench.state(3), Ok(Value::Integer(1)));
     assert_eq!(bench.order(3, 2), ErrorStatus::NO_ERROR);
-    assert_eq!(bench.truth("3"), Power::On);
+    assert_eq!(bench.true_power("3"), Power::On);
     assert_eq!(bench.state(3), Ok(Value::Integer(1)));
     bench.sleep(ms(500));
-    assert_eq!(bench.truth("3"), Power::Off);
+    assert_eq!(bench.true_power("3"), Power::Off);
     assert_eq!(bench.state(3), Ok(Value::Integer(2)));
     for other in (1..=24).filter(|plug| *plug != 3) {
-        assert_eq!(bench.truth(&other.to_string()), Power::On);
+        assert_eq!(bench.true_power(&other.to_string()), Power::On);
     }
     assert_eq!(bench.order(3, 3), ErrorStatus::NO_ERROR);
     bench.sleep(ms(5000));
-    assert_eq!(bench.truth("3"), Power::Off, "a cycle of an off plug moves nothing");
+    assert_eq!(bench.true_power("3"), Power::Off, "a cycle of an off plug moves nothing");
     assert_eq!(bench.order(3, 1), ErrorStatus::NO_ERROR);
     bench.sleep(ms(300));
     assert_eq!(bench.state(3), Ok(Value::Integer(1)));
@@ -52,7 +52,7 @@ plugs  = ["1", "2", "3"]
     assert_eq!(bench.set(&oid("1.3.6.1.4.1.534.1"), Value::Integer(0)), ErrorStatus::NO_ERROR);
     bench.sleep(ms(500));
     assert_eq!(
-        ["1", "2", "3", "4"].map(|plug| bench.truth(plug)),
+        ["1", "2", "3", "4"].map(|plug| bench.true_power(plug)),
         [Power::Off, Power::Off, Power::Off, Power::On]
     );
 }
@@ -66,11 +66,11 @@ fn an_order_that_waits_can_be_cancelled() {
     }
     assert_eq!(bench.set(&at("1.3.6.1.4.1.534", 1), Value::Integer(7)), ErrorStatus::NO_ERROR);
     bench.sleep(ms(5000));
-    assert_eq!((bench.truth("1"), bench.truth("2")), (Power::On, Power::Off));
+    assert_eq!((bench.true_power("1"), bench.true_power("2")), (Power::On, Power::Off));
 }
 
 #[test]
-fn what_is_not_there_is_said_in_the_words_of_the_version() {
+fn what_is_not_there_is_reported_in_the_words_of_the_version() {
     let mut bench = asker();
     assert_eq!(bench.state(25), Ok(Value::NoSuchInstance));
     assert_eq!(bench.get("1.3.6.1.2.1.1"), Ok(Value::NoSuchObject));
@@ -114,14 +114,17 @@ fn a_set_fails_in_the_words_of_the_version_and_then_nothing_is_done() {
                 answer.bindings.into_iter().map(|binding| (binding.object, binding.value)).collect();
             assert_eq!(echo, pairs);
             bench.sleep(ms(5000));
-            assert_eq!(bench.truth("2"), Power::On, "all or nothing");
+            assert_eq!(bench.true_power("2"), Power::On, "all or nothing");
         }
     }
     let mut bench = asker();
     let pairs = [(at(COMMAND, 2), Value::Integer(2)), (at(COMMAND, 5), Value::Integer(2))];
     assert_eq!(bench.set_all(&pairs).error, ErrorStatus::NO_ERROR);
     bench.sleep(ms(500));
-    assert_eq!((bench.truth("2"), bench.truth("3"), bench.truth("5")), (Power::Off, Power::On, Power::Off));
+    assert_eq!(
+        (bench.true_power("2"), bench.true_power("3"), bench.true_power("5")),
+        (Power::Off, Power::On, Power::Off)
+    );
 }
 
 #[test]
@@ -168,7 +171,7 @@ orders = { on = 1, off = 0 }
     assert_eq!(bench.set(&oid("1.3.6.1.4.1.99.2.4"), Value::Integer(0)), ErrorStatus::NO_ERROR);
     assert_eq!(bench.get("1.3.6.1.4.1.99.2.4"), Ok(Value::Integer(7)));
     bench.sleep(ms(500));
-    assert_eq!(bench.truth("4"), Power::Off);
+    assert_eq!(bench.true_power("4"), Power::Off);
 }
 
 #[test]
@@ -313,7 +316,7 @@ fn time_goes_on_and_starts_anew_with_the_agent() {
     assert_eq!(bench.send(Pdu::new(PduKind::Get, 0, vec![Binding::ask(oid(SYS_DESCR))])), None);
     bench.sleep(ms(6_000));
     assert_eq!(bench.get(SYS_UP_TIME), Ok(Value::TimeTicks(100)));
-    assert_eq!(bench.truth("1"), Power::Off);
+    assert_eq!(bench.true_power("1"), Power::Off);
 }
 
 #[test]
@@ -393,7 +396,7 @@ fn what_is_no_question_is_not_answered() {
         assert_eq!(bench.send(pdu), None, "{kind:?}");
     }
     bench.sleep(ms(2000));
-    assert_eq!(bench.truth("1"), Power::On);
+    assert_eq!(bench.true_power("1"), Power::On);
     let empty = bench.send(Pdu::new(PduKind::Get, 0, Vec::new())).unwrap();
     assert_eq!((empty.error, empty.bindings), (ErrorStatus::NO_ERROR, Vec::new()));
 }

@@ -27,7 +27,7 @@ fn object(lines: &str) -> String {
 }
 
 #[test]
-fn errors_have_place_and_mend() {
+fn errors_have_place_and_hint() {
     for (face, wanted) in [
         ("version = [\"1\"]", "device.toml:10:1: unknown field `version`; did you mean `versions`?"),
         ("versions = [\"2\"]", "device.toml:10:13: unknown word `2`; did you mean"),
@@ -207,12 +207,12 @@ fn a_recorded_object_can_be_written_if_the_recording_says_so() {
     std::fs::write(folder.path().join("a.snmprec"), walk).unwrap();
     let header = TranscriptHeader::new(DeviceIdentity::new("ACME", "AP"), LinkInfo::new("snmp", "udp", 161));
     let details = serde_json::json!({"writable": [NAME]}).as_object().cloned().unwrap();
-    let said = serde_json::json!({
+    let response = serde_json::json!({
         "pdu": "response", "id": 0, "vars": [[NAME, "string", "ap-7"], ["1.3.6.1.2.1.1.6.0", "string", "a rack"]]
     });
     let events = vec![
         TranscriptEvent::open(ms(0), 1, details),
-        TranscriptEvent::say_object(ms(0), 1, Side::Device, "snmp", said),
+        TranscriptEvent::say_object(ms(0), 1, Side::Device, "snmp", response),
     ];
     Transcript { header, events }.save(&folder.path().join("b.jsonl")).unwrap();
     for file in ["a.snmprec", "b.jsonl"] {

@@ -48,11 +48,11 @@ fn faults_of_the_network() {
     assert_eq!(bench.send(get(at(STATUS, 1))), None);
     assert_eq!(bench.order(1, 2), ErrorStatus::NO_ERROR, "only status is lost");
     bench.sleep(ms(1000));
-    assert_eq!(bench.truth("1"), Power::Off);
+    assert_eq!(bench.true_power("1"), Power::Off);
     let mut bench = faulty("drop@to-device,off");
     assert_eq!(bench.send(set(at(COMMAND, 1), 2)), None);
     bench.sleep(ms(1000));
-    assert_eq!(bench.truth("1"), Power::On, "it never came");
+    assert_eq!(bench.true_power("1"), Power::On, "it never came");
     assert_eq!(bench.order(1, 1), ErrorStatus::NO_ERROR);
     let mut bench = faulty("delay(700ms)@from-device");
     let datagram = bench.datagram(get(at(STATUS, 1)));
@@ -75,24 +75,24 @@ fn faults_of_power() {
     let mut bench = faulty("not-done@off");
     assert_eq!(bench.order(1, 2), ErrorStatus::NO_ERROR);
     bench.sleep(ms(60_000));
-    assert_eq!(bench.truth("1"), Power::On);
+    assert_eq!(bench.true_power("1"), Power::On);
     let mut bench = faulty("done-late(10s)");
     bench.order(1, 2);
     bench.sleep(ms(10_499));
-    assert_eq!(bench.truth("1"), Power::On);
+    assert_eq!(bench.true_power("1"), Power::On);
     bench.sleep(ms(1));
-    assert_eq!(bench.truth("1"), Power::Off);
+    assert_eq!(bench.true_power("1"), Power::Off);
     let mut bench = faulty("wrong-plug");
     bench.order(24, 2);
     bench.sleep(ms(1000));
-    assert_eq!((bench.truth("24"), bench.truth("1")), (Power::On, Power::Off), "the next one");
+    assert_eq!((bench.true_power("24"), bench.true_power("1")), (Power::On, Power::Off), "the next one");
     let mut bench = faulty("flap(2s)");
     bench.order(1, 2);
-    let mut truth = |time| {
+    let mut true_power = |time| {
         bench.sleep(ms(time));
-        bench.truth("1")
+        bench.true_power("1")
     };
-    assert_eq!([truth(600), truth(2000), truth(2000)], [Power::Off, Power::On, Power::Off]);
+    assert_eq!([true_power(600), true_power(2000), true_power(2000)], [Power::Off, Power::On, Power::Off]);
 }
 
 #[test]
@@ -110,12 +110,12 @@ fn faults_of_status() {
     let mut bench = faulty("plug-absent");
     assert_eq!(bench.order(1, 2), ErrorStatus::NO_CREATION);
     bench.sleep(ms(1000));
-    assert_eq!(bench.truth("1"), Power::On);
+    assert_eq!(bench.true_power("1"), Power::On);
     let mut bench = faulty("stale(5s)");
     bench.sleep(ms(10_000));
     bench.order(1, 2);
     bench.sleep(ms(2_000));
-    assert_eq!((bench.truth("1"), bench.state(1)), (Power::Off, Ok(Value::Integer(1))));
+    assert_eq!((bench.true_power("1"), bench.state(1)), (Power::Off, Ok(Value::Integer(1))));
     bench.sleep(ms(4_000));
     assert_eq!(bench.state(1), Ok(Value::Integer(2)));
 }
@@ -126,7 +126,7 @@ fn faults_of_answers() {
     assert_eq!(bench.state(1), Err(ErrorStatus::GEN_ERR));
     assert_eq!(bench.order(1, 2), ErrorStatus::GEN_ERR);
     bench.sleep(ms(1000));
-    assert_eq!(bench.truth("1"), Power::On, "an error is no acknowledgement, and nothing is done");
+    assert_eq!(bench.true_power("1"), Power::On, "an error is no acknowledgement, and nothing is done");
     assert_eq!(faulty("error(no-such-object)").state(1), Ok(Value::NoSuchObject));
     assert_eq!(faulty("error(wrong-value)").version(Version::V1).order(1, 2), ErrorStatus::BAD_VALUE);
     let mut bench = faulty("error(commit-failed)@control,first=1");
@@ -168,7 +168,7 @@ fn faults_of_errors_with_a_body() {
         let answer = bench.set_all(&[(at(COMMAND, 1), Value::Integer(2))]);
         assert_eq!((answer.error, &answer.bindings[0].value), (ErrorStatus::GEN_ERR, &Value::Integer(2)));
         bench.sleep(ms(1000));
-        assert_eq!(bench.truth("1"), Power::On, "nothing is done");
+        assert_eq!(bench.true_power("1"), Power::On, "nothing is done");
     }
     let mut old = faulty("error-with-body(wrong-value)").version(Version::V1);
     assert_eq!(old.ask(PduKind::Get, &[at(STATUS, 1)]).error, ErrorStatus::BAD_VALUE);
@@ -254,7 +254,7 @@ fn faults_of_answers_that_end_early_or_go_on() {
     let mut bench = faulty("short(1) + longer(3)");
     assert_eq!(bench.order(1, 2), ErrorStatus::NO_ERROR);
     bench.sleep(ms(1000));
-    assert_eq!(bench.truth("1"), Power::Off, "its act is done");
+    assert_eq!(bench.true_power("1"), Power::Off, "its act is done");
 }
 
 /// The checkers read plug 1 from the wire, and take a number that is a documented code for that state.
@@ -319,7 +319,7 @@ fn faults_of_sessions_without_any() {
     let mut bench = faulty("close@control,first=1");
     assert_eq!(bench.send(set(at(COMMAND, 1), 2)), None);
     bench.sleep(ms(1000));
-    assert_eq!(bench.truth("1"), Power::On, "in place of answering");
+    assert_eq!(bench.true_power("1"), Power::On, "in place of answering");
     assert_eq!(bench.order(1, 2), ErrorStatus::NO_ERROR);
     for (phase, answered, done) in
         [("before", false, Power::On), ("during", false, Power::Off), ("after", true, Power::Off)]
@@ -327,7 +327,7 @@ fn faults_of_sessions_without_any() {
         let mut bench = faulty(&format!("bmc-reset({phase},20s)@off,first=1"));
         assert_eq!(bench.send(set(at(COMMAND, 1), 2)).is_some(), answered, "{phase}");
         bench.sleep(ms(15_000));
-        assert_eq!(bench.truth("1"), done, "{phase}");
+        assert_eq!(bench.true_power("1"), done, "{phase}");
         assert_eq!(bench.send(get(at(STATUS, 1))), None, "{phase}");
         bench.sleep(ms(6_000));
         assert!(bench.send(get(at(STATUS, 1))).is_some(), "{phase}");
@@ -466,7 +466,7 @@ source = "this test"
     assert_eq!(bench.order(1, 2), ErrorStatus::RESOURCE_UNAVAILABLE);
     assert_eq!(bench.order(2, 2), ErrorStatus::NO_ERROR, "of another plug nothing was ordered on");
     bench.sleep(ms(3000));
-    assert_eq!(bench.truth("1"), Power::On);
+    assert_eq!(bench.true_power("1"), Power::On);
     assert_eq!(bench.order(1, 2), ErrorStatus::NO_ERROR);
 
     bench.order(5, 2);
@@ -480,13 +480,13 @@ source = "this test"
 
     assert_eq!(bench.order(8, 2), ErrorStatus::NO_ERROR);
     bench.sleep(ms(1000));
-    assert_eq!(bench.truth("8"), Power::On);
+    assert_eq!(bench.true_power("8"), Power::On);
     assert_eq!(bench.send(get(oid(SYS_CONTACT))), None);
     assert_eq!(bench.order(9, 3), ErrorStatus::NO_ERROR);
     bench.sleep(ms(3999));
-    assert_eq!(bench.truth("9"), Power::On);
+    assert_eq!(bench.true_power("9"), Power::On);
     bench.sleep(ms(10_000));
-    assert_eq!(bench.truth("9"), Power::Off, "it does not come back");
+    assert_eq!(bench.true_power("9"), Power::Off, "it does not come back");
     let rule = bench.device.requests().iter().rev().find_map(|entry| entry.effect.clone()).unwrap();
     assert!(rule.starts_with("rule at line "), "{rule}");
 }

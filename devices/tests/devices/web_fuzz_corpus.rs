@@ -38,7 +38,7 @@ fn synthesised() -> Vec<(String, Vec<u8>)> {
         (1, "broken", "GET  / HTTP/9\r\nContent-Length: -1\r\n: \r\n\r\n\0\u{7f}".to_owned()),
     ];
     let input =
-        |(device, name, said): (u8, &str, String)| (name.to_owned(), [&[device], said.as_bytes()].concat());
+        |(device, name, text): (u8, &str, String)| (name.to_owned(), [&[device], text.as_bytes()].concat());
     files.into_iter().map(input).collect()
 }
 
@@ -47,9 +47,9 @@ corpus::corpus_tests!("web", synthesised, take);
 #[test]
 fn the_corpus_gets_behind_the_login() {
     for (name, bytes) in synthesised() {
-        let said = String::from_utf8_lossy(&send_input(&bytes)).into_owned();
+        let text = String::from_utf8_lossy(&send_input(&bytes)).into_owned();
         let is_served =
-            said.starts_with("HTTP/1.1 2") || said.contains("HOST_POWER=") || said.contains("LNX4");
-        assert_eq!(is_served, !["chunks", "broken"].contains(&name.as_str()), "{name}: {said}");
+            text.starts_with("HTTP/1.1 2") || text.contains("HOST_POWER=") || text.contains("LNX4");
+        assert_eq!(is_served, !["chunks", "broken"].contains(&name.as_str()), "{name}: {text}");
     }
 }

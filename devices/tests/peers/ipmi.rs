@@ -350,7 +350,7 @@ fn nodes_behind_the_bmc_are_reached_by_bridging() {
 #[test]
 fn a_login_that_fails_late_says_why() {
     for (step, message) in [("rakp-1", "RAKP 2 message"), ("rakp-3", "RAKP 4 message")] {
-        for (status, said) in [
+        for (status, expected) in [
             (0x01, "insufficient resources for session"),
             (0x02, "invalid session ID"),
             (0x09, "invalid role"),
@@ -363,7 +363,7 @@ fn a_login_that_fails_late_says_why() {
             let bench = ServedBmc::from_device(described(&support::toml(&rule)));
             let ask = || bench.ipmitool(&["-I", "lanplus", "-C", "3", "-R", "1", "-v"], &["power", "status"]);
             let (exit, text) = ask();
-            let wanted = format!("{message} indicates an error : {said}");
+            let wanted = format!("{message} indicates an error : {expected}");
             assert!(exit != 0 && text.contains(&wanted), "wanted `{wanted}`:\n{text}");
             assert_output(ask(), "Chassis Power is on");
         }

@@ -38,7 +38,7 @@ fn fence_apc(served: &BoundEndpoint, carrier: ConsoleCarrier, action: &str) -> (
 }
 
 #[test]
-fn fence_apc_is_taped_and_its_tape_replayed() {
+fn fence_apc_is_recorded_and_replayed() {
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("../transcripts/corpus");
     let mut spec = (*corpus::find(&root, "apc/rpdu-cli").unwrap_or_else(|error| panic!("{error}"))).clone();
     (spec.plant.timing.off, spec.plant.timing.on) = (Duration::ZERO, Duration::ZERO);
@@ -56,16 +56,16 @@ fn fence_apc_is_taped_and_its_tape_replayed() {
         assert_eq!(recorded.0, Some(0), "{}", recorded.1);
         let mut events =
             vec![TranscriptEvent::mark(Duration::ZERO, 0, ActionMark::begin("off", Some("3".to_owned())))];
-        let said = served.with(|device, _| device.take_events());
-        let end = said.last().map_or(Duration::ZERO, |event| event.at);
-        events.extend(said);
+        let new_events = served.with(|device, _| device.take_events());
+        let end = new_events.last().map_or(Duration::ZERO, |event| event.at);
+        events.extend(new_events);
         events.push(TranscriptEvent::mark(end, 0, ActionMark::end("off", Some("3".to_owned()), Some(0))));
         let device = DeviceIdentity::new("APC", "test");
         let header =
             TranscriptHeader::new(device, LinkInfo::new(carrier.name(), "tcp", Some(carrier.port())));
-        let tape = Transcript { header, events };
+        let recording = Transcript { header, events };
 
-        let replay = DeviceSpec::from_transcript(tape.clone()).unwrap();
+        let replay = DeviceSpec::from_transcript(recording.clone()).unwrap();
         let again = start(&replay, 0);
         assert_eq!(fence_apc(&again, carrier, "off"), recorded, "{}", carrier.name());
         let (divergences, power) =
@@ -81,7 +81,7 @@ fn fence_apc_is_taped_and_its_tape_replayed() {
             divergences.first().is_some_and(|divergence| divergence.came == "`olOn 3`"),
             "{divergences:?}"
         );
-        let lines: Vec<String> = tape.canonical().lines().map(str::to_owned).collect();
+        let lines: Vec<String> = recording.canonical().lines().map(str::to_owned).collect();
         let line =
             divergences.first().and_then(|divergence| divergence.line).map(|line| lines[line - 1].clone());
         assert!(line.is_none_or(|line| line.contains(r#""from":"agent""#)), "{divergences:?}");

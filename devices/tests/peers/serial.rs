@@ -107,12 +107,12 @@ fn socat_writes_and_reads() {
         .expect("Debian's package socat has it");
     socat.stdin.as_mut().unwrap().write_all(b"\rlab\rfencelab\roff 1\rstatus 1\r").unwrap();
     // The input stays open until the answer is there, because socat ends soon after its input.
-    let mut heard = Vec::new();
+    let mut received = Vec::new();
     let mut byte = [0];
-    while !heard.ends_with(b"off 1\r\nok\r\n> status 1\r\n1 is OFF\r\n> ") {
+    while !received.ends_with(b"off 1\r\nok\r\n> status 1\r\n1 is OFF\r\n> ") {
         let read = socat.stdout.as_mut().unwrap().read_exact(&mut byte);
-        read.unwrap_or_else(|error| panic!("{error} after {}", heard.escape_ascii()));
-        heard.extend(byte);
+        read.unwrap_or_else(|error| panic!("{error} after {}", received.escape_ascii()));
+        received.extend(byte);
     }
     assert_eq!(socat.wait_with_output().unwrap().stdout, b"");
     assert_eq!(power(&device, "1"), Some(Power::Off));
@@ -148,7 +148,7 @@ print(say(b"off " + plug.encode() + b"\r", b"> "))
 print(say(b"quit\r", b"login: "))
 "#;
 
-const SAID: &str = "b'off 4\\r\\nok\\r\\n> '\nb'quit\\r\\nbye\\r\\nACME\\r\\nlogin: '\n";
+const EXPECTED_OUTPUT: &str = "b'off 4\\r\\nok\\r\\n> '\nb'quit\\r\\nbye\\r\\nACME\\r\\nlogin: '\n";
 
 #[test]
 fn pyserial_at_a_port() {
@@ -157,7 +157,7 @@ fn pyserial_at_a_port() {
     let _inside = runtime.enter();
     let pty = PtyEndpoint::share(&device, SERIAL).unwrap();
     for _ in 0..2 {
-        assert_eq!(python(DIALOGUE, &[&pty.path.display().to_string(), "4"]), SAID);
+        assert_eq!(python(DIALOGUE, &[&pty.path.display().to_string(), "4"]), EXPECTED_OUTPUT);
     }
     assert_eq!(power(&device, "4"), Some(Power::Off));
 }
@@ -170,7 +170,7 @@ fn pyserial_at_a_port_server() {
     let served = BoundEndpoint::share(&device, PORT_SERVER, SocketAddr::from(([127, 0, 0, 1], 0))).unwrap();
     let place = format!("rfc2217://{}", served.address);
     for _ in 0..2 {
-        assert_eq!(python(DIALOGUE, &[&place, "4"]), SAID);
+        assert_eq!(python(DIALOGUE, &[&place, "4"]), EXPECTED_OUTPUT);
     }
     assert_eq!(power(&device, "4"), Some(Power::Off));
     // Checks the settings, the modem lines, and the noise at the wrong speed.

@@ -279,11 +279,11 @@ fn a_rack_is_told_apart_by_community_or_context() {
         run(rack.address, "snmpset", &["-v", "1", "-c", "fencelab@2"], &[&format!("{COMMAND}.5"), "i", "2"]),
         "INTEGER",
     );
-    let truth = |rack: &SharedSocket, index: usize| {
+    let true_power = |rack: &SharedSocket, index: usize| {
         rack.devices[index].with(|device, now| device.plant().power_at("5", now + ms(2000)))
     };
     assert_eq!(
-        [0, 1, 2, 3].map(|index| truth(&rack, index)),
+        [0, 1, 2, 3].map(|index| true_power(&rack, index)),
         [Power::On, Power::Off, Power::Off, Power::On].map(Some)
     );
 
@@ -294,7 +294,7 @@ fn a_rack_is_told_apart_by_community_or_context() {
     assert_failure(run(rack.address, "snmpget", &login("9"), &[&state]), "Bad context");
     assert_output(run(rack.address, "snmpset", &login("4"), &[&format!("{COMMAND}.5"), "i", "2"]), "INTEGER");
     assert_eq!(
-        [0, 1, 2, 3].map(|index| truth(&rack, index)),
+        [0, 1, 2, 3].map(|index| true_power(&rack, index)),
         [Power::On, Power::On, Power::Off, Power::Off].map(Some)
     );
     let twins = vec![devices().remove(0), devices().remove(0)];
@@ -323,8 +323,8 @@ fn the_own_wire_is_recorded_in_the_clear() {
     assert_output(bench.run("snmpget", V3, &[&format!("{STATUS}.4")]), "INTEGER: 2");
     let events = bench.served.with(|device, _| device.take_events());
     let claims = pdu(USERS, "").claims(&events);
-    let said: Vec<_> = claims.iter().map(|claim| (claim.plug.as_str(), claim.power)).collect();
-    assert_eq!(said, [("4", Some(Power::Off))]);
+    let reported: Vec<_> = claims.iter().map(|claim| (claim.plug.as_str(), claim.power)).collect();
+    assert_eq!(reported, [("4", Some(Power::Off))]);
     let _ = Value::Null;
 }
 

@@ -140,8 +140,8 @@ fn a_plug_is_switched_off_and_exit_ends_the_session() {
     assert_eq!(lab.sessions(), 1);
     terminal.send_line("exit").unwrap();
     wait_for(&mut terminal, "Bye.");
-    let (said, code) = end(&mut terminal);
-    assert_eq!(code, 0, "{said}");
+    let (output, code) = end(&mut terminal);
+    assert_eq!(code, 0, "{output}");
     assert_eq!(lab.sessions(), 0);
 }
 
@@ -182,28 +182,28 @@ impl SshBench {
 fn a_single_command_is_carried_out_and_has_an_exit_status() {
     let lab = SshBench::from_spec(corpus_spec("libvirt/virsh"));
     let run = |command: &[&str]| run_to_end(lab.alone(command), "");
-    let said = |text: &str, code| (text.to_owned(), String::new(), code);
-    assert_eq!(run(&["virsh destroy vm3"]), said("Domain vm3 destroyed\n\n", 0));
+    let output = |text: &str, code| (text.to_owned(), String::new(), code);
+    assert_eq!(run(&["virsh destroy vm3"]), output("Domain vm3 destroyed\n\n", 0));
     assert_eq!([2, 3, 4].map(|plug| lab.power(plug)), [Power::On, Power::Off, Power::On]);
-    assert_eq!(run(&["sh", "-c", "'virsh domstate vm3'"]), said("shut off\n\n", 0));
+    assert_eq!(run(&["sh", "-c", "'virsh domstate vm3'"]), output("shut off\n\n", 0));
     assert_eq!(run(&["virsh domstate vm99"]).2, 1);
     let unknown = (String::new(), "bash: ipmitool: command not found\n".to_owned(), 127);
     assert_eq!(run(&["ipmitool chassis power off"]), unknown);
     assert_eq!(
         run(&["virsh destroy vm4 >/dev/null && sleep 0; virsh domstate vm4"]),
-        said("shut off\n\n", 0)
+        output("shut off\n\n", 0)
     );
-    assert_eq!(run(&["virsh destroy vm99 &>/dev/null && virsh destroy vm2 || false"]), said("", 1));
+    assert_eq!(run(&["virsh destroy vm99 &>/dev/null && virsh destroy vm2 || false"]), output("", 1));
     assert_eq!([2, 4].map(|plug| lab.power(plug)), [Power::On, Power::Off]);
-    assert_eq!(run(&["hostname"]), said("virthost\n", 0));
+    assert_eq!(run(&["hostname"]), output("virthost\n", 0));
     assert_eq!(lab.sessions(), 0);
 }
 
 #[test]
-fn what_is_due_is_said_after_the_end_of_the_input() {
+fn what_is_due_is_sent_after_the_end_of_the_input() {
     let lab = SshBench::from_spec(corpus_spec("libvirt/virsh"));
-    let (said, _, code) = run_to_end(lab.alone(&[]), "virsh destroy vm3\nvirsh domstate vm3\n");
-    assert!(said.contains("Domain vm3 destroyed") && said.contains("shut off"), "{said}");
+    let (output, _, code) = run_to_end(lab.alone(&[]), "virsh destroy vm3\nvirsh domstate vm3\n");
+    assert!(output.contains("Domain vm3 destroyed") && output.contains("shut off"), "{output}");
     assert_eq!((code, lab.power(3)), (0, Power::Off));
 }
 
@@ -242,9 +242,9 @@ fn a_wrong_password_is_refused_and_the_third_one_ends_the_connection() {
         if way == "password" {
             answer(&mut terminal, "fencelab");
         }
-        let (said, code) = end(&mut terminal);
-        assert_eq!(code, 255, "{said}");
-        assert!(said.contains("Too many authentication attempts"), "{said}");
+        let (output, code) = end(&mut terminal);
+        assert_eq!(code, 255, "{output}");
+        assert!(output.contains("Too many authentication attempts"), "{output}");
     }
     let mut terminal = lab.ssh(
         &["-l", "nobody", "-o", "NumberOfPasswordPrompts=1", "-o", "PreferredAuthentications=password"],
@@ -300,8 +300,8 @@ fn clients_of_any_age_find_common_ground() {
         let options: Vec<&str> = options.iter().flat_map(|option| ["-o", option.as_str()]).collect();
         let mut terminal = lab.log_in(&options);
         terminal.send_line("exit").unwrap();
-        let (said, code) = end(&mut terminal);
-        assert_eq!(code, 0, "{kex} {key} {cipher} {mac}: {said}");
+        let (output, code) = end(&mut terminal);
+        assert_eq!(code, 0, "{kex} {key} {cipher} {mac}: {output}");
     }
 }
 
@@ -319,7 +319,7 @@ fn a_client_that_leaves_frees_its_line() {
 }
 
 #[test]
-fn one_too_many_is_told_so() {
+fn one_too_many_is_refused_with_a_reason() {
     let lab = SshBench::new();
     let _first = lab.log_in(&[]);
     let mut second = lab.ssh(&[], &[]);
@@ -337,9 +337,9 @@ fn a_connection_is_one_line() {
     let mut master = lab.log_in(&["-M", "-S", path]);
     let second =
         lab.command(&["-S", path, "-o", "BatchMode=yes"], &[]).stdin(Stdio::null()).output().unwrap();
-    let said = String::from_utf8_lossy(&second.stderr).into_owned();
-    assert_eq!(second.status.code(), Some(255), "{said}");
-    assert!(said.contains("open failed") || said.contains("refused"), "{said}");
+    let output = String::from_utf8_lossy(&second.stderr).into_owned();
+    assert_eq!(second.status.code(), Some(255), "{output}");
+    assert!(output.contains("open failed") || output.contains("refused"), "{output}");
     master.send_line("olOff 2").unwrap();
     wait_for(&mut master, "E000: Success");
 }
@@ -353,8 +353,8 @@ fn the_end_of_the_face_ends_its_sessions() {
     let SshBench { served, home: _home, runtime: _runtime } = lab;
     let address = served.address;
     drop(served);
-    let said = terminal.exp_eof().unwrap();
-    assert!(said.contains("closed"), "{said}");
+    let output = terminal.exp_eof().unwrap();
+    assert!(output.contains("closed"), "{output}");
     assert!(TcpStream::connect(address).is_err());
     let begin = Instant::now();
     while device.with(|device, _| device.sessions()) > 0 {
@@ -377,10 +377,10 @@ fn one_device_is_reached_in_several_ways() {
     let mut plain = TcpStream::connect(served.address).unwrap();
     plain.set_read_timeout(Some(HANG_LIMIT)).unwrap();
     plain.write_all(b"lab\r\nfencelab\r\nolStatus 3\r\nexit\r\n").unwrap();
-    let mut said = Vec::new();
-    plain.read_to_end(&mut said).unwrap();
-    let said = String::from_utf8_lossy(&said).into_owned();
-    assert!(said.contains("3: Outlet 3: Off") && said.contains("Bye."), "{said}");
+    let mut output = Vec::new();
+    plain.read_to_end(&mut output).unwrap();
+    let output = String::from_utf8_lossy(&output).into_owned();
+    assert!(output.contains("3: Outlet 3: Off") && output.contains("Bye."), "{output}");
 }
 
 #[test]
@@ -408,9 +408,9 @@ fn strangers_keep_nobody_out() {
     // The oldest was disconnected long before its timeout.
     let mut oldest = &strangers[1];
     oldest.set_read_timeout(Some(HANG_LIMIT)).unwrap();
-    let mut said = Vec::new();
-    oldest.read_to_end(&mut said).unwrap();
-    assert_eq!(said, b"SSH-2.0-fencelab\r\n");
+    let mut output = Vec::new();
+    oldest.read_to_end(&mut output).unwrap();
+    assert_eq!(output, b"SSH-2.0-fencelab\r\n");
 }
 
 #[test]

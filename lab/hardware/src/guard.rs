@@ -105,12 +105,12 @@ impl Guard {
     /// The guard cannot decode the protocol, or cannot open a socket.
     pub fn start(real: &RealDevice, permit: SwitchPermit, faults: Vec<Fault>) -> io::Result<Self> {
         let face = &real.spec.faces[0];
-        let screen = Arc::clone(face).screen(&real.spec.plant, &real.login);
-        let screen = screen.ok_or_else(|| {
+        let classifier = Arc::clone(face).classifier(&real.spec.plant, &real.login);
+        let classifier = classifier.ok_or_else(|| {
             io::Error::other(format!("the guard cannot read {} with this login", face.protocol()))
         })?;
         let device = DeviceHandle::new(Device::new(Arc::clone(&real.spec), &real.login.credentials(), 0));
-        let relay = GuardRelay::new(real, screen, permit, device.clone());
+        let relay = GuardRelay::new(real, classifier, permit, device.clone());
         device.with(|device, _| {
             device.replace_face(0, Box::new(RelayEndpoint(Arc::downgrade(&relay))));
             device.set_faults(faults);

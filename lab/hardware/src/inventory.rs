@@ -148,7 +148,8 @@ impl NodeOutlet {
     /// each other's orders.
     fn shared_value(&self) -> Option<(String, String)> {
         let RealDevice { spec, login, .. } = &*self.device;
-        let plugs = Arc::clone(&spec.faces[0]).screen(&spec.plant, login)?.plugs_sharing_a_value(self.index);
+        let plugs =
+            Arc::clone(&spec.faces[0]).classifier(&spec.plant, login)?.plugs_sharing_a_value(self.index);
         let [first, _, ..] = plugs[..] else { return None };
         let key = Self { index: first, ..self.clone() }.key();
         Some((format!("{key}.value"), format!("the value that holds {self} and its neighbours")))

@@ -223,7 +223,7 @@ const LAYERS: [&[&str]; 5] = [
         "rule",
         "shape",
     ],
-    &["face", "replay", "screen", "spec"],
+    &["classifier", "face", "replay", "spec"],
     &["fixed", "interpreter"],
     &["protocol"],
     &["corpus", "device", "load"],

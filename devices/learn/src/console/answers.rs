@@ -27,7 +27,7 @@ pub(super) struct AnswerSet<'a> {
 /// The recorded answers to one command at one prompt, and the template that explains them.
 pub(super) struct CommandAnswer<'a> {
     pub(super) first: &'a ClassifiedStep<'a>,
-    said: Vec<(&'a ClassifiedStep<'a>, KnownPowers)>,
+    uses: Vec<(&'a ClassifiedStep<'a>, KnownPowers)>,
     pub(super) parts: Vec<AnswerPart>,
     /// The line of an answer that the template does not explain.
     pub(super) unexplained: Option<EvidenceLine>,
@@ -35,11 +35,11 @@ pub(super) struct CommandAnswer<'a> {
 
 impl<'a> CommandAnswer<'a> {
     fn text(typed: &ClassifiedStep<'a>) -> &'a str {
-        if typed.step.ends { &typed.step.said } else { typed.step.text() }
+        if typed.step.ends { &typed.step.output } else { typed.step.text() }
     }
 
     fn instances(&self) -> Vec<AnswerSample<'_>> {
-        self.said
+        self.uses
             .iter()
             .map(|(typed, powers)| AnswerSample::new(typed.plug.as_deref(), powers, Self::text(typed)))
             .collect()
@@ -47,7 +47,7 @@ impl<'a> CommandAnswer<'a> {
 
     /// Returns whether the command has no output.
     pub(super) fn is_empty(&self) -> bool {
-        self.said.iter().all(|(typed, _)| Self::text(typed).is_empty())
+        self.uses.iter().all(|(typed, _)| Self::text(typed).is_empty())
     }
 }
 
@@ -64,10 +64,10 @@ impl<'a> AnswerSet<'a> {
             let next = all.len();
             let place = *places.entry((typed.at, typed.pattern.as_str())).or_insert(next);
             match all.get_mut(place) {
-                Some(answer) => answer.said.push((typed, known)),
+                Some(answer) => answer.uses.push((typed, known)),
                 None => all.push(CommandAnswer {
                     first: typed,
-                    said: vec![(typed, known)],
+                    uses: vec![(typed, known)],
                     parts: Vec::new(),
                     unexplained: None,
                 }),
@@ -77,7 +77,7 @@ impl<'a> AnswerSet<'a> {
             let instances = answer.instances();
             let (parts, wrong) = explain(&instances, steps.single);
             let place =
-                wrong.and_then(|wrong| answer.said.get(wrong)).map(|(typed, _)| typed.step.place.clone());
+                wrong.and_then(|wrong| answer.uses.get(wrong)).map(|(typed, _)| typed.step.place.clone());
             (answer.parts, answer.unexplained) = (parts, place);
         }
         let welcome = read.visits.iter().map(|visit| {
@@ -199,7 +199,7 @@ impl<'a> AnswerSet<'a> {
         let names: Vec<&String> = self.listed.iter().map(|(name, _)| name).collect();
         for answer in &mut self.all {
             let lines: Vec<(Option<usize>, Option<Power>, Vec<&str>)> = answer
-                .said
+                .uses
                 .iter()
                 .map(|(typed, powers)| {
                     let plug = typed.plug.as_ref();
@@ -234,8 +234,8 @@ impl<'a> AnswerSet<'a> {
         notes: &mut Vec<LearnNote>,
     ) -> Vec<(String, Power)> {
         let start = |plug: &String| {
-            let said = self.all.iter().flat_map(|answer| &answer.said);
-            let earliest = said
+            let uses = self.all.iter().flat_map(|answer| &answer.uses);
+            let earliest = uses
                 .filter(|(_, powers)| powers.contains_key(plug))
                 .min_by_key(|(typed, _)| (typed.file, typed.step.place.line));
             earliest.and_then(|(_, powers)| powers.get(plug)).copied()
@@ -256,36 +256,36 @@ impl<'a> AnswerSet<'a> {
             (answer.first.at, &answer.first.pattern) == (typed.at, &typed.pattern)
         };
         let answer = self.all.iter().find(same)?;
-        let text = if typed.step.ends { typed.step.said.as_str() } else { typed.step.text() };
+        let text = if typed.step.ends { typed.step.output.as_str() } else { typed.step.text() };
         let lines: Vec<&str> = text.split_inclusive('\n').collect();
         let place = self.listed.iter().position(|(name, _)| name == plug);
         let own = typed.plug.as_deref() == Some(plug);
         let mut at = 0;
         for part in &answer.parts {
-            let told = match part {
+            let shown = match part {
                 AnswerPart::Line(line) if own => {
-                    lines.get(at).and_then(|said| template::extract_power(line, plug, said))
+                    lines.get(at).and_then(|output| template::extract_power(line, plug, output))
                 }
                 AnswerPart::Row(table) if own => {
                     let table = self.tables.get(*table)?;
-                    lines.get(at).and_then(|said| {
-                        Some(normalize_power(table.power_word(place?, said)?, &table.on, &table.off))
+                    lines.get(at).and_then(|output| {
+                        Some(normalize_power(table.power_word(place?, output)?, &table.on, &table.off))
                     })
                 }
                 AnswerPart::Rows(table) => {
                     let table = self.tables.get(*table)?;
                     let row = place.filter(|place| table.plugs.contains(place));
-                    let said = row.and_then(|row| lines.get(at + row - table.plugs.start));
+                    let output = row.and_then(|row| lines.get(at + row - table.plugs.start));
                     at += table.plugs.len() - 1;
-                    row.zip(said).and_then(|(row, said)| {
-                        Some(normalize_power(table.power_word(row, said)?, &table.on, &table.off))
+                    row.zip(output).and_then(|(row, output)| {
+                        Some(normalize_power(table.power_word(row, output)?, &table.on, &table.off))
                     })
                 }
                 AnswerPart::Line(_) | AnswerPart::Row(_) => None,
             };
             at += 1;
-            if told.is_some() {
-                return told;
+            if shown.is_some() {
+                return shown;
             }
         }
         None
@@ -293,13 +293,13 @@ impl<'a> AnswerSet<'a> {
 
     /// Returns the lines of the recordings that show power.
     pub(super) fn witnesses(&self) -> impl Iterator<Item = &EvidenceLine> {
-        let tells = |part: &AnswerPart| match part {
+        let shows_power = |part: &AnswerPart| match part {
             AnswerPart::Line(line) => line.iter().any(|piece| matches!(piece, TemplatePiece::Power { .. })),
             AnswerPart::Rows(_) | AnswerPart::Row(_) => true,
         };
         self.all
             .iter()
-            .filter(move |answer| answer.parts.iter().any(tells))
+            .filter(move |answer| answer.parts.iter().any(shows_power))
             .map(|answer| &answer.first.step.place)
     }
 

@@ -79,12 +79,12 @@ impl ConsoleVerifier<'_> {
             self.device.handle(self.now, face, peer, &bytes);
             // Output that has not arrived when the next line is typed counts as too late.
             let until = steps.get(index + 1).map_or(self.now, |next| next.at.max(self.now));
-            let said = self.take_text(face, until);
-            let said = if self.read.manner.echo { without_echo(step, &said) } else { said };
+            let output = self.take_text(face, until);
+            let output = if self.read.manner.echo { without_echo(step, &output) } else { output };
             // It is chance whether a goodbye arrives when the agent disconnects at once.
             let is_last = index + 1 == steps.len() && !step.ends;
-            let heard = if is_last && said.starts_with(&step.said) { &step.said } else { &said };
-            self.compare(&step.place, &step.typed, &step.said, heard);
+            let compared = if is_last && output.starts_with(&step.output) { &step.output } else { &output };
+            self.compare(&step.place, &step.typed, &step.output, compared);
         }
         self.device.handle(self.now, face, peer, &[]);
     }
@@ -130,10 +130,10 @@ impl ConsoleVerifier<'_> {
 }
 
 /// Removes the echo from an answer, or the mask characters after a password.
-fn without_echo(step: &DialogueStep, said: &str) -> String {
+fn without_echo(step: &DialogueStep, output: &str) -> String {
     if step.typed == PLACEHOLDER {
-        return said.split_once('\n').map_or(said, |(_, rest)| rest).to_owned();
+        return output.split_once('\n').map_or(output, |(_, rest)| rest).to_owned();
     }
     let echo = format!("{}\n", step.typed);
-    said.strip_prefix(&echo).unwrap_or(said).to_owned()
+    output.strip_prefix(&echo).unwrap_or(output).to_owned()
 }

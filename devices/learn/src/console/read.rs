@@ -55,7 +55,7 @@ pub(super) struct DialogueStep {
     /// The line, or the control character.
     pub(super) typed: String,
     /// The answer, without the echo.
-    pub(super) said: String,
+    pub(super) output: String,
     /// The character that was echoed for each character of a password.
     pub(super) mask: Option<char>,
     /// Whether the device disconnected.
@@ -65,18 +65,18 @@ pub(super) struct DialogueStep {
 impl DialogueStep {
     /// Returns the answer without its last line, which is the prompt.
     pub(super) fn text(&self) -> &str {
-        split(&self.said).0
+        split(&self.output).0
     }
 
     /// Returns the prompt: the unfinished last line of the answer.
     pub(super) fn prompt(&self) -> &str {
-        split(&self.said).1
+        split(&self.output).1
     }
 }
 
 /// Splits output into its complete lines and the unfinished last one.
-pub(super) fn split(said: &str) -> (&str, &str) {
-    said.rfind('\n').and_then(|end| said.split_at_checked(end + 1)).unwrap_or(("", said))
+pub(super) fn split(output: &str) -> (&str, &str) {
+    output.rfind('\n').and_then(|end| output.split_at_checked(end + 1)).unwrap_or(("", output))
 }
 
 /// Reads all transcripts.
@@ -105,7 +105,7 @@ pub(super) fn read(transcripts: &[NamedTranscript]) -> Result<ConsoleEvidence, L
     for visit in &mut read.visits {
         visit.greeting = visit.greeting.replace(eol, "\n");
         for step in visit.login.iter_mut().chain(&mut visit.steps) {
-            step.said = step.said.replace(eol, "\n");
+            step.output = step.output.replace(eol, "\n");
             if echo {
                 unecho(step);
             }
@@ -121,18 +121,18 @@ pub(super) fn read(transcripts: &[NamedTranscript]) -> Result<ConsoleEvidence, L
 fn unecho(step: &mut DialogueStep) {
     let echo = format!("{}\n", step.typed);
     if step.typed == PLACEHOLDER
-        && let Some((masks, rest)) = step.said.split_once('\n')
+        && let Some((masks, rest)) = step.output.split_once('\n')
         && let Some(mask) = masks.chars().next()
         && masks.chars().all(|c| c == mask)
     {
         step.mask = Some(mask);
-        step.said = rest.to_owned();
-    } else if let Some(rest) = step.said.strip_prefix(&echo) {
-        step.said = rest.to_owned();
+        step.output = rest.to_owned();
+    } else if let Some(rest) = step.output.strip_prefix(&echo) {
+        step.output = rest.to_owned();
     } else if step.typed == PLACEHOLDER
-        && let Some(rest) = step.said.strip_prefix('\n')
+        && let Some(rest) = step.output.strip_prefix('\n')
     {
-        step.said = rest.to_owned();
+        step.output = rest.to_owned();
     }
 }
 
@@ -141,11 +141,11 @@ const ENDS: [&str; 4] = ["\r\r\n", "\r\n", "\n\r", "\n"];
 
 fn detect_line_style(visits: &[ParsedSession]) -> LineStyle {
     let all = || visits.iter().flat_map(|visit| &visit.steps);
-    let count = |end: &str| all().map(|step| step.said.matches(end).count()).sum::<usize>();
+    let count = |end: &str| all().map(|step| step.output.matches(end).count()).sum::<usize>();
     // The line ending is the one that nearly all lines have.
     let eol = ENDS.into_iter().find(|end| 10 * count(end) >= 9 * count("\n")).unwrap_or("\n");
-    let lines = || all().filter(|step| !step.typed.is_empty() && !step.said.is_empty());
-    let echoed = lines().filter(|step| step.said.starts_with(&format!("{}{eol}", step.typed)));
+    let lines = || all().filter(|step| !step.typed.is_empty() && !step.output.is_empty());
+    let echoed = lines().filter(|step| step.output.starts_with(&format!("{}{eol}", step.typed)));
     LineStyle { eol, echo: 2 * echoed.count() > lines().count() }
 }
 
@@ -157,10 +157,10 @@ fn visit(
     session: &ConsoleRecording,
 ) -> ParsedSession {
     let place = |line: usize| EvidenceLine { file: Arc::clone(name), line };
-    let said = |from: usize, to: usize| -> String {
-        let before = |stroke: usize| session.said.partition_point(|said| said.after < stroke);
-        let here = session.said.get(before(from)..before(to)).unwrap_or_default();
-        here.iter().map(|said| String::from_utf8_lossy(&said.bytes)).collect()
+    let text_between = |from: usize, to: usize| -> String {
+        let before = |stroke: usize| session.outputs.partition_point(|output| output.after < stroke);
+        let here = session.outputs.get(before(from)..before(to)).unwrap_or_default();
+        here.iter().map(|output| String::from_utf8_lossy(&output.bytes)).collect()
     };
     let mut steps = Vec::new();
     let mut from = 0;
@@ -180,7 +180,7 @@ fn visit(
             at: stroke.at,
             act: lines.act(stroke.line),
             typed,
-            said: said(from + 1, next + 1),
+            output: text_between(from + 1, next + 1),
             mask: None,
             ends,
         });
@@ -194,5 +194,12 @@ fn visit(
     });
     let rest = steps.split_off(login);
     let opened = session.strokes.first().map_or(1, |stroke| stroke.line);
-    ParsedSession { file, carrier, opened: place(opened), greeting: said(0, 1), login: steps, steps: rest }
+    ParsedSession {
+        file,
+        carrier,
+        opened: place(opened),
+        greeting: text_between(0, 1),
+        login: steps,
+        steps: rest,
+    }
 }

@@ -111,7 +111,8 @@ impl<'a> ClassifiedSteps<'a> {
             general.note(0, &title(step.text()).unwrap_or_default(), plug.as_deref());
         }
         for visit in &read.visits {
-            let (text, prompt) = visit.login.last().map_or(split(&visit.greeting), |step| split(&step.said));
+            let (text, prompt) =
+                visit.login.last().map_or(split(&visit.greeting), |step| split(&step.output));
             let mut screen = title(text).filter(|_| screens);
             let mut at = self.prompt(screen.clone(), prompt.to_owned());
             for step in &visit.steps {

@@ -86,13 +86,13 @@ pub(super) fn render(line: &LineTemplate, plug: &str, power: Option<Power>) -> S
 }
 
 /// Returns what a recorded line has in the place of the power, or `None` if the template has no power.
-pub(super) fn extract_power(line: &LineTemplate, plug: &str, said: &str) -> Option<String> {
+pub(super) fn extract_power(line: &LineTemplate, plug: &str, output: &str) -> Option<String> {
     let place = line.iter().position(|piece| matches!(piece, TemplatePiece::Power { .. }))?;
     let (before, rest) = line.split_at(place);
     let Some((TemplatePiece::Power { on, off }, behind)) = rest.split_first() else { return None };
     let before = render(&before.to_vec(), plug, None);
     let behind = render(&behind.to_vec(), plug, None);
-    let shown = said.strip_prefix(before.as_str())?.strip_suffix(behind.as_str())?;
+    let shown = output.strip_prefix(before.as_str())?.strip_suffix(behind.as_str())?;
     Some(crate::console::answers::normalize_power(shown, on, off))
 }
 
@@ -102,10 +102,10 @@ pub(super) fn line(lines: &[(AnswerSample<'_>, &str)]) -> (LineTemplate, bool) {
     let Some((first, text)) = lines.first() else { return (Vec::new(), true) };
     let literal = vec![TemplatePiece::Text((*text).to_owned())];
     let explains = |line: &LineTemplate| {
-        let tells = line.iter().any(|piece| matches!(piece, TemplatePiece::Power { .. }));
+        let shows_power = line.iter().any(|piece| matches!(piece, TemplatePiece::Power { .. }));
         lines.iter().all(|(instance, text)| {
             // While a plug is switching, its line may show anything.
-            (tells && instance.power().is_none())
+            (shows_power && instance.power().is_none())
                 || render(line, instance.plug.unwrap_or_default(), instance.power()) == *text
         })
     };

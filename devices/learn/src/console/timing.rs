@@ -32,7 +32,7 @@ pub(super) fn story(read: &ConsoleEvidence, steps: &ClassifiedSteps<'_>) -> Fiel
                 named: true,
                 wrote: wrote.into_iter().collect(),
                 accepted: true,
-                told: Vec::new(),
+                reported: Vec::new(),
             }
         });
         FieldRecording { acts: acts.iter().map(named).collect(), exchanges: exchanges.collect() }
@@ -53,7 +53,7 @@ pub(super) fn delay(
         for (exchange, typed) in recording.exchanges.iter_mut().zip(own) {
             let shown =
                 steps.plugs.iter().filter_map(|plug| Some((plug.clone(), answers.shows(typed, plug)?)));
-            exchange.told = shown.collect();
+            exchange.reported = shown.collect();
         }
     }
     let wanted = if power == Power::On { OrderEffect::On } else { OrderEffect::Off };

@@ -21,7 +21,7 @@ const PATIENCE: Duration = Duration::from_secs(5);
 /// The complete HTTP exchanges of one transcript.
 pub(crate) struct HttpRecording {
     /// The exchanges, in the order of their requests.
-    pub(crate) heard: Vec<ParsedExchange>,
+    pub(crate) exchanges: Vec<ParsedExchange>,
     /// The number of requests without a complete answer, or with masked content.
     pub(crate) missing: usize,
 }
@@ -39,7 +39,7 @@ impl HttpRecording {
         let file: Arc<str> = named.name.as_str().into();
         let exchanges = HttpScript::from_transcript(&named.transcript).exchanges;
         let count = exchanges.len();
-        let heard: Vec<ParsedExchange> = exchanges
+        let parsed: Vec<ParsedExchange> = exchanges
             .iter()
             .filter_map(|exchange| {
                 let (request, mut response) = exchange.parts()?;
@@ -52,7 +52,7 @@ impl HttpRecording {
                 Some(ParsedExchange { place, at: exchange.at, request, response })
             })
             .collect();
-        Self { missing: count - heard.len(), heard }
+        Self { missing: count - parsed.len(), exchanges: parsed }
     }
 }
 
@@ -84,11 +84,11 @@ impl HttpReplayClient {
     }
 
     /// Sends a recorded request at its recorded time, as the lab's user, over a new connection.
-    pub(crate) fn ask(&mut self, heard: &ParsedExchange) -> Option<Response> {
+    pub(crate) fn ask(&mut self, exchange: &ParsedExchange) -> Option<Response> {
         self.asked = self.asked.wrapping_add(1);
         let peer = SocketAddr::from(([192, 0, 2, 1], self.asked));
         let Credentials { user, password, .. } = Credentials::default();
-        let mut request = heard.request.clone();
+        let mut request = exchange.request.clone();
         for name in [
             "Authorization",
             "X-Auth-Token",
@@ -108,13 +108,13 @@ impl HttpReplayClient {
         request.headers.push("Host", "device");
         request.headers.push("Connection", "close");
         // The draft knows only the lab's login.
-        for (named, range) in values(&heard.request.body).into_iter().rev() {
+        for (named, range) in values(&exchange.request.body).into_iter().rev() {
             let own = if named == http::CredentialKind::User { &user } else { &password };
             request.body.splice(range, own.bytes());
         }
-        self.device.connect(heard.at, self.index, peer, None);
-        self.device.handle(heard.at, self.index, peer, &request.to_bytes());
-        let mut now = heard.at;
+        self.device.connect(exchange.at, self.index, peer, None);
+        self.device.handle(exchange.at, self.index, peer, &request.to_bytes());
+        let mut now = exchange.at;
         let mut responses = ResponseParser::default();
         loop {
             for output in self.device.take_output_for(now, self.index) {
@@ -126,7 +126,7 @@ impl HttpReplayClient {
             now = self
                 .device
                 .next_wake_for(self.index)
-                .filter(|wake| *wake > now && *wake <= heard.at + PATIENCE)?;
+                .filter(|wake| *wake > now && *wake <= exchange.at + PATIENCE)?;
         }
     }
 }

@@ -34,16 +34,16 @@ pub(super) fn tokens(mut text: &str) -> impl Iterator<Item = &str> {
     })
 }
 
-pub(super) fn content(heard: &ParsedExchange) -> &str {
-    std::str::from_utf8(&heard.response.body).unwrap_or_default()
+pub(super) fn content(exchange: &ParsedExchange) -> &str {
+    std::str::from_utf8(&exchange.response.body).unwrap_or_default()
 }
 
 /// Finds the last request whose answer changes, and returns the indexes of its first and its last occurrence.
-pub(super) fn change(heard: &[ParsedExchange]) -> Option<(usize, usize)> {
+pub(super) fn change(exchanges: &[ParsedExchange]) -> Option<(usize, usize)> {
     let first: HashMap<String, usize> =
-        heard.iter().enumerate().rev().map(|(at, it)| (line(&it.request), at)).collect();
-    let mut pairs = heard.iter().enumerate().rev().map(|(last, it)| (first[&line(&it.request)], last));
-    pairs.find(|(first, last)| content(&heard[*first]) != content(&heard[*last]))
+        exchanges.iter().enumerate().rev().map(|(at, it)| (line(&it.request), at)).collect();
+    let mut pairs = exchanges.iter().enumerate().rev().map(|(last, it)| (first[&line(&it.request)], last));
+    pairs.find(|(first, last)| content(&exchanges[*first]) != content(&exchanges[*last]))
 }
 
 /// Returns the plugs that were switched.
@@ -55,17 +55,17 @@ pub(super) fn find<'a>(
     let (first_act, _) = actions().next().ok_or(LearnError::NoMarks)?;
     // A request that different actions make is not an order. A reboot makes both orders.
     let mut made_by: HashMap<String, ActionGoal> = HashMap::new();
-    for (act, heard) in actions().filter(|(act, _)| act.wish != ActionGoal::Cycle) {
-        for heard in heard {
-            let known = made_by.entry(line(&heard.request)).or_insert(act.wish);
+    for (act, exchanges) in actions().filter(|(act, _)| act.wish != ActionGoal::Cycle) {
+        for exchange in exchanges {
+            let known = made_by.entry(line(&exchange.request)).or_insert(act.wish);
             *known = if *known == act.wish { act.wish } else { ActionGoal::Other };
         }
     }
     let mut plugs: Vec<HttpPlug<'_>> = Vec::new();
-    for (act, heard) in actions().filter(|(act, _)| act.has_succeeded()) {
-        let is_order = |heard: &ParsedExchange| made_by.get(&line(&heard.request)) == Some(&act.wish);
+    for (act, exchanges) in actions().filter(|(act, _)| act.has_succeeded()) {
+        let is_order = |exchange: &ParsedExchange| made_by.get(&line(&exchange.request)) == Some(&act.wish);
         let ActionGoal::Power(power) = act.wish else { continue };
-        let Some(new) = HttpPlug::from_action(plug_name(act), power, heard, is_order) else { continue };
+        let Some(new) = HttpPlug::from_action(plug_name(act), power, exchanges, is_order) else { continue };
         if let Some(known) = plugs.iter_mut().find(|known| known.name == new.name) {
             if known.orders.iter().all(|(known, ..)| *known != power) {
                 known.orders.extend(new.orders);
@@ -85,7 +85,7 @@ pub(super) fn find<'a>(
             );
             notes.push(
                 LearnNote::new(Certainty::Likely, "status", text)
-                    .with_evidence(new.status.map(|heard| &heard.place)),
+                    .with_evidence(new.status.map(|exchange| &exchange.place)),
             );
             plugs.push(new);
         }
@@ -102,15 +102,18 @@ impl<'a> HttpPlug<'a> {
     fn from_action(
         name: &'a str,
         power: Power,
-        heard: &'a [ParsedExchange],
+        exchanges: &'a [ParsedExchange],
         is_order: impl Fn(&ParsedExchange) -> bool,
     ) -> Option<Self> {
-        let (first, last) = change(heard)?;
-        let is_status = |other: &&ParsedExchange| line(&other.request) == line(&heard[first].request);
-        let candidates = heard[first..last].iter().filter(|other| !is_status(other) && is_order(other));
+        let (first, last) = change(exchanges)?;
+        let is_status = |other: &&ParsedExchange| line(&other.request) == line(&exchanges[first].request);
+        let candidates = exchanges[first..last].iter().filter(|other| !is_status(other) && is_order(other));
         let order = candidates.min_by_key(|order| order.request.method == "GET")?;
-        let status =
-            if power == Power::Off { [&heard[first], &heard[last]] } else { [&heard[last], &heard[first]] };
+        let status = if power == Power::Off {
+            [&exchanges[first], &exchanges[last]]
+        } else {
+            [&exchanges[last], &exchanges[first]]
+        };
         let differing = tokens(content(status[0]))
             .zip(tokens(content(status[1])))
             .enumerate()
@@ -119,7 +122,7 @@ impl<'a> HttpPlug<'a> {
         let (token, (on, off)) =
             differing.min_by_key(|(_, (on, _))| on.contains(|letter: char| letter.is_ascii_digit()))?;
         let mut delay = DelayBounds::default();
-        for look in heard.iter().filter(is_status).filter(|look| look.place.line > order.place.line) {
+        for look in exchanges.iter().filter(is_status).filter(|look| look.place.line > order.place.line) {
             let since = Some((look.at.saturating_sub(order.at), look.place.clone()));
             if tokens(content(look)).nth(token) == Some(if power == Power::On { on } else { off }) {
                 delay.within = since;

@@ -58,9 +58,9 @@ pub(super) fn tables(
         });
     }
     // The last answer counts, because a client may wait for a job to end.
-    for heard in recordings.iter().flat_map(|marked| marked.recording.heard.iter().rev()) {
-        if heard.response.status != 401 {
-            requests.add(heard, None, &answer_template(heard));
+    for exchange in recordings.iter().flat_map(|marked| marked.recording.exchanges.iter().rev()) {
+        if exchange.response.status != 401 {
+            requests.add(exchange, None, &answer_template(exchange));
         }
     }
     let [on, off] = plugs[0].words.map(quoted);
@@ -91,7 +91,7 @@ impl RequestTables {
     ) {
         let mut column = Vec::new();
         for plug in plugs {
-            let Some((heard, rest)) = of(plug) else {
+            let Some((exchange, rest)) = of(plug) else {
                 column.push(plug.name.to_owned());
                 continue;
             };
@@ -101,11 +101,11 @@ impl RequestTables {
                 .map(|it| line(&it.request))
                 .collect();
             let foreign: HashSet<&str> = others.iter().flat_map(|line| tokens(line)).collect();
-            let own = line(&heard.request);
+            let own = line(&exchange.request);
             let id = tokens(&own)
                 .filter(|token| *token == plug.name || !others.is_empty() && !foreign.contains(token));
             let id = id.min_by_key(|token| *token != plug.name);
-            self.add(heard, id, &format!("name = \"{kind}\"\n{rest}"));
+            self.add(exchange, id, &format!("name = \"{kind}\"\n{rest}"));
             column.push(id.unwrap_or(plug.name).to_owned());
         }
         if column.iter().ne(plugs.iter().map(|plug| plug.name)) {
@@ -114,14 +114,14 @@ impl RequestTables {
     }
 
     /// Adds a request unless it is known. `plug` is the token in it that names a plug.
-    fn add(&mut self, heard: &ParsedExchange, plug: Option<&str>, rest: &str) {
-        let line = line(&heard.request);
+    fn add(&mut self, exchange: &ParsedExchange, plug: Option<&str>, rest: &str) {
+        let line = line(&exchange.request);
         if !self.known.insert(pattern(&line, None)) {
             return;
         }
         let pattern = pattern(&line, plug);
         let is_basic =
-            heard.request.headers.get("authorization").is_some_and(|value| value.starts_with("Basic "));
+            exchange.request.headers.get("authorization").is_some_and(|value| value.starts_with("Basic "));
         let logs_in = pattern.contains("(?<user>") && pattern.contains("(?<password>");
         self.has_login |= is_basic || line.contains(PLACEHOLDER);
         let access = match (logs_in, is_basic) {
@@ -129,7 +129,7 @@ impl RequestTables {
             (false, true) => "",
             (false, false) => "open = true\n",
         };
-        let fields = heard
+        let fields = exchange
             .response
             .headers
             .iter()
@@ -141,9 +141,9 @@ impl RequestTables {
         self.tables += &format!(
             "\n[[face.http.request]]\nmatch = {}\n{access}status = {}\nheaders = {{ {} }}\n{rest}source = {}\n",
             quoted(&pattern),
-            heard.response.status,
+            exchange.response.status,
             fields.collect::<Vec<_>>().join(", "),
-            quoted(&heard.place.to_string()),
+            quoted(&exchange.place.to_string()),
         );
     }
 }
@@ -168,14 +168,14 @@ fn pattern(line: &str, mut plug: Option<&str>) -> String {
     pattern + &escape(line.get(end..).unwrap_or_default())
 }
 
-fn answer_template(heard: &ParsedExchange) -> String {
-    format!("say = {}\n", quoted(&literal(content(heard))))
+fn answer_template(exchange: &ParsedExchange) -> String {
+    format!("say = {}\n", quoted(&literal(content(exchange))))
 }
 
 /// Returns the template of the answer that shows the state.
 fn status(plug: &HttpPlug<'_>) -> String {
-    let [on, off] = plug.status.map(|heard| {
-        let parts = tokens(content(heard)).enumerate();
+    let [on, off] = plug.status.map(|exchange| {
+        let parts = tokens(content(exchange)).enumerate();
         parts
             .map(|(at, token)| if at == plug.token { "{{ plug.shows }}".to_owned() } else { literal(token) })
             .collect::<String>()

@@ -146,14 +146,15 @@ impl PowerHistory {
     /// Returns the delay from a power cycle until the power is back.
     pub(super) fn cycle(&self) -> DelayBounds {
         let mut delay = DelayBounds::default();
-        for told in &self.story {
-            for (index, order) in told.exchanges.iter().enumerate() {
+        for fields in &self.story {
+            for (index, order) in fields.exchanges.iter().enumerate() {
                 if !order.accepted || !order.wrote.iter().any(|(_, value)| *value == CYCLE.to_string()) {
                     continue;
                 }
-                let looks = || told.exchanges.iter().skip(index + 1).take_while(|look| look.wrote.is_empty());
+                let looks =
+                    || fields.exchanges.iter().skip(index + 1).take_while(|look| look.wrote.is_empty());
                 let shows = |look: &&FieldExchange<IpmiField>, power: &str| {
-                    look.told.iter().any(|(_, told)| told == power)
+                    look.reported.iter().any(|(_, value)| value == power)
                 };
                 let Some(off) = looks().position(|look| shows(&look, "off")) else { continue };
                 let since =
@@ -175,7 +176,7 @@ impl PowerHistory {
 struct HistoryBuilder<'a> {
     recording: &'a IpmiEvidence,
     history: &'a mut PowerHistory,
-    told: story::FieldRecording<IpmiField>,
+    fields: story::FieldRecording<IpmiField>,
     known: Option<Power>,
     /// The order whose effect is being watched.
     last: Option<usize>,
@@ -186,8 +187,8 @@ struct HistoryBuilder<'a> {
 
 impl<'a> HistoryBuilder<'a> {
     fn new(recording: &'a IpmiEvidence, history: &'a mut PowerHistory) -> Self {
-        let told = story::FieldRecording { acts: Vec::new(), exchanges: Vec::new() };
-        Self { recording, history, told, known: None, last: None, start: None, silent: Vec::new() }
+        let fields = story::FieldRecording { acts: Vec::new(), exchanges: Vec::new() };
+        Self { recording, history, fields, known: None, last: None, start: None, silent: Vec::new() }
     }
 
     fn read_all(&mut self) {
@@ -227,15 +228,15 @@ impl<'a> HistoryBuilder<'a> {
         // Only later readings show whether an unanswered order was carried out.
         for (order, exchange) in std::mem::take(&mut self.silent) {
             let done = self.history.orders.get(order).is_some_and(ControlOrder::is_done);
-            if let Some(exchange) = self.told.exchanges.get_mut(exchange) {
+            if let Some(exchange) = self.fields.exchanges.get_mut(exchange) {
                 exchange.accepted = done;
             }
         }
-        let told = std::mem::replace(
-            &mut self.told,
+        let fields = std::mem::replace(
+            &mut self.fields,
             story::FieldRecording { acts: Vec::new(), exchanges: Vec::new() },
         );
-        self.history.story.push(told);
+        self.history.story.push(fields);
         self.history.starts.push(self.start);
     }
 
@@ -247,8 +248,8 @@ impl<'a> HistoryBuilder<'a> {
         if let Some(order) = self.last.and_then(|last| self.history.orders.get_mut(last)) {
             order.after = Some(power);
         }
-        let told = vec![(IpmiField::Power, power.to_string())];
-        self.exchange(line, at, None, Vec::new(), told);
+        let reported = vec![(IpmiField::Power, power.to_string())];
+        self.exchange(line, at, None, Vec::new(), reported);
     }
 
     fn note_order(&mut self, line: usize, at: Duration, value: u8, outcome: ControlAnswer) {
@@ -269,9 +270,9 @@ impl<'a> HistoryBuilder<'a> {
         }
         // An order that changes nothing says nothing about how long a change takes.
         let changes = value == CYCLE || before.is_none() || before != leads_to(value);
-        let act = changes.then_some(self.told.acts.len());
+        let act = changes.then_some(self.fields.acts.len());
         if changes {
-            self.told.acts.push(AgentAction {
+            self.fields.acts.push(AgentAction {
                 plug: Some(PLUG.to_owned()),
                 wish: ActionGoal::Other,
                 begin: line,
@@ -286,7 +287,7 @@ impl<'a> HistoryBuilder<'a> {
         if outcome == ControlAnswer::Silence
             && let Some(order) = self.last
         {
-            self.silent.push((order, self.told.exchanges.len()));
+            self.silent.push((order, self.fields.exchanges.len()));
         }
         self.exchange(line, at, act, vec![(IpmiField::Control, value.to_string())], Vec::new());
     }
@@ -297,9 +298,17 @@ impl<'a> HistoryBuilder<'a> {
         at: Duration,
         act: Option<usize>,
         wrote: Vec<(IpmiField, String)>,
-        told: Vec<(IpmiField, String)>,
+        reported: Vec<(IpmiField, String)>,
     ) {
         let place = self.recording.place(line);
-        self.told.exchanges.push(FieldExchange { at, place, act, named: true, accepted: true, wrote, told });
+        self.fields.exchanges.push(FieldExchange {
+            at,
+            place,
+            act,
+            named: true,
+            accepted: true,
+            wrote,
+            reported,
+        });
     }
 }

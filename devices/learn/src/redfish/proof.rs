@@ -29,24 +29,25 @@ pub(super) fn prove(spec: &Arc<DeviceSpec>, recordings: &[HttpRecording]) -> Evi
         for (plug, system) in
             face.systems.iter().filter_map(|system| Some((system.plug?, system_address(system))))
         {
-            let shown = recording.heard.iter().find_map(|heard| heard.reported_power(&system)).flatten();
+            let shown =
+                recording.exchanges.iter().find_map(|exchange| exchange.reported_power(&system)).flatten();
             let name = device.plant().plugs().get(plug).map(|plug| plug.name().to_owned());
             if let (Some(name), Some(power)) = (name, shown) {
                 device.plant_mut().set(Duration::ZERO, &name, power);
             }
         }
         let mut asker = HttpReplayClient::new(device, index);
-        for heard in &recording.heard {
+        for exchange in &recording.exchanges {
             // The draft has users and sessions of its own.
             let is_login =
-                ["/SessionService", "/AccountService"].iter().any(|part| heard.address().contains(part));
-            if is_login || heard.response.status == 401 {
+                ["/SessionService", "/AccountService"].iter().any(|part| exchange.address().contains(part));
+            if is_login || exchange.response.status == 401 {
                 logins += 1;
                 continue;
             }
-            let learnt = asker.ask(heard);
+            let learnt = asker.ask(exchange);
             proof.asked += 1;
-            match compare_answers(heard, learnt.as_ref(), &varied, asker.is_turning()) {
+            match compare_answers(exchange, learnt.as_ref(), &varied, asker.is_turning()) {
                 None => proof.agreed += 1,
                 Some(difference) => proof.differences.push(difference),
             }
@@ -71,10 +72,10 @@ pub(super) fn prove(spec: &Arc<DeviceSpec>, recordings: &[HttpRecording]) -> Evi
 fn varying_resources(recordings: &[HttpRecording]) -> BTreeSet<String> {
     let mut known: BTreeMap<&str, Value> = BTreeMap::new();
     let mut varied = BTreeSet::new();
-    for heard in recordings.iter().flat_map(|recording| &recording.heard) {
-        let Some(resource) = heard.resource().map(without_power) else { continue };
-        if known.insert(heard.address(), resource.clone()).is_some_and(|last| last != resource) {
-            varied.insert(heard.address().to_owned());
+    for exchange in recordings.iter().flat_map(|recording| &recording.exchanges) {
+        let Some(resource) = exchange.resource().map(without_power) else { continue };
+        if known.insert(exchange.address(), resource.clone()).is_some_and(|last| last != resource) {
+            varied.insert(exchange.address().to_owned());
         }
     }
     varied
@@ -89,27 +90,27 @@ fn without_power(mut resource: Value) -> Value {
 
 /// Compares the emulated answer with the recorded one, and returns the difference.
 fn compare_answers(
-    heard: &ParsedExchange,
+    exchange: &ParsedExchange,
     learnt: Option<&Response>,
     varied: &BTreeSet<String>,
     is_turning: bool,
 ) -> Option<AnswerDifference> {
     let differs = |recorded: String, learnt: String, power: bool| {
-        let request = format!("{} {}", heard.request.method, heard.request.target);
-        Some(AnswerDifference { place: heard.place.clone(), request, recorded, learnt, power })
+        let request = format!("{} {}", exchange.request.method, exchange.request.target);
+        Some(AnswerDifference { place: exchange.place.clone(), request, recorded, learnt, power })
     };
     let words = |status: u16| format!("status {status}");
-    let is_order = heard.order().is_some();
-    let recorded = &heard.response;
+    let is_order = exchange.order().is_some();
+    let recorded = &exchange.response;
     let Some(learnt) = learnt else {
         return differs(words(recorded.status), "no answer".to_owned(), is_order);
     };
     // An order may be accepted in several ways.
-    let is_as_good = is_order && heard.is_accepted() && learnt.status < 400;
+    let is_as_good = is_order && exchange.is_accepted() && learnt.status < 400;
     if recorded.status != learnt.status && !is_as_good {
         return differs(words(recorded.status), words(learnt.status), is_order);
     }
-    let (Some(was), Ok(is)) = (heard.resource(), serde_json::from_slice::<Value>(&learnt.body)) else {
+    let (Some(was), Ok(is)) = (exchange.resource(), serde_json::from_slice::<Value>(&learnt.body)) else {
         return None;
     };
     let power = |resource: &Value| resource.get("PowerState").map(Value::to_string).unwrap_or_default();
@@ -118,7 +119,7 @@ fn compare_answers(
     }
     let was = without_power(was);
     let is = without_power(is);
-    if was == is || varied.contains(heard.address()) {
+    if was == is || varied.contains(exchange.address()) {
         return None;
     }
     let pretty = |value: &Value| serde_json::to_string_pretty(value).unwrap_or_default();

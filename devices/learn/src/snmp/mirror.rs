@@ -86,7 +86,7 @@ fn mirrors_for_one_plug(
         let arcs: Vec<TemplateArc> =
             crate::snmp::columns::arcs(field).into_iter().map(TemplateArc::Fixed).collect();
         let follows =
-            values.follows().filter(|follows| values.asked && follows.told && is_state(read, field));
+            values.follows().filter(|follows| values.asked && follows.is_reported && is_state(read, field));
         let Some(follows) = follows.filter(|_| field.part.is_none() && arcs != status.spot.template.arcs)
         else {
             continue;
@@ -136,7 +136,7 @@ fn mirror(
         }
         let follows = values
             .follows()
-            .filter(|follows| follows.told && follows.on.len() == 1 && follows.off.len() == 1)?;
+            .filter(|follows| follows.is_reported && follows.on.len() == 1 && follows.off.len() == 1)?;
         let (on, a) = follows.on.first_key_value()?;
         let (off, b) = follows.off.first_key_value()?;
         if codes.as_ref().is_some_and(|codes| *codes != (on.clone(), off.clone())) {
@@ -147,7 +147,7 @@ fn mirror(
     }
     // The evidence from all rows as they were first read.
     let mut rows: HashMap<Power, BTreeMap<String, usize>> = HashMap::new();
-    for (plug, field) in fields.iter().filter(|(plug, _)| plug.power_told) {
+    for (plug, field) in fields.iter().filter(|(plug, _)| plug.is_power_reported) {
         let seen = read.table.objects.get(&field.object)?;
         *rows.entry(plug.power).or_default().entry(code(&seen.first)).or_default() += 1;
         places.push(seen.place.clone());
@@ -194,7 +194,7 @@ pub(crate) fn note_unexplained(
         .collect();
     let follows = |field: &SnmpField| {
         let (plug, values) = shown.iter().find_map(|(plug, fields)| {
-            Some((plug, fields.get(field)?.follows().filter(|follows| follows.told)?))
+            Some((plug, fields.get(field)?.follows().filter(|follows| follows.is_reported)?))
         })?;
         let of = |codes: &BTreeMap<String, EvidenceLine>| codes.keys().cloned().collect::<Vec<_>>().join("/");
         Some(format!(" ({} while {plug} is on, {} while off)", of(&values.on), of(&values.off)))

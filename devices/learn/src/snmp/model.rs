@@ -41,7 +41,7 @@ pub(crate) struct SnmpPlug {
     pub(crate) numbers: Vec<u32>,
     /// Its power at the start of the first recording, or on if that is unknown.
     pub(crate) power: Power,
-    pub(crate) power_told: bool,
+    pub(crate) is_power_reported: bool,
 }
 
 /// The location of each plug's value: an object of its own, or a part of a text.

@@ -103,7 +103,7 @@ pub(crate) fn plugs(
             absent.entry(shown).or_insert((0, place)).0 += 1;
             return None;
         }
-        Some(SnmpPlug { name, numbers: row, power: Power::On, power_told: false })
+        Some(SnmpPlug { name, numbers: row, power: Power::On, is_power_reported: false })
     };
     let plugs = all.into_iter().filter_map(plug).collect();
     for (shown, (count, place)) in &absent {
@@ -255,7 +255,7 @@ pub(crate) fn powers(
     for plug in plugs {
         let first = status.spot.field(&plug.numbers).and_then(|field| first(read, &field));
         match first.and_then(|(value, _)| status.reads(&value)) {
-            Some(power) => (plug.power, plug.power_told) = (power, true),
+            Some(power) => (plug.power, plug.is_power_reported) = (power, true),
             None => silent.push(plug.name.clone()),
         }
     }

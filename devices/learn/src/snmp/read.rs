@@ -140,8 +140,8 @@ impl<'a> SnmpParser<'a> {
                 self.open(event.session, details);
                 continue;
             }
-            let said = pdu(event).map_err(|what| LearnError::Unreadable { place: place.clone(), what })?;
-            match said {
+            let message = pdu(event).map_err(|what| LearnError::Unreadable { place: place.clone(), what })?;
+            match message {
                 Some((Side::Agent, pdu)) if pdu.kind.is_request() => self.request(event, place, pdu),
                 Some((Side::Device, pdu)) if pdu.kind == PduKind::Response => {
                     self.answer(event, &place, &pdu)
@@ -185,7 +185,7 @@ impl<'a> SnmpParser<'a> {
             named: pdu.kind == PduKind::Get,
             wrote,
             accepted: false,
-            told: Vec::new(),
+            reported: Vec::new(),
         });
         self.requests.push(pdu);
     }
@@ -255,10 +255,10 @@ impl<'a> SnmpParser<'a> {
         for binding in answered {
             let object = || binding.object.clone();
             if !set {
-                exchange.told.push((SnmpField { object: object(), part: None }, code(&binding.value)));
+                exchange.reported.push((SnmpField { object: object(), part: None }, code(&binding.value)));
                 if let Some(list) = parts::split(&binding.value) {
                     self.read.separators.insert(object(), list.separator.clone());
-                    exchange.told.extend(
+                    exchange.reported.extend(
                         (0..)
                             .zip(list.parts)
                             .map(|(part, text)| (SnmpField { object: object(), part: Some(part) }, text)),

@@ -115,7 +115,7 @@ fn followers(
     followers.retain(|follower| follower.field.part.is_some() || !parted.contains(&object(follower)));
     followers.sort_by_cached_key(|follower| {
         let ordered = written.contains_key(follower.plug.as_str());
-        (!follower.follows.told, !ordered, !follower.like_orders, first(&follower.follows))
+        (!follower.follows.is_reported, !ordered, !follower.like_orders, first(&follower.follows))
     });
     followers
 }
@@ -195,9 +195,9 @@ fn describe(
             }
         }
     }
-    let told = base.follows.told;
+    let is_reported = base.follows.is_reported;
     let mut doubts: Vec<String> = fit.doubts.clone();
-    if !told {
+    if !is_reported {
         doubts.push(
             "one of the two was not confirmed; it is what the plug must have been before the order"
                 .to_owned(),

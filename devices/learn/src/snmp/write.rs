@@ -77,7 +77,7 @@ impl SnmpWriter<'_> {
 
     fn plant(&self, text: &mut String) {
         let plugs = &self.found.plugs;
-        if plugs.iter().any(|plug| !plug.power_told) {
+        if plugs.iter().any(|plug| !plug.is_power_reported) {
             text.push_str("# Plugs whose power was never asked for start on: unknown.\n");
         }
         match as_range(plugs, &self.found.name) {

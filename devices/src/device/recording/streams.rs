@@ -14,7 +14,7 @@ use fencelab_wire::telnet::Listener;
 use crate::device::DeviceOutput;
 use crate::face::ReportedPower;
 use crate::plant::Power;
-use crate::spec::claims::TELLS;
+use crate::spec::claims::REPORTED_KEY;
 
 /// The recorder of all connections of one endpoint.
 #[derive(Debug)]
@@ -35,8 +35,8 @@ struct RecordedStream {
     /// Separates telnet's negotiation from the text, if the connection has any.
     telnet: Option<Listener>,
     /// The plug states that the device reports in its current turn, and when it last reported one.
-    tells: Vec<ReportedPower>,
-    told_at: Duration,
+    reported: Vec<ReportedPower>,
+    reported_at: Duration,
 }
 
 impl StreamRecorder {
@@ -51,7 +51,7 @@ impl StreamRecorder {
         let turns = TurnBuilder::new(number, self.redactor.clone());
         let turns = if self.http { turns.with_messages(http::unpack_contents) } else { turns };
         let telnet = self.telnet.then(Listener::default);
-        let stream = RecordedStream { turns, telnet, tells: Vec::new(), told_at: Duration::ZERO };
+        let stream = RecordedStream { turns, telnet, reported: Vec::new(), reported_at: Duration::ZERO };
         self.open.insert(peer, stream);
         number
     }
@@ -89,9 +89,9 @@ impl StreamRecorder {
         }
         let Some(stream) = self.open.get_mut(&output.to) else { return Vec::new() };
         let events = stream.record(at, Side::Device, &output.bytes);
-        if !output.tells.is_empty() {
-            stream.tells.extend(output.tells.iter().cloned());
-            stream.told_at = at;
+        if !output.reported.is_empty() {
+            stream.reported.extend(output.reported.iter().cloned());
+            stream.reported_at = at;
         }
         events
     }
@@ -139,7 +139,7 @@ impl RecordedStream {
     fn attach_reports(&mut self, mut events: Vec<TranscriptEvent>) -> Vec<TranscriptEvent> {
         let is_device =
             |event: &&mut TranscriptEvent| matches!(event.kind, EventKind::Say { from: Side::Device, .. });
-        let Some(event) = events.iter_mut().find(is_device).filter(|_| !self.tells.is_empty()) else {
+        let Some(event) = events.iter_mut().find(is_device).filter(|_| !self.reported.is_empty()) else {
             return events;
         };
         let word = |power: Option<Power>| match power {
@@ -147,11 +147,12 @@ impl RecordedStream {
             Some(Power::Off) => "off",
             None => "unknown",
         };
-        let tells =
-            std::mem::take(&mut self.tells).into_iter().map(|told| (told.plug, word(told.power).into()));
-        let tells: serde_json::Map<String, serde_json::Value> = tells.collect();
-        event.at = event.at.max(self.told_at);
-        event.extra.insert(TELLS.to_owned(), tells.into());
+        let reported = std::mem::take(&mut self.reported)
+            .into_iter()
+            .map(|state| (state.plug, word(state.power).into()));
+        let reported: serde_json::Map<String, serde_json::Value> = reported.collect();
+        event.at = event.at.max(self.reported_at);
+        event.extra.insert(REPORTED_KEY.to_owned(), reported.into());
         events
     }
 }

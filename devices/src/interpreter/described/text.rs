@@ -21,7 +21,7 @@ pub enum ConsoleText {
         /// The template's name.
         name: String,
         /// The plugs whose power it shows.
-        tells: ReportedPlugs,
+        reported: ReportedPlugs,
     },
 }
 
@@ -40,7 +40,7 @@ impl ConsoleText {
     /// Returns whether the text shows the power of any plug.
     #[must_use]
     pub fn shows_power(&self) -> bool {
-        matches!(self, Self::Made { tells: ReportedPlugs::Chosen | ReportedPlugs::All, .. })
+        matches!(self, Self::Made { reported: ReportedPlugs::Chosen | ReportedPlugs::All, .. })
     }
 }
 
@@ -161,12 +161,12 @@ impl TemplateBuilder {
             return Err(TextError { what: format!("there is no `{unknown}` in texts"), line: None });
         }
         let is_about_power = source.contains("shows") || source.contains(".power");
-        let tells = match used.iter().any(|name| name == "plugs") {
+        let reported = match used.iter().any(|name| name == "plugs") {
             true => ReportedPlugs::All,
             false if is_about_power => ReportedPlugs::Chosen,
             false => ReportedPlugs::Nothing,
         };
-        Ok(ConsoleText::Made { name, tells })
+        Ok(ConsoleText::Made { name, reported })
     }
 
     pub(crate) fn build(self) -> TemplateSet {

@@ -93,8 +93,8 @@ fn command(
         (Some(pattern), None) => CommandTrigger::Line(pattern),
         (None, Some(text)) => CommandTrigger::Key(key(text, place)?),
         _ => {
-            let mend = "a command has one of `match` and `key`".to_owned();
-            return Err(place.error(at, "nothing says what is typed for this command", Some(mend)));
+            let hint = "a command has one of `match` and `key`".to_owned();
+            return Err(place.error(at, "nothing says what is typed for this command", Some(hint)));
         }
     };
     let name = match (&raw.name, &raw.pattern, &raw.key) {
@@ -108,14 +108,14 @@ fn command(
         Some(text) => match modes().position(|name| name == text.get_ref()) {
             Some(index) => Some(index),
             None => {
-                let mend = suggest(text.get_ref(), modes().collect::<Vec<_>>());
-                return Err(place.error(text, format!("there is no mode `{}`", text.get_ref()), mend));
+                let hint = suggest(text.get_ref(), modes().collect::<Vec<_>>());
+                return Err(place.error(text, format!("there is no mode `{}`", text.get_ref()), hint));
             }
         },
     };
     if let (Some(orders), Some(_)) = (&raw.orders, raw.harmless) {
-        let mend = "remove `harmless`".to_owned();
-        return Err(place.error(orders, "a command has both `orders` and `harmless`", Some(mend)));
+        let hint = "remove `harmless`".to_owned();
+        return Err(place.error(orders, "a command has both `orders` and `harmless`", Some(hint)));
     }
     let orders = PowerCommand::ALL.map(|order| (order.name(), order));
     let absent = raw.absent.as_ref().or(whole.absent.as_ref());

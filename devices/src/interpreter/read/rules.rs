@@ -39,8 +39,8 @@ impl rule::RuleDialect for ConsoleDialect<'_, '_, '_> {
         if let Some(text) = &raw.command
             && !names().any(|name| name == text.get_ref())
         {
-            let mend = suggest(text.get_ref(), names().collect::<Vec<_>>());
-            return Err(place.error(text, format!("there is no command `{}`", text.get_ref()), mend));
+            let hint = suggest(text.get_ref(), names().collect::<Vec<_>>());
+            return Err(place.error(text, format!("there is no command `{}`", text.get_ref()), hint));
         }
         let plugs = plugs(raw.plug.as_ref(), self.plant, place)?;
         Ok(ConsoleMatch { command: raw.command.as_ref().map(|text| text.get_ref().clone()), plugs })

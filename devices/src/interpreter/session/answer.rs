@@ -12,12 +12,12 @@ use crate::face::exchange::RequestProgress;
 use crate::face::log::RequestLog;
 use crate::fault::{FaultKind, WordEdge};
 use crate::interpreter::described::{
-    ConsoleCommand, ConsoleMatch, ConsoleSpec as Spec, ConsoleText, EmptyLineAction,
+    ConsoleCommand, ConsoleMatch, ConsoleText, EmptyLineAction, InterpreterSpec as Spec,
 };
 use crate::interpreter::session::input::{CapturedGroups, ParsedInput};
 use crate::interpreter::session::line::{ConsoleInput, ConsoleSession, LoginStage};
 use crate::interpreter::session::view::TextRenderer;
-use crate::interpreter::session::{ConsoleEndpoint, FaceReply, SessionTurn};
+use crate::interpreter::session::{FaceReply, InterpreterEndpoint, SessionTurn};
 use crate::plant::{Plant, PowerCommand};
 use crate::rule::{ResetKind, RuleAnswer};
 
@@ -27,7 +27,7 @@ pub(crate) const HEAD_END: char = '\u{2}';
 /// The planned result of a command: its answer, its order and the next mode.
 struct CommandPlan {
     say: String,
-    tells: Vec<ReportedPower>,
+    reported: Vec<ReportedPower>,
     /// The mode after it.
     go: Option<usize>,
     /// Whether the device hangs up.
@@ -45,7 +45,7 @@ impl CommandPlan {
     fn from_command(command: &ConsoleCommand) -> Self {
         Self {
             say: String::new(),
-            tells: Vec::new(),
+            reported: Vec::new(),
             go: command.go,
             ends: command.ends,
             orders: command.orders,
@@ -86,7 +86,7 @@ impl CommandFaults {
     }
 }
 
-impl ConsoleEndpoint {
+impl InterpreterEndpoint {
     /// Handles one complete input. Returns the replies that it causes for other clients.
     pub(super) fn act(
         &mut self,
@@ -143,25 +143,27 @@ impl ConsoleEndpoint {
         let Some(mode) = spec.mode(talk.line.mode) else { return Vec::new() };
         // The rest of a paged text is no longer wanted.
         talk.line.rest = None;
-        let said = match &input.typed {
+        let typed_text = match &input.typed {
             ConsoleInput::Line(text) => text.trim().to_owned(),
             ConsoleInput::Key(key) => key_name(*key),
         };
-        talk.line.typed.insert("input".to_owned(), said.clone());
+        talk.line.typed.insert("input".to_owned(), typed_text.clone());
         match (input.command, input.typed) {
             (Some((index, caught)), _) => {
-                return self.serve(&spec, &mode.commands[index], caught, said, talk);
+                return self.serve(&spec, &mode.commands[index], caught, typed_text, talk);
             }
-            (None, ConsoleInput::Line(_)) if said.is_empty() && mode.empty == EmptyLineAction::Text => {
+            (None, ConsoleInput::Line(_)) if typed_text.is_empty() && mode.empty == EmptyLineAction::Text => {
                 self.show_mode(talk)
             }
-            (None, ConsoleInput::Line(_)) if said.is_empty() && mode.empty == EmptyLineAction::Prompt => {
+            (None, ConsoleInput::Line(_))
+                if typed_text.is_empty() && mode.empty == EmptyLineAction::Prompt =>
+            {
                 self.prompt(talk)
             }
             // In a mode of keys, other keys do nothing.
             (None, ConsoleInput::Key(_)) => {}
             (None, ConsoleInput::Line(_)) => {
-                self.log(said, Some(RequestLog::UNKNOWN), &[], talk);
+                self.log(typed_text, Some(RequestLog::UNKNOWN), &[], talk);
                 self.send_text(Some(&mode.unknown), talk);
                 self.prompt(talk);
             }
@@ -174,17 +176,17 @@ impl ConsoleEndpoint {
         spec: &Spec,
         command: &ConsoleCommand,
         caught: CapturedGroups,
-        said: String,
+        typed_text: String,
         talk: &mut SessionTurn<'_, '_>,
     ) -> Vec<(SocketAddr, FaceReply)> {
         let op = self.spec.request_kind(command);
         // A login in one line holds a password. Even a wrong one may be a secret elsewhere.
-        let said = if command.login {
+        let typed_text = if command.login {
             let passwords = caught.iter().filter(|(name, _)| name == "password");
             talk.context.secrets.extend(passwords.map(|(_, password)| password.clone()));
             command.name.clone()
         } else {
-            said
+            typed_text
         };
         let mut exchange = RequestProgress::new(talk.now, op);
         let goes_on = exchange.begin(talk.context);
@@ -194,7 +196,7 @@ impl ConsoleEndpoint {
         talk.line.is_over |= reset_by_fault.is_some();
         if !goes_on {
             talk.line.status = None;
-            self.log(said, None, &exchange.effects, talk);
+            self.log(typed_text, None, &exchange.effects, talk);
             return others;
         }
         let trouble = CommandFaults {
@@ -216,7 +218,7 @@ impl ConsoleEndpoint {
             self.show(spec, step, &trouble, talk);
         }
         let answer = if command.ends { RequestLog::GOODBYE } else { "ok" };
-        self.log(said, exchange.is_answered.then_some(answer), &exchange.effects, talk);
+        self.log(typed_text, exchange.is_answered.then_some(answer), &exchange.effects, talk);
         talk.line.is_over |= exchange.reset == Some(ResetKind::Sessions);
         others
     }
@@ -296,7 +298,7 @@ impl ConsoleEndpoint {
         talk.line.plug = other.or(asked);
         if let Some(text) = text {
             let plant = &*talk.context.plant;
-            (step.say, step.tells) =
+            (step.say, step.reported) =
                 TextRenderer { console: self, line: talk.line, plant, lies: &trouble.lies, state }
                     .render_in_pieces(text, trouble.edge());
             if let (Some(plug), Some(other)) = (plug, other)
@@ -304,7 +306,7 @@ impl ConsoleEndpoint {
             {
                 // A client cannot know that this answer is about another plug than the one that it asked for.
                 let name = talk.context.plant.plugs().get(plug).map_or("", |plug| plug.name());
-                step.tells.iter_mut().for_each(|told| name.clone_into(&mut told.plug));
+                step.reported.iter_mut().for_each(|report| name.clone_into(&mut report.plug));
             }
         }
         talk.line.plug = asked;
@@ -349,14 +351,14 @@ impl ConsoleEndpoint {
                 let plant = &*talk.context.plant;
                 let view =
                     TextRenderer { console: self, line: talk.line, plant, lies: &trouble.lies, state: None };
-                let (text, tells) = view.render_in_pieces(text, trouble.edge());
+                let (text, reported) = view.render_in_pieces(text, trouble.edge());
                 step.say.push_str(&text);
-                step.tells.extend(tells);
+                step.reported.extend(reported);
             }
         }
         if trouble.lies.iter().any(|lie| matches!(lie, FalseReport::Empty)) {
             step.say.clear();
-            step.tells.clear();
+            step.reported.clear();
         }
         for fault in &trouble.faults {
             match fault {
@@ -364,7 +366,7 @@ impl ConsoleEndpoint {
                     // The head of the message stays.
                     let head = step.say.chars().position(|char| char == HEAD_END).map_or(0, |end| end + 1);
                     step.say = step.say.chars().take(head + usize::from(*length)).collect();
-                    step.tells.clear();
+                    step.reported.clear();
                 }
                 FaultKind::Longer(length) => {
                     step.say.extend(std::iter::repeat_n('x', usize::from(*length)));
@@ -377,7 +379,7 @@ impl ConsoleEndpoint {
         let is_over = talk.line.is_over;
         let pager = spec.mode(talk.line.mode).and_then(|mode| mode.pager.as_ref()).filter(|_| !is_over);
         let whole = talk.output.write_paged(&step.say, pager, talk.line, spec);
-        talk.output.attach_reports(step.tells);
+        talk.output.attach_reports(step.reported);
         talk.line.is_over |= step.ends;
         if whole && !talk.line.is_over {
             self.prompt(talk);

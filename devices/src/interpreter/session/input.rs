@@ -1,6 +1,6 @@
 //! Decodes what a client types: bytes become lines and keys, and those become commands of the description.
 
-use super::ConsoleEndpoint;
+use super::InterpreterEndpoint;
 use super::line::{ConsoleInput, ConsoleSession};
 use super::output::ConsoleOutput;
 use crate::face::{DecodedRequest, IncomingBytes};
@@ -43,7 +43,7 @@ pub(crate) struct DecodedKeystrokes {
     pub(super) rest: std::vec::IntoIter<u8>,
 }
 
-impl ConsoleEndpoint {
+impl InterpreterEndpoint {
     /// Decodes bytes of a connection. The request is `None` if the connection has ended.
     pub(super) fn decode_keystrokes(
         &self,

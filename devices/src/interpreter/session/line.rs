@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use crate::interpreter::described::{CommandTrigger, ConsoleSpec, EnterKey, InputUnit, PagerSpec};
+use crate::interpreter::described::{CommandTrigger, EnterKey, InputUnit, InterpreterSpec, PagerSpec};
 use crate::interpreter::session::end::StreamEnd;
 use crate::interpreter::session::output::ConsoleOutput;
 
@@ -35,7 +35,7 @@ pub(super) struct ConsoleSession {
     /// The time until which the device is still sending.
     pub(super) free_at: Duration,
     /// When input last arrived.
-    pub(super) heard: Duration,
+    pub(super) last_received: Duration,
     /// Whether no input has arrived yet.
     pub(super) is_fresh: bool,
     /// Whether the session ends after the current output.
@@ -85,7 +85,7 @@ impl ConsoleSession {
             end: StreamEnd::new(negotiates),
             column: 0,
             free_at: now,
-            heard: now,
+            last_received: now,
             is_fresh: true,
             is_over: false,
             status: Some(0),
@@ -93,7 +93,7 @@ impl ConsoleSession {
     }
 
     /// Returns whether single keys are commands now.
-    pub(super) fn takes_keys(&self, console: &ConsoleSpec) -> bool {
+    pub(super) fn takes_keys(&self, console: &InterpreterSpec) -> bool {
         self.rest.is_some() || console.mode(self.mode).is_some_and(|mode| mode.input == InputUnit::Key)
     }
 
@@ -102,7 +102,7 @@ impl ConsoleSession {
     pub(super) fn handle_byte(
         &mut self,
         byte: u8,
-        console: &ConsoleSpec,
+        console: &InterpreterSpec,
         output: &mut ConsoleOutput,
     ) -> Option<ConsoleInput> {
         let after_cr = std::mem::replace(&mut self.after_cr, byte == b'\r');
@@ -134,14 +134,14 @@ impl ConsoleSession {
     }
 
     /// Returns whether this control character is a command of the mode.
-    pub(super) fn is_key(&self, byte: u8, console: &ConsoleSpec) -> bool {
+    pub(super) fn is_key(&self, byte: u8, console: &InterpreterSpec) -> bool {
         let mode = console.mode(self.mode);
         mode.is_some_and(|mode| {
             mode.commands.iter().any(|command| matches!(command.on, CommandTrigger::Key(key) if key == byte))
         })
     }
 
-    fn edit(&mut self, byte: u8, console: &ConsoleSpec, output: &mut ConsoleOutput) {
+    fn edit(&mut self, byte: u8, console: &InterpreterSpec, output: &mut ConsoleOutput) {
         let secret = matches!(self.stage, LoginStage::Password { .. });
         match byte {
             // Backspace and delete.

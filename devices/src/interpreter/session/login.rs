@@ -6,9 +6,9 @@ use std::time::Duration;
 use crate::face::{Face as _, FaceContext};
 use crate::fault::{FaultKind, RequestKind};
 use crate::interpreter::session::line::{ConsoleSession, LoginStage};
-use crate::interpreter::session::{ConsoleEndpoint, SessionTurn};
+use crate::interpreter::session::{InterpreterEndpoint, SessionTurn};
 
-impl ConsoleEndpoint {
+impl InterpreterEndpoint {
     /// Returns whether a user may log in before a session exists, as SSH asks.
     pub(super) fn lets_in(
         &mut self,

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use crate::face::{FaceReply, ReportedPower};
 use crate::fault::RequestKind;
-use crate::interpreter::described::{ConsoleSpec, PagerSpec};
+use crate::interpreter::described::{InterpreterSpec, PagerSpec};
 use crate::interpreter::session::line::{ConsoleSession, PagedText};
 use crate::interpreter::session::pieces::{PAUSE, PAUSED};
 
@@ -27,7 +27,7 @@ struct OutputPiece {
     /// The delay after the previous piece.
     delay: Duration,
     op: RequestKind,
-    tells: Vec<ReportedPower>,
+    reported: Vec<ReportedPower>,
 }
 
 impl ConsoleOutput {
@@ -44,7 +44,7 @@ impl ConsoleOutput {
             }
             return;
         }
-        self.pieces.push(OutputPiece { bytes: Vec::new(), delay, op, tells: Vec::new() });
+        self.pieces.push(OutputPiece { bytes: Vec::new(), delay, op, reported: Vec::new() });
     }
 
     fn last(&mut self) -> Option<&mut OutputPiece> {
@@ -53,7 +53,7 @@ impl ConsoleOutput {
                 bytes: Vec::new(),
                 delay: Duration::ZERO,
                 op: self.op,
-                tells: Vec::new(),
+                reported: Vec::new(),
             });
         }
         self.pieces.last_mut()
@@ -69,14 +69,14 @@ impl ConsoleOutput {
     }
 
     /// Attaches the plug states that the preceding text reports.
-    pub(super) fn attach_reports(&mut self, tells: Vec<ReportedPower>) {
+    pub(super) fn attach_reports(&mut self, reported: Vec<ReportedPower>) {
         if let Some(last) = self.last() {
-            last.tells.extend(tells);
+            last.reported.extend(reported);
         }
     }
 
     /// Echoes a byte.
-    pub(super) fn echo(&mut self, byte: u8, line: &mut ConsoleSession, console: &ConsoleSpec) {
+    pub(super) fn echo(&mut self, byte: u8, line: &mut ConsoleSession, console: &InterpreterSpec) {
         let mut bytes = Vec::new();
         // The continuation bytes of a character take no column.
         if byte & 0xc0 != 0x80 {
@@ -89,7 +89,7 @@ impl ConsoleOutput {
     }
 
     /// Adds a text without paging.
-    pub(super) fn write_text(&mut self, text: &str, line: &mut ConsoleSession, console: &ConsoleSpec) {
+    pub(super) fn write_text(&mut self, text: &str, line: &mut ConsoleSession, console: &InterpreterSpec) {
         let mut bytes = Vec::new();
         for c in text.chars() {
             match c {
@@ -104,7 +104,7 @@ impl ConsoleOutput {
                         bytes: Vec::new(),
                         delay: PAUSED,
                         op: self.op,
-                        tells: Vec::new(),
+                        reported: Vec::new(),
                     });
                 }
                 '\r' => {
@@ -128,7 +128,7 @@ impl ConsoleOutput {
         text: &str,
         pager: Option<&PagerSpec>,
         line: &mut ConsoleSession,
-        console: &ConsoleSpec,
+        console: &InterpreterSpec,
     ) -> bool {
         let Some(pager) = pager else {
             self.write_text(text, line, console);
@@ -143,7 +143,7 @@ impl ConsoleOutput {
         &mut self,
         mut rest: PagedText,
         line: &mut ConsoleSession,
-        console: &ConsoleSpec,
+        console: &InterpreterSpec,
     ) -> bool {
         if rest.lines.len() <= rest.pager.lines {
             self.write_text(&rest.lines.concat(), line, console);
@@ -174,12 +174,12 @@ impl ConsoleOutput {
                 at = at
                     .saturating_add(byte_time.saturating_mul(u32::try_from(bytes.len()).unwrap_or(u32::MAX)));
                 // The states that a text reports count only once all of it has been sent.
-                let tells = if index + 1 == count { piece.tells.clone() } else { Vec::new() };
+                let reported = if index + 1 == count { piece.reported.clone() } else { Vec::new() };
                 replies.push(FaceReply {
                     bytes: bytes.to_vec(),
                     delay: at.saturating_sub(now),
                     op: piece.op,
-                    tells,
+                    reported,
                 });
             }
         }
@@ -197,7 +197,7 @@ fn beat(byte_time: Duration) -> usize {
     count.map_or(usize::MAX, |count| usize::try_from(count.max(BEAT_MIN)).unwrap_or(usize::MAX))
 }
 
-fn wrap(bytes: &mut Vec<u8>, line: &mut ConsoleSession, console: &ConsoleSpec) {
+fn wrap(bytes: &mut Vec<u8>, line: &mut ConsoleSession, console: &InterpreterSpec) {
     if console.columns.is_some_and(|columns| line.column >= usize::from(columns)) {
         bytes.extend_from_slice(console.eol.as_bytes());
         line.column = 0;

@@ -29,14 +29,14 @@ impl TextRenderer<'_> {
         text: &ConsoleText,
         edge: Option<WordEdge>,
     ) -> (String, Vec<ReportedPower>) {
-        let (said, told) = self.render(text);
-        let Some(edge) = edge.filter(|_| text.shows_power()) else { return (said, told) };
+        let (rendered, reported) = self.render(text);
+        let Some(edge) = edge.filter(|_| text.shows_power()) else { return (rendered, reported) };
         let mut plant = self.plant.clone();
         for plug in self.plant.plugs() {
             plant.set(Duration::ZERO, plug.name(), plug.power().opposite());
         }
         let opposite = TextRenderer { plant: &plant, ..*self }.render(text).0;
-        (with_pauses(&said, &opposite, edge), told)
+        (with_pauses(&rendered, &opposite, edge), reported)
     }
 }
 

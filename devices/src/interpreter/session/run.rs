@@ -9,7 +9,7 @@ use crate::fault::RequestKind;
 use crate::interpreter::session::input::ParsedInput;
 use crate::interpreter::session::line::{ConsoleInput, ConsoleSession, LoginStage};
 use crate::interpreter::session::output::ConsoleOutput;
-use crate::interpreter::session::{ConsoleEndpoint, Face as _, FaceContext, FaceReply, SessionTurn};
+use crate::interpreter::session::{Face as _, FaceContext, FaceReply, InterpreterEndpoint, SessionTurn};
 
 /// The exit status of a shell for a command that it does not find (POSIX.1, 2.8.2).
 pub const NOT_FOUND: u32 = 127;
@@ -22,7 +22,7 @@ const NONSENSE: &str = "no-device-has-such-a-command";
 pub(crate) struct SingleAnswer {
     pub(crate) text: String,
     /// The plug states that it reports.
-    pub(crate) tells: Vec<ReportedPower>,
+    pub(crate) reported: Vec<ReportedPower>,
     pub(crate) delay: Duration,
     /// Whether there is an answer at all.
     pub(crate) is_answered: bool,
@@ -30,7 +30,7 @@ pub(crate) struct SingleAnswer {
     pub(crate) is_over: bool,
 }
 
-impl ConsoleEndpoint {
+impl InterpreterEndpoint {
     /// Answers one request of a protocol that has no lines and no prompts. Texts may use the variables in
     /// `given`.
     pub(crate) fn ask(
@@ -53,7 +53,7 @@ impl ConsoleEndpoint {
         SingleAnswer {
             text: String::from_utf8_lossy(&bytes).into_owned(),
             delay: replies.iter().map(|reply| reply.delay).max().unwrap_or_default(),
-            tells: replies.into_iter().flat_map(|reply| reply.tells).collect(),
+            reported: replies.into_iter().flat_map(|reply| reply.reported).collect(),
             is_answered: line.status.is_some(),
             is_over,
         }

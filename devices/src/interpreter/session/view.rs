@@ -8,12 +8,12 @@ use crate::interpreter::described::{ConsoleText, PlugView, ReportedPlugs};
 use crate::plant::{Plant, Power};
 use crate::rule::StateMeaning;
 
-use crate::interpreter::session::ConsoleEndpoint;
+use crate::interpreter::session::InterpreterEndpoint;
 use crate::interpreter::session::line::ConsoleSession;
 
 /// The state from which a text is rendered for one session.
 pub(super) struct TextRenderer<'a> {
-    pub(super) console: &'a ConsoleEndpoint,
+    pub(super) console: &'a InterpreterEndpoint,
     pub(super) line: &'a ConsoleSession,
     pub(super) plant: &'a Plant,
     pub(super) lies: &'a [FalseReport],
@@ -24,7 +24,7 @@ pub(super) struct TextRenderer<'a> {
 impl TextRenderer<'_> {
     /// Renders a text, and returns it with the plug states that it reports.
     pub(super) fn render(&self, text: &ConsoleText) -> (String, Vec<ReportedPower>) {
-        let ConsoleText::Made { tells, .. } = text else {
+        let ConsoleText::Made { reported, .. } = text else {
             return (
                 if let ConsoleText::Plain(text) = text { text.clone() } else { String::new() },
                 Vec::new(),
@@ -34,7 +34,7 @@ impl TextRenderer<'_> {
         let count = self.plant.plugs().len();
         let of = |index: usize| self.plug(index, count);
         // Skip the plugs if the text does not use them, because some devices have a thousand.
-        let plugs: Vec<PlugView> = match tells {
+        let plugs: Vec<PlugView> = match reported {
             ReportedPlugs::All => (0..count).filter_map(of).collect(),
             ReportedPlugs::Nothing | ReportedPlugs::Chosen => Vec::new(),
         };
@@ -44,15 +44,16 @@ impl TextRenderer<'_> {
         if let Some(user) = &self.line.user {
             typed.insert("user".to_owned(), user.clone());
         }
-        let told = |plug: &PlugView| ReportedPower { plug: plug.id.clone(), power: parse_power(&plug.power) };
-        let told: Vec<ReportedPower> = match tells {
-            ReportedPlugs::All => plugs.iter().map(told).collect(),
-            ReportedPlugs::Chosen => plug.iter().map(told).collect(),
+        let report =
+            |plug: &PlugView| ReportedPower { plug: plug.id.clone(), power: parse_power(&plug.power) };
+        let reports: Vec<ReportedPower> = match reported {
+            ReportedPlugs::All => plugs.iter().map(report).collect(),
+            ReportedPlugs::Chosen => plug.iter().map(report).collect(),
             ReportedPlugs::Nothing => Vec::new(),
         };
         let view = described::TemplateInput { plugs, plug, typed, device: self.console.device.clone() };
         match spec.texts.render(text, &view) {
-            Ok(text) => (text, told),
+            Ok(text) => (text, reports),
             Err(error) => {
                 tracing::warn!(%error, "a text of a console cannot be made");
                 (format!("{error}\n"), Vec::new())

@@ -210,8 +210,8 @@ impl ConsolePlayer {
         replies.retain(|reply| !reply.bytes.is_empty());
         for byte in data {
             let before = talk.at;
-            let Some(heard) = talk.handle_byte(now, byte, session, &self.credentials) else { continue };
-            match heard {
+            let Some(comparison) = talk.handle_byte(now, byte, session, &self.credentials) else { continue };
+            match comparison {
                 KeyComparison::Right => {}
                 KeyComparison::Line => {
                     self.log_line(now, &talk, session, context);
@@ -220,8 +220,8 @@ impl ConsolePlayer {
                 KeyComparison::Astray => continue,
                 // The line may be a goodbye. If it was a request, the client waits for the answer and is
                 // disconnected then.
-                KeyComparison::AstrayLine if session.is_left_at(talk.at) && !talk.has_said_goodbye => {
-                    talk.has_said_goodbye = true;
+                KeyComparison::AstrayLine if session.is_left_at(talk.at) && !talk.has_sent_goodbye => {
+                    talk.has_sent_goodbye = true;
                     continue;
                 }
                 KeyComparison::AstrayLine => {
@@ -281,7 +281,7 @@ impl ConsolePlayer {
         session: &ConsoleRecording,
         context: &mut FaceContext<'_>,
     ) {
-        let answered = session.said.iter().any(|said| said.after == talk.at);
+        let answered = session.outputs.iter().any(|output| output.after == talk.at);
         let request = session.text(session.line_around(talk.at.saturating_sub(1)));
         context.log_request(now, talk.number, request, answered.then(|| "as recorded".to_owned()), &[]);
     }
@@ -296,11 +296,11 @@ fn recorded_replies(
     to: usize,
     timed: bool,
 ) -> Vec<FaceReply> {
-    let here = session.said.iter().filter(|said| (from..=to).contains(&said.after));
+    let here = session.outputs.iter().filter(|output| (from..=to).contains(&output.after));
     let mut replies: Vec<FaceReply> = here
-        .map(|said| {
-            let delay = if timed { said.delay } else { Duration::ZERO };
-            FaceReply::new(talk.end.encode(&said.bytes), delay, op(session, said.after))
+        .map(|output| {
+            let delay = if timed { output.delay } else { Duration::ZERO };
+            FaceReply::new(talk.end.encode(&output.bytes), delay, op(session, output.after))
         })
         .collect();
     if session.hung_up.is_some_and(|at| (from..=to).contains(&at)) {

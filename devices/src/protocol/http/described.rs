@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use regex::Regex;
 
-use crate::interpreter::described::ConsoleSpec;
+use crate::interpreter::described::InterpreterSpec;
 use crate::spec::ConsoleCarrier;
 
 /// The description of a generic HTTP endpoint. Each of its requests is a command of a console with a single
@@ -13,7 +13,7 @@ use crate::spec::ConsoleCarrier;
 #[derive(Clone, Debug)]
 pub struct HttpFace {
     /// Its requests and answers. Each text begins with the head of the answer.
-    pub console: Arc<ConsoleSpec>,
+    pub console: Arc<InterpreterSpec>,
     /// Plain, or inside TLS.
     pub carrier: ConsoleCarrier,
     /// The port that agents use by default.

@@ -47,8 +47,8 @@ fn kind(request: &Spanned<raw::RawHttpRequest>, place: &SpecSource<'_>) -> Resul
         (false, true, false) => Ok(LoginRole::LogsIn),
         (false, false, true) => Ok(LoginRole::LogsOut),
         _ => {
-            let mend = Some("write one of `open`, `logs-in` and `logs-out`".to_owned());
-            Err(place.error(request, "a request cannot be both", mend))
+            let hint = Some("write one of `open`, `logs-in` and `logs-out`".to_owned());
+            Err(place.error(request, "a request cannot be both", hint))
         }
     }
 }
@@ -67,8 +67,8 @@ fn token(text: &SpannedText, place: &SpecSource<'_>) -> Result<Regex, Error> {
     if regex.capture_names().flatten().any(|name| name == "token") {
         return Ok(regex);
     }
-    let mend = "write (?<token>…) where it stands".to_owned();
-    Err(place.error(text, "the pattern does not say which part is the token", Some(mend)))
+    let hint = "write (?<token>…) where it stands".to_owned();
+    Err(place.error(text, "the pattern does not say which part is the token", Some(hint)))
 }
 
 /// Returns the head of an answer with this status and these fields.
@@ -98,8 +98,8 @@ fn console(raw: &raw::RawHttpFace, place: &SpecSource<'_>) -> Result<console::Ra
         let request = request.get_ref();
         let status = match &request.status {
             Some(status) if !(200..600).contains(status.get_ref()) => {
-                let mend = Some("write a number from 200 to 599".to_owned());
-                return Err(place.error(status, format!("{} is no status code", status.get_ref()), mend));
+                let hint = Some("write a number from 200 to 599".to_owned());
+                return Err(place.error(status, format!("{} is no status code", status.get_ref()), hint));
             }
             status => status.as_ref().map_or(200, |status| *status.get_ref()),
         };

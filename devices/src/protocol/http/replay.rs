@@ -203,14 +203,16 @@ mod tests {
         };
         assert!(asks(&format!("Basic {}", BASE64.encode(b"lab:a+b"))));
         assert!(!asks(&format!("Basic {}", BASE64.encode(b"lab:a+c"))));
-        let says = |body: &str| is_let_in(&Request::new("POST", "/"), body.as_bytes(), b"", &lab);
+        let is_accepted = |body: &str| is_let_in(&Request::new("POST", "/"), body.as_bytes(), b"", &lab);
         assert!(
-            says("user=x&password=a%2Bb")
-                && says(r#"{"Password":"a+b"}"#)
-                && says("<x cookie=\"********\"/>")
+            is_accepted("user=x&password=a%2Bb")
+                && is_accepted(r#"{"Password":"a+b"}"#)
+                && is_accepted("<x cookie=\"********\"/>")
         );
-        assert!(says("pin=3&state=0") && says("pass=a+b+cmd=off") && says("pass=a+b,off"));
-        assert!(!says("pin=4711&state=0") && !says("pass=a+bc+cmd=off"));
-        assert!(!says("user=x&password=a%2Bc") && !says(r#"{"Password":"a"}"#));
+        assert!(
+            is_accepted("pin=3&state=0") && is_accepted("pass=a+b+cmd=off") && is_accepted("pass=a+b,off")
+        );
+        assert!(!is_accepted("pin=4711&state=0") && !is_accepted("pass=a+bc+cmd=off"));
+        assert!(!is_accepted("user=x&password=a%2Bc") && !is_accepted(r#"{"Password":"a"}"#));
     }
 }

@@ -71,7 +71,7 @@ pub(crate) struct HttpEndpoint<T> {
 #[derive(Clone, Debug, Default)]
 struct HttpConnection {
     requests: RequestParser,
-    last_heard: Duration,
+    last_received: Duration,
     /// Whether `100 Continue` was sent for the request that has begun.
     was_continued: bool,
 }
@@ -132,7 +132,7 @@ impl<T: HttpHandler> RequestHandler for HttpEndpoint<T> {
         let (Some(_), Some(mut connection)) = (self.open.remove(&peer), input.connection) else {
             return Vec::new();
         };
-        connection.last_heard = now;
+        connection.last_received = now;
         let mut replies = Vec::new();
         for next in input.requests {
             connection.was_continued = false;
@@ -177,17 +177,17 @@ impl<T: HttpHandler> Face for HttpEndpoint<T> {
         _user: Option<&str>,
         _context: &mut FaceContext<'_>,
     ) -> AddressedReplies {
-        self.open.insert(peer, HttpConnection { last_heard: now, ..HttpConnection::default() });
+        self.open.insert(peer, HttpConnection { last_received: now, ..HttpConnection::default() });
         Vec::new()
     }
 
     fn next_wake(&self) -> Option<Duration> {
-        self.open.values().map(|connection| connection.last_heard.saturating_add(IDLE)).min()
+        self.open.values().map(|connection| connection.last_received.saturating_add(IDLE)).min()
     }
 
     fn wake(&mut self, now: Duration, _context: &mut FaceContext<'_>) -> AddressedReplies {
         let idle =
-            self.open.extract_if(.., |_, connection| connection.last_heard.saturating_add(IDLE) <= now);
+            self.open.extract_if(.., |_, connection| connection.last_received.saturating_add(IDLE) <= now);
         idle.map(|(peer, _)| (peer, FaceReply::end(RequestKind::Other))).collect()
     }
 

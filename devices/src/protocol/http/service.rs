@@ -18,7 +18,7 @@ use crate::face::exchange::RequestProgress;
 use crate::face::{FaceContext, FaceReply};
 use crate::fault::RequestKind;
 use crate::interpreter::described::ConsoleText;
-use crate::interpreter::session::{ConsoleEndpoint, HEAD_END, ParsedInput};
+use crate::interpreter::session::{HEAD_END, InterpreterEndpoint, ParsedInput};
 
 /// Begins each part of the head of an answer: first the status, then the fields.
 pub(super) const FIELD: char = '\u{1}';
@@ -32,7 +32,7 @@ const LOGINS_MAX: usize = 64;
 #[derive(Debug)]
 pub(super) struct HttpService {
     face: Arc<HttpFace>,
-    console: ConsoleEndpoint,
+    console: InterpreterEndpoint,
     credentials: Credentials,
     /// The tokens of the current logins, and when each was last used.
     tokens: Vec<(String, Duration)>,
@@ -100,7 +100,7 @@ impl HttpHandler for HttpService {
                 let answered = self.console.ask(now, peer, input, given, context);
                 if answered.is_answered {
                     let reply = FaceReply::new(Vec::new(), answered.delay, op);
-                    say(response(&answered.text), FaceReply { tells: answered.tells, ..reply });
+                    say(response(&answered.text), FaceReply { reported: answered.reported, ..reply });
                 }
                 if answered.is_over {
                     return true;
@@ -131,7 +131,7 @@ impl HttpService {
     ) -> Self {
         Self {
             face: Arc::clone(face),
-            console: ConsoleEndpoint::new(&face.console, face.carrier, &FAULTS, credentials, device),
+            console: InterpreterEndpoint::new(&face.console, face.carrier, &FAULTS, credentials, device),
             credentials: credentials.clone(),
             tokens: Vec::new(),
         }

@@ -176,7 +176,7 @@ impl Bmc {
             Received::Command { ticket, request, privilege, session } => {
                 let op = op::request_kind(&request);
                 let asker = IpmiRequester { privilege, session };
-                let said = if BridgedRequest::is_send_message(&request) && !self.nodes.is_empty() {
+                let outcomes = if BridgedRequest::is_send_message(&request) && !self.nodes.is_empty() {
                     self.forward(now, &spec, ticket, &request, asker, context)
                 } else {
                     vec![(ticket, self.command(now, &spec, op, &request, asker, context))]
@@ -184,7 +184,7 @@ impl Bmc {
                 let mut replies = Vec::new();
                 let mut answers = Vec::new();
                 let mut effects = Vec::new();
-                for (ticket, outcome) in &said {
+                for (ticket, outcome) in &outcomes {
                     effects.extend_from_slice(&outcome.exchange.effects);
                     let Some(response) = &outcome.response else { continue };
                     answers.push(response_text(response));
@@ -195,7 +195,7 @@ impl Bmc {
                 }
                 let answer = (!answers.is_empty()).then(|| answers.join(", then "));
                 context.log_request(now, session, request_text(&request), answer, &effects);
-                for (_, outcome) in said {
+                for (_, outcome) in outcomes {
                     self.forget(now, outcome.exchange.reset, context);
                 }
                 replies

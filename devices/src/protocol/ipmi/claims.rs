@@ -18,21 +18,22 @@ pub(crate) fn extract_claims(
 ) -> Vec<PowerClaim> {
     let unclear: Vec<&IpmiAppearance> =
         face.states.iter().filter(is_unclear).flat_map(|look| &look.seen).collect();
-    let said = bodies(dialogue, "ipmi").filter(|(_, from, _)| **from == Side::Device);
+    let responses = bodies(dialogue, "ipmi").filter(|(_, from, _)| **from == Side::Device);
     let mut answered = AnsweredRequests::new();
-    said.filter_map(|(event, _, value)| {
-        let power = chassis_status(value, &unclear)?;
-        let number = |key: &str| value.get(key).and_then(serde_json::Value::as_u64);
-        let plug = match number("rs") {
-            Some(address) if !face.nodes.is_empty() => {
-                face.nodes.iter().find(|node| u64::from(node.address) == address).map(|node| &node.plug)
-            }
-            _ => plugs.first().map(|(plug, _)| plug),
-        };
-        let again = answered.note_repeat((event.session, number("seq")));
-        Some(PowerClaim { at: event.at, plug: plug?.clone(), power, again })
-    })
-    .collect()
+    responses
+        .filter_map(|(event, _, value)| {
+            let power = chassis_status(value, &unclear)?;
+            let number = |key: &str| value.get(key).and_then(serde_json::Value::as_u64);
+            let plug = match number("rs") {
+                Some(address) if !face.nodes.is_empty() => {
+                    face.nodes.iter().find(|node| u64::from(node.address) == address).map(|node| &node.plug)
+                }
+                _ => plugs.first().map(|(plug, _)| plug),
+            };
+            let again = answered.note_repeat((event.session, number("seq")));
+            Some(PowerClaim { at: event.at, plug: plug?.clone(), power, again })
+        })
+        .collect()
 }
 
 /// Reads bit 0 of the current power state byte from a complete Get Chassis Status answer.

@@ -155,8 +155,8 @@ fn nodes(
         let address = *node.address.get_ref();
         let name = node.plug.get_ref();
         if address % 2 != 0 || address == 0 || address == LanMessage::BMC {
-            let mend = "write an even number such as 0x82; 0x20 is the BMC itself".to_owned();
-            return Err(place.error(&node.address, format!("no node can be at {address:#04x}"), Some(mend)));
+            let hint = "write an even number such as 0x82; 0x20 is the BMC itself".to_owned();
+            return Err(place.error(&node.address, format!("no node can be at {address:#04x}"), Some(hint)));
         }
         if nodes.iter().any(|other| other.address == address) {
             return Err(place.error(&node.address, format!("two nodes are at {address:#04x}"), None));
@@ -331,8 +331,8 @@ impl RuleDialect for IpmiDialect {
         place: &SpecSource<'_>,
     ) -> Result<(), Error> {
         if asked.what == MatchedMessage::Datagram && *answer != RuleAnswer::Silence {
-            let mend = "name a `command`, or answer with \"silence\"".to_owned();
-            return Err(place.error(on, "a rule for every datagram can only be silent", Some(mend)));
+            let hint = "name a `command`, or answer with \"silence\"".to_owned();
+            return Err(place.error(on, "a rule for every datagram can only be silent", Some(hint)));
         }
         if let MatchedMessage::OpenSession | MatchedMessage::Rakp1 | MatchedMessage::Rakp3 = asked.what {
             let refuses = match answer {
@@ -340,9 +340,9 @@ impl RuleDialect for IpmiDialect {
                 RuleAnswer::Say(say) => say.fields.completion.is_some_and(|code| code != 0),
             };
             if !refuses {
-                let mend = "answer = { completion = 0x01 } is \"insufficient resources to create a session\"";
+                let hint = "answer = { completion = 0x01 } is \"insufficient resources to create a session\"";
                 let what = "a rule for a step of the login refuses it or is silent";
-                return Err(place.error(on, what, Some(mend.to_owned())));
+                return Err(place.error(on, what, Some(hint.to_owned())));
             }
         }
         if let MatchedMessage::Command(id) = asked.what
@@ -353,10 +353,10 @@ impl RuleDialect for IpmiDialect {
                 RuleAnswer::Say(say) => say.state.is_none() && say.fields == IpmiChange::default(),
             };
             if !plain || !asked.data.is_empty() {
-                let mend = "answer with \"silence\" or { delay = … }, or write a rule for \"open-session\""
+                let hint = "answer with \"silence\" or { delay = … }, or write a rule for \"open-session\""
                     .to_owned();
                 let what = "what the session layer answers cannot be changed";
-                return Err(place.error(on, what, Some(mend)));
+                return Err(place.error(on, what, Some(hint)));
             }
         }
         Ok(())
@@ -371,8 +371,8 @@ fn values(
 ) -> Result<Vec<u8>, Error> {
     let Some(at) = raw else { return Ok(Vec::new()) };
     if what != MatchedMessage::Command(CommandId::CHASSIS_CONTROL) {
-        let mend = "use `data` for other commands".to_owned();
-        return Err(place.error(at, "`value` is for command = \"chassis-control\"", Some(mend)));
+        let hint = "use `data` for other commands".to_owned();
+        return Err(place.error(at, "`value` is for command = \"chassis-control\"", Some(hint)));
     }
     const WORDS: [(&str, u8); 7] =
         [("off", 0), ("on", 1), ("cycle", 2), ("reset", 3), ("nmi", 4), ("diag", 4), ("soft-off", 5)];
@@ -385,8 +385,8 @@ fn values(
             WordOrNumber::Word(word) => match WORDS.iter().find(|(name, _)| name == word) {
                 Some((_, value)) => *value,
                 None => {
-                    let mend = suggest(word, WORDS.iter().map(|(name, _)| *name));
-                    return Err(place.error(at, format!("unknown value `{word}`"), mend));
+                    let hint = suggest(word, WORDS.iter().map(|(name, _)| *name));
+                    return Err(place.error(at, format!("unknown value `{word}`"), hint));
                 }
             },
         });

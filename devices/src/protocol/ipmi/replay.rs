@@ -265,8 +265,9 @@ impl IpmiPlayer {
                 PowerCause::Request(context.log.next_number()),
             );
         }
-        let said = exchange.answer.iter().chain(&exchange.carried);
-        said.map(|(response, delay)| (response.clone(), if self.timed { *delay } else { Duration::ZERO }))
+        let recorded = exchange.answer.iter().chain(&exchange.carried);
+        recorded
+            .map(|(response, delay)| (response.clone(), if self.timed { *delay } else { Duration::ZERO }))
             .collect()
     }
 

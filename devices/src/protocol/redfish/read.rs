@@ -107,8 +107,8 @@ fn segment(text: &SpannedText, place: &SpecSource<'_>) -> Result<String, Error> 
     if id.chars().all(is_plain) {
         return Ok(id);
     }
-    let mend = "use letters, digits and . - _ ~".to_owned();
-    Err(place.error(text, format!("`{id}` cannot stand in an address"), Some(mend)))
+    let hint = "use letters, digits and . - _ ~".to_owned();
+    Err(place.error(text, format!("`{id}` cannot stand in an address"), Some(hint)))
 }
 
 fn resets(texts: Option<&[SpannedText]>, place: &SpecSource<'_>) -> Result<Vec<ResetType>, Error> {
@@ -192,8 +192,8 @@ impl rule::RuleDialect for RedfishDialect<'_> {
         place: &SpecSource<'_>,
     ) -> Result<RedfishChange, Error> {
         if let Some(status) = answer.status.as_ref().filter(|status| !(200..600).contains(status.get_ref())) {
-            let mend = Some("write a number from 200 to 599".to_owned());
-            return Err(place.error(status, format!("{} is no status code", status.get_ref()), mend));
+            let hint = Some("write a number from 200 to 599".to_owned());
+            return Err(place.error(status, format!("{} is no status code", status.get_ref()), hint));
         }
         Ok(RedfishChange {
             status: answer.status.as_ref().map(|status| *status.get_ref()),

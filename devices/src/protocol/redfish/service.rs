@@ -76,10 +76,10 @@ impl HttpHandler for RedfishService {
                 replies.push(FaceReply::new(response.chunks(usize::MAX), outcome.exchange.delay, about.op));
                 return true;
             }
-            let tells = self.reported_power(about, request, &response, outcome.resource, context.plant);
+            let reported = self.reported_power(about, request, &response, outcome.resource, context.plant);
             let response = if is_last { response.with_header("Connection", "close") } else { response };
             let bytes = response.to_bytes(request.method == "HEAD");
-            replies.push(FaceReply { bytes, delay: outcome.exchange.delay, op: about.op, tells });
+            replies.push(FaceReply { bytes, delay: outcome.exchange.delay, op: about.op, reported });
         }
         is_last
     }

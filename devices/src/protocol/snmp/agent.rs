@@ -262,7 +262,7 @@ impl SnmpAgent {
             return;
         }
         let with_body = alter::error(&faults, true);
-        let said = match (alter::error(&faults, false), with_body) {
+        let answer_body = match (alter::error(&faults, false), with_body) {
             (Some(failure), _) => Some(echo_bindings(pdu, |_| Err(failure))),
             // The normal answer is built, but nothing is carried out.
             (None, Some(_)) if pdu.kind == PduKind::Set => {
@@ -270,11 +270,11 @@ impl SnmpAgent {
             }
             (None, _) => self.answer_bindings(spec, asker, pdu, max_size, context, exchange),
         };
-        let Some(mut said) = said else { return };
+        let Some(mut answer_body) = answer_body else { return };
         for fault in &faults {
-            self.change(fault, spec, now, context.plant, &mut said, outcome);
+            self.change(fault, spec, now, context.plant, &mut answer_body, outcome);
         }
-        let mut response = alter::respond(asker.version, pdu, said);
+        let mut response = alter::respond(asker.version, pdu, answer_body);
         if let Some(failure) = with_body {
             alter::set_error(asker.version, failure, &mut response);
         }

@@ -22,20 +22,20 @@ pub(crate) fn extract_claims(
     let mut claims = Vec::new();
     let mut answered = AnsweredRequests::new();
     for event in dialogue {
-        let Some((from, said)) = snmp_message(event) else { continue };
-        let Some(pdu) = said.pdu() else { continue };
+        let Some((from, message)) = snmp_message(event) else { continue };
+        let Some(pdu) = message.pdu() else { continue };
         let key = (event.session, pdu.request_id);
         if from == Side::Agent {
             asked.insert(key, pdu.kind);
             continue;
         }
-        let is_told = match asked.get(&key) {
+        let is_reported = match asked.get(&key) {
             Some(PduKind::Set) => false,
             // A failed GetNext names the previous object, not the one that was wanted.
             Some(PduKind::GetNext | PduKind::GetBulk) => pdu.error.is_ok(),
             _ => true,
         };
-        if pdu.kind != PduKind::Response || !is_told {
+        if pdu.kind != PduKind::Response || !is_reported {
             continue;
         }
         let again = answered.note_repeat(key);
@@ -57,14 +57,14 @@ pub(crate) fn extract_claims(
 /// existing agents read it anyway, so it counts here.
 fn snmp_message(event: &TranscriptEvent) -> Option<(Side, snmp::PduBody)> {
     let EventKind::Say { from, body } = &event.kind else { return None };
-    let said = match body {
+    let message = match body {
         MessageBody::Object { protocol, value } if protocol == "snmp" => body::from_json(value).ok()?.0,
         MessageBody::Hex(bytes) => {
             snmp::Message::parse_prefix(&bytes.to_lossy()).ok()?.message.body()?.clone()
         }
         _ => return None,
     };
-    Some((*from, said))
+    Some((*from, message))
 }
 
 /// Returns the plugs that a value is about, each with the power that it reports.

@@ -345,12 +345,12 @@ impl SnmpFace {
                 columns.entry(*object).or_default().insert(plug.clone(), text.to_owned());
             }
         }
-        let tells_apart = |names: &BTreeMap<String, String>| {
+        let distinguishes = |names: &BTreeMap<String, String>| {
             let texts: BTreeSet<&String> = names.values().collect();
             let is_own = |text: &String| plugs.iter().any(|(plug, _)| plug == text);
             names.len() == plugs.len() && texts.len() == names.len() && !texts.into_iter().any(is_own)
         };
-        columns.into_values().find(tells_apart).unwrap_or_default()
+        columns.into_values().find(distinguishes).unwrap_or_default()
     }
 
     /// Returns how long the endpoint may still behave unusually after the faults have ended.

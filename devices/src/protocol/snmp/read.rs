@@ -128,8 +128,8 @@ fn errors(raw: &raw::RawSnmpErrors, place: &SpecSource<'_>) -> Result<ErrorOverr
 
 fn failure(text: &SpannedText, place: &SpecSource<'_>) -> Result<SnmpFailure, Error> {
     SnmpFailure::by_name(text.get_ref()).ok_or_else(|| {
-        let mend = suggest(text.get_ref(), SnmpFailure::names());
-        place.error(text, format!("there is no error `{}`", text.get_ref()), mend)
+        let hint = suggest(text.get_ref(), SnmpFailure::names());
+        place.error(text, format!("there is no error `{}`", text.get_ref()), hint)
     })
 }
 
@@ -160,8 +160,8 @@ fn kind(text: &SpannedText, place: &SpecSource<'_>) -> Result<(ObjectType, bool)
 /// Converts a raw value to an object's type. With `is_hex`, a text stands for octets.
 fn value(at: &RawSnmpValue, kind: ObjectType, is_hex: bool, place: &SpecSource<'_>) -> Result<Value, Error> {
     one_value(at.get_ref(), kind, is_hex).map_err(|what| {
-        let mend = "the value must be of the object's `type`".to_owned();
-        place.error(at, what, Some(mend))
+        let hint = "the value must be of the object's `type`".to_owned();
+        place.error(at, what, Some(hint))
     })
 }
 

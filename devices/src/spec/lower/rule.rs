@@ -82,8 +82,8 @@ pub(crate) fn rule<D: RuleDialect, A>(
     let changes =
         raw.answer.is_some() || !done || raw.done_after.is_some() || moves.is_some() || resets.is_some();
     if !changes {
-        let mend = "write `answer`, `done`, `done-after`, `moves` or `resets`".to_owned();
-        return Err(place.error(&raw.on, "a rule that changes nothing", Some(mend)));
+        let hint = "write `answer`, `done`, `done-after`, `moves` or `resets`".to_owned();
+        return Err(place.error(&raw.on, "a rule that changes nothing", Some(hint)));
     }
     Ok(DeviceRule {
         on,
@@ -165,8 +165,8 @@ fn answer<D: RuleDialect, A>(
     let raw = match at.get_ref() {
         WordOr::Word(word) if word == "silence" => return Ok(RuleAnswer::Silence),
         WordOr::Word(word) => {
-            let mend = format!("write \"silence\" or {}", D::ANSWER);
-            return Err(place.error(at, format!("unknown answer `{word}`"), Some(mend)));
+            let hint = format!("write \"silence\" or {}", D::ANSWER);
+            return Err(place.error(at, format!("unknown answer `{word}`"), Some(hint)));
         }
         WordOr::Table(table) => table,
     };
@@ -176,8 +176,8 @@ fn answer<D: RuleDialect, A>(
         Some(name) => match states.iter().position(|look| look.state.name == *name.get_ref()) {
             Some(index) => Some(index),
             None => {
-                let mend = suggest(name.get_ref(), states.iter().map(|look| look.state.name.as_str()));
-                return Err(place.error(name, format!("there is no state `{}`", name.get_ref()), mend));
+                let hint = suggest(name.get_ref(), states.iter().map(|look| look.state.name.as_str()));
+                return Err(place.error(name, format!("there is no state `{}`", name.get_ref()), hint));
             }
         },
     };
@@ -203,8 +203,8 @@ pub(crate) fn states<S, A>(
             || name.contains(['(', ')', '@', ',', '+', '"'])
             || name.contains(char::is_control)
         {
-            let mend = "use 1 to 64 characters without ( ) @ , + \"".to_owned();
-            return Err(place.error(&raw.name, format!("`{name}` is no name for a state"), Some(mend)));
+            let hint = "use 1 to 64 characters without ( ) @ , + \"".to_owned();
+            return Err(place.error(&raw.name, format!("`{name}` is no name for a state"), Some(hint)));
         }
         if states.iter().any(|other| other.state.name == *name) {
             return Err(place.error(&raw.name, format!("the state `{name}` is defined twice"), None));

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use fencelab_devices::screen::{RequestClassifier, RequestIntent};
+use fencelab_devices::classifier::{RequestClassifier, RequestIntent};
 use fencelab_devices::{ConsoleCarrier, Credentials, DeviceLogin, DeviceSpec, PowerCommand};
 
 use crate::support::terminal::{TestTerminal, s};
@@ -11,7 +11,7 @@ use crate::support::terminal::{TestTerminal, s};
 /// A console session in which all input passes through the guard's classifier.
 pub(super) struct GuardedConsole {
     pub(super) terminal: TestTerminal,
-    screen: Box<dyn RequestClassifier>,
+    classifier: Box<dyn RequestClassifier>,
     own: usize,
     /// The orders that the guard would have written to the journal.
     pub(super) journal: Vec<(usize, PowerCommand)>,
@@ -26,11 +26,11 @@ impl GuardedConsole {
         );
         let endpoint = Arc::clone(&described.faces[face]);
         let console = endpoint.downcast_arc::<fencelab_devices::ConsoleFace>().unwrap();
-        let screen = endpoint.screen(&described.plant, &login).unwrap();
+        let classifier = endpoint.classifier(&described.plant, &login).unwrap();
         let mut guarded =
-            Self { terminal: TestTerminal::at(Arc::clone(real), face), screen, own, journal: Vec::new() };
+            Self { terminal: TestTerminal::at(Arc::clone(real), face), classifier, own, journal: Vec::new() };
         let greeting = guarded.terminal.connect((console.carrier == ConsoleCarrier::Ssh).then_some(&user));
-        guarded.screen.answer(greeting.as_bytes());
+        guarded.classifier.answer(greeting.as_bytes());
         guarded.wait();
         if let Some(login) = console.console.login.as_ref().filter(|_| console.prompts_for_login()) {
             for (_, line) in [(&login.user, user), (&login.password, password)]
@@ -54,12 +54,12 @@ impl GuardedConsole {
 
     /// Types something without waiting for the answer. If the guard would drop any of it, nothing is typed and this returns false.
     pub(super) fn send(&mut self, keys: &str) -> bool {
-        let mut screen = self.screen.copy();
-        let requests = screen.requests(keys.as_bytes());
+        let mut classifier = self.classifier.copy();
+        let requests = classifier.requests(keys.as_bytes());
         if !requests.iter().all(|request| self.may_pass(&request.intent)) {
             return false;
         }
-        self.screen = screen;
+        self.classifier = classifier;
         for request in requests {
             if let RequestIntent::Orders(orders) = request.intent {
                 self.journal.extend(orders);
@@ -73,7 +73,7 @@ impl GuardedConsole {
     /// Lets the device answer.
     pub(super) fn wait(&mut self) {
         let answer = self.terminal.sleep(s(5));
-        self.screen.answer(answer.as_bytes());
+        self.classifier.answer(answer.as_bytes());
     }
 
     /// Types something and waits for the answer. Returns whether it has passed.

@@ -3,7 +3,7 @@
 use fencelab_learn::{Certainty, LearnError, LearnOptions, learn};
 use fencelab_wire::snmp::Value;
 
-use super::tape::{CONTROL, RecordedPdu, RecordingBuilder, STATUS, oid};
+use super::builder::{CONTROL, RecordedPdu, RecordingBuilder, STATUS, oid};
 use super::{assert_note, learn_error, learn_exactly};
 
 #[test]
@@ -13,23 +13,23 @@ fn a_reboot_of_one_order_is_a_cycle() {
         pdu.switch("off", plug);
         pdu.switch("on", plug);
     }
-    pdu.tape.begin("reboot", "3");
-    pdu.tape.set(&format!("{CONTROL}.3"), 3);
-    pdu.tape.end("reboot", "3", 0);
-    let learned = learn_exactly(&[pdu.tape.cut("cycle.jsonl")]);
+    pdu.recording.begin("reboot", "3");
+    pdu.recording.set(&format!("{CONTROL}.3"), 3);
+    pdu.recording.end("reboot", "3", 0);
+    let learned = learn_exactly(&[pdu.recording.cut("cycle.jsonl")]);
     assert!(learned.toml.contains("orders = { on = 1, off = 2, cycle = 3 }"), "{}", learned.toml);
 }
 
 #[test]
-fn values_that_were_taken_or_refused_are_said() {
+fn values_that_were_taken_or_refused_are_reported() {
     let mut pdu = RecordedPdu::new();
     for plug in [3, 5] {
         pdu.switch("off", plug);
         pdu.switch("on", plug);
     }
-    pdu.tape.set(&format!("{CONTROL}.3"), 4);
-    pdu.tape.refused(&format!("{STATUS}.3"), 2);
-    let learned = learn(&[pdu.tape.cut("odd.jsonl")], &LearnOptions::default()).unwrap();
+    pdu.recording.set(&format!("{CONTROL}.3"), 4);
+    pdu.recording.refused(&format!("{STATUS}.3"), 2);
+    let learned = learn(&[pdu.recording.cut("odd.jsonl")], &LearnOptions::default()).unwrap();
     assert_note(&learned, Certainty::Unknown, "orders", "accepts 4");
     assert_note(&learned, Certainty::Unknown, "orders", "was refused (bad-value)");
     // The emulation gives another error than the recorded one, and the check reports that.
@@ -38,12 +38,12 @@ fn values_that_were_taken_or_refused_are_said() {
 }
 
 #[test]
-fn no_on_seen_is_said_and_left_out() {
+fn no_on_seen_is_reported_and_left_out() {
     let mut pdu = RecordedPdu::new();
     pdu.status(3);
     pdu.switch("off", 3);
     pdu.switch("off", 5);
-    let learned = learn_exactly(&[pdu.tape.cut("off.jsonl")]);
+    let learned = learn_exactly(&[pdu.recording.cut("off.jsonl")]);
     assert_note(&learned, Certainty::Unknown, "orders", "no power on was recorded");
     assert!(learned.toml.contains("orders = { off = 2 }"), "{}", learned.toml);
 }
@@ -52,7 +52,7 @@ fn no_on_seen_is_said_and_left_out() {
 fn an_off_alone_presumes_what_it_found() {
     let mut pdu = RecordedPdu::new();
     pdu.switch("off", 3);
-    let learned = learn_exactly(&[pdu.tape.cut("off.jsonl")]);
+    let learned = learn_exactly(&[pdu.recording.cut("off.jsonl")]);
     assert_note(&learned, Certainty::Likely, "status", "was not confirmed");
 }
 
@@ -61,22 +61,22 @@ fn an_off_alone_presumes_what_it_found() {
 fn a_command_that_does_not_wait_is_doubted() {
     let status = format!("{STATUS}.3");
     let control = format!("{CONTROL}.3");
-    let mut tape = RecordedPdu::new().tape;
+    let mut recording = RecordedPdu::new().recording;
     let recordings = [("off", 2), ("on", 1)].map(|(action, code)| {
-        tape.begin(action, "3");
-        tape.get(&status);
-        tape.set(&control, code);
-        tape.get(&status);
-        tape.end(action, "3", 0);
-        tape.put(&status, code);
-        tape.cut(&format!("{action}.jsonl"))
+        recording.begin(action, "3");
+        recording.get(&status);
+        recording.set(&control, code);
+        recording.get(&status);
+        recording.end(action, "3", 0);
+        recording.put(&status, code);
+        recording.cut(&format!("{action}.jsonl"))
     });
     let learned = learn_exactly(&recordings);
     assert_note(&learned, Certainty::Likely, "status", "record again with a command that waits");
 }
 
 #[test]
-fn delays_that_contradict_each_other_are_said() {
+fn delays_that_contradict_each_other_are_reported() {
     let mut pdu = RecordedPdu::new();
     pdu.delay = 3000;
     pdu.switch("off", 3);
@@ -84,7 +84,7 @@ fn delays_that_contradict_each_other_are_said() {
     pdu.delay = 0;
     pdu.switch("off", 5);
     pdu.switch("on", 5);
-    let learned = learn(&[pdu.tape.cut("wild.jsonl")], &LearnOptions::default()).unwrap();
+    let learned = learn(&[pdu.recording.cut("wild.jsonl")], &LearnOptions::default()).unwrap();
     assert_note(&learned, Certainty::Unknown, "delay", "varies: once");
     assert!(!learned.proof.differences.is_empty());
 }
@@ -93,14 +93,14 @@ fn delays_that_contradict_each_other_are_said() {
 fn clocks_are_no_states_and_are_not_compared() {
     let mut pdu = RecordedPdu::new();
     for (plug, ticks) in [(3, 100), (5, 900)] {
-        pdu.tape.objects.insert(oid("1.3.6.1.2.1.1.3.0"), Value::TimeTicks(ticks));
-        pdu.tape.get("1.3.6.1.2.1.1.3.0");
+        pdu.recording.objects.insert(oid("1.3.6.1.2.1.1.3.0"), Value::TimeTicks(ticks));
+        pdu.recording.get("1.3.6.1.2.1.1.3.0");
         pdu.switch("off", plug);
-        pdu.tape.objects.insert(oid("1.3.6.1.2.1.1.3.0"), Value::TimeTicks(ticks + 50));
-        pdu.tape.get("1.3.6.1.2.1.1.3.0");
+        pdu.recording.objects.insert(oid("1.3.6.1.2.1.1.3.0"), Value::TimeTicks(ticks + 50));
+        pdu.recording.get("1.3.6.1.2.1.1.3.0");
         pdu.switch("on", plug);
     }
-    let learned = learn_exactly(&[pdu.tape.cut("clock.jsonl")]);
+    let learned = learn_exactly(&[pdu.recording.cut("clock.jsonl")]);
     assert!(
         learned.proof.excluded.iter().any(|what| what.contains("clocks")),
         "{:?}",
@@ -110,18 +110,18 @@ fn clocks_are_no_states_and_are_not_compared() {
 }
 
 #[test]
-fn what_changes_by_no_rule_is_said() {
+fn what_changes_by_no_rule_is_reported() {
     let mut pdu = RecordedPdu::new();
-    pdu.tape.put("1.3.6.1.4.1.99.1.1.0", 8);
+    pdu.recording.put("1.3.6.1.4.1.99.1.1.0", 8);
     for plug in [3, 5] {
-        pdu.tape.get("1.3.6.1.4.1.99.1.1.0");
+        pdu.recording.get("1.3.6.1.4.1.99.1.1.0");
         pdu.switch("off", plug);
-        pdu.tape.put("1.3.6.1.4.1.99.1.1.0", 7);
-        pdu.tape.get("1.3.6.1.4.1.99.1.1.0");
+        pdu.recording.put("1.3.6.1.4.1.99.1.1.0", 7);
+        pdu.recording.get("1.3.6.1.4.1.99.1.1.0");
         pdu.switch("on", plug);
-        pdu.tape.put("1.3.6.1.4.1.99.1.1.0", 8);
+        pdu.recording.put("1.3.6.1.4.1.99.1.1.0", 8);
     }
-    let learned = learn(&[pdu.tape.cut("count.jsonl")], &LearnOptions::default()).unwrap();
+    let learned = learn(&[pdu.recording.cut("count.jsonl")], &LearnOptions::default()).unwrap();
     assert_note(
         &learned,
         Certainty::Unknown,
@@ -134,35 +134,35 @@ fn what_changes_by_no_rule_is_said() {
 #[test]
 fn an_object_that_was_written_keeps_what_is_written() {
     let mut pdu = RecordedPdu::new();
-    pdu.tape.text("1.3.6.1.2.1.1.5.0", "old");
-    pdu.tape.get("1.3.6.1.2.1.1.5.0");
-    pdu.tape.set_text("1.3.6.1.2.1.1.5.0", "new");
-    pdu.tape.text("1.3.6.1.2.1.1.5.0", "new");
-    pdu.tape.get("1.3.6.1.2.1.1.5.0");
+    pdu.recording.text("1.3.6.1.2.1.1.5.0", "old");
+    pdu.recording.get("1.3.6.1.2.1.1.5.0");
+    pdu.recording.set_text("1.3.6.1.2.1.1.5.0", "new");
+    pdu.recording.text("1.3.6.1.2.1.1.5.0", "new");
+    pdu.recording.get("1.3.6.1.2.1.1.5.0");
     for plug in [3, 5] {
         pdu.switch("off", plug);
         pdu.switch("on", plug);
     }
-    learn_exactly(&[pdu.tape.cut("name.jsonl")]);
+    learn_exactly(&[pdu.recording.cut("name.jsonl")]);
 }
 
 #[test]
 fn a_plug_number_that_is_written_as_a_value_is_no_order_that_can_be_described() {
-    let mut tape = RecordingBuilder::new(&[]);
+    let mut recording = RecordingBuilder::new(&[]);
     for plug in [3, 5] {
         for (action, code) in [("off", 2), ("on", 1)] {
             let status = format!("{STATUS}.{plug}");
             let name = plug.to_string();
-            tape.put(&status, 3 - code);
-            tape.begin(action, &name);
-            tape.get(&status);
-            tape.set(&format!("1.3.6.1.4.1.99.1.8.{code}.0"), plug);
-            tape.put(&status, code);
-            tape.get(&status);
-            tape.end(action, &name, 0);
+            recording.put(&status, 3 - code);
+            recording.begin(action, &name);
+            recording.get(&status);
+            recording.set(&format!("1.3.6.1.4.1.99.1.8.{code}.0"), plug);
+            recording.put(&status, code);
+            recording.get(&status);
+            recording.end(action, &name, 0);
         }
     }
-    let error = learn_error(&[tape.cut("select.jsonl")]);
+    let error = learn_error(&[recording.cut("select.jsonl")]);
     assert!(matches!(error, LearnError::NoPlace { .. }), "{error}");
     assert!(error.to_string().contains("have the same object"), "{error}");
 }

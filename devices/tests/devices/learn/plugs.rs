@@ -6,7 +6,7 @@ use fencelab_devices::Power;
 use fencelab_learn::Certainty;
 use fencelab_wire::snmp::{PduKind, Value};
 
-use super::tape::{CONTROL, NAMES, RecordedPdu, RecordingBuilder, STATUS};
+use super::builder::{CONTROL, NAMES, RecordedPdu, RecordingBuilder, STATUS};
 use super::{ask, assert_note, device, get, learn_exactly, whole_recording};
 
 #[test]
@@ -40,7 +40,7 @@ fn one_plug_is_enough_but_only_likely() {
     pdu.status(3);
     pdu.switch("off", 3);
     pdu.switch("on", 3);
-    let learned = learn_exactly(&[pdu.tape.cut("one.jsonl")]);
+    let learned = learn_exactly(&[pdu.recording.cut("one.jsonl")]);
     assert_note(&learned, Certainty::Likely, "status", "one plug was recorded");
     assert!(learned.toml.contains("# likely"), "{}", learned.toml);
     assert_eq!(learned.spec.plant.plugs.len(), 8);
@@ -53,7 +53,7 @@ fn without_a_list_only_the_recorded_plugs_are_there() {
         pdu.switch("off", plug);
         pdu.switch("on", plug);
     }
-    let learned = learn_exactly(&[pdu.tape.cut("two.jsonl")]);
+    let learned = learn_exactly(&[pdu.recording.cut("two.jsonl")]);
     let names: Vec<&str> = learned.spec.plant.plugs.iter().map(|(name, _)| name.as_str()).collect();
     assert_eq!(names, ["3", "5"]);
     assert_note(&learned, Certainty::Unknown, "plugs", "record a list");
@@ -61,32 +61,32 @@ fn without_a_list_only_the_recorded_plugs_are_there() {
 
 #[test]
 fn an_index_that_begins_at_zero() {
-    let mut tape = RecordingBuilder::new(&[]);
+    let mut recording = RecordingBuilder::new(&[]);
     let at = |plug: u32| format!("1.3.6.1.4.1.99.1.3.{}", plug - 1);
     for plug in 1..=4 {
-        tape.put(&at(plug), 1);
-        tape.text(&format!("1.3.6.1.4.1.99.1.1.{}", plug - 1), "x");
+        recording.put(&at(plug), 1);
+        recording.text(&format!("1.3.6.1.4.1.99.1.1.{}", plug - 1), "x");
     }
-    tape.walk("1.3.6.1.4.1.99.1.1");
-    let switch = |tape: &mut RecordingBuilder, action: &str, plug: u32, code: i64| {
-        tape.begin(action, &plug.to_string());
-        tape.get(&at(plug));
-        tape.set(&at(plug), code);
-        tape.put(&at(plug), code);
-        tape.get(&at(plug));
-        tape.end(action, &plug.to_string(), 0);
+    recording.walk("1.3.6.1.4.1.99.1.1");
+    let switch = |recording: &mut RecordingBuilder, action: &str, plug: u32, code: i64| {
+        recording.begin(action, &plug.to_string());
+        recording.get(&at(plug));
+        recording.set(&at(plug), code);
+        recording.put(&at(plug), code);
+        recording.get(&at(plug));
+        recording.end(action, &plug.to_string(), 0);
     };
     for (action, code) in [("off", 0), ("on", 1)] {
-        switch(&mut tape, action, 3, code);
+        switch(&mut recording, action, 3, code);
     }
-    let one = tape.cut("three.jsonl");
+    let one = recording.cut("three.jsonl");
     // With plug 3 alone, both its number and its index fit. The draft has only this plug, and says so.
     let alone = learn_exactly(std::slice::from_ref(&one));
     assert_note(&alone, Certainty::Unknown, "plugs", "two places fit");
     assert_eq!(alone.spec.plant.plugs.len(), 1);
-    switch(&mut tape, "off", 2, 0);
-    switch(&mut tape, "on", 2, 1);
-    let both = learn_exactly(&[one, tape.cut("two.jsonl")]);
+    switch(&mut recording, "off", 2, 0);
+    switch(&mut recording, "on", 2, 1);
+    let both = learn_exactly(&[one, recording.cut("two.jsonl")]);
     assert!(both.toml.contains("99.1.3.{1-1}\""), "{}", both.toml);
     assert_eq!(both.spec.plant.plugs.len(), 4);
     assert!(both.toml.contains("count = 4"), "{}", both.toml);
@@ -97,21 +97,21 @@ fn an_index_that_begins_at_zero() {
 #[test]
 fn one_text_for_all_plugs() {
     let object = "1.3.6.1.4.1.99.2.13.0";
-    let mut tape = RecordingBuilder::new(&[]);
+    let mut recording = RecordingBuilder::new(&[]);
     let mut state = ["1"; 6];
     for plug in [2, 5] {
         for (action, code) in [("off", "0"), ("on", "1")] {
-            tape.text(object, &state.join(","));
-            tape.begin(action, &plug.to_string());
-            tape.get(object);
+            recording.text(object, &state.join(","));
+            recording.begin(action, &plug.to_string());
+            recording.get(object);
             state[plug - 1] = code;
-            tape.set_text(object, &state.join(","));
-            tape.text(object, &state.join(","));
-            tape.get(object);
-            tape.end(action, &plug.to_string(), 0);
+            recording.set_text(object, &state.join(","));
+            recording.text(object, &state.join(","));
+            recording.get(object);
+            recording.end(action, &plug.to_string(), 0);
         }
     }
-    let learned = learn_exactly(&[tape.cut("text.jsonl")]);
+    let learned = learn_exactly(&[recording.cut("text.jsonl")]);
     assert!(
         learned.toml.contains("each = { on = \"1\", off = \"0\", separator = \",\" }"),
         "{}",
@@ -126,24 +126,24 @@ fn one_text_for_all_plugs() {
 
 #[test]
 fn a_value_on_the_way_is_neither_on_nor_off() {
-    let mut tape = RecordingBuilder::new(&[]);
+    let mut recording = RecordingBuilder::new(&[]);
     for plug in [1, 2] {
         let status = format!("{STATUS}.{plug}");
         let name = plug.to_string();
-        tape.put(&status, 1);
+        recording.put(&status, 1);
         for (action, code) in [("off", 2), ("on", 1)] {
-            tape.begin(action, &name);
-            tape.get(&status);
-            tape.set(&format!("{CONTROL}.{plug}"), code);
-            tape.put(&status, 5);
-            tape.get(&status);
-            tape.wait(2000);
-            tape.put(&status, code);
-            tape.get(&status);
-            tape.end(action, &name, 0);
+            recording.begin(action, &name);
+            recording.get(&status);
+            recording.set(&format!("{CONTROL}.{plug}"), code);
+            recording.put(&status, 5);
+            recording.get(&status);
+            recording.wait(2000);
+            recording.put(&status, code);
+            recording.get(&status);
+            recording.end(action, &name, 0);
         }
     }
-    let learned = learn_exactly(&[tape.cut("way.jsonl")]);
+    let learned = learn_exactly(&[recording.cut("way.jsonl")]);
     assert_note(&learned, Certainty::Likely, "status", "the status is 5 while the plug is switching off");
     assert!(learned.toml.contains("turning-off = 5"), "{}", learned.toml);
     assert!(learned.toml.contains("means = \"neither\""), "{}", learned.toml);
@@ -152,13 +152,13 @@ fn a_value_on_the_way_is_neither_on_nor_off() {
 #[test]
 fn rows_that_are_neither_on_nor_off_are_no_plugs() {
     let mut pdu = RecordedPdu::new();
-    pdu.tape.put(&format!("{STATUS}.8"), 0);
-    pdu.tape.walk(STATUS);
+    pdu.recording.put(&format!("{STATUS}.8"), 0);
+    pdu.recording.walk(STATUS);
     for plug in [3, 5] {
         pdu.switch("off", plug);
         pdu.switch("on", plug);
     }
-    let learned = learn_exactly(&[pdu.tape.cut("absent.jsonl")]);
+    let learned = learn_exactly(&[pdu.recording.cut("absent.jsonl")]);
     assert_eq!(learned.spec.plant.plugs.len(), 7);
     assert_note(&learned, Certainty::Unknown, "plugs", "1 rows show 0");
     assert_eq!(get(&mut device(&learned), 0, &format!("{STATUS}.8")), Value::Integer(0));
@@ -170,18 +170,18 @@ fn a_second_table_that_shows_the_same_follows() {
     let mut pdu = RecordedPdu::new();
     for plug in 1..=8 {
         let on = plug > 2;
-        pdu.tape.put(&format!("{STATUS}.{plug}"), if on { 1 } else { 2 });
-        pdu.tape.put(&format!("{mirror}.{plug}"), if on { 5 } else { 6 });
-        pdu.tape.put(&format!("{CONTROL}.{plug}"), 4);
+        pdu.recording.put(&format!("{STATUS}.{plug}"), if on { 1 } else { 2 });
+        pdu.recording.put(&format!("{mirror}.{plug}"), if on { 5 } else { 6 });
+        pdu.recording.put(&format!("{CONTROL}.{plug}"), 4);
         // A column that only seems to follow the power.
-        pdu.tape.put(&format!("1.3.6.1.4.1.99.1.9.8.{plug}"), if on && plug != 4 { 5 } else { 6 });
+        pdu.recording.put(&format!("1.3.6.1.4.1.99.1.9.8.{plug}"), if on && plug != 4 { 5 } else { 6 });
     }
-    pdu.tape.walk("1.3.6.1.4.1.99");
+    pdu.recording.walk("1.3.6.1.4.1.99");
     for plug in [3, 5] {
         pdu.switch("off", plug);
         pdu.switch("on", plug);
     }
-    let learned = learn_exactly(&[pdu.tape.cut("mirror.jsonl")]);
+    let learned = learn_exactly(&[pdu.recording.cut("mirror.jsonl")]);
     assert_note(
         &learned,
         Certainty::Likely,
@@ -196,23 +196,23 @@ fn a_second_table_that_shows_the_same_follows() {
 
 #[test]
 fn names_without_arithmetic_are_called_by_their_index() {
-    let mut tape = RecordingBuilder::new(&[]);
+    let mut recording = RecordingBuilder::new(&[]);
     for (row, name) in [(1, "db"), (2, "web"), (3, "mail"), (4, "spare")] {
-        tape.put(&format!("{STATUS}.{row}"), 1);
-        tape.text(&format!("{NAMES}.{row}"), name);
+        recording.put(&format!("{STATUS}.{row}"), 1);
+        recording.text(&format!("{NAMES}.{row}"), name);
     }
     for (row, name) in [(2, "web"), (3, "mail")] {
         for (action, code) in [("off", 2), ("on", 1)] {
-            tape.begin(action, name);
-            tape.walk(NAMES);
-            tape.get(&format!("{STATUS}.{row}"));
-            tape.set(&format!("{CONTROL}.{row}"), code);
-            tape.put(&format!("{STATUS}.{row}"), code);
-            tape.get(&format!("{STATUS}.{row}"));
-            tape.end(action, name, 0);
+            recording.begin(action, name);
+            recording.walk(NAMES);
+            recording.get(&format!("{STATUS}.{row}"));
+            recording.set(&format!("{CONTROL}.{row}"), code);
+            recording.put(&format!("{STATUS}.{row}"), code);
+            recording.get(&format!("{STATUS}.{row}"));
+            recording.end(action, name, 0);
         }
     }
-    let learned = learn_exactly(&[tape.cut("names.jsonl")]);
+    let learned = learn_exactly(&[recording.cut("names.jsonl")]);
     let names: Vec<&str> = learned.spec.plant.plugs.iter().map(|(name, _)| name.as_str()).collect();
     assert_eq!(names, ["1", "2", "3", "4"]);
     assert_note(&learned, Certainty::Certain, "plugs", "\"web\" is 2");
@@ -220,22 +220,23 @@ fn names_without_arithmetic_are_called_by_their_index() {
 
 #[test]
 fn names_with_arithmetic_keep_it() {
-    let mut tape = RecordingBuilder::new(&[]);
+    let mut recording = RecordingBuilder::new(&[]);
     for port in 1..=4 {
-        tape.put(&format!("1.3.6.1.2.1.2.2.1.7.{}", 10100 + port), 1);
-        tape.text(&format!("1.3.6.1.2.1.2.2.1.2.{}", 10100 + port), &format!("GigabitEthernet1/0/{port}"));
+        recording.put(&format!("1.3.6.1.2.1.2.2.1.7.{}", 10100 + port), 1);
+        recording
+            .text(&format!("1.3.6.1.2.1.2.2.1.2.{}", 10100 + port), &format!("GigabitEthernet1/0/{port}"));
     }
-    tape.text("1.3.6.1.2.1.2.2.1.2.1", "Vlan1");
+    recording.text("1.3.6.1.2.1.2.2.1.2.1", "Vlan1");
     for (action, code) in [("off", 2), ("on", 1)] {
-        tape.begin(action, "GigabitEthernet1/0/3");
-        tape.walk("1.3.6.1.2.1.2.2.1.2");
-        tape.get("1.3.6.1.2.1.2.2.1.7.10103");
-        tape.set("1.3.6.1.2.1.2.2.1.7.10103", code);
-        tape.put("1.3.6.1.2.1.2.2.1.7.10103", code);
-        tape.get("1.3.6.1.2.1.2.2.1.7.10103");
-        tape.end(action, "GigabitEthernet1/0/3", 0);
+        recording.begin(action, "GigabitEthernet1/0/3");
+        recording.walk("1.3.6.1.2.1.2.2.1.2");
+        recording.get("1.3.6.1.2.1.2.2.1.7.10103");
+        recording.set("1.3.6.1.2.1.2.2.1.7.10103", code);
+        recording.put("1.3.6.1.2.1.2.2.1.7.10103", code);
+        recording.get("1.3.6.1.2.1.2.2.1.7.10103");
+        recording.end(action, "GigabitEthernet1/0/3", 0);
     }
-    let learned = learn_exactly(&[tape.cut("ports.jsonl")]);
+    let learned = learn_exactly(&[recording.cut("ports.jsonl")]);
     assert!(learned.toml.contains("1.3.6.1.2.1.2.2.1.7.{3+10100}"), "{}", learned.toml);
     assert_eq!(learned.spec.plant.plugs.len(), 4);
 }

@@ -7,7 +7,7 @@ use fencelab_learn::{Certainty, LearnOptions, NamedTranscript, learn};
 use fencelab_transcript::{Side, TranscriptEvent};
 use fencelab_wire::snmp::{Binding, Pdu, PduBody, PduKind};
 
-use super::tape::{RecordedPdu, STATUS};
+use super::builder::{RecordedPdu, STATUS};
 use super::{assert_note, device, learn_exactly, whole_recording};
 
 #[test]
@@ -15,13 +15,13 @@ fn one_file_an_action_teaches_as_much_as_one_for_all() {
     let mut pdu = RecordedPdu::new();
     let mut files = Vec::new();
     pdu.list();
-    files.push(pdu.tape.cut("list.jsonl"));
+    files.push(pdu.recording.cut("list.jsonl"));
     for plug in [3, 5] {
         pdu.status(plug);
-        files.push(pdu.tape.cut(&format!("status-{plug}.jsonl")));
+        files.push(pdu.recording.cut(&format!("status-{plug}.jsonl")));
         for action in ["off", "on"] {
             pdu.switch(action, plug);
-            files.push(pdu.tape.cut(&format!("{action}-{plug}.jsonl")));
+            files.push(pdu.recording.cut(&format!("{action}-{plug}.jsonl")));
         }
     }
     let apart = learn_exactly(&files);
@@ -40,9 +40,9 @@ fn without_marks_of_what_was_there_before_an_off_and_an_on_are_enough() {
     // Like two files of `record -- fence_…`, with no status before or after.
     let mut pdu = RecordedPdu::new();
     pdu.switch("off", 3);
-    let off = pdu.tape.cut("off.jsonl");
+    let off = pdu.recording.cut("off.jsonl");
     pdu.switch("on", 3);
-    let learned = learn_exactly(&[off, pdu.tape.cut("on.jsonl")]);
+    let learned = learn_exactly(&[off, pdu.recording.cut("on.jsonl")]);
     assert!(learned.toml.contains("orders = { on = 1, off = 2 }"), "{}", learned.toml);
     assert!(
         !learned.notes.iter().any(|note| note.text.contains("was not confirmed")),
@@ -99,7 +99,7 @@ fn lines_are_in_order_where_times_are_equal() {
         pdu.switch("off", plug);
         pdu.switch("on", plug);
     }
-    let mut all = pdu.tape.cut("all.jsonl");
+    let mut all = pdu.recording.cut("all.jsonl");
     all.transcript.events.iter_mut().for_each(|event| event.at = Duration::ZERO);
     let learned = learn_exactly(&[all]);
     assert_note(&learned, Certainty::Certain, "status", "shows 1 for on and 2 for off");
@@ -109,7 +109,7 @@ fn lines_are_in_order_where_times_are_equal() {
 fn what_an_imported_walk_tells_is_known_without_its_questions() {
     let mut pdu = RecordedPdu::new();
     let bindings: Vec<Binding> = pdu
-        .tape
+        .recording
         .objects
         .iter()
         .map(|(object, value)| Binding { object: object.clone(), value: value.clone() })
@@ -118,10 +118,10 @@ fn what_an_imported_walk_tells_is_known_without_its_questions() {
         pdu.switch("off", plug);
         pdu.switch("on", plug);
     }
-    let switched = pdu.tape.cut("switched.jsonl");
-    let mut walk = pdu.tape.cut("walk.jsonl");
+    let switched = pdu.recording.cut("switched.jsonl");
+    let mut walk = pdu.recording.cut("walk.jsonl");
     let at = Duration::ZERO;
-    let told =
+    let response =
         fencelab_wire::snmp::body::to_json(&PduBody::Pdu(Pdu::new(PduKind::Response, 0, bindings)), b"");
     walk.transcript.header.provenance = Some("a walk, imported from pdu.walk".to_owned());
     walk.transcript.events = vec![
@@ -130,7 +130,7 @@ fn what_an_imported_walk_tells_is_known_without_its_questions() {
             1,
             [("unheard".to_owned(), "imported from a walk".into())].into_iter().collect(),
         ),
-        TranscriptEvent::say_object(at, 1, Side::Device, "snmp", told),
+        TranscriptEvent::say_object(at, 1, Side::Device, "snmp", response),
     ];
     let learned = learn_exactly(&[walk, switched]);
     assert_eq!(learned.spec.plant.plugs.len(), 8);
@@ -141,7 +141,7 @@ fn what_an_imported_walk_tells_is_known_without_its_questions() {
     let mut pdu = RecordedPdu::new();
     pdu.switch("off", 3);
     pdu.switch("on", 3);
-    let known = learn(&[pdu.tape.cut("switched.jsonl")], &LearnOptions::default()).unwrap();
+    let known = learn(&[pdu.recording.cut("switched.jsonl")], &LearnOptions::default()).unwrap();
     assert_eq!(known.spec.plant.plugs.len(), 1);
 }
 
@@ -151,21 +151,21 @@ fn long_recordings_are_learnt_in_seconds() {
     let mut pdu = RecordedPdu::new();
     pdu.delay = 0;
     for plug in 1..=400 {
-        pdu.tape.put(&format!("{STATUS}.{plug}"), 1);
+        pdu.recording.put(&format!("{STATUS}.{plug}"), 1);
         pdu.switch("off", plug);
         pdu.switch("on", plug);
     }
-    let plugs = learn_exactly(&[pdu.tape.cut("plugs.jsonl")]);
+    let plugs = learn_exactly(&[pdu.recording.cut("plugs.jsonl")]);
     assert_eq!(device(&plugs).plant().plugs().len(), 400);
 
     let mut pdu = RecordedPdu::new();
     pdu.switch("off", 3);
     pdu.switch("on", 3);
     for _ in 0..50_000 {
-        pdu.tape.begin("status", "3");
+        pdu.recording.begin("status", "3");
     }
     for _ in 0..50_000 {
-        pdu.tape.end("status", "3", 0);
+        pdu.recording.end("status", "3", 0);
     }
-    learn_exactly(&[pdu.tape.cut("open.jsonl")]);
+    learn_exactly(&[pdu.recording.cut("open.jsonl")]);
 }

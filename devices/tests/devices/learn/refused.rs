@@ -2,7 +2,7 @@
 
 use fencelab_learn::{LearnError, LearnOptions, NamedTranscript, learn};
 
-use super::tape::{CONTROL, RecordedPdu, RecordingBuilder, STATUS};
+use super::builder::{CONTROL, RecordedPdu, RecordingBuilder, STATUS};
 use super::{learn_error, whole_recording};
 
 #[test]
@@ -20,59 +20,59 @@ fn refusals_say_what_to_record() {
     assert!(matches!(learn_error(&other), LearnError::Mixed { .. }));
 
     let mut pdu = RecordedPdu::new();
-    pdu.tape.walk("1.3.6.1");
-    let error = learn_error(&[pdu.tape.cut("walk.jsonl")]);
+    pdu.recording.walk("1.3.6.1");
+    let error = learn_error(&[pdu.recording.cut("walk.jsonl")]);
     assert_eq!(error, LearnError::NoMarks);
     assert!(error.to_string().contains("record an off and an on of one plug"));
 
     let mut pdu = RecordedPdu::new();
-    pdu.tape.begin("off", "3");
-    pdu.tape.end("off", "3", 1);
-    assert!(matches!(learn_error(&[pdu.tape.cut("failed.jsonl")]), LearnError::NothingDone { .. }));
+    pdu.recording.begin("off", "3");
+    pdu.recording.end("off", "3", 1);
+    assert!(matches!(learn_error(&[pdu.recording.cut("failed.jsonl")]), LearnError::NothingDone { .. }));
 
     let mut pdu = RecordedPdu::new();
     pdu.status(3);
     pdu.status(7);
-    let error = learn_error(&[pdu.tape.cut("look.jsonl")]).to_string();
+    let error = learn_error(&[pdu.recording.cut("look.jsonl")]).to_string();
     assert!(error.contains("no plug was read both on and off"), "{error}");
 
     let mut pdu = RecordedPdu::new();
     pdu.status(3);
-    pdu.tape.put(&format!("{STATUS}.3"), 2);
+    pdu.recording.put(&format!("{STATUS}.3"), 2);
     pdu.status(3);
-    assert!(matches!(learn_error(&[pdu.tape.cut("button.jsonl")]), LearnError::NoOrder { .. }));
+    assert!(matches!(learn_error(&[pdu.recording.cut("button.jsonl")]), LearnError::NoOrder { .. }));
 }
 
 #[test]
 fn an_order_that_toggles_is_refused() {
-    let mut tape = RecordingBuilder::new(&[]);
+    let mut recording = RecordingBuilder::new(&[]);
     for (action, code) in [("off", 2), ("on", 1)] {
-        tape.put(&format!("{STATUS}.3"), 3 - code);
-        tape.begin(action, "3");
-        tape.get(&format!("{STATUS}.3"));
-        tape.set(&format!("{CONTROL}.3"), 1);
-        tape.put(&format!("{STATUS}.3"), code);
-        tape.get(&format!("{STATUS}.3"));
-        tape.end(action, "3", 0);
+        recording.put(&format!("{STATUS}.3"), 3 - code);
+        recording.begin(action, "3");
+        recording.get(&format!("{STATUS}.3"));
+        recording.set(&format!("{CONTROL}.3"), 1);
+        recording.put(&format!("{STATUS}.3"), code);
+        recording.get(&format!("{STATUS}.3"));
+        recording.end(action, "3", 0);
     }
-    assert!(matches!(learn_error(&[tape.cut("toggle.jsonl")]), LearnError::Toggles { .. }));
+    assert!(matches!(learn_error(&[recording.cut("toggle.jsonl")]), LearnError::Toggles { .. }));
 }
 
 #[test]
 fn plugs_without_a_common_arithmetic_are_refused() {
-    let mut tape = RecordingBuilder::new(&[]);
+    let mut recording = RecordingBuilder::new(&[]);
     for (plug, row) in [(1, 4), (2, 9), (3, 5)] {
         for (action, code) in [("off", 2), ("on", 1)] {
-            tape.put(&format!("{STATUS}.{row}"), 3 - code);
-            tape.begin(action, &plug.to_string());
-            tape.get(&format!("{STATUS}.{row}"));
-            tape.set(&format!("{CONTROL}.{row}"), code);
-            tape.put(&format!("{STATUS}.{row}"), code);
-            tape.get(&format!("{STATUS}.{row}"));
-            tape.end(action, &plug.to_string(), 0);
+            recording.put(&format!("{STATUS}.{row}"), 3 - code);
+            recording.begin(action, &plug.to_string());
+            recording.get(&format!("{STATUS}.{row}"));
+            recording.set(&format!("{CONTROL}.{row}"), code);
+            recording.put(&format!("{STATUS}.{row}"), code);
+            recording.get(&format!("{STATUS}.{row}"));
+            recording.end(action, &plug.to_string(), 0);
         }
     }
-    let error = learn_error(&[tape.cut("wild.jsonl")]);
+    let error = learn_error(&[recording.cut("wild.jsonl")]);
     assert!(matches!(error, LearnError::NoPlace { .. }), "{error}");
 }
 
@@ -95,9 +95,9 @@ fn a_line_that_is_no_message_is_named() {
 fn more_plugs_than_a_device_can_have_are_refused_before_the_work() {
     let mut pdu = RecordedPdu::new();
     for plug in 1..=1025 {
-        pdu.tape.put(&format!("{STATUS}.{plug}"), 1);
+        pdu.recording.put(&format!("{STATUS}.{plug}"), 1);
         pdu.status(plug);
     }
     pdu.switch("off", 3);
-    assert_eq!(learn_error(&[pdu.tape.cut("large.jsonl")]), LearnError::TooManyPlugs { count: 1025 });
+    assert_eq!(learn_error(&[pdu.recording.cut("large.jsonl")]), LearnError::TooManyPlugs { count: 1025 });
 }

@@ -159,7 +159,7 @@ impl IpmiBench {
         self.device.advance(self.now);
     }
 
-    pub(crate) fn truth(&mut self) -> Power {
+    pub(crate) fn true_power(&mut self) -> Power {
         self.device.advance(self.now);
         self.device.plant().plugs()[0].power()
     }

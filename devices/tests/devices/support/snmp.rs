@@ -198,7 +198,7 @@ impl SnmpBench {
         self.get(&format!("{STATUS}.{plug}"))
     }
 
-    pub(crate) fn truth(&mut self, plug: &str) -> Power {
+    pub(crate) fn true_power(&mut self, plug: &str) -> Power {
         self.device.advance(self.now);
         self.device.plant().power_at(plug, self.now).unwrap()
     }

@@ -21,13 +21,13 @@ pub(crate) struct TestTerminal {
     pub(crate) face: usize,
     pub(crate) peer: SocketAddr,
     pub(crate) over: bool,
-    pub(crate) told: Vec<ReportedPower>,
+    pub(crate) reported: Vec<ReportedPower>,
 }
 
 impl TestTerminal {
     pub(crate) fn at(spec: Arc<DeviceSpec>, face: usize) -> Self {
         let device = Device::new(spec, &Credentials::default(), 1);
-        Self { device, now: Duration::ZERO, face, peer: peer(0), over: false, told: Vec::new() }
+        Self { device, now: Duration::ZERO, face, peer: peer(0), over: false, reported: Vec::new() }
     }
 
     pub(crate) fn connect(&mut self, user: Option<&str>) -> String {
@@ -41,7 +41,7 @@ impl TestTerminal {
             if output.to == self.peer {
                 self.over |= output.bytes.is_empty();
                 text.extend(output.bytes);
-                self.told.extend(output.tells);
+                self.reported.extend(output.reported);
             }
         }
         String::from_utf8_lossy(&text).into_owned()

@@ -4,7 +4,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use fencelab_devices::screen::PlugAlias;
+use fencelab_devices::classifier::PlugAlias;
 use fencelab_wire::http::coding::CodingList;
 use fencelab_wire::http::{BODY_LIMIT, ResponseParser};
 use serde_json::Value;

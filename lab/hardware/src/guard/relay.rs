@@ -7,8 +7,8 @@ use std::sync::{Arc, Mutex, Weak, mpsc};
 use std::thread::JoinHandle;
 use std::time::Duration;
 
+use fencelab_devices::classifier::{ClassifiedRequest, PlugAlias, RequestClassifier, RequestIntent};
 use fencelab_devices::fault::RequestKind;
-use fencelab_devices::screen::{ClassifiedRequest, PlugAlias, RequestClassifier, RequestIntent};
 use fencelab_devices::{
     AddressedReplies, ConsoleFace, Credentials, DecodedRequest, Face, FaceContext, FaceReply, IncomingBytes,
     RequestHandler, TrafficListener,
@@ -39,7 +39,7 @@ pub(super) struct GuardRelay {
     device: DeviceHandle,
     permit: SwitchPermit,
     /// The classifier for all datagrams. Each connection gets its own copy.
-    screen: Box<dyn RequestClassifier>,
+    classifier: Box<dyn RequestClassifier>,
     /// The initial state of the HTTP relay, if the device speaks HTTP. Each connection gets its own copy.
     http: Option<HttpRelay>,
     evidence: AliasEvidence,
@@ -54,7 +54,7 @@ pub(super) struct GuardRelay {
 struct AgentConnection {
     to_device: mpsc::Sender<ApprovedRequest>,
     http: Option<HttpRelay>,
-    screen: Option<Box<dyn RequestClassifier>>,
+    classifier: Option<Box<dyn RequestClassifier>>,
     telnet: Option<Telnet>,
     /// When the last request came, and what it was about.
     last: (Duration, RequestKind),
@@ -70,7 +70,7 @@ pub(super) struct ClientInput {
     is_end: bool,
     telnet: Option<Telnet>,
     http: Option<HttpRelay>,
-    screen: Box<dyn RequestClassifier>,
+    classifier: Box<dyn RequestClassifier>,
     /// What telnet answers by itself.
     telnet_reply: Vec<u8>,
     steps: Vec<RelayStep>,
@@ -91,7 +91,7 @@ enum RelayStep {
 impl GuardRelay {
     pub(super) fn new(
         real: &RealDevice,
-        screen: Box<dyn RequestClassifier>,
+        classifier: Box<dyn RequestClassifier>,
         permit: SwitchPermit,
         device: DeviceHandle,
     ) -> Arc<Mutex<Self>> {
@@ -101,7 +101,7 @@ impl GuardRelay {
                 real: real.clone(),
                 device,
                 permit,
-                screen,
+                classifier,
                 http: None,
                 evidence: AliasEvidence::new(
                     real.spec.plant.plugs.iter().map(|(id, _)| id.clone()).collect(),
@@ -117,7 +117,7 @@ impl GuardRelay {
 
     /// Notes where agents reach the guard. No HTTP connection is accepted before this.
     pub(super) fn serve_at(&mut self, address: SocketAddr) {
-        self.http = self.screen.is_http().then(|| http::new_relay(&self.real, address));
+        self.http = self.classifier.is_http().then(|| http::new_relay(&self.real, address));
     }
 
     fn is_stream(&self) -> bool {
@@ -137,7 +137,7 @@ impl GuardRelay {
 
     /// Accepts a new client, and starts the thread that connects to the device for it.
     fn open(&mut self, now: Duration, peer: SocketAddr) -> AddressedReplies {
-        if self.is_closed || self.screen.is_http() && self.http.is_none() {
+        if self.is_closed || self.classifier.is_http() && self.http.is_none() {
             return if self.is_stream() { vec![hang_up(peer)] } else { Vec::new() };
         }
         if self.clients.len() >= CLIENTS_MAX
@@ -158,13 +158,13 @@ impl GuardRelay {
         let mut telnet =
             (self.real.stream_transport() == StreamTransport::Telnet).then(|| Telnet::new(Config::device()));
         let opening = telnet.as_mut().map(Telnet::open).unwrap_or_default();
-        let screen = self.is_stream().then(|| self.screen.copy());
+        let classifier = self.is_stream().then(|| self.classifier.copy());
         self.clients.insert(
             peer,
             AgentConnection {
                 to_device,
                 http: self.http.clone(),
-                screen,
+                classifier,
                 telnet,
                 last: (now, RequestKind::Session),
                 asked: Vec::new(),
@@ -179,13 +179,14 @@ impl GuardRelay {
         let client = self.clients.get(&peer);
         let mut telnet = client.and_then(|client| client.telnet.clone());
         let mut http = client.and_then(|client| client.http.clone());
-        let mut screen = client.and_then(|client| client.screen.as_ref()).unwrap_or(&self.screen).copy();
+        let mut classifier =
+            client.and_then(|client| client.classifier.as_ref()).unwrap_or(&self.classifier).copy();
         let (data, telnet_reply) = decode_telnet(telnet.as_mut(), bytes);
         let steps = match &mut http {
-            Some(http) => to_steps(http.client_sent(&data), &mut *screen),
-            None => screen.requests(&data).into_iter().map(RelayStep::Judge).collect(),
+            Some(http) => to_steps(http.client_sent(&data), &mut *classifier),
+            None => classifier.requests(&data).into_iter().map(RelayStep::Judge).collect(),
         };
-        ClientInput { is_end: bytes.is_empty(), telnet, http, screen, telnet_reply, steps }
+        ClientInput { is_end: bytes.is_empty(), telnet, http, classifier, telnet_reply, steps }
     }
 
     /// Handles decoded bytes from the agent.
@@ -212,7 +213,7 @@ impl GuardRelay {
         let Some(mut client) = self.clients.remove(&peer) else { return Vec::new() };
         client.telnet = input.telnet;
         client.http = input.http;
-        *client.screen.as_mut().unwrap_or(&mut self.screen) = input.screen;
+        *client.classifier.as_mut().unwrap_or(&mut self.classifier) = input.classifier;
         let mut replies = session_replies(peer, input.telnet_reply);
         if self.take_steps(now, peer, &mut client, input.steps, &mut replies) {
             self.clients.insert(peer, client);
@@ -254,7 +255,7 @@ impl GuardRelay {
         outputs: Vec<RelayAction>,
         replies: &mut AddressedReplies,
     ) -> bool {
-        let steps = to_steps(outputs, &mut **client.screen.as_mut().unwrap_or(&mut self.screen));
+        let steps = to_steps(outputs, &mut **client.classifier.as_mut().unwrap_or(&mut self.classifier));
         self.take_steps(now, peer, client, steps, replies)
     }
 
@@ -401,7 +402,7 @@ impl GuardRelay {
                 (!stays_open).then(|| (peer, FaceReply::new(Vec::new(), Duration::ZERO, client.last.1))),
             );
         } else {
-            client.screen.as_mut().unwrap_or(&mut self.screen).answer(&bytes);
+            client.classifier.as_mut().unwrap_or(&mut self.classifier).answer(&bytes);
             if self.is_stream() {
                 self.evidence.read_lines(&mut client.line, &bytes);
             }
@@ -415,11 +416,11 @@ impl GuardRelay {
     }
 }
 
-/// Returns the steps for what the relay of HTTP asks for. Nothing gets to the device except as a request that `screen` has read.
-fn to_steps(outputs: Vec<RelayAction>, screen: &mut dyn RequestClassifier) -> Vec<RelayStep> {
+/// Returns the steps for what the relay of HTTP asks for. Nothing gets to the device except as a request that `classifier` has read.
+fn to_steps(outputs: Vec<RelayAction>, classifier: &mut dyn RequestClassifier) -> Vec<RelayStep> {
     let steps = |output| match output {
         RelayAction::ToDevice { bytes, .. } => {
-            screen.requests(&bytes).into_iter().map(RelayStep::Judge).collect()
+            classifier.requests(&bytes).into_iter().map(RelayStep::Judge).collect()
         }
         RelayAction::ToClient(bytes) => vec![RelayStep::Answer(bytes)],
         RelayAction::Continue => vec![RelayStep::Continue],
@@ -487,7 +488,7 @@ impl RequestHandler for RelayEndpoint {
 
 impl Face for RelayEndpoint {
     fn listener(&self, credentials: &Credentials) -> TrafficListener {
-        self.with(|relay| Some(relay.screen.listener(credentials)))
+        self.with(|relay| Some(relay.classifier.listener(credentials)))
             .unwrap_or_else(|| TrafficListener::for_streams(false, credentials))
     }
 

@@ -4,8 +4,8 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
+use fencelab_devices::classifier::{ClassifiedRequest, RequestClassifier, RequestIntent};
 use fencelab_devices::fault::RequestKind;
-use fencelab_devices::screen::{ClassifiedRequest, RequestClassifier, RequestIntent};
 use fencelab_devices::spec::{FaceSpec, PlantSpec, PowerClaim};
 use fencelab_devices::{
     AddressedReplies, Credentials, DecodedRequest, DeviceLogin, DeviceSpec, DynFace, Face, FaceContext,
@@ -21,7 +21,7 @@ use serde_json::{Value, json};
 
 const NAME: &str = "toy";
 
-/// The endpoint; with a transcript it only says what was recorded.
+/// The description of the toy's endpoint. With a transcript, the endpoint only replays what was recorded.
 #[derive(Debug, Default)]
 pub(crate) struct ToyFace(pub(crate) Option<Transcript>);
 
@@ -42,14 +42,14 @@ impl FaceSpec for ToyFace {
         Box::new(ToyEndpoint { recorded: self.0.as_ref().map(lines) })
     }
 
-    fn screen(self: Arc<Self>, plant: &PlantSpec, _: &DeviceLogin) -> Option<Box<dyn RequestClassifier>> {
-        Some(Box::new(ToyScreen(plant.clone())))
+    fn classifier(self: Arc<Self>, plant: &PlantSpec, _: &DeviceLogin) -> Option<Box<dyn RequestClassifier>> {
+        Some(Box::new(ToyClassifier(plant.clone())))
     }
 
     fn claims(&self, _: &PlantSpec, dialogue: &[TranscriptEvent]) -> Vec<PowerClaim> {
         let claim = |event: &TranscriptEvent| {
-            let said = line(event).filter(|(side, _)| *side == Side::Device)?.1;
-            let (plug, word) = said.split_once(' ')?;
+            let text = line(event).filter(|(side, _)| *side == Side::Device)?.1;
+            let (plug, word) = text.split_once(' ')?;
             let power = if word == "on" { Power::On } else { Power::Off };
             let is_state = ["on", "off"].contains(&word);
             is_state.then(|| PowerClaim { at: event.at, plug: plug.into(), power: Some(power), again: false })
@@ -58,9 +58,10 @@ impl FaceSpec for ToyFace {
     }
 }
 
+/// The running endpoint, which answers from the state of the plugs or from a recording.
 #[derive(Debug)]
 struct ToyEndpoint {
-    /// What was said, the last of it first.
+    /// The recorded lines that are still to be replayed, in reverse order.
     recorded: Option<Vec<(Side, String)>>,
 }
 
@@ -133,11 +134,11 @@ fn answer(now: Duration, ToyRequest { op, plug }: &ToyRequest, context: &mut Fac
     }
 }
 
-/// The guard's reader of the requests to a device with these plugs.
+/// The guard's classifier of the requests to a device with these plugs.
 #[derive(Clone)]
-struct ToyScreen(PlantSpec);
+struct ToyClassifier(PlantSpec);
 
-impl RequestClassifier for ToyScreen {
+impl RequestClassifier for ToyClassifier {
     fn requests(&mut self, bytes: &[u8]) -> Vec<ClassifiedRequest> {
         let intent = ToyRequest::decode(bytes).map_or(RequestIntent::Unknown, |request| {
             RequestIntent::for_plug(request.op, self.0.index(&request.plug))
@@ -154,7 +155,7 @@ impl RequestClassifier for ToyScreen {
     }
 }
 
-/// The recorder's side, and what listens for both.
+/// The toy protocol as the recorder knows it.
 #[derive(Debug)]
 struct ToyRecording;
 
@@ -190,6 +191,7 @@ impl DatagramProtocol for ToyRecording {
     }
 }
 
+/// The tap that turns each datagram into an event of a transcript.
 #[derive(Debug)]
 struct ToyListener;
 

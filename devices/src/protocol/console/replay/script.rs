@@ -36,7 +36,7 @@ pub struct ConsoleRecording {
     /// The keys that the client pressed.
     pub strokes: Vec<RecordedKeystroke>,
     /// What the device sent.
-    pub said: Vec<RecordedOutput>,
+    pub outputs: Vec<RecordedOutput>,
     /// The changes of power: after which number of keystrokes, of which plug, and to which states.
     pub moves: Vec<(usize, String, Vec<Power>)>,
     /// The number of keystrokes after which the device disconnected.
@@ -45,7 +45,7 @@ pub struct ConsoleRecording {
     left: bool,
     keys: KeyDecoder,
     /// When the client last sent something.
-    heard: Duration,
+    last_received: Duration,
 }
 
 /// A piece of output of the recorded device.
@@ -159,7 +159,7 @@ impl ConsoleScript {
         self.sessions.push(ConsoleRecording {
             number: event.session,
             user,
-            heard: event.at,
+            last_received: event.at,
             ..ConsoleRecording::default()
         });
     }
@@ -172,11 +172,11 @@ impl ConsoleScript {
         let before = session.strokes.len();
         match (from, body) {
             (Side::Agent, MessageBody::Text(text)) => {
-                session.heard = event.at;
+                session.last_received = event.at;
                 session.add_input(line, &if self.names_users { without_users(text) } else { text.clone() });
             }
             (Side::Agent, MessageBody::Hex(bytes)) => {
-                session.heard = event.at;
+                session.last_received = event.at;
                 bytes.0.iter().for_each(|byte| session.add_key(line, *byte));
             }
             (Side::Device, MessageBody::Text(text)) => {
@@ -227,11 +227,11 @@ impl MarkedAction {
     /// gives the order, and reads again. So an order is a line that was not sent before, followed by one that
     /// was. If there is no such line, the last line is taken.
     fn orders(&self) -> Vec<(usize, usize, Vec<Power>)> {
-        let mut said = BTreeSet::new();
+        let mut seen = BTreeSet::new();
         let mut orders: Vec<&(usize, usize, String)> = Vec::new();
         for (index, line) in self.lines.iter().enumerate() {
-            let is_new = said.insert(&line.2);
-            if is_new && self.lines.get(index + 1).is_some_and(|next| said.contains(&next.2)) {
+            let is_new = seen.insert(&line.2);
+            if is_new && self.lines.get(index + 1).is_some_and(|next| seen.contains(&next.2)) {
                 orders.push(line);
             }
         }
@@ -251,7 +251,7 @@ impl ConsoleRecording {
     fn add_input(&mut self, line: usize, text: &str) {
         for (index, part) in text.split(PLACEHOLDER).enumerate() {
             if index > 0 && self.strokes.last().is_none_or(|stroke| stroke.key != ReplayKey::Secret) {
-                self.strokes.push(RecordedKeystroke { line, at: self.heard, key: ReplayKey::Secret });
+                self.strokes.push(RecordedKeystroke { line, at: self.last_received, key: ReplayKey::Secret });
             }
             part.bytes().for_each(|byte| self.add_key(line, Some(byte)));
         }
@@ -259,13 +259,13 @@ impl ConsoleRecording {
 
     fn add_key(&mut self, line: usize, byte: Option<u8>) {
         let key = byte.map_or(Some(ReplayKey::Masked), |byte| self.keys.press(byte));
-        let at = self.heard;
+        let at = self.last_received;
         self.strokes.extend(key.map(|key| RecordedKeystroke { line, at, key }));
     }
 
     fn add_output(&mut self, at: Duration, bytes: Vec<u8>) {
-        let delay = at.saturating_sub(self.heard);
-        self.said.push(RecordedOutput { after: self.strokes.len(), bytes, delay });
+        let delay = at.saturating_sub(self.last_received);
+        self.outputs.push(RecordedOutput { after: self.strokes.len(), bytes, delay });
     }
 
     /// Returns the keystrokes of the line that contains this one, without the line ending.

@@ -30,7 +30,7 @@ pub(super) struct ReplayConnection {
     /// Set if the input has deviated. It is the time until which the rest of the line may arrive.
     pub(super) astray: Option<Duration>,
     /// Whether a whole line has arrived after the end of the recording.
-    pub(super) has_said_goodbye: bool,
+    pub(super) has_sent_goodbye: bool,
 }
 
 /// The result of comparing one key with the recording.
@@ -58,7 +58,7 @@ impl ReplayConnection {
             is_other_name: false,
             end: StreamEnd::new(negotiates),
             astray: None,
-            has_said_goodbye: false,
+            has_sent_goodbye: false,
         }
     }
 

@@ -116,7 +116,7 @@ impl HttpScript {
         }
         let before = self.marks.running.clone();
         let mut named = mark.clone();
-        // A service for one server has no name for it.
+        // The marks of a single server name no plug.
         named.plug.get_or_insert_with(|| "system".to_owned());
         self.marks.take(&named);
         let begun = self.action.replace(self.exchanges.len());

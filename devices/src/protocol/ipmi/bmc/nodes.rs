@@ -38,9 +38,9 @@ impl Bmc {
         };
         // While the node handles the request, its rules, settings and plug replace the BMC's.
         self.swap_controller(node);
-        let said = self.send(now, spec, ticket, request, carried, asker, context);
+        let outcomes = self.send(now, spec, ticket, request, carried, asker, context);
         self.swap_controller(node);
-        said
+        outcomes
     }
 
     fn swap_controller(&mut self, node: usize) {

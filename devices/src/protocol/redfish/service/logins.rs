@@ -57,7 +57,7 @@ struct RedfishSession {
 impl std::fmt::Debug for AccountStore {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         let users: Vec<&str> = self.accounts.iter().map(|account| account.user.as_str()).collect();
-        f.debug_struct("Logins").field("users", &users).field("sessions", &self.sessions.len()).finish()
+        f.debug_struct("AccountStore").field("users", &users).field("sessions", &self.sessions.len()).finish()
     }
 }
 

@@ -33,12 +33,12 @@ impl SnmpAgent {
         &self,
         spec: &SnmpFace,
         pdu: &Pdu,
-        said: &mut [AnswerBinding],
+        bindings: &mut [AnswerBinding],
         context: &mut FaceContext<'_>,
         exchange: &mut RequestProgress,
     ) -> bool {
         let mut is_answered = true;
-        for one in said {
+        for one in bindings {
             if let RuleResult::Rule { doing, moves, is_silent } =
                 self.rule_for(spec, pdu, one, None, context, exchange)
             {
@@ -56,17 +56,17 @@ impl SnmpAgent {
         &self,
         spec: &SnmpFace,
         pdu: &Pdu,
-        said: &mut AnswerBinding,
+        binding: &mut AnswerBinding,
         written: Option<&Value>,
         context: &mut FaceContext<'_>,
         exchange: &mut RequestProgress,
     ) -> RuleResult {
-        let about = described_object(spec, said.row);
+        let about = described_object(spec, binding.row);
         let plug = match about {
             Some((_, [plug])) => Some(*plug),
             _ => None,
         };
-        let matches = |asked: &SnmpMatch| is_about(asked, pdu.kind, about, &said.object, written);
+        let matches = |asked: &SnmpMatch| is_about(asked, pdu.kind, about, &binding.object, written);
         let Some(rule) = exchange.find_rule(&spec.rules, plug, context, matches) else {
             return RuleResult::None;
         };
@@ -74,11 +74,11 @@ impl SnmpAgent {
             RuleAnswer::Silence => true,
             RuleAnswer::Say(say) => {
                 if let Some(look) = say.state.and_then(|index| spec.states.get(index)) {
-                    show(spec, look, about, said);
+                    show(spec, look, about, binding);
                 }
                 match (&say.fields.error, &say.fields.value) {
-                    (Some(failure), _) => said.value = Err(*failure),
-                    (None, Some(value)) => said.value = Ok(value.clone()),
+                    (Some(failure), _) => binding.value = Err(*failure),
+                    (None, Some(value)) => binding.value = Ok(value.clone()),
                     (None, None) => {}
                 }
                 false
@@ -93,10 +93,10 @@ impl SnmpAgent {
         spec: &SnmpFace,
         lie: &FalseReport,
         plant: &Plant,
-        said: &mut [AnswerBinding],
+        bindings: &mut [AnswerBinding],
     ) {
         let general = SnmpFailure::Error(ErrorStatus::GEN_ERR);
-        for one in said {
+        for one in bindings {
             let (Some(row), Some(about)) = (one.row, described_object(spec, one.row)) else { continue };
             let index = about.0;
             let Some(object) = spec.objects.get(index).filter(|object| object.shows_power()) else {
@@ -132,9 +132,9 @@ impl SnmpAgent {
 }
 
 /// Sets the value of a binding, if there is one.
-fn put(said: &mut AnswerBinding, value: Option<Value>) {
+fn put(binding: &mut AnswerBinding, value: Option<Value>) {
     if let Some(value) = value {
-        said.value = Ok(value);
+        binding.value = Ok(value);
     }
 }
 
@@ -184,11 +184,11 @@ fn show(
     spec: &SnmpFace,
     look: &SnmpState,
     about: Option<(usize, &[usize])>,
-    said: &mut AnswerBinding,
+    binding: &mut AnswerBinding,
 ) -> bool {
     let Some((object, plugs)) = about else { return false };
     let Some(seen) = look.seen.iter().find(|seen| seen.object == object) else { return false };
-    said.value = seen.shown.clone();
+    binding.value = seen.shown.clone();
     let content = spec.objects.get(object).map(|object| &object.content);
     if let (Some(ObjectContent::Each(each)), Ok(Value::OctetString(element))) = (content, &seen.shown)
         && let Ok(element) = std::str::from_utf8(element)
@@ -196,7 +196,7 @@ fn show(
         && !element.contains(&each.separator)
     {
         let elements = vec![element; plugs.len()];
-        said.value = Ok(Value::OctetString(elements.join(&each.separator).into_bytes()));
+        binding.value = Ok(Value::OctetString(elements.join(&each.separator).into_bytes()));
     }
     true
 }
@@ -219,7 +219,7 @@ impl SnmpAgent {
         spec: &SnmpFace,
         now: Duration,
         plant: &Plant,
-        said: &mut Vec<AnswerBinding>,
+        bindings: &mut Vec<AnswerBinding>,
         outcome: &mut SnmpOutcome,
     ) {
         match fault {
@@ -228,7 +228,7 @@ impl SnmpAgent {
                 outcome.distortion = Distortion::ALL.get(index).copied();
             }
             FaultKind::OtherObject => {
-                for one in said {
+                for one in bindings {
                     match self.neighbours(now, spec, one.row, plant).next() {
                         Some(other) => *one = other,
                         None => one.object = incremented_oid(&one.object),
@@ -236,26 +236,26 @@ impl SnmpAgent {
                 }
             }
             FaultKind::OtherType => {
-                for value in said.iter_mut().filter_map(|one| one.value.as_mut().ok()) {
+                for value in bindings.iter_mut().filter_map(|one| one.value.as_mut().ok()) {
                     *value = other_type(value);
                 }
             }
             FaultKind::Short(length) => {
-                if said.len() > 1 {
-                    said.truncate(usize::from(*length));
+                if bindings.len() > 1 {
+                    bindings.truncate(usize::from(*length));
                 }
-                for octets in said.iter_mut().filter_map(octets) {
+                for octets in bindings.iter_mut().filter_map(octets) {
                     octets.truncate(usize::from(*length));
                 }
             }
             FaultKind::Longer(length) => {
-                for octets in said.iter_mut().filter_map(octets) {
+                for octets in bindings.iter_mut().filter_map(octets) {
                     octets.resize(octets.len().saturating_add(usize::from(*length)), b'x');
                 }
-                let last = said.last().and_then(|one| one.row);
+                let last = bindings.last().and_then(|one| one.row);
                 let others = self.neighbours(now, spec, last, plant);
                 let others: Vec<AnswerBinding> = others.take(usize::from(*length)).collect();
-                said.extend(others);
+                bindings.extend(others);
             }
             _ => {}
         }
@@ -286,8 +286,8 @@ impl SnmpAgent {
 }
 
 /// Returns the octets of a binding's value.
-fn octets(said: &mut AnswerBinding) -> Option<&mut Vec<u8>> {
-    match &mut said.value {
+fn octets(binding: &mut AnswerBinding) -> Option<&mut Vec<u8>> {
+    match &mut binding.value {
         Ok(Value::OctetString(octets)) => Some(octets),
         _ => None,
     }
@@ -325,9 +325,9 @@ pub(super) fn refused(version: Version, pdu: &Pdu) -> Option<Pdu> {
 }
 
 /// Builds the response PDU for this version.
-pub(super) fn respond(version: Version, pdu: &Pdu, said: Vec<AnswerBinding>) -> Pdu {
+pub(super) fn respond(version: Version, pdu: &Pdu, bindings: Vec<AnswerBinding>) -> Pdu {
     let is_old = version == Version::V1;
-    let failed = said.iter().enumerate().find_map(|(place, one)| {
+    let failed = bindings.iter().enumerate().find_map(|(place, one)| {
         let failure = one.value.as_ref().err()?;
         let status = match failure {
             SnmpFailure::Error(status) if is_old => to_v1_error(*status),
@@ -349,7 +349,7 @@ pub(super) fn respond(version: Version, pdu: &Pdu, said: Vec<AnswerBinding>) -> 
         };
         Binding { object: one.object, value }
     };
-    pdu.answer(said.into_iter().map(binding).collect())
+    pdu.answer(bindings.into_iter().map(binding).collect())
 }
 
 /// Sets an error in a response that keeps its content.

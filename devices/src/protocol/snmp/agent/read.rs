@@ -66,14 +66,14 @@ impl SnmpAgent {
         if pdu.kind == PduKind::Set {
             return self.write(spec, asker, pdu, context, exchange);
         }
-        let mut said = self.read(exchange.now, spec, asker, pdu, max_size, context.plant);
-        if !spec.rules.is_empty() && !self.apply_rules(spec, pdu, &mut said, context, exchange) {
+        let mut answers = self.read(exchange.now, spec, asker, pdu, max_size, context.plant);
+        if !spec.rules.is_empty() && !self.apply_rules(spec, pdu, &mut answers, context, exchange) {
             return None;
         }
         for lie in exchange.lies(context) {
-            self.apply_false_report(spec, &lie, context.plant, &mut said);
+            self.apply_false_report(spec, &lie, context.plant, &mut answers);
         }
-        Some(said)
+        Some(answers)
     }
 
     fn read(
@@ -146,14 +146,14 @@ impl SnmpAgent {
     ) -> Vec<AnswerBinding> {
         let once = pdu.non_repeaters().min(pdu.bindings.len());
         let (once, repeated) = pdu.bindings.split_at(once);
-        let mut said: Vec<AnswerBinding> = once
+        let mut answers: Vec<AnswerBinding> = once
             .iter()
             .map(|binding| {
                 let from = spec.table.after(&binding.object);
                 self.step(now, spec, asker, &binding.object, from, plant)
             })
             .collect();
-        let mut size: usize = said.iter().map(least_size).sum();
+        let mut size: usize = answers.iter().map(least_size).sum();
         // The position of each column: its last name, and the row to continue from.
         let mut columns: Vec<(Oid, usize)> = repeated
             .iter()
@@ -167,7 +167,7 @@ impl SnmpAgent {
                 is_end &= next.row.is_none();
                 *from = next.row.map_or(spec.table.rows().len(), |row| row + 1);
                 name.clone_from(&next.object);
-                said.push(next);
+                answers.push(next);
             }
             // The codec cuts off what does not fit. The answer ends with the first row in which all columns
             // have ended.
@@ -175,7 +175,7 @@ impl SnmpAgent {
                 break;
             }
         }
-        said
+        answers
     }
 }
 
@@ -333,11 +333,11 @@ fn leap(access: &AccessRights, oid: &Oid) -> WalkSkip {
 }
 
 /// Returns a lower bound on the encoded size of a binding.
-fn least_size(said: &AnswerBinding) -> usize {
-    let value = match &said.value {
+fn least_size(binding: &AnswerBinding) -> usize {
+    let value = match &binding.value {
         Ok(Value::OctetString(octets) | Value::Opaque(octets)) => octets.len(),
         Ok(Value::ObjectId(object)) => object.as_arcs().len(),
         _ => 0,
     };
-    said.object.as_arcs().len() + value + 5
+    binding.object.as_arcs().len() + value + 5
 }

@@ -39,7 +39,7 @@ impl SnmpAgent {
     ) -> Option<Vec<AnswerBinding>> {
         let lies = exchange.lies(context);
         let is_absent = lies.iter().any(|lie| matches!(lie, FalseReport::Absent));
-        let mut said = Vec::new();
+        let mut answers = Vec::new();
         let mut planned = Vec::new();
         let mut is_answered = true;
         for binding in &pdu.bindings {
@@ -72,10 +72,10 @@ impl SnmpAgent {
                     }
                 }
             }
-            said.push(one);
+            answers.push(one);
             planned.push(plan);
         }
-        let fails = said.iter().any(|one| one.value.is_err());
+        let fails = answers.iter().any(|one| one.value.is_err());
         for plan in planned {
             // A plug that a rule switches regardless of its answer is always switched. The rest is applied
             // only if all of it can be.
@@ -96,7 +96,7 @@ impl SnmpAgent {
                 self.written.insert(row, value);
             }
         }
-        is_answered.then_some(said)
+        is_answered.then_some(answers)
     }
 
     /// Returns the kind of a Set, for the scope of faults.

@@ -30,8 +30,8 @@ pub(super) fn add(
         Some("snmprec") => walk::snmprec,
         Some("walk" | "snmpwalk" | "txt") => walk::snmpwalk,
         _ => {
-            let mend = "use .jsonl, .snmprec or .walk".to_owned();
-            return Err(place.error(name, "a file of an unknown kind", Some(mend)));
+            let hint = "use .jsonl, .snmprec or .walk".to_owned();
+            return Err(place.error(name, "a file of an unknown kind", Some(hint)));
         }
     };
     file_here(name, &[".jsonl", ".snmprec", ".walk"], place)?;
@@ -76,9 +76,9 @@ fn add_transcript_rows(transcript: &Transcript, rows: &mut Vec<InstanceRow>) -> 
         if protocol != "snmp" {
             continue;
         }
-        let (said, _) = body::from_json(value)
+        let (message, _) = body::from_json(value)
             .map_err(|error| format!("at {} s: not an SNMP message: {error}", event.at.as_secs_f64()))?;
-        let Some(pdu) = said.pdu() else { continue };
+        let Some(pdu) = message.pdu() else { continue };
         let key = (event.session, pdu.request_id);
         match from {
             Side::Agent => {
@@ -88,8 +88,8 @@ fn add_transcript_rows(transcript: &Transcript, rows: &mut Vec<InstanceRow>) -> 
                 if asked.remove(&key) == Some(PduKind::Set) {
                     continue;
                 }
-                let told = pdu.bindings.iter().filter(|binding| !binding.value.is_exception());
-                rows.extend(told.map(|binding| InstanceRow {
+                let with_values = pdu.bindings.iter().filter(|binding| !binding.value.is_exception());
+                rows.extend(with_values.map(|binding| InstanceRow {
                     oid: binding.object.clone(),
                     value: binding.value.clone(),
                     cell: cell(writable.contains(binding.object.to_string().as_str())),

@@ -49,8 +49,8 @@ pub(super) fn objects(
             if let Some(other) = seen.insert(instance.oid.clone(), index) {
                 let line = objects.get(other).map_or("this object", |other| other.name.as_str());
                 let what = format!("{} is defined twice; it is also of {line}", instance.oid);
-                let mend = "put a placeholder into the oid, for example {plug}".to_owned();
-                return Err(place.error(&raw.get_ref().oid, what, Some(mend)));
+                let hint = "put a placeholder into the oid, for example {plug}".to_owned();
+                return Err(place.error(&raw.get_ref().oid, what, Some(hint)));
             }
             let value =
                 initial(raw.get_ref(), &object, &plugs, instance.plugs.first().copied(), plant, place)?;
@@ -74,13 +74,13 @@ fn object(raw: &raw::RawSnmpObject, place: &SpecSource<'_>) -> Result<SnmpObject
     let accepts: Vec<Value> = accepts.map(|at| value(at, kind, is_hex, place)).collect::<Result<_, _>>()?;
     let is_last = raw.value.as_ref().is_some_and(|at| is_last(at.get_ref(), &orders, kind));
     let mut writable = raw.writable.as_ref().is_some_and(|writable| *writable.get_ref());
-    let says = [raw.shows.is_some(), raw.each.is_some(), raw.names.is_some(), raw.value.is_some()];
-    match says.into_iter().filter(|says| *says).count() {
+    let sources = [raw.shows.is_some(), raw.each.is_some(), raw.names.is_some(), raw.value.is_some()];
+    match sources.into_iter().filter(|is_given| *is_given).count() {
         // No value is described, so the object returns what was written last.
         0 if !orders.is_empty() => writable = true,
         0 => {
-            let mend = "write `value`, `names`, `shows`, `each` or `orders`".to_owned();
-            return Err(place.error(&raw.oid, "an object without a value", Some(mend)));
+            let hint = "write `value`, `names`, `shows`, `each` or `orders`".to_owned();
+            return Err(place.error(&raw.oid, "an object without a value", Some(hint)));
         }
         1 => writable |= is_last,
         _ => {
@@ -91,11 +91,11 @@ fn object(raw: &raw::RawSnmpObject, place: &SpecSource<'_>) -> Result<SnmpObject
     let content = match (shows, &raw.each) {
         (Some(shows), _) => {
             if let (Some(at), true) = (&raw.writable, writable) {
-                let mend = "describe in `orders` what a written value does".to_owned();
+                let hint = "describe in `orders` what a written value does".to_owned();
                 return Err(place.error(
                     at,
                     "an object that shows the power of a plug cannot store a value",
-                    Some(mend),
+                    Some(hint),
                 ));
             }
             ObjectContent::Power(shows)
@@ -184,8 +184,8 @@ fn orders(
         }
     }
     if orders.is_empty() {
-        let mend = "for example orders = { on = 1, off = 2 }".to_owned();
-        return Err(place.error(at, "`orders` is empty", Some(mend)));
+        let hint = "for example orders = { on = 1, off = 2 }".to_owned();
+        return Err(place.error(at, "`orders` is empty", Some(hint)));
     }
     Ok(orders)
 }
@@ -255,11 +255,11 @@ fn instances(
         // One order may switch a group of plugs, but it must say which.
         let is_group = raw.plugs.is_some() && !object.shows_power();
         if about_power && !is_each && !is_group && plugs.len() != 1 {
-            let mend = "put {plug} into the oid, or name the plugs that are switched together, for example \
+            let hint = "put {plug} into the oid, or name the plugs that are switched together, for example \
                         plugs = [\"1\", \"2\"]"
                 .to_owned();
             let what = format!("one instance for the power of {} plugs", plugs.len());
-            return Err(place.error(&raw.oid, what, Some(mend)));
+            return Err(place.error(&raw.oid, what, Some(hint)));
         }
         let plugs = if about_power || raw.plugs.is_some() { plugs.to_vec() } else { Vec::new() };
         return Ok(vec![ObjectInstance { oid, plugs }]);
@@ -274,8 +274,8 @@ fn instances(
             // Plugs with the same identifier share one string.
             Some(other) if is_each => other.plugs.push(*index),
             Some(_) => {
-                let mend = "use placeholders that differ for each plug".to_owned();
-                return Err(place.error(&raw.oid, format!("two plugs have {oid}"), Some(mend)));
+                let hint = "use placeholders that differ for each plug".to_owned();
+                return Err(place.error(&raw.oid, format!("two plugs have {oid}"), Some(hint)));
             }
             None => {
                 known.insert(oid.clone(), instances.len());
@@ -351,8 +351,8 @@ fn initial(
                 (WordOrNumber::Number(number), _) => WordOrNumber::Number(*number),
             };
             one_value(&written, object.kind, is_hex).map_err(|what| {
-                let mend = "the value must be of the object's `type`".to_owned();
-                place.error(at, what, Some(mend))
+                let hint = "the value must be of the object's `type`".to_owned();
+                place.error(at, what, Some(hint))
             })
         }
         _ => {
@@ -386,7 +386,7 @@ pub(super) fn by_name(
     place: &SpecSource<'_>,
 ) -> Result<usize, Error> {
     objects.iter().position(|object| object.name == *text.get_ref()).ok_or_else(|| {
-        let mend = suggest(text.get_ref(), objects.iter().map(|object| object.name.as_str()));
-        place.error(text, format!("there is no object `{}`", text.get_ref()), mend)
+        let hint = suggest(text.get_ref(), objects.iter().map(|object| object.name.as_str()));
+        place.error(text, format!("there is no object `{}`", text.get_ref()), hint)
     })
 }

@@ -30,8 +30,8 @@ pub(super) fn appearance(
         (Some(at), None, Some(kind)) => Ok(value(at, kind, false, place)?),
         (None, Some(text), _) => Err(failure(text, place)?),
         _ => {
-            let mend = "write one of `value` and `error`".to_owned();
-            return Err(place.error(&raw.object, "an appearance has a value or an error", Some(mend)));
+            let hint = "write one of `value` and `error`".to_owned();
+            return Err(place.error(&raw.object, "an appearance has a value or an error", Some(hint)));
         }
     };
     Ok(SnmpAppearance { object, shown })
@@ -68,8 +68,8 @@ impl SnmpDialect<'_> {
     ) -> Result<Vec<Value>, Error> {
         let Some(at) = &raw.value else { return Ok(Vec::new()) };
         let Some(object) = self.object(about) else {
-            let mend = "name a described object whose type the value has".to_owned();
-            return Err(place.error(at, "`value` needs an `object`", Some(mend)));
+            let hint = "name a described object whose type the value has".to_owned();
+            return Err(place.error(at, "`value` needs an `object`", Some(hint)));
         };
         let read = |written: &WordOrNumber| {
             one_value(written, object.kind, false).map_err(|what| place.error(at, what, None))
@@ -99,8 +99,8 @@ impl RuleDialect for SnmpDialect<'_> {
         let values = self.values(raw, object.as_ref(), place)?;
         if let (Some(at), false) = (&raw.value, values.is_empty()) {
             if request.is_some_and(|request| request != SnmpRequestType::Set) {
-                let mend = "leave `value` out, or use request = \"set\"".to_owned();
-                return Err(place.error(at, "`value` is what is written", Some(mend)));
+                let hint = "leave `value` out, or use request = \"set\"".to_owned();
+                return Err(place.error(at, "`value` is what is written", Some(hint)));
             }
             request = Some(SnmpRequestType::Set);
         }
@@ -124,8 +124,8 @@ impl RuleDialect for SnmpDialect<'_> {
             Some(at) => match self.object(asked.object.as_ref()) {
                 Some(object) => Some(value(at, object.kind, false, place)?),
                 None => {
-                    let mend = "name a described object whose type the value has".to_owned();
-                    return Err(place.error(at, "`value` needs `on` to name an `object`", Some(mend)));
+                    let hint = "name a described object whose type the value has".to_owned();
+                    return Err(place.error(at, "`value` needs `on` to name an `object`", Some(hint)));
                 }
             },
         };
@@ -144,8 +144,8 @@ impl RuleDialect for SnmpDialect<'_> {
         place: &SpecSource<'_>,
     ) -> Result<(), Error> {
         if asked.datagram && *answer != RuleAnswer::Silence {
-            let mend = "name an `object` or a `request`, or answer with \"silence\"".to_owned();
-            return Err(place.error(on, "a rule for every datagram can only be silent", Some(mend)));
+            let hint = "name an `object` or a `request`, or answer with \"silence\"".to_owned();
+            return Err(place.error(on, "a rule for every datagram can only be silent", Some(hint)));
         }
         Ok(())
     }

@@ -81,8 +81,8 @@ pub(super) fn users(
         let privacy: Option<PrivProtocol> =
             user.privacy.as_ref().map(|text| parse_name(text, place)).transpose()?;
         if let (Some(text), None) = (&user.privacy, auth) {
-            let mend = "name an `auth` protocol, too".to_owned();
-            return Err(place.error(text, "privacy without authentication", Some(mend)));
+            let hint = "name an `auth` protocol, too".to_owned();
+            return Err(place.error(text, "privacy without authentication", Some(hint)));
         }
         let most = match (auth, privacy) {
             (None, _) => SecurityLevel::NoAuthNoPriv,
@@ -92,8 +92,8 @@ pub(super) fn users(
         let level: SecurityLevel =
             user.level.as_ref().map_or(Ok(SecurityLevel::NoAuthNoPriv), |text| parse_name(text, place))?;
         if let (Some(text), true) = (&user.level, level > most) {
-            let mend = "give the user `auth` and `privacy` for it".to_owned();
-            return Err(place.error(text, "a level that the user cannot have", Some(mend)));
+            let hint = "give the user `auth` and `privacy` for it".to_owned();
+            return Err(place.error(text, "a level that the user cannot have", Some(hint)));
         }
         let write = access(user.access.as_ref(), true, place)?;
         let access = view(write, user.view.as_deref(), &user.hides, place)?;

@@ -62,8 +62,8 @@ impl SnmpScript {
             EventKind::Open(details) => self.open(details),
             EventKind::Mark(mark) => self.marks.take(mark),
             EventKind::Say { from, body: MessageBody::Object { protocol, value } } if protocol == "snmp" => {
-                let Ok((said, _)) = body::from_json(value) else { return };
-                let Some(pdu) = said.pdu() else { return };
+                let Ok((message, _)) = body::from_json(value) else { return };
+                let Some(pdu) = message.pdu() else { return };
                 match from {
                     Side::Agent => self.request(line, event, pdu),
                     Side::Device => self.answer(event, pdu),

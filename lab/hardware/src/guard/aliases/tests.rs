@@ -98,9 +98,10 @@ fn ids_addresses_and_verified_names_are_no_aliases() {
         let corpus = Path::new(concat!(env!("CARGO_MANIFEST_DIR"), "/../../transcripts/corpus"));
         let labels = DeviceLabels { serial: None, names: [(0, "verified".to_owned())].into() };
         let spec = DeviceSpec::load(&corpus.join(device)).unwrap().labelled(&labels);
-        let mut screen = Arc::clone(&spec.faces[0]).screen(&spec.plant, &DeviceLogin::default()).unwrap();
-        let screened = screen.requests(request.as_bytes()).remove(0);
-        let found = BTreeSet::from_iter(screened.aliases);
+        let mut classifier =
+            Arc::clone(&spec.faces[0]).classifier(&spec.plant, &DeviceLogin::default()).unwrap();
+        let classified = classifier.requests(request.as_bytes()).remove(0);
+        let found = BTreeSet::from_iter(classified.aliases);
         assert_eq!(found, wanted.map(alias).into_iter().collect(), "{request}");
     }
 }

@@ -10,10 +10,10 @@ use serde_json::Value;
 
 use super::bmc::{self, op};
 use super::described::IpmiFace;
+use crate::classifier::{ClassifiedRequest, RequestClassifier, RequestIntent};
 use crate::credentials::Credentials;
 use crate::face::TrafficListener;
 use crate::fault::RequestKind;
-use crate::screen::{ClassifiedRequest, RequestClassifier, RequestIntent};
 use crate::spec::PlantSpec;
 
 /// The questions with which ipmitool looks for PICMG, VITA and HPM.2 after each login: the command, and the first byte of its data.

@@ -145,7 +145,7 @@ pub(crate) fn oid(text: &str) -> Oid {
 /// A recorded PDU of 8 outlets, with status (1 on, 2 off) at 9.5.4.N, orders at 9.3.4.N, and names at
 /// 9.5.2.N.
 pub(crate) struct RecordedPdu {
-    pub(crate) tape: RecordingBuilder,
+    pub(crate) recording: RecordingBuilder,
     /// The delay from an order to the change of power, in milliseconds.
     pub(crate) delay: u64,
     pub(crate) status: String,
@@ -158,12 +158,12 @@ pub(crate) const NAMES: &str = "1.3.6.1.4.1.99.1.5.2";
 
 impl RecordedPdu {
     pub(crate) fn new() -> Self {
-        let mut tape = RecordingBuilder::new(&[]);
+        let mut recording = RecordingBuilder::new(&[]);
         for plug in 1..=8 {
-            tape.put(&format!("{STATUS}.{plug}"), if plug == 7 { 2 } else { 1 });
-            tape.text(&format!("{NAMES}.{plug}"), &format!("Outlet {plug}"));
+            recording.put(&format!("{STATUS}.{plug}"), if plug == 7 { 2 } else { 1 });
+            recording.text(&format!("{NAMES}.{plug}"), &format!("Outlet {plug}"));
         }
-        RecordedPdu { tape, delay: 1500, status: STATUS.to_owned(), control: CONTROL.to_owned() }
+        RecordedPdu { recording, delay: 1500, status: STATUS.to_owned(), control: CONTROL.to_owned() }
     }
 
     /// Records what a fence agent does: read the state, give the order, and poll until it is done.
@@ -172,35 +172,35 @@ impl RecordedPdu {
         let status = format!("{}.{plug}", self.status);
         let control = format!("{}.{plug}", self.control);
         let code = if action == "on" { 1 } else { 2 };
-        self.tape.begin(action, &name);
-        self.tape.get(&status);
-        self.tape.set(&control, code);
+        self.recording.begin(action, &name);
+        self.recording.get(&status);
+        self.recording.set(&control, code);
         let mut since = 0;
         loop {
             if since >= self.delay {
-                self.tape.put(&status, code);
+                self.recording.put(&status, code);
             }
-            self.tape.get(&status);
+            self.recording.get(&status);
             if since >= self.delay {
                 break;
             }
-            self.tape.wait(998);
+            self.recording.wait(998);
             since += 1000;
         }
-        self.tape.end(action, &name, 0);
+        self.recording.end(action, &name, 0);
     }
 
     pub(crate) fn status(&mut self, plug: u32) {
         let status = format!("{}.{plug}", self.status);
-        let on = self.tape.objects.get(&oid(&status)) == Some(&Value::Integer(1));
-        self.tape.begin("status", &plug.to_string());
-        self.tape.get(&status);
-        self.tape.end("status", &plug.to_string(), if on { 0 } else { 2 });
+        let on = self.recording.objects.get(&oid(&status)) == Some(&Value::Integer(1));
+        self.recording.begin("status", &plug.to_string());
+        self.recording.get(&status);
+        self.recording.end("status", &plug.to_string(), if on { 0 } else { 2 });
     }
 
     pub(crate) fn list(&mut self) {
-        self.tape.begin("list", "");
-        self.tape.walk(NAMES);
-        self.tape.end("list", "", 0);
+        self.recording.begin("list", "");
+        self.recording.walk(NAMES);
+        self.recording.end("list", "", 0);
     }
 }

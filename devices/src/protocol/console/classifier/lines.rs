@@ -5,14 +5,14 @@ use std::sync::Arc;
 
 use super::position::{ClientText, MenuModel, MenuPositions};
 use super::words;
+use crate::classifier::{ClassifiedRequest, RequestClassifier, RequestIntent};
 use crate::credentials::Credentials;
 use crate::face::TrafficListener;
 use crate::fault::RequestKind;
 use crate::interpreter::described::{
-    CommandTrigger, ConsoleMode, ConsoleSpec, ConsoleText, EnterKey, InputUnit, PagerSpec,
+    CommandTrigger, ConsoleMode, ConsoleText, EnterKey, InputUnit, InterpreterSpec, PagerSpec,
 };
 use crate::protocol::console::ConsoleFace;
-use crate::screen::{ClassifiedRequest, RequestClassifier, RequestIntent};
 use crate::spec::{ConsoleCarrier, PlantSpec};
 
 /// Agents send these whether or not a device knows them. The first ends a session, and the second starts the shell of an iLO.
@@ -109,7 +109,7 @@ impl ConsoleClassifier {
     }
 
     /// Returns whether the answer holds one of the error messages of the description.
-    fn has_refused(&self, console: &ConsoleSpec) -> bool {
+    fn has_refused(&self, console: &InterpreterSpec) -> bool {
         let commands = self.if_refused.modes(console).flat_map(|mode| &mode.commands);
         let absent = commands.filter(|command| command.go.is_some()).map(|command| &command.absent);
         let messages = absent.chain(console.errors.iter().map(|(_, text)| text));
@@ -118,14 +118,14 @@ impl ConsoleClassifier {
     }
 
     /// Returns whether the answer may be the one to an accepted choice. Some devices refuse by repeating their prompt.
-    fn has_accepted(&self, console: &ConsoleSpec) -> bool {
+    fn has_accepted(&self, console: &InterpreterSpec) -> bool {
         let answer = self.own_answer();
         let is_menu_due = self.positions.modes(console).any(|mode| mode.text.is_some());
         if is_menu_due { answer.contains(&b'\n') || answer.contains(&b'\r') } else { !answer.is_empty() }
     }
 
     /// Adds the positions that the answer to the last request leaves possible.
-    fn read_answer(&mut self, console: &ConsoleSpec) {
+    fn read_answer(&mut self, console: &InterpreterSpec) {
         if self.last_choice == LastChoice::LastRequest && !self.has_accepted(console)
             || self.has_refused(console)
         {
@@ -137,7 +137,7 @@ impl ConsoleClassifier {
     }
 
     /// Takes one byte. Returns the name and the intent of what has been typed, if that is complete.
-    fn handle_byte(&mut self, byte: u8, console: &ConsoleSpec) -> Option<NamedIntent> {
+    fn handle_byte(&mut self, byte: u8, console: &InterpreterSpec) -> Option<NamedIntent> {
         let is_after_cr = std::mem::replace(&mut self.is_after_cr, byte == b'\r');
         self.line.push(byte);
         // A telnet client offers its options even to a device that does not negotiate.
@@ -175,7 +175,7 @@ impl ConsoleClassifier {
     }
 
     /// Returns the request that a key is by itself at the beginning of a line.
-    fn first_key(&mut self, byte: u8, is_end: bool, console: &ConsoleSpec) -> Option<NamedIntent> {
+    fn first_key(&mut self, byte: u8, is_end: bool, console: &InterpreterSpec) -> Option<NamedIntent> {
         let key = self.positions.modes(console).find_map(|mode| key_name(mode, byte));
         if let Some(name) = key.filter(|_| !is_end) {
             return Some((name.to_owned(), self.advance(ClientText::Key(byte), console)));
@@ -191,7 +191,7 @@ impl ConsoleClassifier {
         (matches!(byte, 3 | 21) && takes_lines).then(filler)
     }
 
-    fn whole_line(&mut self, is_end: bool, console: &ConsoleSpec) -> NamedIntent {
+    fn whole_line(&mut self, is_end: bool, console: &InterpreterSpec) -> NamedIntent {
         let Ok(line) = String::from_utf8(self.line.clone()) else {
             return ("a line that is not UTF-8".to_owned(), RequestIntent::Unknown);
         };
@@ -239,7 +239,7 @@ impl ConsoleClassifier {
         (name, intent)
     }
 
-    fn advance(&mut self, typed: ClientText<'_>, console: &ConsoleSpec) -> RequestIntent {
+    fn advance(&mut self, typed: ClientText<'_>, console: &InterpreterSpec) -> RequestIntent {
         let step = MenuModel { console, plant: &self.plant }.step(&self.positions, typed);
         self.if_refused.add(&self.positions);
         self.positions = step.next;
@@ -255,7 +255,7 @@ impl ConsoleClassifier {
     }
 
     /// Recognises the user and the password by their values. Anything else could be a command to a device that has not asked.
-    fn login(&mut self, line: &str, console: &ConsoleSpec) -> bool {
+    fn login(&mut self, line: &str, console: &InterpreterSpec) -> bool {
         let Some(login) = &console.login else { return false };
         let is_asked = [&login.user, &login.password]
             .into_iter()

@@ -1,7 +1,7 @@
 //! Classifies the requests of a protocol with a fixed set of requests, for the guard.
 
 use super::REQUEST_MAX;
-use crate::screen::{ClassifiedRequest, RequestClassifier, RequestIntent};
+use crate::classifier::{ClassifiedRequest, RequestClassifier, RequestIntent};
 
 /// A function that returns the size, name and intent of the first request in some bytes, or `None` if it is
 /// incomplete.

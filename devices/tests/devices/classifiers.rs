@@ -6,8 +6,8 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
+use fencelab_devices::classifier::{RequestClassifier, RequestIntent};
 use fencelab_devices::protocol::snmp::described::ValueSource;
-use fencelab_devices::screen::{RequestClassifier, RequestIntent};
 use fencelab_devices::{
     Credentials, Device, DeviceLogin, DeviceSpec, PlugDelays, Power, PowerCause, SnmpFace, corpus,
 };
@@ -42,18 +42,18 @@ fn find(name: &str) -> Arc<DeviceSpec> {
     DeviceSpec::load(&Path::new(CORPUS).join(name)).unwrap()
 }
 
-fn screen(spec: &DeviceSpec, face: usize) -> Box<dyn RequestClassifier> {
+fn classifier(spec: &DeviceSpec, face: usize) -> Box<dyn RequestClassifier> {
     let Credentials { user, password, .. } = Credentials::default();
     let login = [("user", user), ("community", password.clone()), ("password", password)];
     let login = DeviceLogin(login.map(|(key, value)| (key.to_owned(), value)).into());
-    Arc::clone(&spec.faces[face]).screen(&spec.plant, &login).unwrap()
+    Arc::clone(&spec.faces[face]).classifier(&spec.plant, &login).unwrap()
 }
 
 /// A device behind a guard that decides as the lab's does.
 struct GuardedDevice {
     device: Device,
     face: usize,
-    screen: Box<dyn RequestClassifier>,
+    classifier: Box<dyn RequestClassifier>,
     /// `None` means that everything passes.
     reserved: Option<usize>,
     now: Duration,
@@ -70,7 +70,7 @@ impl GuardedDevice {
     fn send(&mut self, bytes: &[u8]) -> Vec<Vec<u8>> {
         let Some(own) = self.reserved else { return self.ask(bytes) };
         let mut answers = Vec::new();
-        for request in self.screen.requests(bytes) {
+        for request in self.classifier.requests(bytes) {
             let passes = match &request.intent {
                 RequestIntent::Harmless(_) => true,
                 RequestIntent::Orders(orders) => orders.iter().all(|(plug, _)| *plug == own),
@@ -82,7 +82,7 @@ impl GuardedDevice {
             }
             answers.extend(self.ask(&request.bytes));
         }
-        answers.iter().for_each(|answer| self.screen.answer(answer));
+        answers.iter().for_each(|answer| self.classifier.answer(answer));
         answers
     }
 
@@ -94,7 +94,7 @@ impl GuardedDevice {
 
     fn send_on_new_connection(&mut self, bytes: &[u8], piece: usize) {
         self.device.connect(self.now, self.face, peer(), None);
-        self.screen = screen(self.device.spec(), self.face);
+        self.classifier = classifier(self.device.spec(), self.face);
         bytes.chunks(piece).for_each(|piece| drop(self.send(piece)));
         self.device.handle(self.now, self.face, peer(), &[]);
     }
@@ -110,9 +110,9 @@ fn switched_plugs(
 ) -> BTreeSet<usize> {
     let mut spec = spec.clone();
     spec.plant.timing = PlugDelays::default();
-    let screen = screen(&spec, face);
+    let classifier = classifier(&spec, face);
     let device = Device::new(Arc::new(spec), &Credentials::default(), seed);
-    let mut guarded = GuardedDevice { device, face, screen, reserved, now: Duration::ZERO };
+    let mut guarded = GuardedDevice { device, face, classifier, reserved, now: Duration::ZERO };
     dialogue(&mut guarded, &mut SeededChoices(seed));
     guarded.device.advance(guarded.now + Duration::from_secs(3600));
     let plant = guarded.device.plant();
@@ -204,8 +204,11 @@ fn snmp_moves_only_the_reserved_plug() {
 
 #[test]
 fn the_plugs_of_one_string_are_written_together() {
-    assert_eq!(screen(&find("lindy/ipower-classic-8"), 0).plugs_sharing_a_value(9), Vec::from_iter(8..16));
-    assert_eq!(screen(&find("apc/rpdu"), 0).plugs_sharing_a_value(2), [2]);
+    assert_eq!(
+        classifier(&find("lindy/ipower-classic-8"), 0).plugs_sharing_a_value(9),
+        Vec::from_iter(8..16)
+    );
+    assert_eq!(classifier(&find("apc/rpdu"), 0).plugs_sharing_a_value(2), [2]);
 }
 
 fn ipmi_dialogue(guarded: &mut GuardedDevice, dice: &mut SeededChoices) {
@@ -336,7 +339,7 @@ fn a_web_request_with_anything_unexplained_is_unknown() {
     ] {
         let spec = find(device);
         let intent =
-            |line: &str, field| screen(&spec, 0).requests(http(line, field).as_bytes()).remove(0).intent;
+            |line: &str, field| classifier(&spec, 0).requests(http(line, field).as_bytes()).remove(0).intent;
         assert_ne!(intent(&known, ""), RequestIntent::Unknown, "{known}");
         assert_eq!(intent(&unknown, ""), RequestIntent::Unknown, "{unknown}");
         assert_eq!(intent(&known, "X-Original-URL: /other\r\n"), RequestIntent::Unknown, "{known}");

@@ -6,10 +6,12 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::words;
+use crate::classifier::RequestIntent;
 use crate::fault::RequestKind;
-use crate::interpreter::described::{CommandTrigger, ConsoleCommand, ConsoleMode, ConsoleSpec, InputUnit};
+use crate::interpreter::described::{
+    CommandTrigger, ConsoleCommand, ConsoleMode, InputUnit, InterpreterSpec,
+};
 use crate::interpreter::effect::{PowerEffect, SwitchOrder};
-use crate::screen::RequestIntent;
 use crate::spec::PlantSpec;
 
 /// The modes in which the device may be, by their index.
@@ -33,7 +35,7 @@ impl MenuPositions {
         Self(modes.into_iter().map(|mode| (mode, PlugChoice::default())).collect())
     }
 
-    pub(super) fn modes<'a>(&self, console: &'a ConsoleSpec) -> impl Iterator<Item = &'a ConsoleMode> {
+    pub(super) fn modes<'a>(&self, console: &'a InterpreterSpec) -> impl Iterator<Item = &'a ConsoleMode> {
         self.0.keys().filter_map(|mode| console.mode(*mode))
     }
 
@@ -108,7 +110,7 @@ impl MenuStep {
 /// A console's description together with its plugs, for working out what an input does.
 #[derive(Clone, Copy)]
 pub(super) struct MenuModel<'a> {
-    pub(super) console: &'a ConsoleSpec,
+    pub(super) console: &'a InterpreterSpec,
     pub(super) plant: &'a PlantSpec,
 }
 

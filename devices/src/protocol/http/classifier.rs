@@ -5,8 +5,8 @@ use std::sync::Arc;
 use fencelab_wire::http::{Request, RequestParser};
 
 use super::single_call::{is_plain_form, is_single};
-use crate::interpreter::described::{CommandTrigger, ConsoleCommand, ConsoleSpec};
-use crate::screen::{ClassifiedRequest, RequestClassifier, RequestIntent};
+use crate::classifier::{ClassifiedRequest, RequestClassifier, RequestIntent};
+use crate::interpreter::described::{CommandTrigger, ConsoleCommand, InterpreterSpec};
 use crate::spec::PlantSpec;
 
 /// The fields that cannot change which resource a request is for, what is done to it, or how its content is read.
@@ -30,7 +30,7 @@ pub(crate) fn new_classifier(
 
 /// Returns the classifier of a device with `[face.http]`.
 pub(super) fn described_classifier(
-    console: &Arc<ConsoleSpec>,
+    console: &Arc<InterpreterSpec>,
     plant: &PlantSpec,
 ) -> Box<dyn RequestClassifier> {
     let console = Arc::clone(console);
@@ -45,7 +45,7 @@ pub(super) fn described_classifier(
 struct HttpClassifier {
     requests: RequestParser,
     intent: Arc<dyn Fn(&Request) -> RequestIntent + Send + Sync>,
-    description: Option<(Arc<ConsoleSpec>, Arc<PlantSpec>)>,
+    description: Option<(Arc<InterpreterSpec>, Arc<PlantSpec>)>,
 }
 
 impl RequestClassifier for HttpClassifier {
@@ -114,7 +114,7 @@ fn is_plain_target(target: &str) -> bool {
 
 /// Returns the intent of a request to a device with `[face.http]`. Every pattern that matches counts. A request with several calls
 /// is unknown, and so is an order that also matches without its plug.
-fn described_intent(console: &ConsoleSpec, plant: &PlantSpec, request: &Request) -> RequestIntent {
+fn described_intent(console: &InterpreterSpec, plant: &PlantSpec, request: &Request) -> RequestIntent {
     let line = super::service::line(request);
     let index = |name: &str| console.find_plug(name, plant.plugs.iter().map(|(name, _)| name.as_str()));
     let intents = console.modes.iter().flat_map(|mode| &mode.commands).filter_map(|command| {
@@ -136,7 +136,7 @@ fn described_intent(console: &ConsoleSpec, plant: &PlantSpec, request: &Request)
 
 /// Returns what a request of a protocol without modes does to the plugs that it may be about.
 fn intent(
-    console: &ConsoleSpec,
+    console: &InterpreterSpec,
     plant: &PlantSpec,
     command: &ConsoleCommand,
     plugs: &[Option<usize>],

@@ -6,8 +6,8 @@ use serde::Deserialize;
 use super::described::RedfishFace;
 use super::request::{RedfishTarget, path};
 use super::tree::SESSIONS;
+use crate::classifier::RequestIntent;
 use crate::fault::RequestKind;
-use crate::screen::RequestIntent;
 
 /// The content of an order. Unlike a map, this refuses a key that appears twice.
 #[derive(Deserialize)]

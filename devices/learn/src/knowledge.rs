@@ -64,8 +64,8 @@ impl<'a, K> PlugEvidence<'a, K> {
     pub(crate) fn new(recording: &'a FieldRecording<K>) -> Self {
         let mut about: HashMap<&str, Vec<usize>> = HashMap::new();
         for (index, act) in recording.acts.iter().enumerate() {
-            let told = act.before.iter().chain(&act.after).map(|(plug, _)| plug);
-            for plug in told.chain(&act.plug) {
+            let reported = act.before.iter().chain(&act.after).map(|(plug, _)| plug);
+            for plug in reported.chain(&act.plug) {
                 let acts = about.entry(plug).or_default();
                 if acts.last() != Some(&index) {
                     acts.push(index);
@@ -82,14 +82,14 @@ impl<'a, K> PlugEvidence<'a, K> {
     }
 
     /// Works out the power of a plug from the marks.
-    pub(crate) fn truth(&self, plug: &str) -> PowerKnowledge {
+    pub(crate) fn knowledge(&self, plug: &str) -> PowerKnowledge {
         let moves: Vec<&Vec<usize>> =
             [None, Some(plug)].iter().filter_map(|plug| self.moves.get(plug)).collect();
         let next = |line: usize| {
             moves.iter().filter_map(|lines| lines.get(lines.partition_point(|at| *at <= line))).min()
         };
         let first = moves.iter().filter_map(|lines| lines.first()).min();
-        let mut truth = PowerKnowledge::default();
+        let mut knowledge = PowerKnowledge::default();
         let mut last: Option<(usize, Power)> = None;
         for (from, to, power) in self.stated_ranges(plug) {
             // Nothing has switched the plug since the recording began, so it had this power from the start.
@@ -97,17 +97,17 @@ impl<'a, K> PlugEvidence<'a, K> {
             let until = next(to).copied().unwrap_or(usize::MAX);
             // Somebody may have pressed a button, so older knowledge ends where newer knowledge differs.
             if let Some((end, _)) = last.filter(|(_, other)| *other != power) {
-                truth.learn(from, end, None);
+                knowledge.learn(from, end, None);
             }
-            truth.learn(from, until, Some((power, true)));
+            knowledge.learn(from, until, Some((power, true)));
             last = Some((until, power));
         }
         for (from, to, power) in self.presumed_ranges(plug) {
-            if truth.at(from).is_none() && truth.at(to).is_none() {
-                truth.learn(from, to, Some((power, false)));
+            if knowledge.at(from).is_none() && knowledge.at(to).is_none() {
+                knowledge.learn(from, to, Some((power, false)));
             }
         }
-        truth
+        knowledge
     }
 
     /// Returns the exchanges of the actions that read or switch a plug.
@@ -124,13 +124,13 @@ impl<'a, K> PlugEvidence<'a, K> {
 
     /// Returns the ranges of lines for which a mark or an exit code states the power.
     fn stated_ranges(&self, plug: &str) -> Vec<(usize, usize, Power)> {
-        let mut told = Vec::new();
+        let mut reported = Vec::new();
         for (index, act) in self.acts(plug) {
             let of = |powers: &[(String, Power)]| {
                 powers.iter().find(|(name, _)| name == plug).map(|(_, power)| *power)
             };
             if let Some(power) = of(&act.before) {
-                told.push((act.begin, act.begin, power));
+                reported.push((act.begin, act.begin, power));
             }
             let own = act.plug.as_deref() == Some(plug);
             let by_exit = match (act.wish, act.exit) {
@@ -140,22 +140,26 @@ impl<'a, K> PlugEvidence<'a, K> {
                 _ => None,
             };
             match (of(&act.after).or(by_exit), act.wish) {
-                (Some(power), ActionGoal::Look) if own => told.push((act.begin, act.end, power)),
-                (Some(power), _) => {
-                    told.push((if own { self.conclusion_line(index, act) } else { act.end }, act.end, power))
-                }
+                (Some(power), ActionGoal::Look) if own => reported.push((act.begin, act.end, power)),
+                (Some(power), _) => reported.push((
+                    if own { self.conclusion_line(index, act) } else { act.end },
+                    act.end,
+                    power,
+                )),
                 (None, _) => {}
             }
         }
-        told.sort_by_key(|(from, ..)| *from);
-        told
+        reported.sort_by_key(|(from, ..)| *from);
+        reported
     }
 
     /// Returns the line from which an action's final state holds: its last reading after its last order.
     fn conclusion_line(&self, index: usize, act: &AgentAction) -> usize {
         let ordered = self.exchanges(index).any(|exchange| !exchange.wrote.is_empty());
-        let look =
-            self.exchanges(index).next_back().filter(|last| last.wrote.is_empty() && !last.told.is_empty());
+        let look = self
+            .exchanges(index)
+            .next_back()
+            .filter(|last| last.wrote.is_empty() && !last.reported.is_empty());
         match (look, ordered) {
             (Some(look), true) => look.place.line,
             (_, false) => act.begin,

@@ -11,10 +11,10 @@ use fencelab_wire::tap::{Direction, Tap as _, TapEvent};
 use super::agent::text;
 use super::claims;
 use super::described::{InstanceRow, ObjectContent, SnmpFace, SnmpObject, ValueSource};
+use crate::classifier::{ClassifiedRequest, RequestClassifier, RequestIntent};
 use crate::credentials::{Credentials, DeviceLogin};
 use crate::face::TrafficListener;
 use crate::plant::{Power, PowerCommand};
-use crate::screen::{ClassifiedRequest, RequestClassifier, RequestIntent};
 
 /// The classifier of the datagrams to a real SNMP agent.
 #[derive(Clone)]
