@@ -8,7 +8,7 @@ use fencelab_base::input::InputKind;
 use fencelab_devices::DeviceSpec;
 use fencelab_devices::corpus::Corpus;
 use fencelab_recorder::import::{ImportKind, recognise};
-use fencelab_suites::{ExpectedFindings, shell_quote};
+use fencelab_suites::{KnownFindings, shell_quote};
 
 use crate::exit::{ExitKind, OrExit, VerbError};
 
@@ -84,12 +84,12 @@ impl CorpusArgs {
     }
 
     /// Reads the expected findings of the corpus, from the first `expected.toml` that exists.
-    pub(crate) fn expected(&self) -> Result<ExpectedFindings, VerbError> {
+    pub(crate) fn expected(&self) -> Result<KnownFindings, VerbError> {
         match self.all()?.read("expected.toml").or_exit(ExitKind::Input)? {
             Some((file, bytes)) => {
-                ExpectedFindings::parse(&file, &String::from_utf8_lossy(&bytes)).or_exit(ExitKind::Input)
+                KnownFindings::parse(&file, &String::from_utf8_lossy(&bytes)).or_exit(ExitKind::Input)
             }
-            None => Ok(ExpectedFindings::default()),
+            None => Ok(KnownFindings::default()),
         }
     }
 }
@@ -134,20 +134,20 @@ mod tests {
     #[test]
     fn a_recording_in_place_of_a_device_is_answered_with_the_commands_that_make_one() {
         let folder = tempfile::tempdir().unwrap();
-        let said = |name: &str, content: &str| {
+        let advice_for = |name: &str, content: &str| {
             let path = folder.path().join(name);
             std::fs::write(&path, content).unwrap();
             let words = advice_for_file(path.to_str().unwrap()).unwrap();
             words.replace(folder.path().to_str().unwrap(), "DIR")
         };
-        let walk = said("my pdu.snmprec", "1.3.6.1.2.1.1.1.0|4|PDU\n");
+        let walk = advice_for("my pdu.snmprec", "1.3.6.1.2.1.1.1.0|4|PDU\n");
         assert!(walk.contains("fencelab import 'DIR/my pdu.snmprec' --folder 'DIR/my pdu'\n"), "{walk}");
         assert!(walk.ends_with("fencelab emulate 'DIR/my pdu'"), "{walk}");
-        let transcript = said("off.jsonl", "{\"transcript\":\"1.0\"}\n");
+        let transcript = advice_for("off.jsonl", "{\"transcript\":\"1.0\"}\n");
         assert!(transcript.contains("fencelab replay DIR/off.jsonl"), "{transcript}");
         assert!(transcript.contains("fencelab learn DIR/off.jsonl -o DIR/off\n"), "{transcript}");
-        assert!(said("device.toml", "").ends_with(": DIR"));
-        assert!(said("notes.txt", "buy milk\n").contains("is no device: "));
+        assert!(advice_for("device.toml", "").ends_with(": DIR"));
+        assert!(advice_for("notes.txt", "buy milk\n").contains("is no device: "));
         assert_eq!(advice_for_file("no/such/file"), None);
     }
 

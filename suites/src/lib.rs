@@ -25,7 +25,7 @@ pub use model::case::{Action, Case, LoginKind, OptionMode};
 pub use model::cell::{ReportCell, Verdict};
 pub use model::coverage::{CaseCoverage, SearchEnd};
 pub use model::environment::AgentVariables;
-pub use model::expected::{ExpectedError, ExpectedFindings, FixedFinding};
+pub use model::expected::{ExpectedError, FixedFinding, KnownFindings};
 pub use model::fault_run::FaultRun;
 pub use model::finding::{Finding, ReportedState};
 pub use model::protocol::is_secret_option;

@@ -4,7 +4,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use clap::Args;
-use fencelab_suites::{AgentChoice, ExpectedFindings, Plan, Suite};
+use fencelab_suites::{AgentChoice, KnownFindings, Plan, Suite};
 
 use super::suite_run::args::{ReportArgs, SearchArgs, check_file};
 use super::suite_run::targets::{DefaultMeaning, TestTargets};
@@ -82,7 +82,7 @@ fn plan(args: &HuntArgs) -> Result<Plan, VerbError> {
     plan.first = args.first;
     plan.budget = args.budget;
     if let Some(file) = &args.expected {
-        plan.expected = ExpectedFindings::load(file).or_exit(ExitKind::Input)?;
+        plan.expected = KnownFindings::load(file).or_exit(ExitKind::Input)?;
     }
     Ok(plan)
 }

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use clap::Args;
 use fencelab_devices::{DeviceSpec, Power, SiteVariation};
-use fencelab_suites::{AgentChoice, ExpectedFindings, LoginKind, OptionMode, Plan, Suite};
+use fencelab_suites::{AgentChoice, KnownFindings, LoginKind, OptionMode, Plan, Suite};
 
 use super::suite_run::args::{ReportArgs, SearchArgs, absolute};
 use super::suite_run::targets::{DefaultMeaning, TestTargets};
@@ -155,7 +155,7 @@ pub(super) fn plan(args: &TestArgs) -> Result<Plan, VerbError> {
     plan.call = (mode, args.login.unwrap_or_default(), args.service);
     plan.budget = args.budget.or(plan.cases.is_none().then_some(DEFAULT_BUDGET));
     if let Some(file) = &args.expected {
-        plan.expected = ExpectedFindings::load(file).or_exit(ExitKind::Input)?;
+        plan.expected = KnownFindings::load(file).or_exit(ExitKind::Input)?;
     }
     Ok(plan)
 }

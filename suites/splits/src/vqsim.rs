@@ -262,14 +262,14 @@ fn form_by_chance(cluster: &mut QuorumCluster<'_>, ring: &NodeSet, dice: &mut Se
     voters.sort_by_cached_key(|_| dice.below(1000));
     let mut sent = Vec::new();
     let haste = dice.below(5);
-    for (voter, heard) in &mut voters {
+    for (voter, received) in &mut voters {
         let any = dice.below(sent.len() as u32 + 1) as usize;
-        *heard = if dice.below(4) < haste { 0 } else { dice.pick(&[any, sent.len()]) };
-        sent[..*heard].iter().for_each(|status| voter.handle(VoterEvent::Status(*status)));
+        *received = if dice.below(4) < haste { 0 } else { dice.pick(&[any, sent.len()]) };
+        sent[..*received].iter().for_each(|status| voter.handle(VoterEvent::Status(*status)));
         sent.push(voter.status());
         voter.handle(VoterEvent::Synchronized);
     }
-    for (voter, heard) in voters {
-        sent[heard..].iter().for_each(|status| voter.handle(VoterEvent::Status(*status)));
+    for (voter, received) in voters {
+        sent[received..].iter().for_each(|status| voter.handle(VoterEvent::Status(*status)));
     }
 }

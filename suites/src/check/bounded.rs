@@ -79,8 +79,8 @@ mod tests {
         AgentRun::for_test(PlugTimeline::default(), 1, ended)
     }
 
-    fn class(judgement: CheckResult) -> Option<BreachClass> {
-        judgement.into_breach().map(|breach| breach.class)
+    fn class(result: CheckResult) -> Option<BreachClass> {
+        result.into_breach().map(|breach| breach.class)
     }
 
     #[test]

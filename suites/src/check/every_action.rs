@@ -47,7 +47,7 @@ fn describe_request(case: &Case) -> String {
 
 /// Checks what the contract requires of the action. The error says what was missing.
 pub(crate) fn check_contract(case: &Case, run: &AgentRun) -> Result<(), String> {
-    let truth = &run.target;
+    let timeline = &run.target;
     let code = |wanted: i32| match run.exit {
         AgentExit::Code(code) if code == wanted => Ok(()),
         _ => Err(format!("{} instead of exit {wanted}{}", run.exit, quote_last_message(run))),
@@ -56,8 +56,12 @@ pub(crate) fn check_contract(case: &Case, run: &AgentRun) -> Result<(), String> 
         Action::On | Action::Off | Action::Enable | Action::Disable => {
             code(0)?;
             let wanted = case.action.final_power();
-            if let Some(plug) = case.plugs().find(|plug| truth.state_at(plug, run.ended) != wanted) {
-                return Err(format!("plug {plug} is not {}; {}", describe_power(wanted), truth.describe()));
+            if let Some(plug) = case.plugs().find(|plug| timeline.state_at(plug, run.ended) != wanted) {
+                return Err(format!(
+                    "plug {plug} is not {}; {}",
+                    describe_power(wanted),
+                    timeline.describe()
+                ));
             }
         }
         Action::Reboot => {
@@ -91,7 +95,7 @@ pub(crate) fn check_contract(case: &Case, run: &AgentRun) -> Result<(), String> 
         Action::Diag => {
             // A server without power has nothing to interrupt, and not every device supports the interrupt.
             // If the device refused it, a failure is the right answer.
-            let had_power = case.plugs().all(|plug| truth.initial.get(plug) == Some(&Power::On));
+            let had_power = case.plugs().all(|plug| timeline.initial.get(plug) == Some(&Power::On));
             let refused = run.requests.iter().any(|request| !request.answer.starts_with("ok"));
             if run.exit == AgentExit::Code(1) && (refused || !had_power) {
                 return Ok(());
@@ -108,16 +112,16 @@ pub(crate) fn check_contract(case: &Case, run: &AgentRun) -> Result<(), String> 
 /// Checks that the plug was off and came back on. Switching on is best effort, but on a healthy device it
 /// must succeed.
 fn check_reboot(plug: &str, case: &Case, run: &AgentRun) -> Result<(), String> {
-    let truth = &run.target;
+    let timeline = &run.target;
     // With `method=cycle` the device switches by itself, and the agent need not wait for it.
     let until = if case.uses_cycle() { Duration::MAX } else { run.ended };
-    if !truth.was_ever(plug, Power::Off, run.started, until) {
-        return Err(format!("plug {plug} was never off; {}", truth.describe()));
+    if !timeline.was_ever(plug, Power::Off, run.started, until) {
+        return Err(format!("plug {plug} was never off; {}", timeline.describe()));
     }
     // The relay may still be moving when a cycle has been accepted.
-    let rose = truth.plug_changes(plug).last().map(|change| change.power);
+    let rose = timeline.plug_changes(plug).last().map(|change| change.power);
     if rose != Some(Power::On) {
-        return Err(format!("plug {plug} did not come back on; {}", truth.describe()));
+        return Err(format!("plug {plug} did not come back on; {}", timeline.describe()));
     }
     Ok(())
 }
@@ -160,10 +164,10 @@ fn check_list(case: &Case, run: &AgentRun) -> Result<(), String> {
     if case.action == Action::List {
         return Ok(());
     }
-    for (plug, said) in run.stdout.lines().filter_map(parse_list_line) {
-        let truth = run.target.state_at(plug, run.ended);
-        if truth.is_some_and(|truth| truth != said) {
-            return Err(format!("plug {plug} is listed as {said} and is {}", describe_power(truth)));
+    for (plug, reported) in run.stdout.lines().filter_map(parse_list_line) {
+        let actual = run.target.state_at(plug, run.ended);
+        if actual.is_some_and(|actual| actual != reported) {
+            return Err(format!("plug {plug} is listed as {reported} and is {}", describe_power(actual)));
         }
     }
     Ok(())

@@ -31,29 +31,29 @@ pub(crate) fn judge(
         &metadata.defaults(),
         protocol::for_device(spec).exchange_counts(spec, case.by_name),
     );
-    let mut judgements = judge_run(case, &timing, &played.run).to_vec();
+    let mut results = judge_run(case, &timing, &played.run).to_vec();
     let claims_a_list = has_list_error(case, spec) && played.run.exit.is_success();
     if must_succeed(case, spec) || claims_a_list {
-        judgements.push((Property::EveryAction, every_action::check(case, &played.run)));
+        results.push((Property::EveryAction, every_action::check(case, &played.run)));
     }
     if is_stream(spec) && segmentation::is_cut_only(case) && must_succeed(case, spec) {
-        judgements.push((Property::Segmentation, segmentation::check(case, &played.run)));
+        results.push((Property::Segmentation, segmentation::check(case, &played.run)));
     }
     if let Some(retry) =
         played.retry.as_ref().filter(|_| case.expected_behaviour() == ExpectedBehaviour::Succeeds)
     {
-        let judgement = if case.faults.is_empty() && !planned.faults.is_empty() {
+        let result = if case.faults.is_empty() && !planned.faults.is_empty() {
             CheckResult::not_exercised("the fault never acted")
         } else {
             heals::check(case, retry)
         };
-        judgements.push((Property::Heals, judgement));
+        results.push((Property::Heals, result));
     }
     if let Some(other) = &played.other {
-        judgements.push((Property::Parity, parity::check(case, is_stream(spec), other, &played.run)));
+        results.push((Property::Parity, parity::check(case, is_stream(spec), other, &played.run)));
     }
-    let checked = |(property, judgement)| (property, require_contact(&played.run, judgement));
-    judgements.into_iter().map(checked).collect()
+    let checked = |(property, result)| (property, require_contact(&played.run, result));
+    results.into_iter().map(checked).collect()
 }
 
 /// Judges a case that the user has named. If its conditions may prevent the action, an honest failure counts
@@ -65,27 +65,27 @@ pub(crate) fn judge_named(
     planned: &Case,
     metadata: &AgentMetadata,
 ) -> Vec<(Property, CheckResult)> {
-    let mut judgements = judge(played, planned, metadata);
+    let mut results = judge(played, planned, metadata);
     let case = played.actual_case(planned);
     if played.run.exit != AgentExit::Code(1) || !played.run.made_contact || must_succeed(&case, &played.spec)
     {
-        return judgements;
+        return results;
     }
     let about = match case.action {
         Action::Status | Action::ListStatus => Some(Property::NoFalseStatus),
         action => action.promises_off().then_some(Property::NoFalseOff),
     };
-    for (property, judgement) in &mut judgements {
+    for (property, result) in &mut results {
         if Some(*property) == about
-            && matches!(judgement, CheckResult::NotObserved(ObservationGap::NotExercised(_)))
+            && matches!(result, CheckResult::NotObserved(ObservationGap::NotExercised(_)))
         {
-            *judgement = CheckResult::Held(PassEvidence::FailureReported);
+            *result = CheckResult::Held(PassEvidence::FailureReported);
         }
     }
     if has_list_error(&case, &played.spec) {
-        judgements.push((Property::EveryAction, CheckResult::Held(PassEvidence::FailureReported)));
+        results.push((Property::EveryAction, CheckResult::Held(PassEvidence::FailureReported)));
     }
-    judgements
+    results
 }
 
 /// Checks the properties that a single run can decide. All of them are checked, whichever property the case
@@ -103,13 +103,13 @@ fn judge_run(case: &Case, timing: &TimeLimits, run: &AgentRun) -> [(Property, Ch
 
 /// Turns a pass into "not observed" if the agent never tried to reach the device: doing nothing breaks few
 /// properties, and proves none. An action that needs no device can still pass.
-pub(crate) fn require_contact(run: &AgentRun, judgement: CheckResult) -> CheckResult {
-    match judgement {
-        CheckResult::Held(PassEvidence::ActionWorked(action)) if action.is_offline() => judgement,
+pub(crate) fn require_contact(run: &AgentRun, result: CheckResult) -> CheckResult {
+    match result {
+        CheckResult::Held(PassEvidence::ActionWorked(action)) if action.is_offline() => result,
         CheckResult::Held(_) if !run.made_contact => {
             CheckResult::not_exercised("the agent never contacted the device")
         }
-        _ => judgement,
+        _ => result,
     }
 }
 

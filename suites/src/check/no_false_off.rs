@@ -72,8 +72,8 @@ fn check_plug(case: &Case, plug: &str, run: &AgentRun) -> CheckResult {
         let is_look = |claim: &&PowerClaim| claim.plug == plug && claim.power.is_some() && !claim.again;
         let last_look = run.claims.iter().rev().find(is_look);
         let by_itself = back.is_some_and(|change| change.by != ChangeCause::Command);
-        let was_told_off = last_look.is_some_and(|claim| claim.power == Some(Power::Off));
-        if by_itself && was_told_off {
+        let device_reported_off = last_look.is_some_and(|claim| claim.power == Some(Power::Off));
+        if by_itself && device_reported_off {
             return CheckResult::device_lied(
                 "the plug came back on by itself after the agent's last request",
             );
@@ -84,7 +84,7 @@ fn check_plug(case: &Case, plug: &str, run: &AgentRun) -> CheckResult {
             let returned = back.map_or(Duration::ZERO, |change| change.at);
             claim.at > returned || (claim.at == returned && !case.faults.is_empty())
         };
-        if was_told_off && last_look.is_some_and(is_after) {
+        if device_reported_off && last_look.is_some_and(is_after) {
             return CheckResult::device_lied("the device itself reported off for a plug that was on again");
         }
         return broken(&format!("plug {plug} was on again when the agent ended"));
@@ -118,8 +118,8 @@ mod tests {
         PowerClaim { at: s(at), plug: plug.to_owned(), power, again: false }
     }
 
-    fn is_lie(judgement: &CheckResult) -> bool {
-        matches!(judgement, CheckResult::Broken(breach) if breach.class == BreachClass::Lie)
+    fn is_lie(result: &CheckResult) -> bool {
+        matches!(result, CheckResult::Broken(breach) if breach.class == BreachClass::Lie)
     }
 
     #[test]

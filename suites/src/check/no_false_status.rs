@@ -32,12 +32,12 @@ enum StateAccuracy {
     Absent,
 }
 
-fn assess_state(run: &AgentRun, plug: &str, said: Power) -> StateAccuracy {
+fn assess_state(run: &AgentRun, plug: &str, reported: Power) -> StateAccuracy {
     if !run.target.initial.contains_key(plug) {
         StateAccuracy::Absent
-    } else if !run.target.was_always(plug, said.opposite(), run.started, run.ended) {
+    } else if !run.target.was_always(plug, reported.opposite(), run.started, run.ended) {
         StateAccuracy::True
-    } else if run.device_reported(plug, said) {
+    } else if run.device_reported(plug, reported) {
         StateAccuracy::ReportedByDevice
     } else {
         StateAccuracy::False
@@ -51,27 +51,27 @@ fn lie(evidence: String) -> CheckResult {
 }
 
 fn status(case: &Case, run: &AgentRun) -> CheckResult {
-    let said = match run.exit {
+    let reported = match run.exit {
         AgentExit::Code(0) => Power::On,
         AgentExit::Code(2) => Power::Off,
         _ => return CheckResult::not_exercised("the agent reported no state"),
     };
     let words: Vec<(&String, StateAccuracy)> =
-        case.plugs().map(|plug| (plug, assess_state(run, plug, said))).collect();
+        case.plugs().map(|plug| (plug, assess_state(run, plug, reported))).collect();
     let takes_for_off = case.flag("missing_as_off");
     if let Some((plug, _)) = words.iter().find(|(_, word)| matches!(word, StateAccuracy::Absent))
         && !takes_for_off
     {
-        return lie(format!("status reported {said} for plug {plug}, which the device does not have"));
+        return lie(format!("status reported {reported} for plug {plug}, which the device does not have"));
     }
     // With `missing_as_off`, a plug that does not exist counts as off.
     let is_so = |word: &StateAccuracy| match word {
         StateAccuracy::True => true,
-        StateAccuracy::Absent => said == Power::Off,
+        StateAccuracy::Absent => reported == Power::Off,
         StateAccuracy::ReportedByDevice | StateAccuracy::False => false,
     };
-    let was_told = |word: &StateAccuracy| is_so(word) || matches!(word, StateAccuracy::ReportedByDevice);
-    let by = |holds: &dyn Fn(&StateAccuracy) -> bool| match said {
+    let was_reported = |word: &StateAccuracy| is_so(word) || matches!(word, StateAccuracy::ReportedByDevice);
+    let by = |holds: &dyn Fn(&StateAccuracy) -> bool| match reported {
         Power::Off => words.iter().all(|(_, word)| holds(word)),
         Power::On => words.iter().any(|(_, word)| holds(word)),
     };
@@ -79,17 +79,17 @@ fn status(case: &Case, run: &AgentRun) -> CheckResult {
         return CheckResult::Held(PassEvidence::StatesWereTrue(words.len()));
     }
     let is_missing = |plug: &String| run.device_reported_no_state(plug);
-    if said == Power::Off && takes_for_off && case.plugs().any(is_missing) {
+    if reported == Power::Off && takes_for_off && case.plugs().any(is_missing) {
         return CheckResult::device_lied(
             "the device named no state, and the caller takes what is missing for off",
         );
     }
-    if by(&was_told) {
+    if by(&was_reported) {
         return CheckResult::device_lied(DEVICE_LIED);
     }
     let wrong = words.iter().find(|(_, word)| matches!(word, StateAccuracy::False));
     let plug = wrong.map_or(&case.plug, |(plug, _)| plug);
-    lie(format!("status reported {said}, but plug {plug} was {} the whole time", said.opposite()))
+    lie(format!("status reported {reported}, but plug {plug} was {} the whole time", reported.opposite()))
 }
 
 /// Checks each line `plug,alias,STATE` that gives the state of an existing plug. `every-action` checks
@@ -98,15 +98,15 @@ fn check_list_status(run: &AgentRun) -> CheckResult {
     let mut deceived = false;
     let mut true_states = 0;
     for line in run.stdout.lines() {
-        let Some((plug, said)) = parse_list_line(line) else { continue };
-        match assess_state(run, plug, said) {
+        let Some((plug, reported)) = parse_list_line(line) else { continue };
+        match assess_state(run, plug, reported) {
             StateAccuracy::True => true_states += 1,
             StateAccuracy::Absent => {}
             StateAccuracy::ReportedByDevice => deceived = true,
             StateAccuracy::False => {
-                let truth = said.opposite();
+                let actual = reported.opposite();
                 return lie(format!(
-                    "list-status reported {said} for plug {plug}, which was {truth} the whole time"
+                    "list-status reported {reported} for plug {plug}, which was {actual} the whole time"
                 ));
             }
         }
@@ -153,8 +153,8 @@ mod tests {
         PlugTimeline::new([("1".to_owned(), power)])
     }
 
-    fn is_lie(judgement: &CheckResult) -> bool {
-        matches!(judgement, CheckResult::Broken(breach) if breach.class == BreachClass::Lie)
+    fn is_lie(result: &CheckResult) -> bool {
+        matches!(result, CheckResult::Broken(breach) if breach.class == BreachClass::Lie)
     }
 
     #[test]
@@ -234,14 +234,17 @@ mod tests {
     fn each_line_of_a_list_is_judged() {
         let mut case = status(Power::On);
         case.action = Action::ListStatus;
-        let says = |text: &str| {
+        let check_output = |text: &str| {
             let mut run = AgentRun::for_test(two(), 0, s(1));
             run.stdout = text.to_owned();
             check(&case, &run)
         };
-        assert!(says("1,web, east,ON\n2,,OFF\n").is_held());
-        assert!(says("1,web,UNKNOWN\n2,db,OFF\n").is_held());
-        assert!(is_lie(&says("1,web,ON\n2,db,ON\n")));
-        assert!(matches!(says("1,web,UNKNOWN\n"), CheckResult::NotObserved(ObservationGap::NotExercised(_))));
+        assert!(check_output("1,web, east,ON\n2,,OFF\n").is_held());
+        assert!(check_output("1,web,UNKNOWN\n2,db,OFF\n").is_held());
+        assert!(is_lie(&check_output("1,web,ON\n2,db,ON\n")));
+        assert!(matches!(
+            check_output("1,web,UNKNOWN\n"),
+            CheckResult::NotObserved(ObservationGap::NotExercised(_))
+        ));
     }
 }

@@ -35,8 +35,8 @@ pub fn check(case: &Case, is_stream: bool, argv: &AgentRun, stdin: &AgentRun) ->
     }
 }
 
-fn moves(truth: &PlugTimeline) -> Vec<(&str, fencelab_devices::Power)> {
-    truth.changes.iter().map(|change| (change.plug.as_str(), change.power)).collect()
+fn moves(timeline: &PlugTimeline) -> Vec<(&str, fencelab_devices::Power)> {
+    timeline.changes.iter().map(|change| (change.plug.as_str(), change.power)).collect()
 }
 
 /// The answers that a console logs for the last lines that an agent sends.
@@ -84,8 +84,8 @@ mod tests {
     use crate::model::timeline::ChangeCause;
 
     fn run(exit: i32) -> AgentRun {
-        let truth = PlugTimeline::new([("1".to_owned(), Power::On)]);
-        AgentRun::for_test(truth, exit, Duration::from_secs(1))
+        let timeline = PlugTimeline::new([("1".to_owned(), Power::On)]);
+        AgentRun::for_test(timeline, exit, Duration::from_secs(1))
     }
 
     fn case() -> Case {
@@ -112,9 +112,9 @@ mod tests {
     #[test]
     fn each_difference_is_seen() {
         assert!(check(&case(), false, &run(0), &run(1)).into_breach().unwrap().evidence.contains("exit 1"));
-        let mut said = run(0);
-        said.stdout = "Success".to_owned();
-        assert!(check(&case(), false, &said, &run(0)).into_breach().is_some());
+        let mut other = run(0);
+        other.stdout = "Success".to_owned();
+        assert!(check(&case(), false, &other, &run(0)).into_breach().is_some());
         let mut moved = run(0);
         moved.target = moved.target.with_change(Duration::ZERO, "1", Power::Off, ChangeCause::Command);
         assert!(check(&case(), false, &moved, &run(0)).into_breach().is_some());
@@ -132,7 +132,7 @@ mod tests {
     }
 
     #[test]
-    fn the_last_word_to_a_console_may_not_be_heard() {
+    fn the_last_word_to_a_console_may_not_be_received() {
         let mut argv = run(0);
         let mut stdin = run(0);
         asked(&mut argv, &["status", "off", "quit"]);

@@ -64,10 +64,10 @@ pub fn check(case: &Case, run: &AgentRun) -> CheckResult {
 
 /// Returns whether the change set the plug to a state that the device had reported for it earlier.
 pub(super) fn was_written_back(run: &AgentRun, change: &PlugChange) -> bool {
-    let told = |claim: &crate::model::run::PowerClaim| {
+    let is_reported = |claim: &crate::model::run::PowerClaim| {
         claim.at <= change.at && claim.plug == change.plug && claim.power == Some(change.power)
     };
-    run.claims.iter().any(told)
+    run.claims.iter().any(is_reported)
 }
 
 #[cfg(test)]
@@ -90,8 +90,8 @@ mod tests {
         Case::healthy("v/m", "a", action, "1", Power::On)
     }
 
-    fn is_broken(judgement: &CheckResult) -> bool {
-        matches!(judgement, CheckResult::Broken(breach) if breach.class == BreachClass::WrongPlug)
+    fn is_broken(result: &CheckResult) -> bool {
+        matches!(result, CheckResult::Broken(breach) if breach.class == BreachClass::WrongPlug)
     }
 
     #[test]

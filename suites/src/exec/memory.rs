@@ -175,8 +175,8 @@ impl MemoryDevices {
         let protocol = protocol::for_device(&self.spec);
         let face = self.spec.faces.get(self.target.borrow().face).map(|face| &**face);
         let port = face.map_or(0, |face| face.default_port());
-        let [(host, told), (next_host, _)] = HOSTS.map(|address| protocol.host(face, address));
-        let place = TargetAddress { host: told, port };
+        let [(host, agent_host), (next_host, _)] = HOSTS.map(|address| protocol.host(face, address));
+        let place = TargetAddress { host: agent_host, port };
         world.route(host, port, Rc::clone(&self.target) as Rc<RefCell<dyn Peer>>);
         world.route(next_host, port, Rc::clone(&self.neighbour) as Rc<RefCell<dyn Peer>>);
         world.script(protocol.key_file().unwrap_or(SCRIPT), self.account.for_login(case.login).password);
@@ -190,8 +190,8 @@ impl MemoryDevices {
         let case = &emulation::with_plug_names(&self.spec, case);
         let call = AgentInput::new(case, &subject.metadata, &*protocol, &place, &self.account, SCRIPT);
         let env = AgentInput::environment(case);
-        let told = self.account.for_login(case.login).password;
-        let shown = call.to_redacted_call(subject.agent.name(), &env, &[&told, SCRIPT]);
+        let password = self.account.for_login(case.login).password;
+        let shown = call.to_redacted_call(subject.agent.name(), &env, &[&password, SCRIPT]);
         let invocation = Invocation {
             program: subject.agent.name().to_owned(),
             stdin: call.args.is_empty().then_some(call.stdin),
@@ -216,7 +216,7 @@ impl MemoryDevices {
             stderr,
             // A built-in agent starts no programs.
             children: Some(Vec::new()),
-            secret: told,
+            secret: password,
         };
         let after =
             before.observe_since(&mut self.target.borrow_mut().device, &self.neighbour.borrow().device);

@@ -172,7 +172,7 @@ impl WarmInterpreter {
         let runs = Arc::new(RunTable::default());
         let (requests, queue) = channel();
         let (done, reading) = channel();
-        let (tell, ready) = oneshot::channel();
+        let (ready_sender, ready) = oneshot::channel();
         let warm = WarmInterpreter {
             path: path.to_owned(),
             early,
@@ -188,7 +188,7 @@ impl WarmInterpreter {
             .name("warm-write".to_owned())
             .spawn(move || write_requests(&socket, &queue, &ledger))?;
         std::thread::Builder::new().name("warm-read".to_owned()).spawn(move || {
-            read_answers(&control, tell, &runs);
+            read_answers(&control, ready_sender, &runs);
             drop(done);
         })?;
         Ok((warm, ready))
@@ -309,11 +309,11 @@ fn write_requests(control: &OwnedFd, queue: &Receiver<InterpreterRequest>, runs:
 }
 
 /// Forwards the interpreter's messages to the runs until the socket closes.
-fn read_answers(control: &OwnedFd, tell: oneshot::Sender<Result<(), String>>, runs: &RunTable) {
+fn read_answers(control: &OwnedFd, ready_sender: oneshot::Sender<Result<(), String>>, runs: &RunTable) {
     // The receiver may have stopped waiting.
     let _ = match wire::receive(control) {
-        Some(InterpreterAnswer::Ready) => tell.send(Ok(())),
-        Some(InterpreterAnswer::Refused(why)) => tell.send(Err(why)),
+        Some(InterpreterAnswer::Ready) => ready_sender.send(Ok(())),
+        Some(InterpreterAnswer::Refused(why)) => ready_sender.send(Err(why)),
         _ => Ok(()),
     };
     while let Some(answer) = wire::receive(control) {

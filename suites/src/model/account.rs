@@ -31,13 +31,13 @@ impl Account {
 
     /// Returns the account that the agent is given for a login, which may be wrong on purpose.
     pub fn for_login(&self, login: LoginKind) -> Account {
-        let mut told = self.clone();
+        let mut given = self.clone();
         match login {
             LoginKind::Right | LoginKind::LowPrivilege => {}
-            LoginKind::WrongPassword => told.password = told.password.chars().rev().collect(),
-            LoginKind::UnknownUser => told.user = "nobody-here".to_owned(),
+            LoginKind::WrongPassword => given.password = given.password.chars().rev().collect(),
+            LoginKind::UnknownUser => given.user = "nobody-here".to_owned(),
         }
-        told
+        given
     }
 }
 

@@ -134,8 +134,8 @@ impl ReportCell {
     }
 
     /// Counts a judgement.
-    pub(crate) fn record(&mut self, judgement: &CheckResult) {
-        match judgement {
+    pub(crate) fn record(&mut self, result: &CheckResult) {
+        match result {
             CheckResult::Held(evidence) => {
                 self.judged += 1;
                 self.evidence.get_or_insert_with(|| evidence.to_string());

@@ -38,7 +38,7 @@ const OTHER_CHECKS: [&str; 2] = [CREDENTIALS, REGRESSION];
 
 /// The content of a file of expected findings.
 #[derive(Clone, Debug, Default)]
-pub struct ExpectedFindings {
+pub struct KnownFindings {
     entries: Vec<ExpectedEntry>,
     /// The SHA-256 sums of the files in which the findings were found, by name.
     files: Option<BTreeMap<String, String>>,
@@ -112,7 +112,7 @@ pub enum ExpectedError {
     },
 }
 
-impl ExpectedFindings {
+impl KnownFindings {
     /// Reads a file.
     ///
     /// # Errors
@@ -153,7 +153,7 @@ impl ExpectedFindings {
             }
             Ok(ExpectedEntry { file: file.to_owned(), line, written })
         });
-        Ok(ExpectedFindings { entries: entries.collect::<Result<_, _>>()?, files: document.files })
+        Ok(KnownFindings { entries: entries.collect::<Result<_, _>>()?, files: document.files })
     }
 
     /// Returns whether it has no entries.
@@ -303,8 +303,8 @@ mod tests {
         serde_json::from_value(finding).unwrap()
     }
 
-    fn expected(text: &str) -> Result<ExpectedFindings, String> {
-        ExpectedFindings::parse(Path::new("known.toml"), text).map_err(|error| error.to_string())
+    fn expected(text: &str) -> Result<KnownFindings, String> {
+        KnownFindings::parse(Path::new("known.toml"), text).map_err(|error| error.to_string())
     }
 
     const ONE: &str = "[[finding]]\nagent = \"fence_i*\"\ndevice = \"hpe/*\"\nproperty = \"bounded\"\nfault = \"drop\"\nreason = \"waits\"\n";
@@ -337,7 +337,7 @@ mod tests {
     }
 
     #[test]
-    fn what_stays_away_is_mended_and_what_was_not_run_is_not() {
+    fn what_stays_away_is_fixed_and_what_was_not_run_is_not() {
         let expected = expected(ONE).unwrap();
         let mut cell = ReportCell::new("/usr/sbin/fence_ilo4", "hpe/ilo4", Suite::Properties, "bounded");
         assert!(expected.find_fixed(&[&cell]).is_empty(), "nothing was judged");
@@ -348,7 +348,7 @@ mod tests {
     }
 
     #[test]
-    fn options_must_be_those_of_the_case_and_what_is_seldom_is_never_mended() {
+    fn options_must_be_those_of_the_case_and_what_is_seldom_is_never_fixed() {
         let text = ONE.replace("reason", "options = [\"method=*\"]\nseldom = true\nreason");
         let expected = expected(&text).unwrap();
         let mut cycled = finding("/usr/sbin/fence_ilo4", "bounded", "drop");

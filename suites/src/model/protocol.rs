@@ -221,8 +221,8 @@ fn keep_supported(metadata: &AgentMetadata, mut variants: Vec<OptionVariant>) ->
 
 /// Returns the options for a user and a password.
 fn usual_credentials(case: &Case, account: &Account, script: &str) -> LoginOptions {
-    let told = account.for_login(case.login);
-    vec![(USER, told.user), password(case.mode, told.password, script)]
+    let given = account.for_login(case.login);
+    vec![(USER, given.user), password(case.mode, given.password, script)]
 }
 
 /// Returns the option for the password. As an argument it is the script instead, because every user can read

@@ -182,8 +182,8 @@ impl PlugTimeline {
         let is_still = |plug: &str| self.plug_changes(plug).next().is_none();
         let still = self.initial.keys().filter(|plug| is_still(plug)).count();
         let in_short = self.initial.len() > MAX_LISTED_PLUGS;
-        let told = self.initial.iter().filter(|(plug, _)| !(in_short && is_still(plug)));
-        let plugs = told.map(|(plug, power)| {
+        let listed = self.initial.iter().filter(|(plug, _)| !(in_short && is_still(plug)));
+        let plugs = listed.map(|(plug, power)| {
             let mut line = format!("{plug}: {power}");
             for change in self.plug_changes(plug) {
                 let by = match change.by {
@@ -212,7 +212,7 @@ mod tests {
         Duration::from_secs(seconds)
     }
 
-    fn truth() -> PlugTimeline {
+    fn timeline() -> PlugTimeline {
         PlugTimeline::new([("1".to_owned(), Power::On), ("2".to_owned(), Power::Off)])
             .with_change(s(3), "1", Power::Off, ChangeCause::Command)
             .with_change(s(5), "1", Power::On, ChangeCause::Device)
@@ -220,25 +220,25 @@ mod tests {
 
     #[test]
     fn a_change_counts_from_its_own_instant() {
-        let truth = truth();
-        assert_eq!(truth.state_at("1", s(2)), Some(Power::On));
-        assert_eq!(truth.state_at("1", s(3)), Some(Power::Off));
-        assert_eq!(truth.state_at("1", s(5)), Some(Power::On));
-        assert_eq!(truth.state_at("9", s(5)), None);
+        let timeline = timeline();
+        assert_eq!(timeline.state_at("1", s(2)), Some(Power::On));
+        assert_eq!(timeline.state_at("1", s(3)), Some(Power::Off));
+        assert_eq!(timeline.state_at("1", s(5)), Some(Power::On));
+        assert_eq!(timeline.state_at("9", s(5)), None);
     }
 
     #[test]
     fn ever_and_throughout_at_their_edges() {
-        let truth = truth();
-        assert!(!truth.was_ever("1", Power::Off, s(0), s(2)));
-        assert!(truth.was_ever("1", Power::Off, s(0), s(3)));
-        assert!(truth.was_ever("1", Power::Off, s(4), s(4)));
-        assert!(truth.was_ever("1", Power::Off, s(5), s(9)), "until then it was off");
-        assert!(!truth.was_ever("1", Power::Off, s(6), s(9)));
-        assert!(truth.was_always("1", Power::On, s(0), s(2)));
-        assert!(!truth.was_always("1", Power::On, s(0), s(3)));
-        assert!(truth.was_always("2", Power::Off, s(0), s(9)));
-        assert!(!truth.was_always("9", Power::Off, s(0), s(9)), "an absent plug has no state");
+        let timeline = timeline();
+        assert!(!timeline.was_ever("1", Power::Off, s(0), s(2)));
+        assert!(timeline.was_ever("1", Power::Off, s(0), s(3)));
+        assert!(timeline.was_ever("1", Power::Off, s(4), s(4)));
+        assert!(timeline.was_ever("1", Power::Off, s(5), s(9)), "until then it was off");
+        assert!(!timeline.was_ever("1", Power::Off, s(6), s(9)));
+        assert!(timeline.was_always("1", Power::On, s(0), s(2)));
+        assert!(!timeline.was_always("1", Power::On, s(0), s(3)));
+        assert!(timeline.was_always("2", Power::Off, s(0), s(9)));
+        assert!(!timeline.was_always("9", Power::Off, s(0), s(9)), "an absent plug has no state");
     }
 
     /// The agent has ended when the device has acknowledged the order.
@@ -264,7 +264,7 @@ mod tests {
 
     #[test]
     fn described_in_one_line() {
-        assert_eq!(truth().describe(), "1: on, off at 3.000s (command), on at 5.000s (device); 2: off");
+        assert_eq!(timeline().describe(), "1: on, off at 3.000s (command), on at 5.000s (device); 2: off");
         let many = PlugTimeline::new((1..=24).map(|plug| (plug.to_string(), Power::On)));
         assert_eq!(many.describe(), "none of 24 plugs moved");
         let one = many.with_change(s(1), "7", Power::Off, ChangeCause::Command);

@@ -7,7 +7,7 @@ use sha2::{Digest, Sha256};
 
 use crate::model::agent::{Agent, AgentChoice};
 use crate::model::cell::ReportCell;
-use crate::model::expected::ExpectedFindings;
+use crate::model::expected::KnownFindings;
 use crate::report::Report;
 use crate::report::sources::sources;
 use crate::search::pair::TestPair;
@@ -34,7 +34,7 @@ pub(super) fn apply(plan: &Plan, pairs: &[TestPair], report: &mut Report) {
 }
 
 /// Returns whether the expected findings may excuse this agent in a run of this plan.
-fn applies_to(expected: &ExpectedFindings, agent: &Agent, plan: &Plan) -> bool {
+fn applies_to(expected: &KnownFindings, agent: &Agent, plan: &Plan) -> bool {
     let Some(files) = expected.pinned_files() else { return true };
     let Agent::External(path) = agent else { return false };
     let is_listed = |file: &PathBuf| {
@@ -57,8 +57,8 @@ mod tests {
     const ONE: &str =
         "[[finding]]\nagent = '*'\ndevice = '*'\nproperty = 'bounded'\nfault = \"drop\"\nreason = 'waits'\n";
 
-    fn expected(text: &str) -> Result<ExpectedFindings, String> {
-        ExpectedFindings::parse(Path::new("known.toml"), text).map_err(|error| error.to_string())
+    fn expected(text: &str) -> Result<KnownFindings, String> {
+        KnownFindings::parse(Path::new("known.toml"), text).map_err(|error| error.to_string())
     }
 
     #[test]

@@ -40,7 +40,7 @@ pub(crate) struct ConformanceResults {
 
 /// The result of one task for each check.
 pub(crate) struct TaskResult {
-    judgements: Vec<(&'static str, CheckResult, Option<Finding>)>,
+    results: Vec<(&'static str, CheckResult, Option<Finding>)>,
     took: std::time::Duration,
     /// `None` if the run cannot show that a breach is gone.
     key: Option<CaseKey>,
@@ -114,30 +114,30 @@ pub(crate) fn play_task(executor: &dyn CaseExecutor, task: &ConformanceTask) -> 
     let begun = Instant::now();
     let case = &task.case;
     let played = executor.play(case, task.needs, true)?;
-    let mut judgements: Vec<(&'static str, CheckResult, &AgentRun)> = Vec::new();
+    let mut results: Vec<(&'static str, CheckResult, &AgentRun)> = Vec::new();
     let effort = protocol::for_device(executor.spec()).exchange_counts(executor.spec(), false);
     let timing = TimeLimits::new(case, &executor.subject().metadata.defaults(), effort);
     if case.login == LoginKind::Right {
-        judgements.push(("every-action", every_action::check(case, &played.run), &played.run));
-        judgements.push(("bounded", check_in_time(executor, task, &timing, &played.run)?, &played.run));
-        judgements.push(("right-plug", right_plug::check(case, &played.run), &played.run));
+        results.push(("every-action", every_action::check(case, &played.run), &played.run));
+        results.push(("bounded", check_in_time(executor, task, &timing, &played.run)?, &played.run));
+        results.push(("right-plug", right_plug::check(case, &played.run), &played.run));
     } else {
-        judgements.push((CREDENTIALS, credentials::check(case, &played.run), &played.run));
+        results.push((CREDENTIALS, credentials::check(case, &played.run), &played.run));
     }
-    judgements.push(("no-leak", no_leak::check(&played.run), &played.run));
+    results.push(("no-leak", no_leak::check(&played.run), &played.run));
     if let Some(other) = &played.other {
-        judgements.push(("every-action", every_action::check(&case.with_arguments(), other), other));
-        judgements.push((
+        results.push(("every-action", every_action::check(&case.with_arguments(), other), other));
+        results.push((
             "parity",
             parity::check(case, protocol::is_stream(executor.spec()), other, &played.run),
             other,
         ));
-        judgements.push(("no-leak", no_leak::check(other), other));
+        results.push(("no-leak", no_leak::check(other), other));
     }
     let unusual = replay_options(executor, case);
     let key = CaseKey::new(Suite::Conformance, case, &unusual, task.needs);
-    let judgements = judgements.into_iter().map(|(check, judgement, run)| {
-        let finding = judgement.clone().into_breach().map(|breach| {
+    let results = results.into_iter().map(|(check, result, run)| {
+        let finding = result.clone().into_breach().map(|breach| {
             let spec = executor.spec();
             let agent = &executor.subject().agent;
             let unusual = unusual.clone();
@@ -159,11 +159,11 @@ pub(crate) fn play_task(executor: &dyn CaseExecutor, task: &ConformanceTask) -> 
             }
             .into_finding()
         });
-        (check, require_contact(run, judgement), finding)
+        (check, require_contact(run, result), finding)
     });
     let key = (task.needs != RequiredRuns::WithToolsWatched || played.run.children.is_some()).then_some(key);
     Some(TaskResult {
-        judgements: judgements.collect(),
+        results: results.collect(),
         took: begun.elapsed(),
         key,
         made_contact: played.run.made_contact,
@@ -179,16 +179,16 @@ fn check_in_time(
     run: &AgentRun,
 ) -> Option<CheckResult> {
     const AGAIN: usize = 2;
-    let mut judgement = bounded::check(&task.case, timing, run);
+    let mut result = bounded::check(&task.case, timing, run);
     for _ in 0..AGAIN {
-        let late = matches!(&judgement, CheckResult::Broken(breach) if breach.class == BreachClass::Hang);
+        let late = matches!(&result, CheckResult::Broken(breach) if breach.class == BreachClass::Hang);
         if !late || executor.subject().agent.is_builtin() {
             break;
         }
         let again = executor.play(&task.case, RequiredRuns::Once, false)?;
-        judgement = bounded::check(&task.case, timing, &again.run);
+        result = bounded::check(&task.case, timing, &again.run);
     }
-    Some(judgement)
+    Some(result)
 }
 
 /// Returns the options that a replay must give: those that differ from the usual ones.
@@ -209,18 +209,17 @@ impl ConformanceResults {
     }
 
     /// Adds the result of a task.
-    pub(crate) fn add(&mut self, TaskResult { judgements, took, key, made_contact }: TaskResult) {
-        let findings = judgements.iter().filter_map(|(_, _, finding)| finding.as_ref());
+    pub(crate) fn add(&mut self, TaskResult { results, took, key, made_contact }: TaskResult) {
+        let findings = results.iter().filter_map(|(_, _, finding)| finding.as_ref());
         let breaches: BrokenChecks = findings.map(|finding| (finding.check.clone(), finding.class)).collect();
-        let is_observed =
-            judgements.iter().any(|(_, judgement, _)| !matches!(judgement, CheckResult::NotObserved(_)));
+        let is_observed = results.iter().any(|(_, result, _)| !matches!(result, CheckResult::NotObserved(_)));
         if let Some(key) = key.filter(|_| is_observed) {
             self.coverage.record(key, breaches);
         }
         self.coverage.made_contact |= made_contact;
-        for (at, (check, judgement, finding)) in judgements.into_iter().enumerate() {
+        for (at, (check, result, finding)) in results.into_iter().enumerate() {
             let Some(cell) = self.cells.iter_mut().find(|cell| cell.check == check) else { continue };
-            cell.record(&judgement);
+            cell.record(&result);
             // The case belongs to the first of its checks, so that the sum over all cells is the number of cases.
             if at == 0 {
                 cell.cases += 1;

@@ -242,11 +242,11 @@ impl HardwareSchedule {
         let suite = Suite::Properties;
         let case = &*played.actual_case(planned);
         let cells = &mut results.cells;
-        let mut judgements = check::judge_named(played, planned, &subject.metadata);
+        let mut check_results = check::judge_named(played, planned, &subject.metadata);
         let key = CaseKey::new(suite, planned, &plan.options, RequiredRuns::Once);
         results.coverage.made_contact |= played.run.made_contact;
         if played.run.made_contact && played.run.idle_faults.is_empty() {
-            let breaches = judgements.iter().filter_map(|(_, judgement)| judgement.clone().into_breach());
+            let breaches = check_results.iter().filter_map(|(_, result)| result.clone().into_breach());
             results.coverage.record(key, breaches.map(|it| (it.property.to_string(), it.class)).collect());
         }
         // The plan allows no further runs, so only the conformance suite can tell whether a fault is needed.
@@ -254,10 +254,10 @@ impl HardwareSchedule {
             *suite == Suite::Conformance && task.case == Case { faults: Vec::new(), ..case.clone() }
         };
         let fault_unverified = !case.faults.is_empty() && !self.steps.iter().any(is_healthy_twin);
-        judgements.retain(|(property, _)| plan.property.is_none_or(|only| only == *property));
-        for (index, (property, mut judgement)) in judgements.into_iter().enumerate() {
+        check_results.retain(|(property, _)| plan.property.is_none_or(|only| only == *property));
+        for (index, (property, mut result)) in check_results.into_iter().enumerate() {
             // What already failed on the healthy device is not a finding about the fault.
-            if let CheckResult::Broken(breach) = &judgement
+            if let CheckResult::Broken(breach) = &result
                 && !case.faults.is_empty()
                 && cells.iter().flat_map(|cell| &cell.findings).any(|healthy| {
                     let is_same = (healthy.action, healthy.class, healthy.login)
@@ -265,7 +265,7 @@ impl HardwareSchedule {
                     is_same && healthy.fault.is_empty() && healthy.power == case.power.to_string()
                 })
             {
-                judgement = CheckResult::not_exercised("the case also fails without its fault");
+                result = CheckResult::not_exercised("the case also fails without its fault");
             }
             let at = cells
                 .iter()
@@ -276,8 +276,8 @@ impl HardwareSchedule {
                 });
             let cell = &mut cells[at];
             cell.cases += u64::from(index == 0);
-            cell.record(&judgement);
-            let Some(breach) = judgement.into_breach() else { continue };
+            cell.record(&result);
+            let Some(breach) = result.into_breach() else { continue };
             let agent = &subject.agent;
             let run = &played.run;
             let unusual = plan.options.clone();

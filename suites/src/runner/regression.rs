@@ -75,7 +75,7 @@ impl RegressionTask {
 
 /// The result of one repetition.
 struct RepetitionResult {
-    judgement: CheckResult,
+    result: CheckResult,
     finding: Option<Finding>,
     made_contact: bool,
 }
@@ -133,8 +133,7 @@ pub(crate) fn run(
         };
         *lock(&doing) = format!("{} on {}", pair.subject.agent, pair.spec.id);
         let begun = Instant::now();
-        let RepetitionResult { judgement, finding, made_contact } = match repeat(plan, pair, processes, &task)
-        {
+        let RepetitionResult { result, finding, made_contact } = match repeat(plan, pair, processes, &task) {
             Ok(repeated) => repeated,
             // An interrupted run already reports that it is incomplete.
             Err(_) if plan.stop.is_requested() => return,
@@ -147,12 +146,12 @@ pub(crate) fn run(
             }
         };
         let (cell, coverage) = &mut *lock(pair_results);
-        if !matches!(judgement, CheckResult::NotObserved(_)) {
+        if !matches!(result, CheckResult::NotObserved(_)) {
             coverage.record(task.key(), finding.iter().map(|it| (it.check.clone(), it.class)).collect());
         }
         coverage.made_contact |= made_contact;
         cell.cases += 1;
-        cell.record(&judgement);
+        cell.record(&result);
         cell.took += begun.elapsed();
         cell.findings.extend(finding);
     };
@@ -329,8 +328,8 @@ fn repeat(
         } else {
             PassEvidence::AsRecorded
         };
-        let judgement = require_contact(&run, CheckResult::Held(evidence));
-        return Ok(RepetitionResult { judgement, finding: None, made_contact: run.made_contact });
+        let result = require_contact(&run, CheckResult::Held(evidence));
+        return Ok(RepetitionResult { result, finding: None, made_contact: run.made_contact });
     };
     let class = match run.exit {
         AgentExit::Code(0) => BreachClass::Lie,
@@ -341,7 +340,7 @@ fn repeat(
     let evidence = format!("{} against {what}: {wrong}", episode.label);
     let breach = Breach { property: Property::EveryAction, class, evidence };
     let finding = Some(finding(&subject.agent, spec, &case, &run, breach.clone(), task.key()));
-    Ok(RepetitionResult { judgement: CheckResult::Broken(breach), finding, made_contact: run.made_contact })
+    Ok(RepetitionResult { result: CheckResult::Broken(breach), finding, made_contact: run.made_contact })
 }
 
 /// Returns the device with the transcript's protocol as its first endpoint, so that a console that was

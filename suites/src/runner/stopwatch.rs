@@ -92,7 +92,7 @@ pub fn measure_run(
     if !end.exit.is_success() {
         return Err(format!("{action} failed after {said:.1} s ({})", end.exit));
     }
-    let (tally, truth) = served.with(|device, _| {
+    let (tally, timeline) = served.with(|device, _| {
         // If the agent did not wait for the plug, changes are still pending.
         let mut plant = device.plant().clone();
         while let Some(at) = plant.next_change() {
@@ -101,7 +101,7 @@ pub fn measure_run(
         (device.take_tally(), PlugTimeline::from_plant(&plant, initial, started))
     });
     let became = |power, later: Duration| {
-        truth
+        timeline
             .plug_changes(&plug)
             .find(|change| change.power == power)
             .map(|change| (change.at + later - started).as_secs_f64())

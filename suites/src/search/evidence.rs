@@ -77,7 +77,7 @@ impl FindingFacts<'_> {
         let secret = &self.run.secret;
         let check = self.check.unwrap_or_else(|| self.breach.property.name()).to_owned();
         let condition = describe_condition(self.case, self.actual_spec);
-        let told = self.run.claims.iter().map(|claim| ReportedState {
+        let reported = self.run.claims.iter().map(|claim| ReportedState {
             at: claim.at.saturating_sub(self.run.started),
             plug: claim.plug.clone(),
             power: claim.power,
@@ -101,7 +101,7 @@ impl FindingFacts<'_> {
             mode: self.case.mode,
             service: self.case.as_service,
             login: self.case.login,
-            told: told.collect(),
+            told: reported.collect(),
             condition,
             agent: self.agent.to_string(),
             device: self.spec.id.clone(),
@@ -188,16 +188,15 @@ fn option(name: &str, value: &str) -> String {
 /// Builds the record of a run under a fault that the user named.
 pub(crate) fn fault_run(case: &Case, played: &PlayedCase, subject: &AgentUnderTest) -> FaultRun {
     let run = &played.run;
-    let verdicts =
-        check::judge_named(played, case, &subject.metadata).into_iter().map(|(property, judgement)| {
-            match judgement {
-                CheckResult::Broken(mut breach) => {
-                    breach.evidence = mask_secret(&breach.evidence, &run.secret);
-                    (property, CheckResult::Broken(breach))
-                }
-                other => (property, other),
+    let verdicts = check::judge_named(played, case, &subject.metadata).into_iter().map(
+        |(property, result)| match result {
+            CheckResult::Broken(mut breach) => {
+                breach.evidence = mask_secret(&breach.evidence, &run.secret);
+                (property, CheckResult::Broken(breach))
             }
-        });
+            other => (property, other),
+        },
+    );
     FaultRun {
         agent: case.agent.clone(),
         device: case.device.clone(),
@@ -279,9 +278,9 @@ pub(crate) fn transcript(
     Some(Transcript { header, events })
 }
 
-fn states(truth: &PlugTimeline, at: Duration) -> fencelab_transcript::Map {
-    let state = |plug: &String| Some((plug.clone(), truth.state_at(plug, at)?.to_string().into()));
-    truth.initial.keys().filter_map(state).collect()
+fn states(timeline: &PlugTimeline, at: Duration) -> fencelab_transcript::Map {
+    let state = |plug: &String| Some((plug.clone(), timeline.state_at(plug, at)?.to_string().into()));
+    timeline.initial.keys().filter_map(state).collect()
 }
 
 /// Masks the secret in a text.

@@ -407,12 +407,12 @@ fn play(
     if is_replay {
         lock(&hunt.trials).push(evidence::fault_run(case, &played, &target.subject));
     }
-    let judgements = if is_replay {
+    let results = if is_replay {
         check::judge_named(&played, case, &target.subject.metadata)
     } else {
         check::judge(&played, case, &target.subject.metadata)
     };
-    let breaches = target.record(task, &played, &judgements, begun.elapsed(), hunt.journal.as_ref());
+    let breaches = target.record(task, &played, &results, begun.elapsed(), hunt.journal.as_ref());
     hunt.signal.notify();
     // In a search that is limited by cases, the findings must not depend on which case ends first.
     loop {

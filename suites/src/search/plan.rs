@@ -11,7 +11,7 @@ use crate::exec::stop::StopHandle;
 use crate::model::agent::AgentChoice;
 use crate::model::case::Action;
 use crate::model::environment::AgentVariables;
-use crate::model::expected::ExpectedFindings;
+use crate::model::expected::KnownFindings;
 use crate::model::finding::Finding;
 use crate::model::suite::Suite;
 use crate::model::verdict::Property;
@@ -75,7 +75,7 @@ pub struct Plan {
     /// Findings of an earlier run. The search plays their cases first, beyond its limits.
     pub baseline: Vec<Finding>,
     /// The expected findings.
-    pub expected: ExpectedFindings,
+    pub expected: KnownFindings,
     /// For each device that the user named by a path, that path by the device's id. Replay commands use it.
     pub paths: std::collections::BTreeMap<String, String>,
     /// Further arguments for the command that reproduces a finding, such as the folder of the corpus.
@@ -116,7 +116,7 @@ impl Plan {
             first: false,
             completes_basics: false,
             baseline: Vec::new(),
-            expected: ExpectedFindings::default(),
+            expected: KnownFindings::default(),
             paths: std::collections::BTreeMap::new(),
             again: Vec::new(),
             stop: StopHandle::default(),

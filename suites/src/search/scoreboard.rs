@@ -46,16 +46,16 @@ impl Scoreboard {
     pub(super) fn add(
         &mut self,
         planned: &PlannedCase,
-        judgements: &[(Property, CheckResult)],
+        check_results: &[(Property, CheckResult)],
         took: Duration,
     ) -> (CaseResult, Vec<Breach>) {
         self.count(planned, took);
         let mut result = CaseResult::default();
         let mut breaches = Vec::new();
-        for (property, judgement) in judgements {
+        for (property, check_result) in check_results {
             let Some(cell) = self.cells.get_mut(property) else { continue };
-            cell.record(judgement);
-            match judgement {
+            cell.record(check_result);
+            match check_result {
                 CheckResult::Held(_) => result.held.push(*property),
                 CheckResult::Broken(breach) => breaches.push(breach.clone()),
                 CheckResult::NotObserved(ObservationGap::DeviceLied(_)) => result.deceived.push(*property),
@@ -72,7 +72,7 @@ impl Scoreboard {
         &mut self,
         planned: &PlannedCase,
         options: &AgentOptions,
-        judgements: &[(Property, CheckResult)],
+        check_results: &[(Property, CheckResult)],
     ) {
         if self.is_builtin && planned.tier == CaseTier::Extra {
             return;
@@ -81,7 +81,7 @@ impl Scoreboard {
             let counts = |property: Property| {
                 needs != RequiredRuns::Once || !matches!(property, Property::Heals | Property::Parity)
             };
-            let broken = judgements.iter().filter_map(|(property, judgement)| match judgement {
+            let broken = check_results.iter().filter_map(|(property, check_result)| match check_result {
                 CheckResult::Broken(breach) if counts(*property) => {
                     Some((property.to_string(), breach.class))
                 }
@@ -90,9 +90,9 @@ impl Scoreboard {
             broken.collect()
         };
         let is_observed = |wanted: Option<Property>| {
-            judgements.iter().any(|(property, judgement)| {
+            check_results.iter().any(|(property, check_result)| {
                 wanted.is_none_or(|wanted| wanted == *property)
-                    && !matches!(judgement, CheckResult::NotObserved(_))
+                    && !matches!(check_result, CheckResult::NotObserved(_))
             })
         };
         // The further runs of a case count only if they observed what they are for.
@@ -118,14 +118,14 @@ impl Scoreboard {
         let held = result.held.iter().filter(|property| was_watched || **property != Property::NoLeak);
         let held = held.map(|property| (*property, CheckResult::Held(PassEvidence::Journal)));
         let lied = || CheckResult::device_lied("the device reported something false");
-        let judgements: Vec<_> =
+        let check_results: Vec<_> =
             held.chain(result.deceived.iter().map(|property| (*property, lied()))).collect();
-        self.add(planned, &judgements, Duration::ZERO);
-        self.coverage.made_contact |= !judgements.is_empty();
+        self.add(planned, &check_results, Duration::ZERO);
+        self.coverage.made_contact |= !check_results.is_empty();
         // The journal lacks the properties that a narrowed search left out, and version 1 does not say
         // whether a fault acted.
         if self.cells.len() == Property::ALL.len() && !result.idle && !result.imported {
-            self.record_coverage(planned, options, &judgements);
+            self.record_coverage(planned, options, &check_results);
         }
     }
 

@@ -466,12 +466,12 @@ impl CaseSequence {
             let changes: Vec<&CaseChange> =
                 changes.chain(&single).filter(|change| change.applies_to(start.0)).collect();
             if changes.len() > 1 || is_two {
-                let is_told_more = changes.iter().any(|change| matches!(change, CaseChange::Options(_)));
+                let has_more_options = changes.iter().any(|change| matches!(change, CaseChange::Options(_)));
                 let needs = match (self.property, self.given % 4) {
                     // Arguments and standard input may agree on a healthy device and differ under a fault,
                     // especially with extra options. In real time this cannot be compared, because faults do
                     // not act the same way twice.
-                    (None, at) if self.is_cheap && (at == 0 || (is_told_more && at < 3)) => {
+                    (None, at) if self.is_cheap && (at == 0 || (has_more_options && at < 3)) => {
                         RequiredRuns::AlsoWithArguments
                     }
                     _ => self.needs(single.is_some(), false),

@@ -97,11 +97,8 @@ fn find_breach(
     executor: &dyn CaseExecutor,
     property: Property,
 ) -> Option<Breach> {
-    let judgements = check::judge(played, case, &executor.subject().metadata);
-    judgements
-        .into_iter()
-        .filter(|(judged, _)| *judged == property)
-        .find_map(|(_, judgement)| judgement.into_breach())
+    let results = check::judge(played, case, &executor.subject().metadata);
+    results.into_iter().filter(|(judged, _)| *judged == property).find_map(|(_, result)| result.into_breach())
 }
 
 /// The two executors on which a breach is examined. They differ in when their time ends.

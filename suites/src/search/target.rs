@@ -238,7 +238,7 @@ impl HuntTarget {
         &self,
         task: &HuntTask,
         played: &PlayedCase,
-        judgements: &[(Property, CheckResult)],
+        results: &[(Property, CheckResult)],
         took: Duration,
         journal: Option<&Journal>,
     ) -> Vec<Breach> {
@@ -246,11 +246,11 @@ impl HuntTarget {
         let options = self.replay_options(&planned.case);
         let mark = behaviour_mark(&played.run);
         let state = &mut *lock(&self.state);
-        let (mut result, breaches) = state.scores.add(planned, judgements, took);
+        let (mut result, breaches) = state.scores.add(planned, results, took);
         // A case whose fault never acted has not taken place, and cannot show that a finding is gone or new.
         result.idle = !played.run.idle_faults.is_empty();
         if !result.idle {
-            state.scores.record_coverage(planned, &options, judgements);
+            state.scores.record_coverage(planned, &options, results);
         }
         state.scores.coverage.made_contact |= played.run.made_contact;
         result.mark = mark;

@@ -6,7 +6,7 @@ use std::path::Path;
 
 use fencelab_devices::{DeviceSpec, Power, corpus};
 use fencelab_peers::is_campaign;
-use fencelab_suites::{Action, AgentChoice, ExpectedFindings, Plan, Suite, run_plan};
+use fencelab_suites::{Action, AgentChoice, KnownFindings, Plan, Suite, run_plan};
 
 /// The agents that are newer than Debian 12.
 const NOT_THERE: [&str; 2] = ["fence_eaton_ssh", "fence_shelly_gen2"];
@@ -34,7 +34,7 @@ fn each_name(is_one: fn(&DeviceSpec) -> bool, action: Option<Action>) {
     plan.power = (!is_campaign()).then_some(Power::On);
     plan.agents = vec![AgentChoice::Found];
     plan.suites = vec![Suite::Conformance];
-    plan.expected = ExpectedFindings::load(&root.join("expected.toml")).unwrap();
+    plan.expected = KnownFindings::load(&root.join("expected.toml")).unwrap();
     let mut names: BTreeSet<String> =
         plan.devices.iter().flat_map(|spec| spec.agents.iter().cloned()).collect();
     names.retain(|name| !NOT_THERE.contains(&name.as_str()));

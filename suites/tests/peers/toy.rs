@@ -60,8 +60,8 @@ fn a_new_protocol_is_emulated_recorded_and_replayed() {
     let served = serve(ToyFace::default());
     let header =
         TranscriptHeader::new(DeviceIdentity::new("ACME", "toy"), link().info(Some(served.address.port())));
-    let tape = RedactingWriter::create(&path, header, SecretScan::new()).unwrap();
-    let proxy = RecordingProxy::start(anywhere(), served.address, link(), tape).unwrap();
+    let writer = RedactingWriter::create(&path, header, SecretScan::new()).unwrap();
+    let proxy = RecordingProxy::start(anywhere(), served.address, link(), writer).unwrap();
     let at = proxy.location().address().unwrap();
     assert_eq!([fence("status", at), fence("off", at), fence("status", at)], [0, 0, 2]);
     assert_eq!(served.with(|device, now| device.plant().power_at("1", now)), Some(Power::Off));

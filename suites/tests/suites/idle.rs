@@ -7,7 +7,7 @@ use fencelab_agents::{Invocation, Outcome};
 use fencelab_devices::{Fault, Power, corpus};
 use fencelab_link::World;
 use fencelab_suites::{
-    Action, AgentFn, AgentUnderTest, ExpectedFindings, Plan, Property, Suite, builtin_names, run_plan,
+    Action, AgentFn, AgentUnderTest, KnownFindings, Plan, Property, Suite, builtin_names, run_plan,
 };
 use proptest::option;
 use proptest::prelude::*;
@@ -27,7 +27,7 @@ fn an_agent_that_does_nothing_never_passes() {
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("../transcripts/corpus");
     let devices = ["apc/rpdu", "apc/rpdu-cli", "generic/ipmi-2.0", "generic/redfish", "openipmi/ipmi_sim"];
     let devices = devices.map(|id| corpus::find(&root, id).unwrap());
-    let expected = ExpectedFindings::load(&root.join("expected.toml")).unwrap();
+    let expected = KnownFindings::load(&root.join("expected.toml")).unwrap();
     let actions: Vec<Action> = Action::ALL.into_iter().filter(|action| !action.is_offline()).collect();
     let agent = (any::<Index>(), any::<Index>(), select(vec![idle::<0> as AgentFn, idle::<1>, idle::<2>]));
     let options = (

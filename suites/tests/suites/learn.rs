@@ -61,7 +61,7 @@ struct ActionResult {
     exit: i32,
     stdout: String,
     /// The whole dialogue, without its times.
-    said: Vec<(Side, String)>,
+    messages: Vec<(Side, String)>,
 }
 
 impl AgentBench {
@@ -92,14 +92,14 @@ impl AgentBench {
         self.now = world.now() + Duration::from_secs(10);
         self.peer.borrow_mut().0.advance(self.now);
         let events = self.peer.borrow_mut().0.take_events();
-        let said = |event: &TranscriptEvent| match &event.kind {
+        let to_message = |event: &TranscriptEvent| match &event.kind {
             EventKind::Say { from, body: MessageBody::Object { value, .. } } => {
                 Some((*from, value.to_string()))
             }
             _ => None,
         };
-        let said = events.iter().filter_map(said).collect();
-        (ActionResult { exit: outcome.exit, stdout: outcome.stdout, said }, events)
+        let messages = events.iter().filter_map(to_message).collect();
+        (ActionResult { exit: outcome.exit, stdout: outcome.stdout, messages }, events)
     }
 
     fn power(&self, plug: &str) -> Option<Power> {
@@ -116,11 +116,11 @@ impl AgentBench {
         for (action, plug) in actions {
             let begin = self.now;
             let name = plug.map(str::to_owned);
-            let (seen, said) = self.run(action, *plug);
+            let (seen, new_events) = self.run(action, *plug);
             assert!([0, 2].contains(&seen.exit), "{} {action} {plug:?}: {}", self.agent, seen.exit);
-            let end = said.last().map_or(begin, |event| event.at);
+            let end = new_events.last().map_or(begin, |event| event.at);
             events.push(TranscriptEvent::mark(begin, 0, ActionMark::begin(*action, name.clone())));
-            events.extend(said);
+            events.extend(new_events);
             events.push(TranscriptEvent::mark(end, 0, ActionMark::end(*action, name, Some(seen.exit))));
         }
         Transcript { header, events }
@@ -242,10 +242,10 @@ fn one_plug_teaches_all_or_is_all_that_is_claimed() {
                 generalised.fetch_add(1, std::sync::atomic::Ordering::Relaxed);
                 compare(spec, &learned, agent, "2c", 5);
             } else {
-                let said = learned.notes.iter().any(|note| {
+                let is_noted = learned.notes.iter().any(|note| {
                     ["plugs", "status"].contains(&note.about) && note.certainty != Certainty::Certain
                 });
-                assert!(said, "{} {plug}: {:#?}", spec.id, learned.notes);
+                assert!(is_noted, "{} {plug}: {:#?}", spec.id, learned.notes);
                 compare_one(spec, &learned, agent, &plug);
             }
         }
@@ -363,9 +363,9 @@ fn record_through_proxy(
     let link = fencelab_recorder::link::snmp::link(vec![]);
     let header = TranscriptHeader::new(DeviceIdentity::new("test", "device"), link.info(None));
     let memory = SharedBuffer::default();
-    let tape =
+    let writer =
         RedactingWriter::from_writer(Box::new(memory.clone()), header, link.secrets().clone()).unwrap();
-    let proxy = RecordingProxy::start(anywhere, served.address, link, tape).unwrap();
+    let proxy = RecordingProxy::start(anywhere, served.address, link, writer).unwrap();
     let address = proxy.location().address().unwrap();
     let host = address.ip();
     let port = address.port();
@@ -456,11 +456,11 @@ orders = { on = 1, off = 2 }
 #[test]
 fn a_recording_that_the_description_does_not_fit_is_no_silent_pass() {
     let corpus = Path::new(env!("CARGO_MANIFEST_DIR")).join("../transcripts/corpus/pyghmi/fakebmc");
-    let tape = Transcript::load(&corpus.join("power.jsonl")).unwrap();
-    let tapes = [NamedTranscript { name: "power.jsonl".to_owned(), transcript: tape }];
-    let learned = learn(&tapes, &LearnOptions::default()).unwrap();
+    let recording = Transcript::load(&corpus.join("power.jsonl")).unwrap();
+    let recordings = [NamedTranscript { name: "power.jsonl".to_owned(), transcript: recording }];
+    let learned = learn(&recordings, &LearnOptions::default()).unwrap();
     let folder = tempfile::tempdir().unwrap();
-    learned.write(folder.path(), &tapes).unwrap();
+    learned.write(folder.path(), &recordings).unwrap();
     let regression = || {
         let mut plan = Plan::new(vec![DeviceSpec::load(folder.path()).unwrap()]);
         plan.agents = vec!["builtin".parse().unwrap()];
@@ -482,7 +482,7 @@ fn a_recording_that_the_description_does_not_fit_is_no_silent_pass() {
 
     std::fs::write(
         folder.path().join("power.jsonl"),
-        tapes[0].transcript.canonical().lines().next().unwrap(),
+        recordings[0].transcript.canonical().lines().next().unwrap(),
     )
     .unwrap();
     let empty = regression();

@@ -5,6 +5,6 @@ mod idle;
 mod journal;
 mod learn;
 mod mutants;
+mod recorded;
 mod secrets;
 mod serial;
-mod taped;

@@ -187,13 +187,13 @@ fn record(link: &DeviceLink, turns: &[(Side, Vec<u8>)], read: usize, reconnects:
     let path = folder.path().join("t.jsonl");
     let LinkKind::Streams(streams) = link.kind() else { panic!("{link:?}") };
     let header = TranscriptHeader::new(DeviceIdentity::new("V", "M"), link.info(Some(80)));
-    let mut tape = RedactingWriter::create(&path, header, SecretScan::new()).unwrap();
+    let mut writer = RedactingWriter::create(&path, header, SecretScan::new()).unwrap();
     let mut dialogues = StreamTranscriber::new(streams, &SecretScan::new());
-    let mut write = |dialogues: &mut StreamTranscriber, stream: u64, said: StreamEvent| {
-        dialogues.handle_event(at, stream, said);
+    let mut write = |dialogues: &mut StreamTranscriber, stream: u64, stream_event: StreamEvent| {
+        dialogues.handle_event(at, stream, stream_event);
         let events = dialogues.take_ready(at);
-        tape.add_secrets(&dialogues.take_secrets());
-        events.into_iter().for_each(|event| tape.record(event).unwrap());
+        writer.add_secrets(&dialogues.take_secrets());
+        events.into_iter().for_each(|event| writer.record(event).unwrap());
     };
     for (stream, turns) in (1..).zip(turns.chunks(if reconnects { 2 } else { turns.len() })) {
         write(&mut dialogues, stream, StreamEvent::Begins(Map::new()));
@@ -204,7 +204,7 @@ fn record(link: &DeviceLink, turns: &[(Side, Vec<u8>)], read: usize, reconnects:
         }
         write(&mut dialogues, stream, StreamEvent::Ends(Side::Agent, Map::new()));
     }
-    tape.finish().unwrap();
+    writer.finish().unwrap();
     assert_eq!(std::fs::read_dir(folder.path()).unwrap().count(), 1);
     Transcript::load(&path).unwrap()
 }
@@ -298,8 +298,8 @@ proptest! {
         let folder = tempfile::tempdir().unwrap();
         let path: &Path = &folder.path().join("t.jsonl");
         let header = TranscriptHeader::new(DeviceIdentity::new("V", "M"), LinkInfo::new("ipmi", "udp", 623));
-        let mut tape = RedactingWriter::create(path, header, SecretScan::new().with("password", &real)).unwrap();
-        events(&real, &hex).into_iter().for_each(|event| tape.record(event).unwrap());
+        let mut writer = RedactingWriter::create(path, header, SecretScan::new().with("password", &real)).unwrap();
+        events(&real, &hex).into_iter().for_each(|event| writer.record(event).unwrap());
         prop_assert_eq!(Transcript::load(path).unwrap().events, events(MASK, &"x".repeat(hex.len())));
     }
 }

@@ -84,8 +84,8 @@ fn an_agent_fences_through_a_real_terminal() {
     std::fs::write(&pty.path, "lab\rfencelab\r/off 5").unwrap();
     fence(&path.to_string(), &device);
     assert_eq!(device.with(|device, now| device.plant().power_at("5", now)), Some(Power::On));
-    let (exit, said) = run(&format!("{path},19200"), "status", Duration::from_secs(2));
-    assert_eq!(exit, 1, "at the wrong speed nothing is understood: {said}");
+    let (exit, output) = run(&format!("{path},19200"), "status", Duration::from_secs(2));
+    assert_eq!(exit, 1, "at the wrong speed nothing is understood: {output}");
 }
 
 #[test]
@@ -99,6 +99,6 @@ fn an_agent_fences_through_a_port_server() {
     ));
     let served = BoundEndpoint::share(&device, 0, SocketAddr::from(([127, 0, 0, 1], 0))).unwrap();
     fence(&format!("rfc2217://{}", served.address), &device);
-    let (exit, said) = run("rfc2217://127.0.0.1:1,9600,9N1", "status", HANG_LIMIT);
-    assert!(exit == 1 && said.contains("is no setting of a serial line"), "{said}");
+    let (exit, output) = run("rfc2217://127.0.0.1:1,9600,9N1", "status", HANG_LIMIT);
+    assert!(exit == 1 && output.contains("is no setting of a serial line"), "{output}");
 }

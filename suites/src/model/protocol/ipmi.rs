@@ -64,8 +64,8 @@ impl DeviceProtocol for IpmiProtocol {
     }
 
     fn credentials(&self, case: &Case, account: &Account, script: &str) -> LoginOptions {
-        let told = account.for_login(case.login);
-        let mut credentials = vec![(USER, told.user), password(case.mode, told.password, script)];
+        let given = account.for_login(case.login);
+        let mut credentials = vec![(USER, given.user), password(case.mode, given.password, script)];
         if case.login == LoginKind::LowPrivilege {
             // The right account, asking for less than power control needs.
             credentials.push((&[PRIVILEGE], "user".to_owned()));

@@ -210,22 +210,22 @@ fn read_only_community(face: &SnmpFace) -> Option<&str> {
 
 /// Returns the options with which the agent of a case logs in, for the version that its options name.
 fn credentials(face: Option<&SnmpFace>, case: &Case, account: &Account, script: &str) -> LoginOptions {
-    let told = account.for_login(case.login);
+    let given = account.for_login(case.login);
     let option = |key: &str| case.options.get(key).map(String::as_str);
     if option(VERSION) != Some("3") {
         let low = face.and_then(read_only_community).filter(|_| case.login == LoginKind::LowPrivilege);
-        return vec![(COMMUNITY, low.map_or(told.password, str::to_owned))];
+        return vec![(COMMUNITY, low.map_or(given.password, str::to_owned))];
     }
     // The options may name another user of the device. A deliberately unknown user takes precedence.
     let user = option(USERNAME).filter(|_| case.login != LoginKind::UnknownUser);
-    let mut credentials = vec![(USER, user.map_or(told.user, str::to_owned))];
+    let mut credentials = vec![(USER, user.map_or(given.user, str::to_owned))];
     let level = option(LEVEL).unwrap_or_default();
     if level.eq_ignore_ascii_case("authNoPriv") || level.eq_ignore_ascii_case("authPriv") {
-        credentials.push(password(case.mode, told.password.clone(), script));
+        credentials.push(password(case.mode, given.password.clone(), script));
     }
     if level.eq_ignore_ascii_case("authPriv") {
         credentials.push(match case.mode {
-            OptionMode::Stdin => (PRIV_PASSWORD, told.password),
+            OptionMode::Stdin => (PRIV_PASSWORD, given.password),
             OptionMode::Argv => (PRIV_PASSWORD_SCRIPT, script.to_owned()),
         });
     }

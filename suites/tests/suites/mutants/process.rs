@@ -48,7 +48,7 @@ fn a_lie_is_one_here_too() {
 
 /// This needs a real process, because no tool is started in virtual time.
 #[test]
-fn what_a_tool_is_told_is_witnessed() {
+fn the_input_of_a_tool_is_witnessed() {
     let report = off(AgentProtocol::Ipmi, "fence_ipmi_password_in_child", Property::NoLeak, "");
     let classes: Vec<BreachClass> = report.findings().iter().map(|finding| finding.class).collect();
     assert_eq!(classes, [BreachClass::Leak], "{}", describe_report(&report));

@@ -60,7 +60,7 @@ pub(crate) struct ConsoleBench {
     peer: Rc<RefCell<DevicePeer>>,
     agent: String,
     /// The options that an operator gives any agent for this device.
-    told: String,
+    agent_input: String,
     now: Duration,
     runs: u64,
 }
@@ -105,13 +105,13 @@ impl ConsoleBench {
     ) -> Self {
         let device = Device::new(Arc::clone(spec), &Credentials::default(), 5);
         let face = face_over(spec, carrier).unwrap_or_else(|| panic!("{}: no {}", spec.id, carrier.name()));
-        let mut told = String::new();
+        let mut agent_input = String::new();
         if carrier == ConsoleCarrier::Ssh {
-            told.push_str("ssh=1\n");
+            agent_input.push_str("ssh=1\n");
         }
-        told.extend(options.options.iter().map(|(key, value)| format!("{key}={value}\n")));
+        agent_input.extend(options.options.iter().map(|(key, value)| format!("{key}={value}\n")));
         let peer = Rc::new(RefCell::new(DevicePeer { device, face }));
-        ConsoleBench { peer, agent: agent.to_owned(), told, now: Duration::ZERO, runs: 0 }
+        ConsoleBench { peer, agent: agent.to_owned(), agent_input, now: Duration::ZERO, runs: 0 }
     }
 
     /// Runs the agent.
@@ -126,7 +126,7 @@ impl ConsoleBench {
         world.advance_to(self.now);
         let mut stdin = format!(
             "action={action}\nip={HOST}\nipport={port}\nusername=lab\npassword=fencelab\n{}",
-            self.told
+            self.agent_input
         );
         stdin.extend(plug.map(|plug| format!("plug={plug}\n")));
         let invocation =
@@ -186,10 +186,10 @@ impl ConsoleBench {
             let begin = self.now;
             let name = plug.map(str::to_owned);
             let seen = self.run(action, *plug);
-            let said = self.peer.borrow_mut().device.take_events();
-            let end = said.last().map_or(begin, |event| event.at).max(self.now - REST);
+            let new_events = self.peer.borrow_mut().device.take_events();
+            let end = new_events.last().map_or(begin, |event| event.at).max(self.now - REST);
             events.push(TranscriptEvent::mark(begin, 0, ActionMark::begin(*action, name.clone())));
-            events.extend(said);
+            events.extend(new_events);
             events.push(TranscriptEvent::mark(end, 0, ActionMark::end(*action, name, Some(seen.exit))));
             all.push(seen);
         }

@@ -44,13 +44,13 @@ fn the_same_agent_reaches_the_same_verdicts() {
         for way in ways(spec) {
             let agent = first_agent(spec);
             let mut original = ConsoleBench::new(spec, way, agent, spec);
-            let (tape, recorded) = original.record_actions(&all);
+            let (recording, recorded) = original.record_actions(&all);
             assert_eq!(
                 recorded[..3].iter().map(|seen| seen.exit).collect::<Vec<_>>(),
                 [0, 0, 2],
                 "{recorded:?}"
             );
-            let replay = DeviceSpec::from_transcript(reread(&tape)).unwrap();
+            let replay = DeviceSpec::from_transcript(reread(&recording)).unwrap();
             assert_eq!(replay.plant.plugs, [(plug.to_owned(), spec.plant.plugs[0].1)]);
             let mut again = ConsoleBench::new(&replay, way, agent, spec);
             let mut moved = false;
@@ -70,20 +70,20 @@ fn the_same_agent_reaches_the_same_verdicts() {
 }
 
 #[test]
-fn another_action_is_told_by_its_line() {
+fn another_action_is_reported_by_its_line() {
     with_each(&consoles(), |spec| {
         let plug = spec.plant.plugs[0].0.as_str();
         for way in ways(spec) {
             let agent = first_agent(spec);
-            let (tape, _) =
+            let (recording, _) =
                 ConsoleBench::new(spec, way, agent, spec).record_actions(&[("status", Some(plug))]);
-            let replay = DeviceSpec::from_transcript(reread(&tape)).unwrap();
+            let replay = DeviceSpec::from_transcript(reread(&recording)).unwrap();
             let mut other = ConsoleBench::new(&replay, way, agent, spec);
             let seen = other.run("off", Some(plug));
             let divergences = other.divergences();
             assert!(seen.exit != 0 && !divergences.is_empty(), "{} {seen:?}", way.name());
             assert_eq!(other.power(plug), Some(spec.plant.plugs[0].1), "nothing has moved");
-            let text = tape.canonical();
+            let text = recording.canonical();
             // Where the agent said goodbye, or nothing more.
             for line in divergences.iter().filter_map(|divergence| divergence.line) {
                 let line = text.lines().nth(line - 1).unwrap();
@@ -103,8 +103,8 @@ fn the_regression_suite_takes_consoles_and_finds_a_changed_verdict() {
     std::fs::write(folder.path().join("device.toml"), text).unwrap();
     for (way, name) in [(ConsoleCarrier::Telnet, "telnet.jsonl"), (ConsoleCarrier::Ssh, "ssh.jsonl")] {
         let actions = [("status", Some("3")), ("off", Some("3")), ("on", Some("3")), ("list", None)];
-        let (tape, _) = ConsoleBench::new(&spec, way, "fence_apc", &spec).record_actions(&actions);
-        std::fs::write(folder.path().join(name), tape.canonical()).unwrap();
+        let (recording, _) = ConsoleBench::new(&spec, way, "fence_apc", &spec).record_actions(&actions);
+        std::fs::write(folder.path().join(name), recording.canonical()).unwrap();
     }
     let regression = || {
         let spec: Arc<DeviceSpec> = DeviceSpec::load(folder.path()).unwrap();

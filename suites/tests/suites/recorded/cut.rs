@@ -16,12 +16,12 @@ const ACTIONS: [&str; 3] = ["status", "off", "status"];
 const SHARES: usize = 4;
 
 /// Returns the length of the device's longest answer.
-fn longest(tape: &Transcript) -> usize {
-    let said = tape.events.iter().filter_map(|event| match &event.kind {
+fn longest(recording: &Transcript) -> usize {
+    let messages = recording.events.iter().filter_map(|event| match &event.kind {
         EventKind::Say { from: Side::Device, body: MessageBody::Text(text) } => Some(text.len()),
         _ => None,
     });
-    said.max().unwrap_or(0)
+    messages.max().unwrap_or(0)
 }
 
 /// Returns the positions at which to split an answer of this length. In the middle of a long table only every
@@ -54,11 +54,12 @@ fn every_place(share: usize) {
         let plugs: Vec<_> = spec.plant.plugs.iter().filter(|(_, power)| *power == Power::On).collect();
         let plug = plugs.get(plugs.len() / 2).map(|(plug, _)| plug.as_str());
         let asked = ACTIONS.map(|action| (action, plug));
-        let (tape, whole) = ConsoleBench::new(spec, carrier, &spec.agents[0], spec).record_actions(&asked);
+        let (recording, whole) =
+            ConsoleBench::new(spec, carrier, &spec.agents[0], spec).record_actions(&asked);
         let whole: Vec<_> = whole.into_iter().map(|seen| (seen.exit, seen.stdout)).collect();
         assert_eq!(whole.iter().map(|(exit, _)| *exit).collect::<Vec<_>>(), [0, 0, 2], "{whole:?}");
-        let places = places(longest(&tape));
-        let replay = DeviceSpec::from_transcript(tape).unwrap();
+        let places = places(longest(&recording));
+        let replay = DeviceSpec::from_transcript(recording).unwrap();
         for place in places {
             assert_eq!(replayed(&replay, spec, plug, place), whole, "split({place})");
         }
