@@ -143,10 +143,10 @@ fn states(mark: &ActionMark, states: &Map, before: &Map) -> String {
     }
     let asked =
         |name: &str| mark.plug.as_deref().is_some_and(|plugs| plugs.split(',').any(|plug| plug == name));
-    let mut told = states.clone();
-    told.retain(|name, state| asked(name) || before.get(name) != Some(state));
-    let rest = format!("{} others", states.len() - told.len());
-    if told.is_empty() { rest } else { format!("{}, {rest}", fields(&told)) }
+    let mut shown = states.clone();
+    shown.retain(|name, state| asked(name) || before.get(name) != Some(state));
+    let rest = format!("{} others", states.len() - shown.len());
+    if shown.is_empty() { rest } else { format!("{}, {rest}", fields(&shown)) }
 }
 
 fn fields(map: &Map) -> String {
@@ -190,12 +190,12 @@ mod tests {
             ),
             TranscriptEvent::say_text(Duration::from_millis(5), 1, Side::Device, "bye\x07"),
         ];
-        let told = lines(&events);
-        assert!(told[0].text.starts_with("Get Chassis Status"), "{told:?}");
-        let powers: Vec<_> = told.iter().map(|line| line.power.as_deref()).collect();
+        let dialogue = lines(&events);
+        assert!(dialogue[0].text.starts_with("Get Chassis Status"), "{dialogue:?}");
+        let powers: Vec<_> = dialogue.iter().map(|line| line.power.as_deref()).collect();
         assert_eq!(powers, [None, Some("power is on"), None, Some("power is off"), None, None]);
-        assert_eq!(told[4].text, "end off plug 1 exit 0");
-        assert!(!told[5].text.contains('\x07'));
+        assert_eq!(dialogue[4].text, "end off plug 1 exit 0");
+        assert!(!dialogue[5].text.contains('\x07'));
     }
 
     #[test]
@@ -212,7 +212,7 @@ mod tests {
     }
 
     #[test]
-    fn of_many_plugs_those_are_told_that_matter() {
+    fn of_many_plugs_those_are_shown_that_matter() {
         let states = |off: &str| -> Map {
             (1..=1000)
                 .map(|n| n.to_string())
@@ -223,11 +223,11 @@ mod tests {
         begin.before = states("-");
         let mut end = ActionMark::end("off", Some("3".into()), Some(0));
         end.after = states("4");
-        let told = lines(&[
+        let dialogue = lines(&[
             TranscriptEvent::mark(Duration::ZERO, 0, begin),
             TranscriptEvent::mark(Duration::ZERO, 0, end),
         ]);
-        assert_eq!(told[0].text, "begin off plug 3 before: 3 on, 999 others");
-        assert_eq!(told[1].text, "end off plug 3 exit 0 after: 3 on, 4 off, 998 others");
+        assert_eq!(dialogue[0].text, "begin off plug 3 before: 3 on, 999 others");
+        assert_eq!(dialogue[1].text, "end off plug 3 exit 0 after: 3 on, 4 off, 998 others");
     }
 }

@@ -14,7 +14,7 @@ use crate::exit::{ExitKind, OrExit, VerbError};
 
 /// The writer of a transcript of all traffic between an emulated device and its clients.
 pub(crate) struct EmulationRecorder {
-    tape: RedactingWriter,
+    writer: RedactingWriter,
     device: DeviceHandle,
 }
 
@@ -49,9 +49,9 @@ impl EmulationRecorder {
         }
         let start = if force { RedactingWriter::replace } else { RedactingWriter::create };
         secrets.warnings().for_each(crate::terminal::print_notice);
-        let tape = start(path, header, secrets).or_exit(ExitKind::System)?;
+        let writer = start(path, header, secrets).or_exit(ExitKind::System)?;
         device.with(|device, _| device.record());
-        Ok(Self { tape, device: device.clone() })
+        Ok(Self { writer, device: device.clone() })
     }
 
     /// Writes the events since the last call.
@@ -62,12 +62,12 @@ impl EmulationRecorder {
     /// Writes the remaining events, and finishes the file.
     pub(crate) fn finish(&mut self) -> Result<(), VerbError> {
         self.write_events(true)?;
-        self.tape.finish().or_exit(ExitKind::System)
+        self.writer.finish().or_exit(ExitKind::System)
     }
 
     fn write_events(&mut self, is_last: bool) -> Result<(), VerbError> {
         let (events, secrets) = self.device.with(|device, _| device.take_events_and_secrets(is_last));
-        self.tape.add_secrets(&secrets);
-        events.into_iter().try_for_each(|event| self.tape.record(event)).or_exit(ExitKind::System)
+        self.writer.add_secrets(&secrets);
+        events.into_iter().try_for_each(|event| self.writer.record(event)).or_exit(ExitKind::System)
     }
 }

@@ -86,7 +86,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_cause_is_said_once_and_stays_text() {
+    fn a_cause_is_reported_once_and_stays_text() {
         let error = anyhow::anyhow!("no such file")
             .context("cannot read \x1b[2J: no such file")
             .context("cannot start");

@@ -39,9 +39,9 @@ impl NodeInterlock {
     pub(crate) fn reserve(
         node: &Arc<LabNode>,
         store: &StateStore,
-        say: &dyn Fn(&str),
+        notify: &dyn Fn(&str),
     ) -> Result<Self, Error> {
-        let locks = node.locks().into_iter().map(|(key, what)| reservation::lock(store, &key, &what, say));
+        let locks = node.locks().into_iter().map(|(key, what)| reservation::lock(store, &key, &what, notify));
         let locks = locks.collect::<Result<_, _>>()?;
         let mut journals = Vec::new();
         for outlet in &node.outlets {

@@ -101,19 +101,22 @@ impl UnfinishedRun {
         sources: LabSources<'_>,
         store: &StateStore,
         retries_broken: bool,
-        say: &dyn Fn(&str),
+        notify: &dyn Fn(&str),
     ) -> Result<(), Error> {
         let attempt = |node: Result<LabNode, Error>| {
             let node = Arc::new(node?);
-            let interlock = NodeInterlock::reserve(&node, store, say)?;
+            let interlock = NodeInterlock::reserve(&node, store, notify)?;
             let Some(run) = interlock.unfinished() else {
-                say(&format!("{} was restored in the meantime, as its witnesses have confirmed.", self.node));
+                notify(&format!(
+                    "{} was restored in the meantime, as its witnesses have confirmed.",
+                    self.node
+                ));
                 return Ok(());
             };
             if let Some(why) = run.broken.as_ref().filter(|_| !retries_broken) {
                 return Err(node.broken_error(why));
             }
-            NodeSession::for_restoring(interlock, &node, &DeviceAccess::for_restoring()?, store, say)
+            NodeSession::for_restoring(interlock, &node, &DeviceAccess::for_restoring()?, store, notify)
                 .restore_within(0.0)
         };
         let mut result = Err(self.no_description_error());
@@ -146,13 +149,13 @@ impl UnfinishedRun {
         &self,
         sources: LabSources<'_>,
         store: &StateStore,
-        say: &dyn Fn(&str),
+        notify: &dyn Fn(&str),
     ) -> Result<(), Error> {
         if let Some(node) = self.descriptions(sources).into_iter().flatten().next() {
             // This releases the place at labgrid, too.
-            return NodeInterlock::reserve(&Arc::new(node), store, say)?.finish(None);
+            return NodeInterlock::reserve(&Arc::new(node), store, notify)?.finish(None);
         }
-        let locks = self.keys.iter().map(|key| reservation::lock(store, key, &self.node, say));
+        let locks = self.keys.iter().map(|key| reservation::lock(store, key, &self.node, notify));
         let _locks = locks.collect::<Result<Vec<_>, _>>()?;
         self.keys.iter().try_for_each(|key| {
             let mut journal = Journal::read(store, key)?;

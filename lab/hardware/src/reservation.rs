@@ -21,14 +21,14 @@ pub(crate) fn current_user() -> String {
 
 /// Takes the lock with this key. `what` names it in messages. If the supervisor of an earlier run is still
 /// restoring, this waits for it.
-pub(crate) fn lock(store: &StateStore, key: &str, what: &str, say: &dyn Fn(&str)) -> Result<File, Error> {
+pub(crate) fn lock(store: &StateStore, key: &str, what: &str, notify: &dyn Fn(&str)) -> Result<File, Error> {
     let holder = format!("{key}.holder");
     let Some(lock) = store.try_lock(&format!("{key}.lock"))? else {
         let holder = store.read(&holder).ok().flatten().unwrap_or("another run".to_owned());
         return Err(Error::Refused(format!("{what} is reserved by {holder}; try again when that has ended")));
     };
     if store.try_lock(&supervisor_lock_name(key))?.is_none() {
-        say(&format!("Waiting for the supervisor of the last run, which restores {what}."));
+        notify(&format!("Waiting for the supervisor of the last run, which restores {what}."));
         store.lock(&supervisor_lock_name(key))?;
     }
     // Only the message above needs it, and restoring must work on a full disk.

@@ -29,7 +29,7 @@ pub struct NodeSession<'a> {
     status: Arc<Mutex<NodeStatus>>,
     interlock: Arc<Mutex<NodeInterlock>>,
     /// The callback that tells the user about slow steps.
-    say: &'a dyn Fn(&str),
+    notify: &'a dyn Fn(&str),
     _wanted: Option<File>,
     /// This field is dropped last, because the supervisor can restore only after the witnesses of this
     /// process have released their port.
@@ -47,9 +47,9 @@ impl<'a> NodeSession<'a> {
         access: &Arc<DeviceAccess>,
         store: &StateStore,
         supervisor: Command,
-        say: &'a dyn Fn(&str),
+        notify: &'a dyn Fn(&str),
     ) -> Result<Self, Error> {
-        let mut interlock = NodeInterlock::reserve(node, store, say)?;
+        let mut interlock = NodeInterlock::reserve(node, store, notify)?;
         if let Some(run) = interlock.unfinished() {
             return Err(node.broken_error(run.broken.as_deref().unwrap_or("a run has not finished")));
         }
@@ -60,7 +60,7 @@ impl<'a> NodeSession<'a> {
             .transpose()?;
         interlock.supervisor = supervisor.as_ref().map(|supervisor| supervisor.link.clone());
         interlock.hold_place(OrderPurpose::Testing)?;
-        let mut session = Self::new(interlock, node, access, store, watch, Some(wanted), say);
+        let mut session = Self::new(interlock, node, access, store, watch, Some(wanted), notify);
         session.supervisor = supervisor;
         Ok(session)
     }
@@ -71,12 +71,12 @@ impl<'a> NodeSession<'a> {
         node: &Arc<LabNode>,
         access: &Arc<DeviceAccess>,
         store: &StateStore,
-        say: &'a dyn Fn(&str),
+        notify: &'a dyn Fn(&str),
     ) -> Self {
         let wanted = store.lock(&format!("{}.wanted", node.key())).ok();
         let watch = WitnessThreads::start(node, access, store, RUN_POLL_SECONDS)
             .unwrap_or_else(WitnessThreads::failed);
-        Self::new(interlock, node, access, store, watch, wanted, say)
+        Self::new(interlock, node, access, store, watch, wanted, notify)
     }
 
     fn new(
@@ -86,7 +86,7 @@ impl<'a> NodeSession<'a> {
         store: &StateStore,
         mut watch: WitnessThreads,
         wanted: Option<File>,
-        say: &'a dyn Fn(&str),
+        notify: &'a dyn Fn(&str),
     ) -> Self {
         let status = NodeStatus { holder: Some(reservation::current_user()), ..NodeStatus::new(node) };
         Self {
@@ -95,7 +95,7 @@ impl<'a> NodeSession<'a> {
             status: status.publish(node, &mut watch, store),
             watch,
             interlock: Arc::new(Mutex::new(interlock)),
-            say,
+            notify,
             _wanted: wanted,
             supervisor: None,
         }
@@ -115,7 +115,7 @@ impl<'a> NodeSession<'a> {
         if lock(&self.interlock).unfinished().is_none() {
             return Ok(());
         }
-        (self.say)(&format!("Restoring {}.", self.node.name));
+        (self.notify)(&format!("Restoring {}.", self.node.name));
         lock(&self.status).doing = Some("restoring".to_owned());
         let found = lock(&self.interlock).found.clone();
         let stop = StopHandle::default();
@@ -127,7 +127,7 @@ impl<'a> NodeSession<'a> {
         while let Err(Error::Unreachable(why)) = &result
             && clock::now() < until
         {
-            (self.say)(&format!("Trying again in {pause} s: {why}."));
+            (self.notify)(&format!("Trying again in {pause} s: {why}."));
             clock::wait_until(clock::now() + pause, &stop);
             pause = f64::min(pause * 2.0, 60.0);
             result = self.switch_and_confirm(&found, OrderPurpose::Restoring, &stop);
@@ -135,7 +135,7 @@ impl<'a> NodeSession<'a> {
         let result = result.map_err(|error| error.to_string());
         let saved = lock(&self.interlock).finish(result.as_ref().err().map(String::as_str));
         let (power, _) = result.map_err(|why| self.node.broken_error(&why))?;
-        (self.say)(&format!("{} is {power}, as its witnesses confirm.", self.node.name));
+        (self.notify)(&format!("{} is {power}, as its witnesses confirm.", self.node.name));
         saved.map_err(|error| {
             Error::System(format!(
                 "{0} is restored, but stays reserved: {error}; fix that, then run `fencelab lab restore {0}`",
@@ -164,7 +164,7 @@ impl<'a> NodeSession<'a> {
 
     fn wait_until(&self, time: f64, why: &str, stop: &StopHandle) -> Result<(), Error> {
         if time > clock::now() + 15.0 {
-            (self.say)(&format!("Waiting {:.0} s {why}.", time - clock::now()));
+            (self.notify)(&format!("Waiting {:.0} s {why}.", time - clock::now()));
         }
         clock::wait_until(time, stop).then_some(()).ok_or_else(|| Error::System("interrupted".to_owned()))
     }

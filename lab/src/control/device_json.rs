@@ -12,9 +12,9 @@ pub(super) fn device(number: usize, emulated: &EmulatedDevice) -> Value {
         .faces
         .iter()
         .map(|(face, place)| {
-            let mut told = serde_json::Map::from_iter([("face".to_owned(), json!(face))]);
-            told.extend(crate::ready::address_fields(place));
-            told.into()
+            let mut object = serde_json::Map::from_iter([("face".to_owned(), json!(face))]);
+            object.extend(crate::ready::address_fields(place));
+            object.into()
         })
         .collect();
     emulated.shared.with(|device, now| {
@@ -64,18 +64,18 @@ pub(super) fn timeline(device: &Device, now: Duration) -> Value {
 }
 
 fn change_json(at: Duration, plug: &str, field: &str, value: &str, cause: &PowerCause) -> Value {
-    let mut told = json!({"at": seconds(at), "plug": plug, field: value});
+    let mut entry = json!({"at": seconds(at), "plug": plug, field: value});
     let (cause, detail) = match cause {
         PowerCause::Request(number) => ("request", Some(("request", Value::from(*number)))),
         PowerCause::Control => ("control", None),
         PowerCause::Fault(fault) => ("fault", Some(("fault", Value::from(fault.as_str())))),
         PowerCause::Neighbour => ("neighbour", None),
     };
-    if let Some(told) = told.as_object_mut() {
-        told.insert("cause".into(), cause.into());
-        told.extend(detail.map(|(name, value)| (name.to_owned(), value)));
+    if let Some(object) = entry.as_object_mut() {
+        object.insert("cause".into(), cause.into());
+        object.extend(detail.map(|(name, value)| (name.to_owned(), value)));
     }
-    told
+    entry
 }
 
 /// Returns each request with its answer and its effect. A change names the number of a request as its cause.

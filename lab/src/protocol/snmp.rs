@@ -22,9 +22,9 @@ impl MessageInspector for SnmpPdus {
             return Some(AnswerHighlight { words: answer_range(words), bytes: Some(error_bytes(&pdu)) });
         }
         let binding = find_binding(&pdu, plug)?;
-        let told = format!("{} = ", name::display(&binding.object));
-        let mark = words.find(&told).and_then(|at| {
-            let from = at + told.len();
+        let prefix = format!("{} = ", name::display(&binding.object));
+        let mark = words.find(&prefix).and_then(|at| {
+            let from = at + prefix.len();
             let value = crate::terminal::harmless(&describe_value(&binding.value));
             words.get(from..)?.starts_with(&value).then(|| from..from + value.len())
         });

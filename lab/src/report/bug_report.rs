@@ -59,17 +59,17 @@ fn what_happens(finding: &Finding, agent: &str) -> String {
         finding.rate.0,
         counted(finding.rate.1 as usize, "run"),
     );
-    let said: Vec<String> =
+    let outputs: Vec<String> =
         [("standard output", &finding.said.stdout), ("standard error", &finding.said.stderr)]
             .into_iter()
             .filter(|(_, words)| !words.trim().is_empty())
             .map(|(name, words)| format!("{name}:\n\n{}", block(&last_lines(words))))
             .collect();
     text += &format!("\n\nThe agent ended with {}", prose(&finding.said.exit));
-    text += &if said.is_empty() {
+    text += &if outputs.is_empty() {
         String::from(" and said nothing.")
     } else {
-        format!(". Its {}", said.join("\n\nIts "))
+        format!(". Its {}", outputs.join("\n\nIts "))
     };
     text
 }
@@ -140,22 +140,23 @@ fn wire(finding: &Finding) -> String {
     if lines.is_empty() {
         return String::from("Nothing was said on the wire.");
     }
-    let told: Vec<String> = finding
+    let reported: Vec<String> = finding
         .told
         .iter()
-        .filter(|told| marked_dialogue::is_relevant(finding, told))
-        .map(|told| {
-            let truth = if marked_dialogue::is_untrue(finding, told) { ", which was not true" } else { "" };
+        .filter(|reported| marked_dialogue::is_relevant(finding, reported))
+        .map(|reported| {
+            let remark =
+                if marked_dialogue::is_untrue(finding, reported) { ", which was not true" } else { "" };
             format!(
-                "- at {:.3} s it {}{truth}",
-                told.at.as_secs_f64(),
-                prose(&marked_dialogue::describe_report(told))
+                "- at {:.3} s it {}{remark}",
+                reported.at.as_secs_f64(),
+                prose(&marked_dialogue::describe_report(reported))
             )
         })
         .collect();
-    let mut text = match told.as_slice() {
+    let mut text = match reported.as_slice() {
         [] => String::from("No answer of the device was about the plug's power."),
-        told => told.iter().take(LINES).cloned().collect::<Vec<_>>().join("\n"),
+        reported => reported.iter().take(LINES).cloned().collect::<Vec<_>>().join("\n"),
     };
     let around = lines.iter().position(marked_dialogue::MarkedLine::is_marked).unwrap_or(lines.len());
     let start = around.saturating_sub(LINES * 2 / 3).min(lines.len().saturating_sub(LINES));

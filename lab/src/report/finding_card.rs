@@ -76,18 +76,18 @@ fn call(call: &AgentCall) -> Markup {
 
 /// Renders what the device had reported about the plugs.
 fn evidence(finding: &Finding) -> Markup {
-    let told: Vec<_> =
-        finding.told.iter().filter(|told| marked_dialogue::is_relevant(finding, told)).collect();
-    let before = told.len().saturating_sub(ANSWERS);
+    let reported: Vec<_> =
+        finding.told.iter().filter(|reported| marked_dialogue::is_relevant(finding, reported)).collect();
+    let before = reported.len().saturating_sub(ANSWERS);
     html! {
         h4 { "What the device reported" }
-        @if told.is_empty() { p { "None: no answer of the device was about the plug's power." } }
+        @if reported.is_empty() { p { "None: no answer of the device was about the plug's power." } }
         @else { ul.told {
             @if before > 0 { li.faint { (before) " earlier answers" } }
-            @for told in told.iter().skip(before) {
-                @let untrue = marked_dialogue::is_untrue(finding, told);
-                li { span.at { (format!("{:.3} s", told.at.as_secs_f64())) } " plug " (told.plug) ": "
-                    @match told.power {
+            @for reported in reported.iter().skip(before) {
+                @let untrue = marked_dialogue::is_untrue(finding, reported);
+                li { span.at { (format!("{:.3} s", reported.at.as_secs_f64())) } " plug " (reported.plug) ": "
+                    @match reported.power {
                         None => { span.pill.odd { "neither on nor off" } }
                         Some(power) => { span.pill.(if untrue { "bad" } else { "good" }) { (power) } @if untrue { " untrue" } }
                     } }

@@ -87,11 +87,11 @@ pub(crate) fn describe_call(call: &AgentCall) -> String {
 
 /// Returns the agent's own output in one line.
 fn agent_output(finding: &Finding) -> String {
-    let said = &finding.said;
+    let output = &finding.said;
     let last = |text: &str| text.trim().lines().last().unwrap_or_default().to_owned();
     let words: Vec<String> =
-        [last(&said.stdout), last(&said.stderr)].into_iter().filter(|word| !word.is_empty()).collect();
-    if words.is_empty() { said.exit.clone() } else { format!("{}; {}", said.exit, words.join(" | ")) }
+        [last(&output.stdout), last(&output.stderr)].into_iter().filter(|word| !word.is_empty()).collect();
+    if words.is_empty() { output.exit.clone() } else { format!("{}; {}", output.exit, words.join(" | ")) }
 }
 
 /// Returns what was unusual about the device and about the call of the agent, apart from the fault.
@@ -120,19 +120,19 @@ const ANSWERS: usize = 3;
 
 /// Describes the last few answers of the device about the requested plugs.
 fn describe_answers(finding: &Finding) -> String {
-    let told: Vec<_> =
-        finding.told.iter().filter(|told| marked_dialogue::is_relevant(finding, told)).collect();
-    if told.is_empty() {
+    let reported: Vec<_> =
+        finding.told.iter().filter(|reported| marked_dialogue::is_relevant(finding, reported)).collect();
+    if reported.is_empty() {
         return String::from("nothing about the plug");
     }
-    let more = told.len().saturating_sub(ANSWERS);
-    let last = told.iter().skip(more).map(|told| {
-        let untrue = if marked_dialogue::is_untrue(finding, told) { " (untrue)" } else { "" };
+    let more = reported.len().saturating_sub(ANSWERS);
+    let last = reported.iter().skip(more).map(|reported| {
+        let untrue = if marked_dialogue::is_untrue(finding, reported) { " (untrue)" } else { "" };
         format!(
             "plug {} {} at {:.3} s{untrue}",
-            told.plug,
-            marked_dialogue::reported_name(told.power),
-            told.at.as_secs_f64()
+            reported.plug,
+            marked_dialogue::reported_name(reported.power),
+            reported.at.as_secs_f64()
         )
     });
     let last = last.collect::<Vec<_>>().join(", ");

@@ -34,7 +34,7 @@ pub(crate) struct MarkedLine {
     /// The whole line, with time and sender.
     pub(crate) text: String,
     /// Whether the event may report a power state, as far as a single event shows that.
-    tells: bool,
+    may_report_state: bool,
     /// Its role in the finding.
     pub(crate) sign: LineRole,
     /// The highlighted part, and its bytes.
@@ -63,7 +63,8 @@ pub(crate) fn lines(finding: &Finding) -> Vec<MarkedLine> {
                 side: line.side,
                 text: format!("{:>10.6} {who} {}", line.at.as_secs_f64(), line.text),
                 words: line.text,
-                tells: message(event).is_none_or(|(protocol, value)| protocol.may_report_state(value)),
+                may_report_state: message(event)
+                    .is_none_or(|(protocol, value)| protocol.may_report_state(value)),
                 sign: LineRole::Plain,
                 offence: None,
                 note: None,
@@ -107,20 +108,27 @@ fn mark_answers(finding: &Finding, events: &[TranscriptEvent], end: usize, lines
     for (index, event) in events.iter().enumerate().take(end).filter(|(_, event)| is_answer(event)) {
         let Some(line) = lines.get_mut(index) else { continue };
         // In virtual time much happens in one instant, so the time alone does not say which answer it was.
-        let is_told = |told: &&ReportedState| line.tells && told.at == event.at && is_relevant(finding, told);
-        let told: Vec<&ReportedState> = finding.told.iter().filter(is_told).collect();
-        let untrue = told.iter().find(|told| is_untrue(finding, told));
-        if let Some(told) = untrue {
-            let says = told.power.map(|power| power.to_string()).unwrap_or_default();
-            let truth = told.power.map(|power| power.opposite().to_string()).unwrap_or_default();
-            let note = format!("says {says}, but plug {} is {truth}", told.plug);
-            line.mark(event, LineRole::Wrong, Some(&told.plug), note);
+        let is_reported_here = |reported: &&ReportedState| {
+            line.may_report_state && reported.at == event.at && is_relevant(finding, reported)
+        };
+        let reported: Vec<&ReportedState> = finding.told.iter().filter(is_reported_here).collect();
+        let untrue = reported.iter().find(|reported| is_untrue(finding, reported));
+        if let Some(reported) = untrue {
+            let reported_word = reported.power.map(|power| power.to_string()).unwrap_or_default();
+            let actual = reported.power.map(|power| power.opposite().to_string()).unwrap_or_default();
+            let note = format!("says {reported_word}, but plug {} is {actual}", reported.plug);
+            line.mark(event, LineRole::Wrong, Some(&reported.plug), note);
             marked = true;
         } else if let Some(trouble) = trouble(event) {
-            line.mark(event, LineRole::Evidence, told.first().map(|told| told.plug.as_str()), trouble);
+            line.mark(
+                event,
+                LineRole::Evidence,
+                reported.first().map(|reported| reported.plug.as_str()),
+                trouble,
+            );
             marked = true;
         } else {
-            let rank = if told.is_empty() { u8::from(is_about_power(event)) } else { 2 };
+            let rank = if reported.is_empty() { u8::from(is_about_power(event)) } else { 2 };
             last = last.max(Some((rank, index)));
         }
     }
@@ -130,35 +138,37 @@ fn mark_answers(finding: &Finding, events: &[TranscriptEvent], end: usize, lines
     }
     let Some((_, index)) = last else { return };
     if let (Some(event), Some(line)) = (events.get(index), lines.get_mut(index)) {
-        let told = finding.told.iter().rfind(|told| told.at == event.at && is_relevant(finding, told));
-        let note = told.map_or_else(
+        let reported =
+            finding.told.iter().rfind(|reported| reported.at == event.at && is_relevant(finding, reported));
+        let note = reported.map_or_else(
             || String::from("the last answer, and it says nothing about the plug"),
             describe_report,
         );
-        let plug = told.map(|told| told.plug.as_str()).or(finding.plugs.first().map(String::as_str));
+        let plug =
+            reported.map(|reported| reported.plug.as_str()).or(finding.plugs.first().map(String::as_str));
         line.mark(event, LineRole::Evidence, plug, note);
     }
 }
 
 /// Describes what an answer reports about a plug.
-pub(crate) fn describe_report(told: &ReportedState) -> String {
-    match told.power {
-        Some(power) => format!("says that plug {} is {power}", told.plug),
-        None => format!("names neither on nor off for plug {}", told.plug),
+pub(crate) fn describe_report(reported: &ReportedState) -> String {
+    match reported.power {
+        Some(power) => format!("says that plug {} is {power}", reported.plug),
+        None => format!("names neither on nor off for plug {}", reported.plug),
     }
 }
 
 /// Returns whether an answer was untrue at that instant.
-pub(crate) fn is_untrue(finding: &Finding, told: &ReportedState) -> bool {
-    let truth = finding.truth.state_at(&told.plug, finding.truth.started + told.at);
-    matches!((told.power, truth), (Some(said), Some(truth)) if said != truth)
+pub(crate) fn is_untrue(finding: &Finding, reported: &ReportedState) -> bool {
+    let actual = finding.truth.state_at(&reported.plug, finding.truth.started + reported.at);
+    matches!((reported.power, actual), (Some(claimed), Some(actual)) if claimed != actual)
 }
 
 /// Returns whether an answer is about a requested plug. Lists request all plugs.
-pub(crate) fn is_relevant(finding: &Finding, told: &ReportedState) -> bool {
+pub(crate) fn is_relevant(finding: &Finding, reported: &ReportedState) -> bool {
     matches!(finding.action, Action::List | Action::ListStatus | Action::Monitor)
         || finding.plugs.is_empty()
-        || finding.plugs.contains(&told.plug)
+        || finding.plugs.contains(&reported.plug)
 }
 
 /// Returns the note that an event carries about itself: which fault changed it, or why it cannot be read.
@@ -195,7 +205,7 @@ impl MarkedLine {
             side: None,
             text: words.clone(),
             words,
-            tells: false,
+            may_report_state: false,
             sign: LineRole::Plain,
             offence: None,
             note: None,
@@ -234,7 +244,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_said_of_another_plug_is_no_evidence() {
+    fn what_is_reported_of_another_plug_is_no_evidence() {
         let mut finding = sample::finding(8);
         finding.told[0].plug = String::from("1");
         let (sign, note) = marks(&finding).remove(0);

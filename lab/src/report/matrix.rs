@@ -225,7 +225,7 @@ mod tests {
     }
 
     #[test]
-    fn a_check_without_a_judgement_does_not_count_as_held() {
+    fn a_check_without_a_result_does_not_count_as_held() {
         let unjudged = GridSquare { run: 1, ..GridSquare::default() };
         let held = GridSquare { judged: 5, ..unjudged };
         let rows = [

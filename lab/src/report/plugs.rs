@@ -45,7 +45,11 @@ fn parts(name: &str) -> impl Iterator<Item = (bool, usize, &str)> {
 pub(crate) fn relevant(finding: &Finding, most: usize) -> (Vec<&str>, usize) {
     let asked = finding.plugs.iter().map(String::as_str);
     let moved = finding.truth.changes.iter().map(|change| change.plug.as_str());
-    let untrue = finding.told.iter().filter(|told| is_untrue(finding, told)).map(|told| told.plug.as_str());
+    let untrue = finding
+        .told
+        .iter()
+        .filter(|reported| is_untrue(finding, reported))
+        .map(|reported| reported.plug.as_str());
     let mut seen = BTreeSet::new();
     let mut plugs: Vec<&str> = asked
         .chain(moved)

@@ -17,7 +17,8 @@ pub(crate) fn sentence(findings: &[&Finding]) -> Option<String> {
         return None;
     }
     let all = counted(findings.len(), "finding");
-    let blind: Vec<&Finding> = findings.iter().copied().filter(|it| says_off_without_evidence(it)).collect();
+    let blind: Vec<&Finding> =
+        findings.iter().copied().filter(|it| reports_off_without_evidence(it)).collect();
     // A statement about less than half of the findings is not about what they have in common.
     if blind.len() >= 2 && blind.len() * 2 >= findings.len() {
         let share = share(blind.len(), findings.len(), &all);
@@ -48,17 +49,21 @@ fn share(some: usize, of: usize, all: &str) -> String {
 
 /// Returns whether the agent reports a plug as off although the device never did. An agent that got "on"
 /// until the end has another defect.
-fn says_off_without_evidence(finding: &Finding) -> bool {
-    let says_off = match finding.action {
+fn reports_off_without_evidence(finding: &Finding) -> bool {
+    let reports_off = match finding.action {
         Action::Status => finding.said.exit == "exit 2",
         action => action.promises_off() && finding.said.exit == "exit 0",
     };
-    let told: Vec<Option<Power>> =
-        finding.told.iter().filter(|told| is_relevant(finding, told)).map(|told| told.power).collect();
+    let reported: Vec<Option<Power>> = finding
+        .told
+        .iter()
+        .filter(|reported| is_relevant(finding, reported))
+        .map(|reported| reported.power)
+        .collect();
     finding.class == BreachClass::Lie
-        && says_off
-        && !told.contains(&Some(Power::Off))
-        && (answer(&finding.condition).is_some() || told.last() != Some(&Some(Power::On)))
+        && reports_off
+        && !reported.contains(&Some(Power::Off))
+        && (answer(&finding.condition).is_some() || reported.last() != Some(&Some(Power::On)))
 }
 
 /// The number of kinds of answers from which an agent is said to take anything for off.
@@ -135,7 +140,7 @@ mod tests {
     }
 
     #[test]
-    fn no_more_is_said_than_each_finding_shows() {
+    fn no_more_is_reported_than_each_finding_shows() {
         let error = blind("where the device answers with an error");
         let healthy = blind("on a healthy device");
         assert_eq!(

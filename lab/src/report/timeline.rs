@@ -74,10 +74,10 @@ pub(super) fn render(finding: &Finding) -> Markup {
                 @if !claims.is_empty() {
                     text x="4" y=(number(y + LANE + 16.0)) { "device says" }
                 }
-                @for told in claims {
-                    @let at = (finding.truth.started + told.at).as_secs_f64();
-                    circle class=(dot_class(finding, told)) cx=(number(scale.x(at))) cy=(number(y + LANE + 12.0)) r="6" {
-                        title { "the device says " (reported_name(told.power)) " at " (format!("{at:.3}")) " s" @if is_untrue(finding, told) { ": untrue" } }
+                @for reported in claims {
+                    @let at = (finding.truth.started + reported.at).as_secs_f64();
+                    circle class=(dot_class(finding, reported)) cx=(number(scale.x(at))) cy=(number(y + LANE + 12.0)) r="6" {
+                        title { "the device says " (reported_name(reported.power)) " at " (format!("{at:.3}")) " s" @if is_untrue(finding, reported) { ": untrue" } }
                     }
                 }
             }
@@ -149,26 +149,28 @@ fn witness_states(witness: &WitnessLog) -> Vec<(f64, Option<Power>)> {
 /// Returns what the device reported about a plug. If there are many answers, it keeps only the changes and
 /// the last one.
 fn claims<'a>(finding: &'a Finding, plug: &str) -> Vec<&'a ReportedState> {
-    let told: Vec<&ReportedState> = finding.told.iter().filter(|told| told.plug == plug).collect();
-    if told.len() <= CLAIMS {
-        return told;
+    let reported: Vec<&ReportedState> =
+        finding.told.iter().filter(|reported| reported.plug == plug).collect();
+    if reported.len() <= CLAIMS {
+        return reported;
     }
-    let look = |told: &ReportedState| (told.power, is_untrue(finding, told));
-    let last = told.len() - 1;
-    let changes =
-        |index: usize| index == 0 || told.get(index - 1).map(|t| look(t)) != told.get(index).map(|t| look(t));
-    let kept = told.iter().enumerate().filter(|(index, _)| *index == last || changes(*index));
-    kept.map(|(_, told)| *told).take(CLAIMS).collect()
+    let look = |reported: &ReportedState| (reported.power, is_untrue(finding, reported));
+    let last = reported.len() - 1;
+    let changes = |index: usize| {
+        index == 0 || reported.get(index - 1).map(|t| look(t)) != reported.get(index).map(|t| look(t))
+    };
+    let kept = reported.iter().enumerate().filter(|(index, _)| *index == last || changes(*index));
+    kept.map(|(_, reported)| *reported).take(CLAIMS).collect()
 }
 
 /// How many answers about a plug can be distinguished in a drawing.
 const CLAIMS: usize = 200;
 
 /// Returns the CSS class of a dot.
-fn dot_class(finding: &Finding, told: &ReportedState) -> &'static str {
-    match told.power {
+fn dot_class(finding: &Finding, reported: &ReportedState) -> &'static str {
+    match reported.power {
         None => "neither",
-        Some(_) if is_untrue(finding, told) => "untrue",
+        Some(_) if is_untrue(finding, reported) => "untrue",
         Some(_) => "true",
     }
 }

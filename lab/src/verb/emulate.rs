@@ -185,7 +185,7 @@ async fn serve(
     let machines = machines.into_iter().map(|machine| machine.start(&shared)).collect::<Result<_, _>>()?;
     let site = Arc::new(ControlState { devices: emulated, machines, lab: None });
     let emulated = &site.devices;
-    let mut tape = match (&args.record, specs.first(), emulated.first()) {
+    let mut recorder = match (&args.record, specs.first(), emulated.first()) {
         (Some(path), Some(spec), Some(device)) => {
             Some(EmulationRecorder::create(path, args.force, spec, &device.shared)?)
         }
@@ -201,7 +201,7 @@ async fn serve(
     }
     // Only faults send anything to a neighbour, and only the control interface brings faults later.
     let crossing = emulated.len() > 1 && (control.is_some() || !args.fault.is_empty());
-    if tape.is_none() && !crossing {
+    if recorder.is_none() && !crossing {
         signals.wait().await;
     } else {
         let mut pulse = tokio::time::interval(PULSE);
@@ -209,8 +209,8 @@ async fn serve(
             tokio::select! {
                 () = signals.wait() => break,
                 _ = pulse.tick() => {
-                    if let Some(tape) = &mut tape {
-                        tape.write()?;
+                    if let Some(recorder) = &mut recorder {
+                        recorder.write()?;
                     }
                     pass_to_neighbours(emulated);
                 }
@@ -218,8 +218,8 @@ async fn serve(
         }
     }
     drop(sockets);
-    if let Some(tape) = &mut tape {
-        tape.finish()?;
+    if let Some(recorder) = &mut recorder {
+        recorder.finish()?;
     }
     Ok(ExitKind::Success)
 }

@@ -129,23 +129,23 @@ pub(crate) fn run(args: RecordArgs) -> Result<ExitKind, VerbError> {
     let protocol = link.protocol().name();
     let proxy = device.proxy(&args, link, recording)?;
     let place = proxy.location().clone();
-    let said = CommandIntent { action: args.action.clone(), plug: args.plug.clone() };
+    let given = CommandIntent { action: args.action.clone(), plug: args.plug.clone() };
     let (ended, intent, proxy) = if args.command.is_empty() {
         let mut ready = Map::from_iter([("link".to_owned(), json!(protocol))]);
         ready.extend(address_fields(&place));
         ready.insert("device".to_owned(), device.to_string().into());
         ready.insert("transcript".to_owned(), path.display().to_string().into());
-        if said.action.is_some() {
-            proxy.mark(said.mark(ActionMark::BEGIN));
+        if given.action.is_some() {
+            proxy.mark(given.mark(ActionMark::BEGIN));
         }
         output::line(Value::Object(ready))?;
         runtime.block_on(signals.wait());
-        if said.action.is_some() {
-            proxy.mark(said.mark(ActionMark::END));
+        if given.action.is_some() {
+            proxy.mark(given.mark(ActionMark::END));
         }
-        (Ok(None), said, Arc::new(proxy))
+        (Ok(None), given, Arc::new(proxy))
     } else {
-        let command = RecordedCommand::new(&args.command).with_intent(said);
+        let command = RecordedCommand::new(&args.command).with_intent(given);
         let intent = command.intent().clone();
         let (ended, proxy) = run_against(command, proxy, &runtime, &mut signals)?;
         (ended, intent, proxy)

@@ -196,7 +196,7 @@ fn report_differences(
     device: &DeviceHandle,
     run: Option<ClientRun>,
 ) -> Result<ExitKind, VerbError> {
-    let (divergences, asked, said) = device.with(|device, _| {
+    let (divergences, asked, events) = device.with(|device, _| {
         let asked = device.requests().iter().filter(|request| request.session != 0).count();
         (device.divergences().to_vec(), asked, device.take_events())
     });
@@ -219,7 +219,7 @@ fn report_differences(
     }
     let Some(ClientRun { exit: ended, recorded, place }) = run else { return Ok(exit) };
     if asked == 0 && recorded.requests > 0 {
-        eprintln!("{name}: {}", harmless(&login::explain(&said, &place)));
+        eprintln!("{name}: {}", harmless(&login::explain(&events, &place)));
         return Ok(ExitKind::Findings);
     }
     if recorded.exit.is_some_and(|then| then != ended) {

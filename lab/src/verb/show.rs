@@ -121,7 +121,7 @@ fn statistics(args: &ShowArgs, pen: TermPainter) -> Result<ExitKind, VerbError> 
 fn header(pen: TermPainter, header: &TranscriptHeader) -> String {
     let device = &header.device;
     let mut text = String::new();
-    let mut say = |line: String| {
+    let mut print_line = |line: String| {
         let _ = writeln!(text, "{}", harmless(&line));
     };
     let firmware =
@@ -135,25 +135,25 @@ fn header(pen: TermPainter, header: &TranscriptHeader) -> String {
         let version = speaker.version.as_ref().map(|version| format!(" {version}")).unwrap_or_default();
         format!(", client: {}{version}", speaker.name)
     });
-    say(format!(
+    print_line(format!(
         "{} over {}{port}{}",
         header.link.protocol,
         header.link.transport,
         speaker.unwrap_or_default()
     ));
-    let told = [
+    let details = [
         ("captured", &header.captured),
         ("by", &header.by),
         ("licence", &header.licence),
         ("provenance", &header.provenance),
     ];
-    let told: Vec<String> =
-        told.iter().filter_map(|(k, v)| v.as_ref().map(|v| format!("{k}: {v}"))).collect();
-    if !told.is_empty() {
-        say(told.join("; "));
+    let details: Vec<String> =
+        details.iter().filter_map(|(k, v)| v.as_ref().map(|v| format!("{k}: {v}"))).collect();
+    if !details.is_empty() {
+        print_line(details.join("; "));
     }
     if !header.redacted.is_empty() {
-        say(format!("redacted: {}", header.redacted.join(", ")));
+        print_line(format!("redacted: {}", header.redacted.join(", ")));
     }
     format!(
         "{}\n{}\n",

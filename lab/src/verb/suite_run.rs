@@ -42,13 +42,13 @@ pub(crate) fn play(
     let scratch = (!plan.agents.iter().all(is_builtin)).then(ScratchFolder::start);
     let outcome = start_outcome(verb, &plan);
     signals::ask_to_stop(plan.stop.clone())?;
-    let mut screen = ProgressWatcher {
+    let mut watcher = ProgressWatcher {
         bar: SuiteProgressBar::new().with_expected(!plan.expected.is_empty() || baseline.is_some()),
         scratch,
     };
-    let report = watch_plan(&plan, &mut screen);
-    screen.bar.end();
-    drop(screen);
+    let report = watch_plan(&plan, &mut watcher);
+    watcher.bar.end();
+    drop(watcher);
     let mut outcome = outcome(report);
     let mut is_undecided = false;
     let comparison = baseline.map(|baseline| {

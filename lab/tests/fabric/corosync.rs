@@ -138,8 +138,8 @@ fn a_bench_that_is_killed_leaves_nothing() {
         .spawn()
         .unwrap();
     // Each process ends when it has lost its peer.
-    let mut said = BufReader::new(child.stderr.take().unwrap()).lines();
-    assert!(said.next().is_some_and(|line| line.is_ok()));
+    let mut stderr_lines = BufReader::new(child.stderr.take().unwrap()).lines();
+    assert!(stderr_lines.next().is_some_and(|line| line.is_ok()));
     until(&mark, |all| all.iter().filter(|name| name.trim_end() == "corosync").count() == 3);
     child.kill().unwrap();
     child.wait().unwrap();
@@ -148,7 +148,7 @@ fn a_bench_that_is_killed_leaves_nothing() {
 
 #[test]
 fn what_corosync_would_not_take_is_refused_before_anything_is_measured() {
-    for (words, says) in [
+    for (words, expected) in [
         ("--transport corosync-knet --detection-token 100", "127 ms and more"),
         ("--transport corosync-knet --parts rings --token 126", "127 ms and more"),
         ("--transport corosync-knet --cpgbench /nowhere/cpgbench", "/nowhere/cpgbench"),
@@ -157,6 +157,6 @@ fn what_corosync_would_not_take_is_refused_before_anything_is_measured() {
     ] {
         let ran = run(bench().args(words.split_whitespace()));
         assert_ne!(ran.code, Some(0), "{words}");
-        assert!(ran.text().contains(says), "{words}: {}", ran.text());
+        assert!(ran.text().contains(expected), "{words}: {}", ran.text());
     }
 }

@@ -20,9 +20,9 @@ fn ipmitool(face: &Value, words: &[&str]) -> Command {
 #[test]
 fn ipmitool_moves_a_plug_and_the_timeline_tells_which_request_did_it() {
     let folder = tempfile::tempdir().unwrap();
-    let tape = folder.path().join("own.jsonl");
+    let recording = folder.path().join("own.jsonl");
     let mut emulate = fencelab();
-    emulate.args(["emulate", "generic/ipmi-2.0", "--control", "127.0.0.1:0", "--record"]).arg(&tape);
+    emulate.args(["emulate", "generic/ipmi-2.0", "--control", "127.0.0.1:0", "--record"]).arg(&recording);
     let mut serving = ServingProgram::start(&mut emulate);
     let face = serving.ready();
     let control = &face["control"];
@@ -60,12 +60,12 @@ fn ipmitool_moves_a_plug_and_the_timeline_tells_which_request_did_it() {
     assert_eq!(ask(control, "DELETE", "/devices/0/faults", "", ""), (200, json!([])));
 
     assert_eq!(serving.end(Signal::SIGTERM), Some(0));
-    let text = std::fs::read_to_string(&tape).unwrap();
+    let text = std::fs::read_to_string(&recording).unwrap();
     assert!(text.contains("an emulation of generic/ipmi-2.0") && text.lines().count() > 20, "{text}");
     assert!(!text.contains(r#""fencelab""#), "the password is in the transcript");
-    let shown = succeed(fencelab().arg("show").arg(&tape));
+    let shown = succeed(fencelab().arg("show").arg(&recording));
     assert!(shown.contains("Chassis Control: power down") && shown.contains("[power is off]"), "{shown}");
-    succeed(fencelab().args(["fmt", "--check"]).arg(&tape));
+    succeed(fencelab().args(["fmt", "--check"]).arg(&recording));
 }
 
 #[test]
@@ -255,8 +255,8 @@ fn a_serial_line_has_a_path_and_a_port_server_a_port() {
     assert!(of("rfc2217")["port"].as_u64().is_some_and(|port| port > 0), "{faces:?}");
     let serial = of("serial");
     assert!(serial.get("port").is_none() && serial.get("address").is_none(), "{serial}");
-    let told = ask(&serial["control"], "GET", "/devices/0", "", "").1;
-    assert_eq!(told["faces"][2], json!({"face": "serial", "path": serial["path"]}));
+    let description = ask(&serial["control"], "GET", "/devices/0", "", "").1;
+    assert_eq!(description["faces"][2], json!({"face": "serial", "path": serial["path"]}));
 
     let mut picocom = Command::new("picocom");
     picocom.args(["--baud", "9600", "--nolock", serial["path"].as_str().unwrap()]);

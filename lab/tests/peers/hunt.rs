@@ -143,8 +143,8 @@ fn an_interrupted_hunt_tells_what_it_has_found() {
     hunt.arg("--findings").arg(folder.path().join("findings")).arg("--json").arg(&json);
     let mut hunt = hunt.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap();
     let mut progress = BufReader::new(hunt.stderr.take().unwrap()).lines().map(Result::unwrap);
-    let told_of_one = |line: &String| line.starts_with("properties") && !line.contains(", 0 findings");
-    assert!(progress.any(|line| told_of_one(&line)), "it ended before it found anything");
+    let reports_finding = |line: &String| line.starts_with("properties") && !line.contains(", 0 findings");
+    assert!(progress.any(|line| reports_finding(&line)), "it ended before it found anything");
     kill(Pid::from_raw(hunt.id().try_into().unwrap()), Signal::SIGINT).unwrap();
     let rest: Vec<String> = progress.collect();
     let output = hunt.wait_with_output().unwrap();

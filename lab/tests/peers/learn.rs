@@ -14,9 +14,9 @@ fn ipmitool(host: &str, port: &str, user: &str, words: &[&str]) -> Vec<String> {
     login.iter().chain(words).map(|word| (*word).to_owned()).collect()
 }
 
-fn record(sim: &IpmiSim, tape: &Path, words: &[&str]) {
+fn record(sim: &IpmiSim, recording: &Path, words: &[&str]) {
     let mut record = fencelab();
-    record.args(["record", "--link", "ipmi", "--device", &sim.address.to_string(), "-o"]).arg(tape);
+    record.args(["record", "--link", "ipmi", "--device", &sim.address.to_string(), "-o"]).arg(recording);
     record.env("FENCELAB_BMC_USER", IpmiSim::LOGIN.0).env("FENCELAB_BMC_PASSWORD", IpmiSim::LOGIN.1);
     record.env("IPMI_PASSWORD", IpmiSim::LOGIN.1);
     succeed(record.arg("--").args(ipmitool("{host}", "{port}", IpmiSim::LOGIN.0, words)));
@@ -26,7 +26,7 @@ fn record(sim: &IpmiSim, tape: &Path, words: &[&str]) {
 fn a_recorded_bmc_becomes_a_device_that_ipmitool_and_the_agent_switch() {
     let folder = tempfile::tempdir().unwrap();
     let sim = IpmiSim::start(IpmiSimSetup { power: PowerSource::Script, ..IpmiSimSetup::default() });
-    let mut tapes = Vec::new();
+    let mut recordings = Vec::new();
     // The names sort in another order than the times of the recordings.
     for (name, words) in [
         ("9-info", &["mc", "info"][..]),
@@ -35,20 +35,20 @@ fn a_recorded_bmc_becomes_a_device_that_ipmitool_and_the_agent_switch() {
         ("6-on", &["power", "on"]),
         ("5-status", &["power", "status"]),
     ] {
-        let tape = folder.path().join(format!("{name}.jsonl"));
-        record(&sim, &tape, words);
-        tapes.push(tape);
+        let recording = folder.path().join(format!("{name}.jsonl"));
+        record(&sim, &recording, words);
+        recordings.push(recording);
     }
     drop(sim);
-    tapes.sort();
+    recordings.sort();
 
     let device = folder.path().join("bmc");
-    let learnt = succeed(fencelab().arg("learn").args(&tapes).arg("-o").arg(&device));
+    let learnt = succeed(fencelab().arg("learn").args(&recordings).arg("-o").arg(&device));
     assert!(learnt.contains("is ready") && !learnt.contains("differs"), "{learnt}");
-    let again = run(fencelab().arg("learn").args(&tapes).arg("-o").arg(&device));
+    let again = run(fencelab().arg("learn").args(&recordings).arg("-o").arg(&device));
     assert_eq!(again.status.code(), Some(4), "{}", all_output(&again));
     assert!(all_output(&again).contains("--force"), "{}", all_output(&again));
-    succeed(fencelab().arg("learn").args(&tapes).arg("--force").arg("-o").arg(&device));
+    succeed(fencelab().arg("learn").args(&recordings).arg("--force").arg("-o").arg(&device));
     succeed(fencelab().arg("lint").arg(&device));
 
     let mut serving = ServingProgram::start(fencelab().arg("emulate").arg(&device));

@@ -28,9 +28,9 @@ fn agent(user: &str, action: &str, script: &Path) -> Vec<String> {
     words.chain([user.to_owned(), format!("--action={action}")]).collect()
 }
 
-fn record(sim: &IpmiSim, tape: &Path) -> Command {
+fn record(sim: &IpmiSim, file: &Path) -> Command {
     let mut record = fencelab();
-    record.args(["record", "--link", "ipmi", "--device", &sim.address.to_string(), "-o"]).arg(tape);
+    record.args(["record", "--link", "ipmi", "--device", &sim.address.to_string(), "-o"]).arg(file);
     record.env("FENCELAB_BMC_USER", IpmiSim::LOGIN.0).env("FENCELAB_BMC_PASSWORD", IpmiSim::LOGIN.1);
     record.args(["--vendor", "OpenIPMI", "--model", "ipmi_sim", "--licence", "CC0-1.0"]);
     record
@@ -39,44 +39,44 @@ fn record(sim: &IpmiSim, tape: &Path) -> Command {
 #[test]
 fn an_agent_is_recorded_and_its_recording_satisfies_it_when_the_bmc_is_gone() {
     let folder = tempfile::tempdir().unwrap();
-    let tape = folder.path().join("off.jsonl");
+    let file = folder.path().join("off.jsonl");
     let sim = IpmiSim::start(IpmiSimSetup { power: PowerSource::Script, ..IpmiSimSetup::default() });
     let real = script(folder.path(), IpmiSim::LOGIN.1);
     let words = agent(IpmiSim::LOGIN.0, "off", &real);
-    succeed(record(&sim, &tape).arg("--").args(&words));
+    succeed(record(&sim, &file).arg("--").args(&words));
     assert!(!sim.is_on(), "the agent did not reach the BMC through the proxy");
     drop(sim);
 
-    let text = std::fs::read_to_string(&tape).unwrap();
+    let text = std::fs::read_to_string(&file).unwrap();
     assert!(!text.contains("secret\""), "the password is in the transcript");
     assert!(text.contains(r#""mark":"begin","action":"off""#) && text.contains(r#""exit":0"#), "{text}");
     assert_eq!(
-        succeed(fencelab().args(["lint", "--strict"]).arg(&tape).env("FENCELAB_BMC_PASSWORD", "secret")),
+        succeed(fencelab().args(["lint", "--strict"]).arg(&file).env("FENCELAB_BMC_PASSWORD", "secret")),
         ""
     );
-    let shown = succeed(fencelab().arg("show").arg(&tape));
+    let shown = succeed(fencelab().arg("show").arg(&file));
     assert!(shown.contains("Chassis Control: power down") && shown.contains("[power is off]"), "{shown}");
 
     // An existing transcript is not overwritten.
     let sim = IpmiSim::start(IpmiSimSetup::default());
-    let again = run(record(&sim, &tape).arg("--").args(&words));
+    let again = run(record(&sim, &file).arg("--").args(&words));
     assert_eq!(again.status.code(), Some(4), "{}", all_output(&again));
-    assert_eq!(std::fs::read_to_string(&tape).unwrap(), text);
+    assert_eq!(std::fs::read_to_string(&file).unwrap(), text);
     drop(sim);
 
     // The replay authenticates with the lab's login in place of the recorded one.
     let lab = script(folder.path(), "fencelab");
-    let replayed = run(fencelab().arg("replay").arg(&tape).arg("--").args(agent("lab", "off", &lab)));
+    let replayed = run(fencelab().arg("replay").arg(&file).arg("--").args(agent("lab", "off", &lab)));
     assert_eq!(replayed.status.code(), Some(0), "{}", all_output(&replayed));
 
     // The device's own login is not the lab's.
-    let own = run(fencelab().arg("replay").arg(&tape).arg("--").args(&words));
+    let own = run(fencelab().arg("replay").arg(&file).arg("--").args(&words));
     assert_eq!(own.status.code(), Some(1), "{}", all_output(&own));
     let reason = format!("the client logged in as {}; a replay expects lab", IpmiSim::LOGIN.0);
     assert!(all_output(&own).contains(&reason), "{}", all_output(&own));
 
     // Another action differs from the recording, and the error names the line.
-    let other = run(fencelab().arg("replay").arg(&tape).arg("--").args(agent("lab", "on", &lab)));
+    let other = run(fencelab().arg("replay").arg(&file).arg("--").args(agent("lab", "on", &lab)));
     assert_eq!(other.status.code(), Some(1), "{}", all_output(&other));
     assert!(all_output(&other).contains("its last ones never came"), "{}", all_output(&other));
 }
@@ -84,7 +84,7 @@ fn an_agent_is_recorded_and_its_recording_satisfies_it_when_the_bmc_is_gone() {
 #[test]
 fn ipmitool_is_recorded_while_the_proxy_serves_and_replayed() {
     let folder = tempfile::tempdir().unwrap();
-    let tape = folder.path().join("status.jsonl");
+    let file = folder.path().join("status.jsonl");
     let sim = IpmiSim::start(IpmiSimSetup { power: PowerSource::Script, ..IpmiSimSetup::default() });
     let ipmitool = |face: &serde_json::Value, user: &str, password: &str| {
         let mut command = Command::new("ipmitool");
@@ -92,13 +92,13 @@ fn ipmitool_is_recorded_while_the_proxy_serves_and_replayed() {
         command.args(["-p", &face["port"].to_string(), "-U", user, "-E", "chassis", "power", "status"]);
         succeed(command.env("IPMI_PASSWORD", password))
     };
-    let mut recording = ServingProgram::start(&mut record(&sim, &tape));
+    let mut recording = ServingProgram::start(&mut record(&sim, &file));
     let proxy = recording.ready();
     assert_eq!(ipmitool(&proxy, IpmiSim::LOGIN.0, IpmiSim::LOGIN.1), "Chassis Power is on\n");
     assert_eq!(recording.end(Signal::SIGINT), Some(0));
     drop(sim);
 
-    let mut replay = ServingProgram::start(fencelab().arg("replay").arg(&tape));
+    let mut replay = ServingProgram::start(fencelab().arg("replay").arg(&file));
     let face = replay.ready();
     assert_eq!(ipmitool(&face, "lab", "fencelab"), "Chassis Power is on\n");
     assert_eq!(replay.end(Signal::SIGINT), Some(0));
@@ -107,10 +107,10 @@ fn ipmitool_is_recorded_while_the_proxy_serves_and_replayed() {
 #[test]
 fn a_device_folder_made_of_a_recording_satisfies_the_same_agent() {
     let folder = tempfile::tempdir().unwrap();
-    let tape = folder.path().join("off.jsonl");
+    let file = folder.path().join("off.jsonl");
     let sim = IpmiSim::start(IpmiSimSetup { power: PowerSource::Script, ..IpmiSimSetup::default() });
     let real = script(folder.path(), IpmiSim::LOGIN.1);
-    succeed(record(&sim, &tape).arg("--").args(agent(IpmiSim::LOGIN.0, "off", &real)));
+    succeed(record(&sim, &file).arg("--").args(agent(IpmiSim::LOGIN.0, "off", &real)));
     drop(sim);
     let toml = r#"format = "1.0"
 
@@ -147,7 +147,7 @@ answers = ["off.jsonl"]
 #[test]
 fn a_console_is_recorded_and_no_password_is_in_its_file() {
     let folder = tempfile::tempdir().unwrap();
-    let tape = folder.path().join("off.jsonl");
+    let file = folder.path().join("off.jsonl");
     let consoles = crate::process::workspace().join("transcripts/corpus");
     let mut emulate = fencelab();
     emulate.args(["emulate", "apc/rpdu-cli", "--corpus"]).arg(consoles).args(["--control", "127.0.0.1:0"]);
@@ -171,7 +171,7 @@ fn a_console_is_recorded_and_no_password_is_in_its_file() {
     let mut record = fencelab();
     record
         .args(["record", "--link", "telnet", "--device", &device, "-o"])
-        .arg(&tape)
+        .arg(&file)
         .arg("--")
         .args(words)
         .args(LONG_TIMEOUTS);
@@ -179,11 +179,11 @@ fn a_console_is_recorded_and_no_password_is_in_its_file() {
     assert_eq!(ran.status.code(), Some(0), "{}", all_output(&ran));
     assert!(all_output(&ran).contains(" turns to the device, "), "{}", all_output(&ran));
     assert_eq!(serving.end(Signal::SIGINT), Some(0));
-    let text = std::fs::read_to_string(&tape).unwrap();
+    let text = std::fs::read_to_string(&file).unwrap();
     assert!(!text.contains("s3cr3t-Zebra") && text.contains(r#""text":"********\r"#), "{text}");
     assert!(text.contains(r#"{"protocol":"telnet","transport":"tcp","port":"#), "{text}");
     assert!(text.contains(r#""mark":"begin","action":"off","plug":"3""#), "{text}");
     let lint =
-        fencelab().arg("lint").arg(&tape).env("FENCELAB_BMC_PASSWORD", "s3cr3t-Zebra").output().unwrap();
+        fencelab().arg("lint").arg(&file).env("FENCELAB_BMC_PASSWORD", "s3cr3t-Zebra").output().unwrap();
     assert!(lint.status.success(), "{}", all_output(&lint));
 }

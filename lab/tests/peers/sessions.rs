@@ -78,9 +78,9 @@ fn events(file: &Path) -> Vec<Value> {
 
 /// Returns all text of one side, without blanks and control characters.
 fn words(events: &[Value], side: &str) -> String {
-    let said = events.iter().filter(|event| event["from"] == side);
+    let from_side = events.iter().filter(|event| event["from"] == side);
     // A telnet client negotiates even with a device that knows no telnet. No agent's log has those bytes.
-    let text: String = said.filter_map(|event| event["text"].as_str()).collect();
+    let text: String = from_side.filter_map(|event| event["text"].as_str()).collect();
     text.split(|c: char| c.is_whitespace() || c.is_control()).collect()
 }
 

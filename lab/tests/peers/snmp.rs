@@ -27,9 +27,9 @@ fn masterswitch() -> SnmpdSetup {
     })
 }
 
-fn record(snmpd: &Snmpd, tape: &Path) -> Command {
+fn record(snmpd: &Snmpd, recording: &Path) -> Command {
     let mut record = fencelab();
-    record.args(["record", "--link", "snmp", "--device", &snmpd.address.to_string(), "-o"]).arg(tape);
+    record.args(["record", "--link", "snmp", "--device", &snmpd.address.to_string(), "-o"]).arg(recording);
     record.args(["--vendor", "APC", "--model", "MasterSwitch", "--licence", "CC0-1.0"]);
     record.env("FENCELAB_SNMP_COMMUNITY", COMMUNITY);
     record
@@ -45,45 +45,46 @@ fn agent(host: &str, port: &str, community: &str, plug: &str, action: &str) -> V
 fn what_was_recorded_and_walked_is_learnt_and_switches() {
     let folder = tempfile::tempdir().unwrap();
     let snmpd = Snmpd::start(&masterswitch());
-    let mut tapes = Vec::new();
+    let mut recordings = Vec::new();
     for (number, (plug, action)) in
         [("2", "status"), ("2", "off"), ("2", "status"), ("2", "on"), ("3", "status")].into_iter().enumerate()
     {
-        let tape = folder.path().join(format!("{number}-{action}.jsonl"));
-        let ran =
-            run(record(&snmpd, &tape).arg("--").args(agent("{host}", "{port}", COMMUNITY, plug, action)));
+        let recording = folder.path().join(format!("{number}-{action}.jsonl"));
+        let ran = run(record(&snmpd, &recording)
+            .arg("--")
+            .args(agent("{host}", "{port}", COMMUNITY, plug, action)));
         assert_eq!(ran.status.code(), Some(0), "{}", all_output(&ran));
-        tapes.push(tape);
+        recordings.push(recording);
     }
     let walk = folder.path().join("walk.jsonl");
     let walked = run(record(&snmpd, &walk).args(["--walk", "1.3.6.1.2.1.1", "--walk", "1.3.6.1.4.1.318"]));
     assert!(walked.status.success(), "{}", all_output(&walked));
     assert!(all_output(&walked).contains(" objects"), "{}", all_output(&walked));
-    tapes.push(walk);
-    for tape in &tapes {
-        let text = std::fs::read_to_string(tape).unwrap();
-        assert!(!text.contains(COMMUNITY), "{}: the community is in it", tape.display());
-        succeed(fencelab().args(["lint", "--strict"]).arg(tape).env("FENCELAB_BMC_PASSWORD", COMMUNITY));
+    recordings.push(walk);
+    for recording in &recordings {
+        let text = std::fs::read_to_string(recording).unwrap();
+        assert!(!text.contains(COMMUNITY), "{}: the community is in it", recording.display());
+        succeed(fencelab().args(["lint", "--strict"]).arg(recording).env("FENCELAB_BMC_PASSWORD", COMMUNITY));
     }
     drop(snmpd);
 
     // Each recording stands in for the device that is gone.
     let replayed = run(fencelab()
         .arg("replay")
-        .arg(&tapes[1])
+        .arg(&recordings[1])
         .arg("--")
         .args(agent("{host}", "{port}", "fencelab", "2", "off")));
     assert_eq!(replayed.status.code(), Some(0), "{}", all_output(&replayed));
     let other = run(fencelab()
         .arg("replay")
-        .arg(&tapes[1])
+        .arg(&recordings[1])
         .arg("--")
         .args(agent("{host}", "{port}", "fencelab", "3", "off")));
     assert_eq!(other.status.code(), Some(1), "{}", all_output(&other));
     assert!(all_output(&other).contains("1-off.jsonl:"), "{}", all_output(&other));
 
     let device = folder.path().join("learnt");
-    let learnt = succeed(fencelab().arg("learn").args(&tapes).arg("-o").arg(&device));
+    let learnt = succeed(fencelab().arg("learn").args(&recordings).arg("-o").arg(&device));
     assert!(learnt.contains("proof: "), "{learnt}");
     succeed(fencelab().arg("lint").arg(&device));
     switches(&device, "4");

@@ -102,28 +102,28 @@ fn a_bench_measures_pairs_and_rings_over_every_transport_of_the_machine() {
 }
 
 /// Writes the transcript of a cluster from the time, the node and the size of each message.
-fn cluster(folder: &Path, said: &[(f64, u32, usize)]) -> PathBuf {
-    let tape = folder.join("tuesday.jsonl");
+fn cluster(folder: &Path, messages: &[(f64, u32, usize)]) -> PathBuf {
+    let recording = folder.join("tuesday.jsonl");
     let mut lines = vec![String::from(
         r#"{"transcript":"1.0","device":{"vendor":"corosync","model":"cluster"},"link":{"protocol":"corosync","transport":"udp"}}"#,
     )];
-    for (seq, (seconds, node, bytes)) in said.iter().enumerate() {
+    for (seq, (seconds, node, bytes)) in messages.iter().enumerate() {
         lines.push(format!(
             r#"{{"t":{seconds},"s":1,"from":"agent","totem":{{"type":"mcast","node":{node},"ring":"4.8","seq":{seq},"bytes":{bytes}}}}}"#
         ));
     }
-    std::fs::write(&tape, lines.join("\n") + "\n").unwrap();
-    tape
+    std::fs::write(&recording, lines.join("\n") + "\n").unwrap();
+    recording
 }
 
 #[test]
 fn a_recorded_clusters_load_is_put_on_another_transport() {
     let folder = tempfile::tempdir().unwrap();
-    let tape =
+    let recording =
         cluster(folder.path(), &[(0.0, 4, 100), (0.1, 9, 3000), (0.15, 4, 64), (0.2, 9, 1), (0.2, 4, 500)]);
     let load = ["--repeat", "1", "--parts", "rings", "--waiting", "events", "--transport", "tcp", "--load"];
     // With this token timeout no slow node is taken for failed, which would lose messages.
-    let load = [&load[..], &[tape.to_str().unwrap(), "--token", "120000"]].concat();
+    let load = [&load[..], &[recording.to_str().unwrap(), "--token", "120000"]].concat();
     let (output, report) = bench(folder.path(), &load);
     assert_eq!(output.status.code(), Some(0), "{}", all_output(&output));
     let report = report.unwrap();
@@ -143,10 +143,10 @@ fn a_recorded_clusters_load_is_put_on_another_transport() {
 #[test]
 fn a_recorded_cluster_is_replayed_over_the_transports_that_are_named() {
     let folder = tempfile::tempdir().unwrap();
-    let tape = cluster(folder.path(), &[(0.0, 1, 100), (0.1, 2, 3000), (0.15, 3, 64), (0.2, 4, 1)]);
+    let recording = cluster(folder.path(), &[(0.0, 1, 100), (0.1, 2, 3000), (0.15, 3, 64), (0.2, 4, 1)]);
     let json = folder.path().join("report.json");
     let output =
-        run(fencelab().arg("replay").arg(&tape).args(["--transport", "udp,tcp", "--json"]).arg(&json));
+        run(fencelab().arg("replay").arg(&recording).args(["--transport", "udp,tcp", "--json"]).arg(&json));
     assert_eq!(output.status.code(), Some(0), "{}", all_output(&output));
     let report: FabricReport = serde_json::from_slice(&std::fs::read(&json).unwrap()).unwrap();
     let kinds: Vec<&str> = report.transports.iter().map(|tested| tested.kind.name()).collect();
@@ -159,14 +159,14 @@ fn a_recorded_cluster_is_replayed_over_the_transports_that_are_named() {
     }
 
     // A replay without a transport is refused, and so is a transcript that is not of a cluster.
-    let output = run(fencelab().arg("replay").arg(&tape));
+    let output = run(fencelab().arg("replay").arg(&recording));
     assert_eq!(output.status.code(), Some(2), "{}", all_output(&output));
     assert!(all_output(&output).contains("`--transport udp,rc`"), "{}", all_output(&output));
     let device = concat!(env!("CARGO_MANIFEST_DIR"), "/../transcripts/corpus/pyghmi/fakebmc/power.jsonl");
     let output = run(fencelab().args(["replay", device, "--transport", "udp"]));
     assert_eq!(output.status.code(), Some(3), "{}", all_output(&output));
     assert!(all_output(&output).contains("no message of a cluster is in it"), "{}", all_output(&output));
-    let output = run(fencelab().arg("replay").arg(&tape).args(["--transport", "udp", "--", "true"]));
+    let output = run(fencelab().arg("replay").arg(&recording).args(["--transport", "udp", "--", "true"]));
     assert_eq!(output.status.code(), Some(2), "{}", all_output(&output));
 }
 
@@ -277,7 +277,7 @@ fn rings_that_fail(fails: fn(usize) -> bool, is_gone_then: bool) -> (Output, Fab
 }
 
 #[test]
-fn a_ring_that_fails_is_told_and_the_others_are_measured() {
+fn a_ring_that_fails_is_reported_and_the_others_are_measured() {
     let (output, report, page) = rings_that_fail(|ring| ring == 2, false);
     let text = all_output(&output);
     assert_eq!(output.status.code(), Some(5), "{text}");

@@ -12,7 +12,7 @@ fn refused(words: &[&str]) -> (Option<i32>, String) {
 
 #[test]
 fn exit_codes_tell_what_kind_of_trouble_it_is() {
-    for (code, words, said) in [
+    for (code, words, expected) in [
         (2, &["emulate"][..], "DEVICE"),
         (2, &["emulate", "hpe/ilo4", "--fault", "dorp"], "did you mean `drop`?"),
         (2, &["emulate", "hpe/ilo4", "hpe/ilo5", "--record", "x.jsonl"], "one device"),
@@ -49,7 +49,7 @@ fn exit_codes_tell_what_kind_of_trouble_it_is() {
     ] {
         let (exit, text) = refused(words);
         assert_eq!(exit, Some(code), "{words:?}: {text}");
-        assert!(text.contains(said), "{words:?} does not say {said:?}: {text}");
+        assert!(text.contains(expected), "{words:?} does not say {expected:?}: {text}");
     }
 }
 

@@ -97,7 +97,7 @@ fn two_versions_under_two_names_are_compared() {
 }
 
 #[test]
-fn what_is_no_report_is_told_with_its_place() {
+fn an_invalid_report_is_refused_with_its_place() {
     let folder = tempfile::tempdir().unwrap();
     let good = report(folder.path(), "good.json", &["/x/fence_one"], &[]);
     let bad = folder.path().join("bad.json");

@@ -58,25 +58,25 @@ fn recorded_replayed_and_learnt(over: &str) {
         ("3", "status", 0),
         ("1", "list", 0),
     ];
-    let mut tapes = Vec::new();
+    let mut recordings = Vec::new();
     for (number, (plug, action, exit)) in asked.into_iter().enumerate() {
-        let tape = folder.path().join(format!("{number}-{action}.jsonl"));
+        let recording = folder.path().join(format!("{number}-{action}.jsonl"));
         let mut record = fencelab();
-        record.args(["record", "--link", over, "--device", &device, "-o"]).arg(&tape);
+        record.args(["record", "--link", over, "--device", &device, "-o"]).arg(&recording);
         record.args(["--vendor", "WTI", "--model", "NPS", "--licence", "CC0-1.0"]);
         let ran = run(record.arg("--").args(wti(&agent, over, plug, action, &real, &LONG_TIMEOUTS)));
-        let text = std::fs::read_to_string(&tape).unwrap();
+        let text = std::fs::read_to_string(&recording).unwrap();
         assert_eq!(ran.status.code(), Some(0), "{}\n{text}", all_output(&ran));
         assert!(text.contains(&format!(r#""exit":{exit}"#)) && !text.contains(PASSWORD), "{text}");
-        succeed(fencelab().args(["lint", "--strict"]).arg(&tape));
-        tapes.push(tape);
+        succeed(fencelab().args(["lint", "--strict"]).arg(&recording));
+        recordings.push(recording);
     }
     assert_eq!(emulation.end(Signal::SIGTERM), Some(0));
 
     let lab = script(folder.path(), "fencelab");
     let replay = |action: &str, timeouts: &[&str]| {
         let words = wti(&agent, over, "2", action, &lab, timeouts);
-        run(fencelab().arg("replay").arg(&tapes[1]).arg("--").args(words))
+        run(fencelab().arg("replay").arg(&recordings[1]).arg("--").args(words))
     };
     let same = replay("off", &LONG_TIMEOUTS);
     assert_eq!(same.status.code(), Some(0), "{}", all_output(&same));
@@ -86,7 +86,7 @@ fn recorded_replayed_and_learnt(over: &str) {
     assert!(all_output(&other).contains("1-off.jsonl:"), "{}", all_output(&other));
 
     let learnt = folder.path().join("learnt");
-    let proof = all_output(&run(fencelab().arg("learn").args(&tapes).arg("-o").arg(&learnt)));
+    let proof = all_output(&run(fencelab().arg("learn").args(&recordings).arg("-o").arg(&learnt)));
     assert!(proof.contains("proof: "), "{proof}");
     succeed(fencelab().arg("lint").arg(&learnt));
     // A serial line has no greeting, so its login is not learnt.

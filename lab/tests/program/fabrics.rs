@@ -43,7 +43,7 @@ fn a_capture_of_a_ring_becomes_a_transcript_with_its_statistics() {
 }
 
 #[test]
-fn a_capture_of_infiniband_is_told_by_connections() {
+fn a_capture_of_infiniband_is_summarized_by_connections() {
     let output = run(fencelab().args(["import", "--link", "infiniband"]).arg(captures::own(FABRIC)));
     assert!(output.status.success(), "{}", all_output(&output));
     let summary = String::from_utf8_lossy(&output.stderr).into_owned();

@@ -75,9 +75,12 @@ fn old_journals_of_built_in_agents_are_converted_and_go_on() {
         let hunted = stored.resume(agent, &format!("--device {device} --cases {after}"));
         assert_eq!(hunted.code, Some(0), "{name}: {}", hunted.text);
         assert!(hunted.report["cases"].as_u64().unwrap() >= after as u64, "{name}: {}", hunted.text);
-        let said: Vec<&str> =
+        let notices: Vec<&str> =
             hunted.text.lines().filter(|line| line.starts_with("Resuming journal (")).collect();
-        assert!(said.len() == 1 && said[0].contains("converted from the old format"), "{name}: {said:?}");
+        assert!(
+            notices.len() == 1 && notices[0].contains("converted from the old format"),
+            "{name}: {notices:?}"
+        );
         assert_eq!(stored.read("journal.v1"), stored.text, "{name}");
         let is_new = |line: &&str| serde_json::from_str::<Value>(line).unwrap()["result"]["imported"] != true;
         let new = stored.read("journal").lines().skip(1).filter(is_new).count();

@@ -5,7 +5,7 @@ use crate::process::{all_output, fencelab, run};
 #[test]
 fn without_a_word_of_the_device_the_reason_is_printed_and_no_file_is_written() {
     let folder = tempfile::tempdir().unwrap();
-    let tape = folder.path().join("x.jsonl");
+    let recording = folder.path().join("x.jsonl");
     let silent = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
     // A socket that is bound but does not listen refuses connections, and keeps other tests away from its port.
     let closed = tokio::net::TcpSocket::new_v4().unwrap();
@@ -26,12 +26,12 @@ fn without_a_word_of_the_device_the_reason_is_printed_and_no_file_is_written() {
         (&silent, &["bash", "-c", listen], 5, "never answered"),
     ] {
         let mut record = fencelab();
-        record.args(["record", "--link", "telnet", "--device", device, "-o"]).arg(&tape);
+        record.args(["record", "--link", "telnet", "--device", device, "-o"]).arg(&recording);
         let output = run(record.arg("--").args(command));
         assert_eq!(output.status.code(), Some(exit), "{command:?}: {}", all_output(&output));
         assert!(all_output(&output).contains(reason), "{command:?}: {}", all_output(&output));
         assert!(
-            !all_output(&output).contains('\x1b') && !tape.exists(),
+            !all_output(&output).contains('\x1b') && !recording.exists(),
             "{command:?}: {}",
             all_output(&output)
         );
@@ -41,9 +41,9 @@ fn without_a_word_of_the_device_the_reason_is_printed_and_no_file_is_written() {
 #[test]
 fn a_secret_in_the_header_is_refused_and_leaves_no_file() {
     let folder = tempfile::tempdir().unwrap();
-    let tape = folder.path().join("x.jsonl");
+    let recording = folder.path().join("x.jsonl");
     let mut record = fencelab();
-    record.args(["record", "--link", "ipmi", "--device", "127.0.0.1:9", "-o"]).arg(&tape);
+    record.args(["record", "--link", "ipmi", "--device", "127.0.0.1:9", "-o"]).arg(&recording);
     record.env("FENCELAB_BMC_PASSWORD", "Tr0ub4dor").args([
         "--provenance",
         "our tr0ub4dor BMC",
@@ -57,5 +57,5 @@ fn a_secret_in_the_header_is_refused_and_leaves_no_file() {
         "{}",
         all_output(&output)
     );
-    assert!(!tape.exists());
+    assert!(!recording.exists());
 }

@@ -6,7 +6,7 @@ use crate::process::{all_output, fencelab, run};
 const PASSWORD: &str = "s3cr3t-Zebra";
 
 #[test]
-fn a_secret_that_is_left_is_refused_and_what_is_unknown_is_told() {
+fn a_secret_that_is_left_is_refused_and_what_is_unknown_is_reported() {
     let folder = tempfile::tempdir().unwrap();
     let path = |name: &str| folder.path().join(name);
     std::fs::write(path("credentials"), format!("user=lab\npassword={PASSWORD}\n")).unwrap();

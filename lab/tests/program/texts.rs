@@ -41,7 +41,7 @@ fn fmt_points_to_line_and_field_and_changes_nothing() {
 }
 
 #[test]
-fn lint_says_what_where_and_how_to_mend() {
+fn lint_says_what_where_and_how_to_fix() {
     let folder = tempfile::tempdir().unwrap();
     let name = file(
         folder.path(),
@@ -96,7 +96,7 @@ fn lint_reads_device_folders() {
 }
 
 #[test]
-fn the_shipped_corpus_has_nothing_to_mend() {
+fn the_shipped_corpus_has_nothing_to_fix() {
     let corpus = workspace().join("transcripts/corpus");
     assert_eq!(succeed(fencelab().args(["lint", "--strict"]).arg(corpus)), "");
 }

@@ -62,7 +62,7 @@ pub(super) fn converse(device: &RealDevice, texts: &[String], pause: Duration) -
     let mut world = LiveWorld::quiet();
     let login = device.login.credentials();
     let mut stream = world.stream(&device.target, &device.stream_transport(), ANSWER_TIMEOUT)?;
-    let mut said = Vec::new();
+    let mut received = Vec::new();
     for text in std::iter::once(&String::new()).chain(texts) {
         stream.send(text.replace("{user}", &login.user).replace("{password}", &login.password).as_bytes())?;
         let until = world.now() + ANSWER_TIMEOUT;
@@ -70,11 +70,11 @@ pub(super) fn converse(device: &RealDevice, texts: &[String], pause: Duration) -
         while world.now() < until
             && let ReadResult::Bytes(bytes) = stream.receive(world.now() + wait)?
         {
-            said.extend(bytes);
+            received.extend(bytes);
             wait = pause;
         }
     }
-    Ok(String::from_utf8_lossy(&said).into_owned())
+    Ok(String::from_utf8_lossy(&received).into_owned())
 }
 
 #[cfg(test)]

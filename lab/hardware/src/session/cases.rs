@@ -152,7 +152,7 @@ impl NodeCaseRunner<'_> {
     /// long as one feed explains that it runs, the device's reports about the others are believed.
     fn separate_feeds(
         &self,
-        truth: &mut PlugTimeline,
+        timeline: &mut PlugTimeline,
         case: &Case,
         called: &GuardedCall,
         states: &OutletStates,
@@ -165,12 +165,12 @@ impl NodeCaseRunner<'_> {
         let has_stayed_on = |plug: &String| {
             !is_off(plug) && claims.iter().all(|claim| claim.plug != *plug || claim.power != Some(Power::Off))
         };
-        if case.power == Power::On && truth.changes.is_empty() && case.plugs().any(has_stayed_on) {
+        if case.power == Power::On && timeline.changes.is_empty() && case.plugs().any(has_stayed_on) {
             for claim in &claims {
                 let news = claim
                     .power
-                    .filter(|power| truth.state_at(&claim.plug, claim.at) == Some(power.opposite()));
-                truth.changes.extend(news.map(|power| PlugChange {
+                    .filter(|power| timeline.state_at(&claim.plug, claim.at) == Some(power.opposite()));
+                timeline.changes.extend(news.map(|power| PlugChange {
                     at: claim.at,
                     plug: claim.plug.clone(),
                     power,
@@ -178,7 +178,7 @@ impl NodeCaseRunner<'_> {
                 }));
             }
         }
-        truth.changes.retain(|change| change.power == Power::Off || !is_off(&change.plug));
+        timeline.changes.retain(|change| change.power == Power::Off || !is_off(&change.plug));
     }
 
     /// Waits until the node has settled, and returns the timeline of its true state.
@@ -203,7 +203,7 @@ impl NodeCaseRunner<'_> {
         let changes = CallFacts { before: case.power, since, ended, orders }
             .changes(&evidence)
             .map_err(|why| SkipReason::Case(why.to_owned()))?;
-        let mut truth = PlugTimeline::new(case.plugs().map(|plug| (plug.clone(), case.power)));
+        let mut timeline = PlugTimeline::new(case.plugs().map(|plug| (plug.clone(), case.power)));
         for (at, power, by) in changes {
             // Rounding must not move a change past the agent's end.
             let at = if at <= ended {
@@ -211,19 +211,24 @@ impl NodeCaseRunner<'_> {
             } else {
                 clock::to_duration(at - called.origin)
             };
-            truth.changes.extend(case.plugs().map(|plug| PlugChange { at, plug: plug.clone(), power, by }));
+            timeline.changes.extend(case.plugs().map(|plug| PlugChange {
+                at,
+                plug: plug.clone(),
+                power,
+                by,
+            }));
         }
         if let Some(states) = states.filter(|_| power == Power::On) {
-            self.separate_feeds(&mut truth, case, called, &states);
+            self.separate_feeds(&mut timeline, case, called, &states);
         }
         let dropped = called.traffic.dropped.iter().filter_map(|why| {
             if let DropReason::NotReserved(order) = why { Some(order.clone()) } else { None }
         });
-        truth.witnessed = Some(NodeObservation {
+        timeline.witnessed = Some(NodeObservation {
             witnesses: evidence.witness_logs(called.origin, clock::now(), session.watch.valid),
             dropped: dropped.collect(),
         });
-        Ok(truth)
+        Ok(timeline)
     }
 }
 

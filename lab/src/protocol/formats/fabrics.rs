@@ -52,8 +52,8 @@ fn write_events(
     write: EventSink<'_>,
 ) -> Result<(), VerbError> {
     let mut counter = Counter::new(&capture.header);
-    capture.for_each_event(|heard| {
-        match heard {
+    capture.for_each_event(|captured| {
+        match captured {
             CaptureEvent::Event(event) => {
                 if let Some(counter) = &mut counter {
                     counter.take(&event);

@@ -57,12 +57,12 @@ pub(super) fn write_device(args: &ImportSourceArgs) -> Result<ExitKind, VerbErro
 /// Returns the text of `device.toml`.
 fn device_toml(args: &ImportSourceArgs, resources: &RedfishResources, credit: Option<&str>) -> String {
     let quoted = |text: &str| toml::Value::from(text).to_string();
-    let told = args.identity.device();
+    let identity = args.identity.device();
     let own = |given: &str, property: &str| match resources.system_property(property) {
         Some(text) if given == "unknown" => quoted(text),
         _ => quoted(given),
     };
-    let firmware = told.firmware.as_ref();
+    let firmware = identity.firmware.as_ref();
     let firmware = firmware.map_or_else(String::new, |text| format!("firmware   = {}\n", quoted(text)));
     let sources: Vec<String> =
         std::iter::once("a mockup of a Redfish service").chain(credit).map(quoted).collect();
@@ -71,8 +71,8 @@ fn device_toml(args: &ImportSourceArgs, resources: &RedfishResources, credit: Op
          format = \"1.0\"\n\n\
          [device]\nvendor     = {}\nmodel      = {}\n{firmware}agents     = [\"fence_redfish\"]\n\
          provenance = {{ kind = \"imported\", from = [{}] }}\n{}",
-        own(&told.vendor, "Manufacturer"),
-        own(&told.model, "Model"),
+        own(&identity.vendor, "Manufacturer"),
+        own(&identity.model, "Model"),
         sources.join(", "),
         resources.tables(""),
     )

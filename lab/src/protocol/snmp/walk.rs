@@ -62,7 +62,7 @@ impl WalkArgs {
         let login = choose_login(super::logins::read_logins(credentials)?, self.snmp_version)?;
         let walk = WalkSettings { any_order: self.any_order, ..WalkSettings::new(login, self.walk.clone()) };
         let device = address::resolve(device, 161)?;
-        let mut tape = start(&walk.link(), device.port())?;
+        let mut writer = start(&walk.link(), device.port())?;
 
         let runtime = runtime()?;
         let mut signals = runtime.block_on(async { ShutdownSignals::catch() })?;
@@ -73,7 +73,7 @@ impl WalkArgs {
             let mut world = LiveWorld::new(|level, line| tracing::debug!("{}: {line}", level.name()));
             let target = LinkTarget::new(device.ip().to_string(), device.port());
             let mut shown = WalkSpinner::new();
-            let walked = walk::live(&walk, &target, &mut world, &mut tape, &mut |standing| {
+            let walked = walk::live(&walk, &target, &mut world, &mut writer, &mut |standing| {
                 shown.show(&standing);
                 !asked.load(Ordering::Relaxed)
             });

@@ -14,7 +14,7 @@ pub(super) struct RecordedLoad {
     /// The number of nodes that send messages.
     pub(super) nodes: usize,
     /// The messages. In the order of their ids, the senders become the first nodes of the benchmark.
-    said: Vec<RecordedMessage>,
+    schedule: Vec<RecordedMessage>,
 }
 
 impl RecordedLoad {
@@ -24,11 +24,11 @@ impl RecordedLoad {
         let messages = fencelab_recorder::fabric::load_of_events(events);
         read.or_exit(ExitKind::Input)?;
         let nodes: BTreeSet<u32> = messages.iter().map(|message| message.node).collect();
-        let said = messages.iter().filter_map(|message| {
+        let schedule = messages.iter().filter_map(|message| {
             let node = nodes.iter().position(|node| *node == message.node)?;
             Some(RecordedMessage { seconds: message.seconds, node, bytes: message.bytes })
         });
-        let recorded = Self { path: path.to_owned(), nodes: nodes.len(), said: said.collect() };
+        let recorded = Self { path: path.to_owned(), nodes: nodes.len(), schedule: schedule.collect() };
         match recorded.nodes {
             0 => Err(recorded.failure("no message of a cluster is in it, or none in the clear")),
             _ => Ok(recorded),
@@ -41,7 +41,7 @@ impl RecordedLoad {
             let words = format!("{} nodes speak in it, and {count} are there", self.nodes);
             return Err(self.failure(&format!("{words}; give as many with --nodes, or --node for each")));
         }
-        Ok(OfferedLoad::Schedule(self.said))
+        Ok(OfferedLoad::Schedule(self.schedule))
     }
 
     fn failure(&self, words: &str) -> VerbError {

@@ -40,9 +40,13 @@ pub(super) fn run(args: &LabNodeArgs, forgets: bool) -> Result<ExitKind, VerbErr
     }
 
     let sources = LabSources { lab: lab.as_ref().ok(), corpus: &corpus };
-    let say = |words: &str| eprintln!("{}", harmless(words));
+    let notify = |words: &str| eprintln!("{}", harmless(words));
     let results = runs.iter().filter(wanted).map(|run| {
-        if forgets { run.forget(sources, &store, &say) } else { run.restore(sources, &store, true, &say) }
+        if forgets {
+            run.forget(sources, &store, &notify)
+        } else {
+            run.restore(sources, &store, true, &notify)
+        }
     });
     let mut exit = ExitKind::Success;
     let are_all_read = unreadable.is_empty();
@@ -76,12 +80,12 @@ pub(super) fn resume(
     node: &LabNode,
     sources: LabSources<'_>,
     store: &StateStore,
-    say: &dyn Fn(&str),
+    notify: &dyn Fn(&str),
 ) -> Result<(), VerbError> {
     // Reserving the node reports those of its journals that cannot be read.
     let (runs, _) = UnfinishedRun::all(store);
     let mut own = runs.iter().filter(|run| run.concerns(node) && run.node == node.name);
-    Ok(own.try_for_each(|run| run.restore(sources, store, false, say))?)
+    Ok(own.try_for_each(|run| run.restore(sources, store, false, notify))?)
 }
 
 /// Returns the command that starts [`supervise`].

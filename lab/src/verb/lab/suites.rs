@@ -154,16 +154,16 @@ pub(in crate::verb) fn test(args: &TestArgs) -> Result<ExitKind, VerbError> {
     let PreparedTest { lab, node, store, plan, test, finding } = &prepared;
     let access = DeviceAccess::new()?;
     let printer = BackgroundPrinter::start();
-    let say = |words: &str| printer.print(words);
+    let notify = |words: &str| printer.print(words);
     signals::ask_to_stop(plan.stop.clone())?;
     let sources = LabSources { lab: Some(lab), corpus: &args.search.corpus.all()? };
-    restore::resume(node, sources, store, &say)?;
+    restore::resume(node, sources, store, &notify)?;
     let Some(id) = &args.hardware.plan else {
         let words = format!("this plan was not run; to run it, add --plan {}", prepared.show()?);
         return Err(VerbError::new(ExitKind::Refused, words));
     };
     test.redeem(store, id)?;
-    let session = NodeSession::open(node, &access, store, restore::supervisor(), &say)?;
+    let session = NodeSession::open(node, &access, store, restore::supervisor(), &notify)?;
     let outcome = suite_run::start_outcome("test", plan);
     let report = session.run(test, plan, &mut |progress| printer.show(progress));
     let restored = session.restore();

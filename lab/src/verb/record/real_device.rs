@@ -52,13 +52,13 @@ impl RecordedDevice {
         &self,
         args: &RecordArgs,
         link: DeviceLink,
-        tape: RedactingWriter,
+        writer: RedactingWriter,
     ) -> Result<RecordingProxy, VerbError> {
         match self {
             Self::At(address) => {
-                RecordingProxy::start(args.listen, named(&args.device, *address), link, tape)
+                RecordingProxy::start(args.listen, named(&args.device, *address), link, writer)
             }
-            Self::Port(path, _) => RecordingProxy::start_serial(path, link, tape),
+            Self::Port(path, _) => RecordingProxy::start_serial(path, link, writer),
         }
         .or_exit(ExitKind::Network)
     }

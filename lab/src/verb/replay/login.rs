@@ -8,9 +8,9 @@ use fencelab_transcript::{EventKind, MessageBody, Side, TranscriptEvent};
 
 use crate::credentials;
 
-/// Explains why a client made no request, and how to fix that. `said` is its whole dialogue.
-pub(super) fn explain(said: &[TranscriptEvent], place: &str) -> String {
-    if !said
+/// Explains why a client made no request, and how to fix that. `events` is its whole dialogue.
+pub(super) fn explain(events: &[TranscriptEvent], place: &str) -> String {
+    if !events
         .iter()
         .any(|event| matches!(event.kind, EventKind::Say { from: Side::Agent, .. } | EventKind::Open(_)))
     {
@@ -20,7 +20,7 @@ pub(super) fn explain(said: &[TranscriptEvent], place: &str) -> String {
         );
     }
     let lab = credentials::lab();
-    let mut users = said.iter().filter_map(user);
+    let mut users = events.iter().filter_map(user);
     if let Some(user) = users.find(|user| !user.is_empty() && *user != lab.user) {
         return format!("the client logged in as {user}; a replay expects {}", lab.user);
     }

@@ -77,8 +77,8 @@ fn render_dialogue(lines: &[DialogueLine], pen: TermPainter) -> String {
 fn verdicts(trial: &FaultRun) -> Vec<(&'static str, String)> {
     let mut lines = Vec::new();
     let mut not_exercised = Vec::new();
-    for (property, judgement) in &trial.verdicts {
-        match judgement {
+    for (property, result) in &trial.verdicts {
+        match result {
             CheckResult::Held(evidence) => lines.push(("held", format!("{property}: {evidence}"))),
             CheckResult::Broken(breach) => lines.push(("broken", format!("{property}: {}", breach.evidence))),
             CheckResult::NotObserved(ObservationGap::DeviceLied(how)) => {

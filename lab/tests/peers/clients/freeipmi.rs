@@ -29,20 +29,20 @@ fn freeipmi(program: &str, bmc: &EmulatedBmc, interface: &[&str], args: &[&str])
 fn ipmipower_switches() {
     for interface in INTERFACES {
         let bmc = EmulatedBmc::start();
-        let says = |args: &[&str], expected: &str| {
+        let assert_prints = |args: &[&str], expected: &str| {
             let ran = freeipmi("ipmipower", &bmc, interface, args);
-            let said = ran.stdout.trim().rsplit(": ").next().unwrap_or_default().to_owned();
-            assert_eq!((ran.code, said.as_str()), (Some(0), expected), "{interface:?} {args:?}: {ran:?}");
+            let printed = ran.stdout.trim().rsplit(": ").next().unwrap_or_default().to_owned();
+            assert_eq!((ran.code, printed.as_str()), (Some(0), expected), "{interface:?} {args:?}: {ran:?}");
         };
-        says(&["--stat"], "on");
-        says(&["--off"], "ok");
+        assert_prints(&["--stat"], "on");
+        assert_prints(&["--off"], "ok");
         assert!(!bmc.is_on());
-        says(&["--stat"], "off");
-        says(&["--on"], "ok");
+        assert_prints(&["--stat"], "off");
+        assert_prints(&["--on"], "ok");
         assert!(bmc.is_on());
-        says(&["--pulse"], "ok");
-        says(&["--reset"], "ok");
-        says(&["--cycle"], "ok");
+        assert_prints(&["--pulse"], "ok");
+        assert_prints(&["--reset"], "ok");
+        assert_prints(&["--cycle"], "ok");
         assert!(bmc.history().starts_with("101"), "{interface:?}");
     }
 }

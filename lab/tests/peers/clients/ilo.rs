@@ -31,10 +31,10 @@ fn run_under(verb: &mut Command, agent: &[&str], password: &str, action: &str) -
     run(verb.args([format!("--action={action}"), format!("--password-script=printf %s {password}")]))
 }
 
-fn record(ilo: &EmulatedPdu, tape: &Path, agent: &[&str], action: &str) {
+fn record(ilo: &EmulatedPdu, recording: &Path, agent: &[&str], action: &str) {
     let mut record = Command::new(FENCELAB);
     let device = format!("{}:{}", ilo.host(), ilo.port());
-    record.args(["record", "--link", "ribcl", "--device", &device, "--force", "-o"]).arg(tape);
+    record.args(["record", "--link", "ribcl", "--device", &device, "--force", "-o"]).arg(recording);
     let ran = run_under(&mut record, agent, PASSWORD, action);
     assert_eq!(ran.code, Some(0), "{action} of {agent:?}: {ran:?}");
 }
@@ -43,12 +43,12 @@ fn record(ilo: &EmulatedPdu, tape: &Path, agent: &[&str], action: &str) {
 fn what_is_recorded_replays_with_another_password() {
     let folder = tempfile::tempdir().unwrap();
     let ilo = start(folder.path(), "");
-    let tape = folder.path().join("tape.jsonl");
+    let recording = folder.path().join("tape.jsonl");
     for (agent, action) in [(&[THEIRS][..], "off"), (&[our_agents().to_str().unwrap(), "fence_ilo2"], "on")] {
-        record(&ilo, &tape, agent, action);
-        let text = std::fs::read_to_string(&tape).unwrap();
+        record(&ilo, &recording, agent, action);
+        let text = std::fs::read_to_string(&recording).unwrap();
         assert!(text.contains("HOST_POWER") && !text.contains(PASSWORD), "{text}");
-        let ran = run_under(Command::new(FENCELAB).arg("replay").arg(&tape), agent, "fencelab", action);
+        let ran = run_under(Command::new(FENCELAB).arg("replay").arg(&recording), agent, "fencelab", action);
         assert_eq!(ran.code, Some(0), "{action} of {agent:?}: {ran:?}");
     }
     assert_eq!(ilo.changes("system"), "01");

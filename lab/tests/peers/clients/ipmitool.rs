@@ -17,21 +17,21 @@ pub(crate) fn ipmitool(bmc: &EmulatedBmc, interface: &[&str], args: &[&str]) -> 
 /// Switches off and on, and checks both the reported and the true states.
 fn switches(interface: &[&str]) {
     let bmc = EmulatedBmc::start();
-    let says = |args: &[&str], expected: &str| {
+    let assert_prints = |args: &[&str], expected: &str| {
         let ran = ipmitool(&bmc, interface, args);
         assert_eq!((ran.code, ran.stdout.trim()), (Some(0), expected), "{interface:?} {args:?}: {ran:?}");
     };
-    says(&["chassis", "power", "status"], "Chassis Power is on");
-    says(&["chassis", "power", "off"], "Chassis Power Control: Down/Off");
+    assert_prints(&["chassis", "power", "status"], "Chassis Power is on");
+    assert_prints(&["chassis", "power", "off"], "Chassis Power Control: Down/Off");
     assert!(!bmc.is_on());
-    says(&["chassis", "power", "status"], "Chassis Power is off");
-    says(&["chassis", "power", "on"], "Chassis Power Control: Up/On");
+    assert_prints(&["chassis", "power", "status"], "Chassis Power is off");
+    assert_prints(&["chassis", "power", "on"], "Chassis Power Control: Up/On");
     assert!(bmc.is_on());
-    says(&["chassis", "power", "diag"], "Chassis Power Control: Diag");
-    says(&["chassis", "power", "reset"], "Chassis Power Control: Reset");
+    assert_prints(&["chassis", "power", "diag"], "Chassis Power Control: Diag");
+    assert_prints(&["chassis", "power", "reset"], "Chassis Power Control: Reset");
     assert!(bmc.is_on());
     assert_eq!(bmc.history(), "101", "{interface:?}");
-    says(&["chassis", "power", "cycle"], "Chassis Power Control: Cycle");
+    assert_prints(&["chassis", "power", "cycle"], "Chassis Power Control: Cycle");
 }
 
 #[test]

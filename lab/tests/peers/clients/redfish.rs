@@ -35,19 +35,21 @@ fn what_is_recorded_replays_with_another_login() {
     };
     for program in [PathBuf::from(THEIRS), our_agent(folder.path(), "fence_redfish")] {
         for action in ["off", "status", "on"] {
-            let tape = folder.path().join("tape.jsonl");
+            let recording = folder.path().join("tape.jsonl");
             let device = emulator.address().to_string();
             // The recorder is not given the password, and must still mask it.
             let mut record = Command::new(fencelab);
-            record.args(["record", "--link", "redfish", "--device", &device, "--force", "-o"]).arg(&tape);
+            record
+                .args(["record", "--link", "redfish", "--device", &device, "--force", "-o"])
+                .arg(&recording);
             let ran = run(record.args(agent(&program, SECRET, action)));
             assert_eq!(ran.code, Some(0), "{ran:?}");
-            let text = std::fs::read_to_string(&tape).unwrap();
+            let text = std::fs::read_to_string(&recording).unwrap();
             let login = data_encoding::BASE64.encode(format!("lab:{SECRET}").as_bytes());
             assert!(text.contains("Basic ********") && !text.contains(SECRET) && !text.contains(&login));
             let replay = |password: &str| {
                 let mut replay = Command::new(fencelab);
-                run(replay.arg("replay").arg(&tape).args(agent(&program, password, action)))
+                run(replay.arg("replay").arg(&recording).args(agent(&program, password, action)))
             };
             let same = replay("fencelab");
             assert_eq!(same.code, Some(0), "{action} of {}: {same:?}", program.display());
@@ -139,15 +141,15 @@ fn what_is_recorded_becomes_a_device() {
     let mut learn = Command::new(fencelab);
     learn.arg("learn");
     for action in ["off", "on"] {
-        let tape = folder.path().join(format!("{action}.jsonl"));
+        let recording = folder.path().join(format!("{action}.jsonl"));
         let mut record = Command::new(fencelab);
-        record.args(["record", "--link", "redfish", "--device", &device, "-o"]).arg(&tape).arg("--");
+        record.args(["record", "--link", "redfish", "--device", &device, "-o"]).arg(&recording).arg("--");
         record
             .args([THEIRS, "--ip={host}", "--ipport={port}", "--ssl-insecure", "--username=lab"])
             .args(LONG_TIMEOUTS);
         record.args([format!("--action={action}"), format!("--password-script=printf %s {PASSWORD}")]);
         assert_eq!(run(&mut record).code, Some(0));
-        learn.arg(tape);
+        learn.arg(recording);
     }
     let learned = run(learn.arg("-o").arg(folder.path().join("my/ilo")));
     assert_eq!(learned.code, Some(0), "{learned:?}");

@@ -22,13 +22,13 @@ fn is_learnt(id: &str, agent: &str, plugs: [&str; 2]) {
     let mut learn = fencelab();
     learn.args(["learn", "-o", "my/device"]).current_dir(&folder);
     for (plug, action) in plugs.into_iter().flat_map(|plug| [(plug, "off"), (plug, "on")]) {
-        let tape = format!("{plug}-{action}.jsonl");
+        let recording = format!("{plug}-{action}.jsonl");
         let device = format!("{}:{}", real.host(), real.port());
         let mut record = fencelab();
-        record.args(["record", "--link", "https", "--device", &device, "-o", &tape, "--", &agent]);
+        record.args(["record", "--link", "https", "--device", &device, "-o", &recording, "--", &agent]);
         let ran = run(record.args(args("{host}", "{port}", plug, action)).current_dir(&folder));
         assert_eq!(ran.code, Some(0), "{ran:?}");
-        learn.arg(tape);
+        learn.arg(recording);
     }
     let ran = run(&mut learn);
     assert_eq!(ran.code, Some(0), "{ran:?}");

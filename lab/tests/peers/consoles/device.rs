@@ -97,11 +97,13 @@ pub(crate) struct ProxyRecording {
 
 impl ProxyRecording {
     pub(crate) fn start(device: SocketAddr, link: DeviceLink) -> Self {
-        Self::with_proxy(link, |link, tape| RecordingProxy::start(anywhere(), device, link, tape).unwrap())
+        Self::with_proxy(link, |link, writer| {
+            RecordingProxy::start(anywhere(), device, link, writer).unwrap()
+        })
     }
 
     pub(crate) fn at_port(port: &Path, link: DeviceLink) -> Self {
-        Self::with_proxy(link, |link, tape| RecordingProxy::start_serial(port, link, tape).unwrap())
+        Self::with_proxy(link, |link, writer| RecordingProxy::start_serial(port, link, writer).unwrap())
     }
 
     fn with_proxy(
@@ -114,9 +116,9 @@ impl ProxyRecording {
             captured,
             ..TranscriptHeader::new(DeviceIdentity::new("test", "console"), link.info(None))
         };
-        let tape =
+        let writer =
             RedactingWriter::create(&folder.path().join("t.jsonl"), header, link.secrets().clone()).unwrap();
-        let proxy = proxy(link.clone(), tape);
+        let proxy = proxy(link.clone(), writer);
         Self { proxy, folder, link }
     }
 

@@ -20,13 +20,13 @@ fn agent(host: &str, port: &str, action: &str, script: &Path) -> Vec<String> {
 }
 
 #[test]
-fn a_console_is_replayed_and_another_action_is_told_by_its_line() {
+fn a_console_is_replayed_and_another_action_is_reported_by_its_line() {
     let folder = tempfile::tempdir().unwrap();
     let script = script(folder.path(), "fencelab");
-    let tape = folder.path().join("status.jsonl");
+    let recording = folder.path().join("status.jsonl");
     let mut emulate = fencelab();
     emulate.args(["emulate", "apc/rpdu-cli", "--port", "0", "--corpus"]);
-    emulate.arg(workspace().join("transcripts/corpus")).arg("--record").arg(&tape);
+    emulate.arg(workspace().join("transcripts/corpus")).arg("--record").arg(&recording);
     let mut emulation = ServingProgram::start(&mut emulate);
     let face = emulation.ready();
     let words = agent("127.0.0.1", &face["port"].to_string(), "status", &script);
@@ -37,7 +37,7 @@ fn a_console_is_replayed_and_another_action_is_told_by_its_line() {
 
     let replay = |action: &str, timeouts: &[&str]| {
         let words = agent("{host}", "{port}", action, &script);
-        run(fencelab().arg("replay").arg(&tape).arg("--").args(words).args(timeouts))
+        run(fencelab().arg("replay").arg(&recording).arg("--").args(words).args(timeouts))
     };
     let same = replay("status", &LONG_TIMEOUTS);
     assert_eq!(same.status.code(), Some(0), "{}", all_output(&same));
@@ -46,5 +46,5 @@ fn a_console_is_replayed_and_another_action_is_told_by_its_line() {
     let text = all_output(&other);
     assert_eq!(other.status.code(), Some(1), "{text}");
     let line = text.lines().find(|line| line.contains("said `olOff 3`")).unwrap_or_else(|| panic!("{text}"));
-    assert!(line.starts_with(&format!("{}:", tape.display())) && !text.contains("fencelab\n"), "{line}");
+    assert!(line.starts_with(&format!("{}:", recording.display())) && !text.contains("fencelab\n"), "{line}");
 }

@@ -143,9 +143,9 @@ fn a_device_of_any_age_finds_common_ground_with_a_client_of_any_age() {
                     child.wait_with_output()
                 })
                 .unwrap_or_else(|error| panic!("ssh: {error}; install openssh-client"));
-            let told = String::from_utf8_lossy(&ran.stderr);
-            assert_eq!(ran.status.code(), Some(7), "{lines}: {told}\n{}", sshd.log());
-            assert_eq!((ran.stdout.len(), told.ends_with("no\n")), (300_000, true), "{told}");
+            let stderr = String::from_utf8_lossy(&ran.stderr);
+            assert_eq!(ran.status.code(), Some(7), "{lines}: {stderr}\n{}", sshd.log());
+            assert_eq!((ran.stdout.len(), stderr.ends_with("no\n")), (300_000, true), "{stderr}");
         }
         recording.proxy.settle();
         let transcript = recording.finish(&[]);

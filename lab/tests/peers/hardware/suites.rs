@@ -17,16 +17,16 @@ fn the_agent_that_switches_one_of_two_feeds_is_found_in_emulation_and_confirmed_
     let report: Value = serde_json::from_str(&rack.read("emulated.json")).unwrap();
     let finding =
         format!("--finding {} --report emulated.json", report["findings"][0]["id"].as_str().unwrap());
-    let told = rack.expect(
+    let output = rack.expect(
         &rack.plan(&format!("node1 --agent fence_apc_snmp {finding} --json real.json")),
         1,
         "is confirmed on node1",
     );
     assert!(
-        told.contains("heartbeat: on")
-            && told.contains("plug 11 was on all the time")
-            && !told.contains("but plug 3 is on"),
-        "{told}"
+        output.contains("heartbeat: on")
+            && output.contains("plug 11 was on all the time")
+            && !output.contains("but plug 3 is on"),
+        "{output}"
     );
     assert_eq!(moves(&rack.devices), ["3 off", "3 on"]);
     rack.expect("merge real.json --html real.html", 1, "");

@@ -119,10 +119,10 @@ fn a_command_waits_for_the_supervisor() {
     run.kill().unwrap();
     run.wait().unwrap();
     let mut restore = rack.spawn("lab restore");
-    let mut said = BufReader::new(restore.stderr.take().unwrap()).lines();
-    assert!(said.next().unwrap().unwrap().contains("Waiting for the supervisor"));
+    let mut messages = BufReader::new(restore.stderr.take().unwrap()).lines();
+    assert!(messages.next().unwrap().unwrap().contains("Waiting for the supervisor"));
     held.deliver();
-    assert!(said.any(|line| line.unwrap().contains("was restored in the meantime")));
+    assert!(messages.any(|line| line.unwrap().contains("was restored in the meantime")));
     assert!(restore.wait().unwrap().success());
     assert_eq!(rack.states(), "on on on on");
 }
@@ -226,8 +226,8 @@ fn restoring_tries_again_while_a_device_does_not_answer_as_it_should() {
     kill(Pid::from_raw(run.id().cast_signed()), Signal::SIGINT).unwrap();
     rack.wire.replug(other.address());
     held.deliver();
-    let mut said = BufReader::new(run.stderr.take().unwrap()).lines();
-    assert!(said.any(|line| line.unwrap().contains("Trying again")));
+    let mut messages = BufReader::new(run.stderr.take().unwrap()).lines();
+    assert!(messages.any(|line| line.unwrap().contains("Trying again")));
     rack.wire.replug(rack.devices.address());
     run.wait_with_output().unwrap();
     assert_eq!(rack.states(), "on on on on");
@@ -256,8 +256,8 @@ fn the_journal_restores_on_a_full_disk() {
     let mut restore = Command::new("sh");
     restore.args(["-c", "trap '' XFSZ; ulimit -f 0; exec \"$0\" lab restore --state state", FENCELAB]);
     let output = restore.current_dir(rack.path("")).output().unwrap();
-    let said = String::from_utf8(output.stderr).unwrap();
-    assert!(said.contains("node1 is restored, but stays reserved"), "{said}");
+    let messages = String::from_utf8(output.stderr).unwrap();
+    assert!(messages.contains("node1 is restored, but stays reserved"), "{messages}");
     assert_eq!(rack.states(), "on on on on");
 }
 

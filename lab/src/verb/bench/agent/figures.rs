@@ -31,7 +31,7 @@ pub(super) struct BenchFigure {
 }
 
 /// The time at which the agent reported success.
-pub(super) const SAID: BenchFigure =
+pub(super) const ANSWER_TIME: BenchFigure =
     BenchFigure { name: "said", kind: FigureKind::Time, of: |lap| Some(lap.said) };
 
 /// All figures, in the order in which they are compared.
@@ -40,7 +40,7 @@ pub(super) const FIGURES: [BenchFigure; 8] = [
     BenchFigure { name: "unanswered", kind: FigureKind::Count, of: |lap| Some(lap.unanswered.into()) },
     BenchFigure { name: "attempts", kind: FigureKind::Count, of: |lap| Some(lap.attempts.into()) },
     BenchFigure { name: "truly off", kind: FigureKind::Time, of: |lap| lap.truly_off },
-    SAID,
+    ANSWER_TIME,
     BenchFigure { name: "margin", kind: FigureKind::Shown, of: |lap| Some(lap.said - lap.truly_off?) },
     BenchFigure { name: "node back", kind: FigureKind::Time, of: |lap| lap.node_back },
     BenchFigure { name: "processor", kind: FigureKind::Shown, of: |lap| lap.processor },
@@ -159,8 +159,9 @@ mod tests {
 
     #[test]
     fn equal_agents_are_equal_and_a_tenth_more_is_found_in_19_of_20_runs() {
-        let has_one =
-            |seed: &u64| row(*seed, 1.0).ratio(&SAID).is_some_and(|it| (it.low..=it.high).contains(&1.0));
+        let has_one = |seed: &u64| {
+            row(*seed, 1.0).ratio(&ANSWER_TIME).is_some_and(|it| (it.low..=it.high).contains(&1.0))
+        };
         assert!((0..20).filter(has_one).count() >= 19);
         assert!((0..20).filter(|seed| !row(*seed, 1.1).regressions().is_empty()).count() >= 19);
         assert!(row(0, 1.03).regressions().is_empty() && row(0, 0.5).regressions().is_empty());

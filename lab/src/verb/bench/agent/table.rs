@@ -1,6 +1,8 @@
 //! Renders the figures of `bench agent` for a terminal.
 
-use super::figures::{BenchFigure, BenchRow, FIGURES, FigureKind, ROUNDS_MIN, RunSeries, SAID, TimingFile};
+use super::figures::{
+    ANSWER_TIME, BenchFigure, BenchRow, FIGURES, FigureKind, ROUNDS_MIN, RunSeries, TimingFile,
+};
 use crate::terminal::{self, harmless};
 use crate::text_table::TextTable;
 
@@ -58,7 +60,7 @@ fn labelled_values(row: &BenchRow) -> Vec<(String, [String; FIGURES.len()])> {
     let values = |series: &RunSeries| FIGURES.map(|figure| value(series, &figure));
     let mut all = vec![(harmless(row.series.name()), values(&row.series))];
     all.extend(row.against.iter().map(|old| (format!("against {}", harmless(old.name())), values(old))));
-    if row.ratio(&SAID).is_some() {
+    if row.ratio(&ANSWER_TIME).is_some() {
         let ratio =
             |figure| row.ratio(&figure).map(|it| format!("{:.3}\n{:.3}-{:.3}", it.ratio, it.low, it.high));
         all.push((
@@ -95,7 +97,9 @@ fn notes(row: &BenchRow, compares: bool) -> Vec<(&'static str, String)> {
         _ if !compares || !row.series.is_complete() => None,
         None => Some("there is nothing to compare it with".to_owned()),
         Some(RunSeries { agent, failure: Some(why), .. }) => Some(format!("{agent}: {why}")),
-        Some(_) => row.ratio(&SAID).is_none().then(|| format!("times need at least {ROUNDS_MIN} rounds")),
+        Some(_) => {
+            row.ratio(&ANSWER_TIME).is_none().then(|| format!("times need at least {ROUNDS_MIN} rounds"))
+        }
     };
     notes.extend(why.map(|why| ("not compared", why)));
     notes
