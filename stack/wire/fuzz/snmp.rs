@@ -89,9 +89,9 @@ pub(crate) fn take(input: &[u8]) {
             }
         }
         let seen = tap.observe(direction, datagram);
-        let said =
+        let message_count =
             seen.iter().filter(|seen| matches!(seen, TapEvent::Say { .. } | TapEvent::Opaque { .. })).count();
-        assert_eq!(said, 1, "nothing is lost, nothing is told twice");
+        assert_eq!(message_count, 1, "nothing is lost, nothing is told twice");
         for seen in seen {
             if let TapEvent::Say { value, .. } = seen {
                 assert!(!describe(&value).starts_with("not "), "the listener's own words are read back");

@@ -9,7 +9,7 @@ use fencelab_wire::serial::Line;
 use fencelab_wire::tap::Direction;
 use fencelab_wire::telnet::describe::{TelnetPiece, pieces};
 use fencelab_wire::telnet::port_server::PortServerOutput;
-use fencelab_wire::telnet::{ComPort, Config, PortServer, Received, Telnet, TelnetOption};
+use fencelab_wire::telnet::{ComPort, Config, PortServer, ReceivedData, Telnet, TelnetOption};
 use input::dialogue;
 
 /// Returns the settings of the device under test. It also requests the terminal type and accepts COM-PORT.
@@ -42,7 +42,7 @@ fn serve(pieces: &[&[u8]]) {
 /// One end of a connection, with its input and results so far.
 struct FuzzedEnd {
     telnet: Telnet,
-    all: Received,
+    all: ReceivedData,
     input: Vec<u8>,
 }
 
@@ -50,11 +50,11 @@ impl FuzzedEnd {
     fn new(config: Config) -> Self {
         let mut telnet = Telnet::new(config);
         telnet.open();
-        Self { telnet, all: Received::default(), input: Vec::new() }
+        Self { telnet, all: ReceivedData::default(), input: Vec::new() }
     }
 
     fn receive(&mut self, bytes: &[u8]) {
-        let Received { data, reply, signals, told } = self.telnet.receive(bytes);
+        let ReceivedData { data, reply, signals, told } = self.telnet.receive(bytes);
         self.input.extend(bytes);
         self.all.data.extend(data);
         self.all.reply.extend(reply);
@@ -86,8 +86,8 @@ pub(crate) fn take(input: &[u8]) {
     serve(&to_server.map(|(_, bytes)| bytes).collect::<Vec<_>>());
     for end in [&device, &client] {
         for (_, inside) in &end.all.told {
-            let said = ComPort::parse(inside);
-            assert!(said.is_none_or(|(from_server, said)| said.emit(from_server) == *inside));
+            let parsed = ComPort::parse(inside);
+            assert!(parsed.is_none_or(|(from_server, parsed)| parsed.emit(from_server) == *inside));
         }
         let pieces = pieces(&end.input);
         assert_eq!(pieces.iter().flat_map(TelnetPiece::emit).collect::<Vec<u8>>(), end.input);

@@ -9,7 +9,7 @@ use fencelab_transcript::scan::Secret;
 use fencelab_transcript::turns::TurnBuilder;
 use fencelab_transcript::{EventKind, Side, TranscriptEvent};
 use fencelab_wire::http;
-use fencelab_wire::telnet::Listener;
+use fencelab_wire::telnet::TelnetObserver;
 
 use crate::device::DeviceOutput;
 use crate::face::ReportedPower;
@@ -33,7 +33,7 @@ pub(super) struct StreamRecorder {
 struct RecordedStream {
     turns: TurnBuilder,
     /// Separates telnet's negotiation from the text, if the connection has any.
-    telnet: Option<Listener>,
+    telnet: Option<TelnetObserver>,
     /// The plug states that the device reports in its current turn, and when it last reported one.
     reported: Vec<ReportedPower>,
     reported_at: Duration,
@@ -50,7 +50,7 @@ impl StreamRecorder {
         self.next = self.next.saturating_add(1);
         let turns = TurnBuilder::new(number, self.redactor.clone());
         let turns = if self.http { turns.with_messages(http::unpack_contents) } else { turns };
-        let telnet = self.telnet.then(Listener::default);
+        let telnet = self.telnet.then(TelnetObserver::default);
         let stream = RecordedStream { turns, telnet, reported: Vec::new(), reported_at: Duration::ZERO };
         self.open.insert(peer, stream);
         number

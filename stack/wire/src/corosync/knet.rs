@@ -257,7 +257,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_cut_says_what_is_missing() {
+    fn truncated_input_reports_what_is_missing() {
         let words = |bytes: &[u8]| Knet::parse(bytes).unwrap_err().to_string();
         assert_eq!(words(&[1, 0x81, 0]), "knet header: 4 bytes are needed, 3 are there");
         assert_eq!(words(&[1, 0, 0, 1, 0, 0, 0]), "knet data: 8 bytes are needed, 7 are there");

@@ -192,7 +192,7 @@ mod tests {
     }
 
     #[test]
-    fn the_magic_number_tells_the_order_of_bytes() {
+    fn the_magic_number_determines_the_byte_order() {
         let little = Totem::parse(&unhex(JOIN).unwrap()).unwrap();
         let big = Totem { order: ByteOrder::Big, ..little.clone() }.emit();
         assert_eq!(big[..2], [0xc0, 0x70]);
@@ -200,7 +200,7 @@ mod tests {
     }
 
     #[test]
-    fn a_list_longer_than_the_message_is_told() {
+    fn a_list_longer_than_the_message_is_reported() {
         let mut bytes = unhex(JOIN).unwrap();
         bytes[17] = 200;
         let error = Totem::parse(&bytes).unwrap_err();

@@ -97,11 +97,11 @@ impl Request {
 
 /// Returns whether the connection ends after the response (RFC 9112, 9.3).
 fn is_last(minor: u8, headers: &Headers) -> bool {
-    let says = |word: &str| {
+    let has_option = |word: &str| {
         let mut words = headers.all("connection").flat_map(|value| value.split(','));
-        words.any(|said| said.trim().eq_ignore_ascii_case(word))
+        words.any(|option| option.trim().eq_ignore_ascii_case(word))
     };
-    says("close") || (minor == 0 && !says("keep-alive"))
+    has_option("close") || (minor == 0 && !has_option("keep-alive"))
 }
 
 /// An HTTP response.

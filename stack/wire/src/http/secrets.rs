@@ -59,9 +59,9 @@ pub fn comparable_form(content: &[u8]) -> Vec<u8> {
 /// Returns the bytes of one side of a connection with compressed content unpacked. Content that cannot be
 /// unpacked stays as it is.
 #[must_use]
-pub fn unpack_contents(said: &[u8]) -> Vec<u8> {
-    let (messages, rest) = split(said);
-    let mut plain = Vec::with_capacity(said.len());
+pub fn unpack_contents(stream: &[u8]) -> Vec<u8> {
+    let (messages, rest) = split(stream);
+    let mut plain = Vec::with_capacity(stream.len());
     for message in &messages {
         match unpacked_content(message, UNPACKED_LIMIT.saturating_sub(plain.len())) {
             Some(content) => plain.extend(message.with_plain_content(&content)),
@@ -84,7 +84,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn another_login_says_the_same() {
+    fn another_login_gives_the_same_result() {
         assert_eq!(
             comparable_form(b"username=a&password=b&x=1"),
             comparable_form(b"username=lab&password=long&x=1")

@@ -137,7 +137,7 @@ pub struct SessionKeys {
 /// Shows nothing of the keys.
 impl fmt::Debug for SessionKeys {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("Keys(***)")
+        f.write_str("SessionKeys(***)")
     }
 }
 

@@ -55,9 +55,9 @@ pub fn describe_message(message: &LanMessage) -> String {
 pub fn describe_request(request: &Request) -> String {
     let netfn = request.netfn.request().0;
     let number = request.command;
-    let told = command::describe_request_data(netfn, number, &request.data);
-    let text = match told {
-        Some(told) => description_text(told, &request.data),
+    let description = command::describe_request_data(netfn, number, &request.data);
+    let text = match description {
+        Some(description) => description_text(description, &request.data),
         None => session_request(netfn, number, &request.data),
     };
     if text.is_empty() { request.name().into_owned() } else { format!("{}: {text}", request.name()) }
@@ -74,15 +74,15 @@ pub fn describe_response(response: &Response) -> String {
         return format!("{name} → error 0x{:02x}: {meaning}", response.completion.0);
     }
     let text = match command::describe_answer_data(netfn, number, &response.data) {
-        Some(told) => description_text(told, &response.data),
+        Some(description) => description_text(description, &response.data),
         None => session_answer(netfn, number, &response.data),
     };
     format!("{name} → {}", if text.is_empty() { "done" } else { &text })
 }
 
-fn description_text(told: Result<PayloadDescription, MalformedPayload>, data: &[u8]) -> String {
-    match told {
-        Ok(told) => told.text,
+fn description_text(description: Result<PayloadDescription, MalformedPayload>, data: &[u8]) -> String {
+    match description {
+        Ok(description) => description.text,
         Err(_) if data.is_empty() => "no data".to_owned(),
         Err(error) => format!("{} ({error})", hex(data)),
     }
@@ -213,7 +213,7 @@ mod tests {
 
     #[test]
     fn messages_read_as_a_person_would_say_them() {
-        for (value, said) in [
+        for (value, expected) in [
             (json!({"netfn": 0, "cmd": 1, "seq": 3, "data": ""}), "Get Chassis Status"),
             (
                 json!({"netfn": 1, "cmd": 1, "seq": 3, "cc": 0, "data": "210100"}),
@@ -251,18 +251,18 @@ mod tests {
                 "Get Chassis Status → 01 (Status: 1 bytes are too few, 2 are needed)",
             ),
         ] {
-            assert_eq!(describe("ipmi", &value), said);
+            assert_eq!(describe("ipmi", &value), expected);
         }
     }
 
     #[test]
-    fn passwords_are_not_said() {
+    fn passwords_are_not_shown() {
         let set = json!({"netfn": 6, "cmd": 0x47, "seq": 1, "data": "0202736563726574"});
         assert_eq!(describe("ipmi", &set), "Set User Password: not shown");
     }
 
     #[test]
-    fn whatever_is_not_understood_is_said_to_be_so() {
+    fn whatever_is_not_understood_is_described_as_such() {
         assert!(describe("ipmi", &json!({"netfn": 0})).starts_with("not an ipmi message: "));
         assert_eq!(
             describe("rmcp+", &json!({"payload": "rakp-2", "data": "0012"})),

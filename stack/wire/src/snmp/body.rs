@@ -168,9 +168,9 @@ mod tests {
     }
 
     #[test]
-    fn a_wrong_object_is_told_where_and_what() {
+    fn a_wrong_object_is_reported_with_place_and_reason() {
         let error = |text: &str| from_json(&serde_json::from_str(text).unwrap()).unwrap_err().to_string();
-        for (text, said) in [
+        for (text, expected) in [
             ("5", "`snmp` is an object"),
             (r#"{"id":7,"vars":[]}"#, "`pdu` is missing"),
             (r#"{"pdu":"put","id":7,"vars":[]}"#, "`pdu` is \"put\""),
@@ -190,7 +190,7 @@ mod tests {
             (r#"{"pdu":"get","id":7,"vars":[["1.3","integer",5,6]]}"#, "`vars[0]` has 4 elements"),
         ] {
             let error = error(text);
-            assert!(error.starts_with(said), "{text}\n{error}");
+            assert!(error.starts_with(expected), "{text}\n{error}");
         }
     }
 

@@ -9,9 +9,9 @@ use crate::hex::hex;
 #[must_use]
 pub fn describe(value: &Json) -> String {
     match body::from_json(value) {
-        Ok((said, context)) if context.is_empty() => describe_body(&said),
-        Ok((said, context)) => {
-            format!("{}, in context {:?}", describe_body(&said), String::from_utf8_lossy(&context))
+        Ok((body, context)) if context.is_empty() => describe_body(&body),
+        Ok((body, context)) => {
+            format!("{}, in context {:?}", describe_body(&body), String::from_utf8_lossy(&context))
         }
         Err(error) => format!("not an snmp message: {error}"),
     }
@@ -63,8 +63,9 @@ fn describe_trap(trap: &TrapV1) -> String {
         Some(generic) => (*generic).to_owned(),
         None => format!("{} {}", name::display(&trap.enterprise), trap.specific),
     };
-    let told = if trap.bindings.is_empty() { String::new() } else { format!(": {}", values(&trap.bindings)) };
-    format!("trap {kind} of {a}.{b}.{c}.{d}{told}")
+    let bindings_text =
+        if trap.bindings.is_empty() { String::new() } else { format!(": {}", values(&trap.bindings)) };
+    format!("trap {kind} of {a}.{b}.{c}.{d}{bindings_text}")
 }
 
 fn objects(bindings: &[Binding]) -> String {
@@ -81,11 +82,11 @@ fn values(bindings: &[Binding]) -> String {
 }
 
 fn list(bindings: &[Binding], one: impl Fn(&Binding) -> String) -> String {
-    let mut told: Vec<String> = bindings.iter().take(BINDINGS_MAX).map(one).collect();
+    let mut texts: Vec<String> = bindings.iter().take(BINDINGS_MAX).map(one).collect();
     if bindings.len() > BINDINGS_MAX {
-        told.push(format!("{} more", bindings.len() - BINDINGS_MAX));
+        texts.push(format!("{} more", bindings.len() - BINDINGS_MAX));
     }
-    told.join(", ")
+    texts.join(", ")
 }
 
 /// Describes a value: `2`, `"Outlet 3"`, `sysDescr.0`, `no such object`.
@@ -134,7 +135,7 @@ mod tests {
     fn one_line_each() {
         let oid = "1.3.6.1.2.1.1.3.0";
         let many: Vec<_> = (1..=6).map(|port| json!([format!("1.3.6.1.2.1.2.2.1.7.{port}")])).collect();
-        for (said, told) in [
+        for (body, expected) in [
             (json!({"pdu": "get", "id": 1, "vars": [[oid]]}), "get sysUpTime.0"),
             (json!({"pdu": "get", "id": 1, "vars": []}), "get: nothing"),
             (
@@ -169,7 +170,7 @@ mod tests {
             ),
             (json!({"pdu": "get"}), "not an snmp message: `id` is missing"),
         ] {
-            assert_eq!(describe(&said), told);
+            assert_eq!(describe(&body), expected);
         }
     }
 }

@@ -79,8 +79,8 @@ pub fn snmpwalk(bytes: &[u8]) -> ParsedWalk {
 /// Parses a walk in either format.
 #[must_use]
 pub fn read(bytes: &[u8]) -> ParsedWalk {
-    let telling = |line: &[u8]| !line.trim_ascii().is_empty() && !line.starts_with(b"#");
-    match lines(bytes).map(|(_, line)| line).find(|line| telling(line)) {
+    let has_content = |line: &[u8]| !line.trim_ascii().is_empty() && !line.starts_with(b"#");
+    match lines(bytes).map(|(_, line)| line).find(|line| has_content(line)) {
         Some(first) if snmprec::is_record(first) => snmprec(bytes),
         _ => snmpwalk(bytes),
     }

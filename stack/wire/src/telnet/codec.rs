@@ -9,7 +9,7 @@ use super::{Config, OptionSide, TelnetOption, TelnetSignal, subnegotiation};
 
 /// One end of a telnet connection, without I/O.
 ///
-/// The bytes from [`open`](Self::open), [`Received::reply`] and [`ask`](Self::ask) must reach the peer before
+/// The bytes from [`open`](Self::open), [`ReceivedData::reply`] and [`ask`](Self::ask) must reach the peer before
 /// any later result of [`send`](Self::send), because the encoding depends on the agreed options.
 #[derive(Clone, Debug)]
 pub struct Telnet {
@@ -30,7 +30,7 @@ pub struct Telnet {
 
 /// The data, replies and signals that result from received bytes.
 #[derive(Clone, Debug, Default, Eq, PartialEq)]
-pub struct Received {
+pub struct ReceivedData {
     /// The peer's data. IAC IAC has become one byte, and CR NUL has become CR except in BINARY.
     pub data: Vec<u8>,
     /// The bytes that must be sent to the peer, often none.
@@ -93,8 +93,8 @@ impl Telnet {
     }
 
     /// Handles received bytes, however they are split.
-    pub fn receive(&mut self, bytes: &[u8]) -> Received {
-        let mut received = Received::default();
+    pub fn receive(&mut self, bytes: &[u8]) -> ReceivedData {
+        let mut received = ReceivedData::default();
         for &byte in bytes {
             let step = self.scan.step(byte);
             if step.broken {
@@ -203,13 +203,13 @@ impl Telnet {
     ) {
         let mut standing = self.option_status(opt, side);
         let before = is_on(standing.state, side);
-        let say = by(&mut standing);
+        let to_send = by(&mut standing);
         let after = is_on(standing.state, side);
         match side {
             OptionSide::Ours => self.ours.insert(opt, standing),
             OptionSide::Theirs => self.theirs.insert(opt, standing),
         };
-        if let Some(on) = say {
+        if let Some(on) = to_send {
             let verb = match (side, on) {
                 (OptionSide::Ours, true) => NegotiationVerb::Will,
                 (OptionSide::Ours, false) => NegotiationVerb::Wont,
@@ -249,7 +249,7 @@ impl Telnet {
         }
     }
 
-    fn command(&self, byte: u8, received: &mut Received) {
+    fn command(&self, byte: u8, received: &mut ReceivedData) {
         let signal = TelnetSignal::from(byte);
         received.signals.push(signal);
         if let (TelnetSignal::AreYouThere, Some(text)) = (signal, &self.config.answers_ayt) {
@@ -267,11 +267,11 @@ impl Telnet {
         let agrees = self.agrees(opt, side);
         self.change(opt, side, reply, |standing| {
             let was_off = standing.state == NegotiationState::No;
-            let say = standing.state.handle_verb(on, agrees && standing.turns < Self::TURNS_MAX);
+            let to_send = standing.state.handle_verb(on, agrees && standing.turns < Self::TURNS_MAX);
             if was_off && standing.state == NegotiationState::Yes {
                 standing.turns += 1;
             }
-            say
+            to_send
         });
     }
 
@@ -288,7 +288,7 @@ impl Telnet {
     }
 
     /// Handles a complete subnegotiation. It is ignored if its option is off.
-    fn end(&mut self, received: &mut Received) {
+    fn end(&mut self, received: &mut ReceivedData) {
         let Some((opt, bytes)) = self.inside.take() else { return };
         let on = |side| self.is_on(opt, side);
         match opt {

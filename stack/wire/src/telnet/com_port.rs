@@ -161,7 +161,7 @@ impl ComPort {
         let (&code, value) = bytes.split_first()?;
         let from_server = code >= OF_SERVER;
         let code = if from_server { code - OF_SERVER } else { code };
-        let said = match (code, value) {
+        let message = match (code, value) {
             (0, text) => Self::Signature(text.to_vec()),
             (1, &[a, b, c, d]) => Self::BaudRate(u32::from_be_bytes([a, b, c, d])),
             (2, &[bits]) => Self::DataSize(bits),
@@ -177,7 +177,7 @@ impl ComPort {
             (12, &[value]) => Self::Purge(Purge(value)),
             (code, value) => Self::Other(code, value.to_vec()),
         };
-        Some((from_server, said))
+        Some((from_server, message))
     }
 
     /// Encodes the bytes between SB COM-PORT and SE, for the server or the client.
@@ -251,7 +251,7 @@ mod tests {
 
     #[test]
     fn the_words_of_the_rfc() {
-        for (bytes, from_server, said, told) in [
+        for (bytes, from_server, message, description) in [
             (b"\x01\0\0\x25\x80".as_slice(), false, ComPort::BaudRate(9600), "SET-BAUDRATE 9600"),
             (b"\x65\0\x01\xc2\0", true, ComPort::BaudRate(115_200), "SET-BAUDRATE 115200"),
             (b"\x02\x08", false, ComPort::DataSize(8), "SET-DATASIZE 8"),
@@ -265,8 +265,11 @@ mod tests {
             (b"\x01\x25\x80", false, ComPort::Other(1, vec![0x25, 0x80]), "command 1 2580"),
             (b"\x63\x05", false, ComPort::Other(99, vec![5]), "command 99 05"),
         ] {
-            assert_eq!(ComPort::parse(bytes), Some((from_server, said.clone())));
-            assert_eq!((said.emit(from_server).as_slice(), said.to_string().as_str()), (bytes, told));
+            assert_eq!(ComPort::parse(bytes), Some((from_server, message.clone())));
+            assert_eq!(
+                (message.emit(from_server).as_slice(), message.to_string().as_str()),
+                (bytes, description)
+            );
         }
         assert_eq!(ComPort::parse(b""), None);
     }

@@ -101,8 +101,8 @@ impl fmt::Display for TelnetPiece {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Data(data) => {
-                let told = data.get(..BYTES_MAX).unwrap_or(data);
-                write!(f, "\"{}\"{}", told.escape_ascii(), more(data))
+                let shown = data.get(..BYTES_MAX).unwrap_or(data);
+                write!(f, "\"{}\"{}", shown.escape_ascii(), more(data))
             }
             Self::Command(byte) => TelnetSignal::from(*byte).fmt(f),
             Self::Negotiation { verb, opt } => write!(f, "{verb} {opt}"),
@@ -122,20 +122,20 @@ fn describe_subnegotiation(opt: TelnetOption, bytes: &[u8], f: &mut fmt::Formatt
     if let (TelnetOption::NAWS, Some((columns, rows))) = (opt, subnegotiation::window(bytes)) {
         return write!(f, " {columns}x{rows}");
     }
-    if let (TelnetOption::COM_PORT, Some((from_server, said))) = (opt, ComPort::parse(bytes)) {
-        let told = said.to_string();
+    if let (TelnetOption::COM_PORT, Some((from_server, message))) = (opt, ComPort::parse(bytes)) {
+        let text = message.to_string();
         let from = if from_server { " server:" } else { "" };
         return if bytes.len() > BYTES_MAX {
             write!(f, "{from} {}", more(bytes))
         } else {
-            write!(f, "{from} {told}")
+            write!(f, "{from} {text}")
         };
     }
     match bytes {
         [subnegotiation::SEND] if opt == TelnetOption::TTYPE => f.write_str(" SEND"),
         [subnegotiation::IS, name @ ..] if opt == TelnetOption::TTYPE => {
-            let told = name.get(..BYTES_MAX).unwrap_or(name);
-            write!(f, " IS {}{}", told.escape_ascii(), more(name))
+            let text = name.get(..BYTES_MAX).unwrap_or(name);
+            write!(f, " IS {}{}", text.escape_ascii(), more(name))
         }
         _ => hexadecimal(bytes, f),
     }

@@ -9,7 +9,7 @@ use super::scan::{ScanEvent, ScanState};
 /// An observer that separates the data of both ends from their negotiation. It accepts any bytes, however
 /// they are split.
 #[derive(Clone, Debug, Default)]
-pub struct Listener {
+pub struct TelnetObserver {
     client: ObservedEnd,
     device: ObservedEnd,
 }
@@ -25,7 +25,7 @@ struct ObservedEnd {
     dos: BTreeSet<TelnetOption>,
 }
 
-impl Listener {
+impl TelnetObserver {
     /// Returns the data in these bytes. IAC IAC becomes one byte, and CR NUL becomes CR except in BINARY.
     pub fn observe(&mut self, from_device: bool, bytes: &[u8]) -> Vec<u8> {
         let (end, other) =
@@ -70,10 +70,10 @@ mod tests {
     use crate::telnet::{Config, Telnet};
 
     #[test]
-    fn it_hears_what_the_ends_hear() {
+    fn it_observes_what_the_ends_receive() {
         let mut device = Telnet::new(Config::device());
         let mut client = Telnet::new(Config::client());
-        let mut listener = Listener::default();
+        let mut listener = TelnetObserver::default();
         let mut to_client = device.open();
         while !to_client.is_empty() {
             assert_eq!(listener.observe(true, &to_client), b"");
@@ -85,14 +85,14 @@ mod tests {
         assert_eq!(listener.in_force(false).collect::<Vec<_>>(), [TelnetOption::SGA, TelnetOption::NAWS]);
         let line = client.send(b"\xffstatus\r");
         for byte in &line {
-            let heard = listener.observe(false, &[*byte]);
-            assert_eq!(heard, device.receive(&[*byte]).data, "{byte}");
+            let observed = listener.observe(false, &[*byte]);
+            assert_eq!(observed, device.receive(&[*byte]).data, "{byte}");
         }
     }
 
     #[test]
     fn in_binary_nul_is_data() {
-        let mut listener = Listener::default();
+        let mut listener = TelnetObserver::default();
         assert_eq!(listener.observe(true, b"\r\0a"), b"\ra");
         listener.observe(true, b"\xff\xfb\0");
         assert_eq!(listener.observe(true, b"\r\0a"), b"\ra", "the client has not agreed");

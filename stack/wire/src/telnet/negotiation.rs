@@ -23,7 +23,7 @@ impl NegotiationState {
     /// Handles the peer's yes (`on`: WILL for its side, DO for ours) or no. `agrees` says whether we accept a
     /// yes.
     pub(super) fn handle_verb(&mut self, on: bool, agrees: bool) -> NegotiationReply {
-        let (next, say) = match (*self, on) {
+        let (next, to_send) = match (*self, on) {
             (Self::No, true) if agrees => (Self::Yes, Some(true)),
             (Self::No, true) => (Self::No, Some(false)),
             (Self::Yes, false) => (Self::No, Some(false)),
@@ -37,12 +37,12 @@ impl NegotiationState {
             (same @ Self::No, false) | (same @ Self::Yes, true) => (same, None),
         };
         *self = next;
-        say
+        to_send
     }
 
     /// Requests that the option be on or off from now on.
     pub(super) fn want(&mut self, on: bool) -> NegotiationReply {
-        let (next, say) = match (*self, on) {
+        let (next, to_send) = match (*self, on) {
             (Self::No, true) => (Self::WantYes { opposite: false }, Some(true)),
             (Self::Yes, false) => (Self::WantNo { opposite: false }, Some(false)),
             (Self::WantNo { .. }, on) => (Self::WantNo { opposite: on }, None),
@@ -50,7 +50,7 @@ impl NegotiationState {
             (same @ Self::No, false) | (same @ Self::Yes, true) => (same, None),
         };
         *self = next;
-        say
+        to_send
     }
 }
 
@@ -66,7 +66,7 @@ mod tests {
     /// RFC 1143, section 7, line by line.
     #[test]
     fn the_table_of_the_rfc() {
-        for (before, on, agrees, after, say) in [
+        for (before, on, agrees, after, to_send) in [
             (No, true, true, Yes, Some(true)),
             (No, true, false, No, Some(false)),
             (Yes, true, true, Yes, None),
@@ -83,9 +83,9 @@ mod tests {
             (YES_NO, false, true, No, None),
         ] {
             let mut state = before;
-            assert_eq!((state.handle_verb(on, agrees), state), (say, after), "{before:?} hears {on}");
+            assert_eq!((state.handle_verb(on, agrees), state), (to_send, after), "{before:?} hears {on}");
         }
-        for (before, on, after, say) in [
+        for (before, on, after, to_send) in [
             (No, true, YES, Some(true)),
             (Yes, true, Yes, None),
             (NO, true, NO_YES, None),
@@ -100,7 +100,7 @@ mod tests {
             (YES_NO, false, YES_NO, None),
         ] {
             let mut state = before;
-            assert_eq!((state.want(on), state), (say, after), "{before:?} is to be {on}");
+            assert_eq!((state.want(on), state), (to_send, after), "{before:?} is to be {on}");
         }
     }
 }

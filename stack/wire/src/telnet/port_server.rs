@@ -27,7 +27,7 @@ pub struct PortServer {
     /// The buffered bytes, while the client has suspended the flow.
     held: Option<Vec<u8>>,
     /// Whether the modem state has been sent to the client.
-    has_told: bool,
+    has_sent_modem_state: bool,
 }
 
 /// The data and the reply that result from the client's bytes.
@@ -60,7 +60,7 @@ impl PortServer {
             rts: true,
             breaks: false,
             held: None,
-            has_told: false,
+            has_sent_modem_state: false,
         }
     }
 
@@ -89,8 +89,8 @@ impl PortServer {
         let received = self.telnet.receive(&[byte]);
         all.data.extend(received.data);
         all.reply.extend(received.reply);
-        if !self.has_told && self.telnet.is_on(TelnetOption::COM_PORT, OptionSide::Theirs) {
-            self.has_told = true;
+        if !self.has_sent_modem_state && self.telnet.is_on(TelnetOption::COM_PORT, OptionSide::Theirs) {
+            self.has_sent_modem_state = true;
             all.reply.extend(encode_message(&ComPort::ModemState(MODEM_READY)));
         }
         for (_, inside) in received.told {
@@ -191,6 +191,6 @@ impl PortServer {
     }
 }
 
-fn encode_message(said: &ComPort) -> Vec<u8> {
-    Telnet::encode_subnegotiation(TelnetOption::COM_PORT, &said.emit(true))
+fn encode_message(message: &ComPort) -> Vec<u8> {
+    Telnet::encode_subnegotiation(TelnetOption::COM_PORT, &message.emit(true))
 }

@@ -30,10 +30,10 @@ fn every_suite_with_and_without_workaround() {
 fn ipmipower_moves_the_power() {
     let bmc = LoopbackBmc::start(config());
     for login in ["-D LAN_2_0 -I 3", "-D LAN_2_0 -I 17", "-D LAN_2_0 -I 3 -W opensesspriv", "-D LAN"] {
-        for (ask, said) in [("--off", "ok"), ("--stat", "off"), ("--on", "ok"), ("--stat", "on")] {
+        for (ask, expected) in [("--off", "ok"), ("--stat", "off"), ("--on", "ok"), ("--stat", "on")] {
             let ran =
                 freeipmi("ipmipower", bmc.address, &format!("{login} -u admin -p secret -l admin {ask}"));
-            assert_prints(&ran, 0, &format!(": {said}"));
+            assert_prints(&ran, 0, &format!(": {expected}"));
         }
     }
 }
@@ -78,8 +78,8 @@ fn a_bmc_that_needs_the_workaround() {
     config.echoes_open_session_privilege = true;
     let bmc = LoopbackBmc::start(config);
     let login = "-D LAN_2_0 -I 3 -u admin -p secret -l admin --get-chassis-status";
-    let said = "privilege level cannot be obtained for this user";
-    assert_prints(&freeipmi("ipmi-chassis", bmc.address, login), 1, said);
+    let expected = "privilege level cannot be obtained for this user";
+    assert_prints(&freeipmi("ipmi-chassis", bmc.address, login), 1, expected);
     let login = format!("{login} -W opensesspriv");
     assert_prints(
         &freeipmi("ipmi-chassis", bmc.address, &login),
@@ -104,8 +104,8 @@ fn refusals_as_of_ipmi_sim() {
             // ipmi_sim lets anybody be administrator in RMCP+.
             if interface.contains("2_0") && user == "oper" {
                 let args = format!("{interface} -u oper -p operpw -l admin --get-chassis-status");
-                let said = "privilege level cannot be obtained for this user";
-                assert_prints(&freeipmi("ipmi-chassis", bmc.address, &args), 1, said);
+                let expected = "privilege level cannot be obtained for this user";
+                assert_prints(&freeipmi("ipmi-chassis", bmc.address, &args), 1, expected);
                 continue;
             }
             let args = format!("{interface} -u {user} -p {password} -l {level} --get-chassis-status");

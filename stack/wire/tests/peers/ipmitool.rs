@@ -111,12 +111,12 @@ fn refusals_as_of_ipmi_sim() {
             // IPMI 1.5 does not answer a wrong password.
             let is_unanswered = !interface.contains("lanplus") && (user, password) == ("admin", "wrong");
             let timeout = if is_unanswered { SILENCE_LIMIT } else { HANG_LIMIT };
-            let said = [bmc.address, sim.address].map(|address| {
+            let outputs = [bmc.address, sim.address].map(|address| {
                 let ran = ipmitool_within(timeout, address, password, &login, "session info all");
                 let about_session = |line: &&str| line.contains("rror") || line.contains("nvalid");
                 (ran.code, ran.out.lines().filter(about_session).map(str::to_owned).collect::<Vec<_>>())
             });
-            let [ours, theirs] = said;
+            let [ours, theirs] = outputs;
             assert_eq!(ours, theirs, "{login}");
         }
     }

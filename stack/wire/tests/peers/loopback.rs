@@ -98,7 +98,7 @@ pub(crate) fn udp_transport_within(
 /// An SNMP device on a loopback socket, which stops when it is dropped.
 pub(crate) struct LoopbackSnmp {
     pub(crate) address: SocketAddr,
-    said: Arc<Mutex<DatagramLog>>,
+    log: Arc<Mutex<DatagramLog>>,
     stop: Arc<AtomicBool>,
     thread: Option<JoinHandle<()>>,
 }
@@ -108,9 +108,9 @@ impl LoopbackSnmp {
         let socket = UdpSocket::bind("127.0.0.1:0").expect("a loopback socket");
         let address = socket.local_addr().expect("its address");
         let stop = Arc::new(AtomicBool::new(false));
-        let said = Arc::new(Mutex::new(Vec::new()));
+        let log = Arc::new(Mutex::new(Vec::new()));
         let stopped = Arc::clone(&stop);
-        let heard = Arc::clone(&said);
+        let thread_log = Arc::clone(&log);
         let thread = std::thread::spawn(move || {
             let mut device = MemoryDevice::new(config);
             let start = Instant::now();
@@ -121,16 +121,16 @@ impl LoopbackSnmp {
                 }
                 let datagram = buffer[..length].to_vec();
                 let reply = device.handle(start.elapsed(), &datagram).0;
-                let mut said = heard.lock().expect("not poisoned");
-                said.push((Direction::ToDevice, datagram));
-                said.extend(reply.clone().map(|reply| (Direction::FromDevice, reply)));
-                drop(said);
+                let mut log = thread_log.lock().expect("not poisoned");
+                log.push((Direction::ToDevice, datagram));
+                log.extend(reply.clone().map(|reply| (Direction::FromDevice, reply)));
+                drop(log);
                 if let Some(reply) = reply {
                     let _ = socket.send_to(&reply, peer);
                 }
             }
         });
-        Self { address, said, stop, thread: Some(thread) }
+        Self { address, log, stop, thread: Some(thread) }
     }
 
     /// Returns the address in the form that net-snmp's tools take.
@@ -140,7 +140,7 @@ impl LoopbackSnmp {
 
     /// Returns the datagrams since the last call.
     pub(crate) fn take_datagrams(&self) -> DatagramLog {
-        std::mem::take(&mut self.said.lock().expect("not poisoned"))
+        std::mem::take(&mut self.log.lock().expect("not poisoned"))
     }
 }
 

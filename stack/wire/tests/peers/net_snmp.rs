@@ -42,14 +42,14 @@ fn as_user<'a>(name: &'a str, level: SecurityLevel, auth: &'a str, privacy: &'a 
     vec!["-v3", "-u", name, "-l", level.name(), "-a", auth, "-A", AUTH, "-x", privacy, "-X", PRIVACY]
 }
 
-fn observe(credentials: Vec<SnmpCredential>, said: &DatagramLog) -> Vec<TapEvent> {
+fn observe(credentials: Vec<SnmpCredential>, log: &DatagramLog) -> Vec<TapEvent> {
     let mut tap = Tap::new(credentials);
-    said.iter().flat_map(|(direction, datagram)| tap.observe(*direction, datagram)).collect()
+    log.iter().flat_map(|(direction, datagram)| tap.observe(*direction, datagram)).collect()
 }
 
 /// Describes the decoded messages after the setup.
 fn describe_messages(seen: &[TapEvent]) -> Vec<String> {
-    let said = |seen: &TapEvent| match seen {
+    let message_of = |seen: &TapEvent| match seen {
         TapEvent::Say { value, sets_up: false, from_device, .. } => {
             let side = if *from_device { "<" } else { ">" };
             Some(format!("{side} {} {}", value["pdu"].as_str().unwrap_or_default(), value["vars"]))
@@ -57,7 +57,7 @@ fn describe_messages(seen: &[TapEvent]) -> Vec<String> {
         TapEvent::Say { .. } | TapEvent::Open { .. } | TapEvent::Close { .. } => None,
         TapEvent::Opaque { why, .. } => Some(why.clone()),
     };
-    seen.iter().filter_map(said).collect()
+    seen.iter().filter_map(message_of).collect()
 }
 
 /// A GET of the up time that our device answers.
@@ -225,7 +225,7 @@ fn our_manager_speaks_with_their_agent_with_every_protocol() {
         }
         let mut credentials = vec![SnmpCredential::Community(Secret::from(COMMUNITY))];
         credentials.extend(config.user.map(SnmpCredential::User));
-        let seen = observe(credentials, &client.said);
+        let seen = observe(credentials, &client.log);
         assert_eq!(describe_messages(&seen).len(), 8, "{seen:?}");
         assert!(!seen.iter().any(|seen| matches!(seen, TapEvent::Opaque { .. })), "{seen:?}");
     }
@@ -247,7 +247,7 @@ fn our_manager_is_refused_by_their_agent_in_words() {
 
         let mut client = LoggingManager::new(login_v3(user, level), 3);
         let ended = client.ask(Duration::ZERO, PduKind::Get, vec![Binding::ask(oid(UP_TIME))], &mut carry);
-        (ended, client.said)
+        (ended, client.log)
     };
     let ask = |user, level| ask_within(HANG_LIMIT, user, level);
     let secret = |text: &str| Secret::from(text);
@@ -257,9 +257,9 @@ fn our_manager_is_refused_by_their_agent_in_words() {
     assert_eq!(ask(wrong, SecurityLevel::AuthPriv).0, RequestResult::Refused(AgentRefusal::WrongDigest));
     // With a wrong key the request decrypts to garbage, which net-snmp does not answer.
     let wrong = user_with(Some((auth, AUTH)), Some((privacy, "not the passphrase")));
-    let (ended, said) = ask_within(SILENCE_LIMIT, wrong, SecurityLevel::AuthPriv);
+    let (ended, log) = ask_within(SILENCE_LIMIT, wrong, SecurityLevel::AuthPriv);
     assert_eq!(ended, RequestResult::Silence);
-    let right = observe(vec![SnmpCredential::User(user(Some(auth), Some(privacy)))], &said);
+    let right = observe(vec![SnmpCredential::User(user(Some(auth), Some(privacy)))], &log);
     assert_eq!(describe_messages(&right), ["the privacy passphrase given for user \"SHA_AES\" does not fit"]);
     let bare = name(Some(auth), None);
     let more = User::new(bare, Some((auth, secret(AUTH))), Some((privacy, secret(PRIVACY))));
@@ -287,14 +287,14 @@ fn our_manager_follows_their_clock() {
     let mut client = LoggingManager::new(login_v3(user.clone(), SecurityLevel::AuthPriv), 5);
     let get = || vec![Binding::ask(oid(UP_TIME))];
     client.ask(Duration::ZERO, PduKind::Get, get(), &mut carry).answer();
-    client.said.clear();
+    client.log.clear();
     // An hour has passed on our clock and hardly any time on theirs, so the response is too old.
     let ended = client.ask(Duration::from_secs(3600), PduKind::Get, get(), &mut carry);
     assert_eq!(ended, RequestResult::Silence);
     // A new manager learns the time again.
     let mut client = LoggingManager::new(login_v3(user, SecurityLevel::AuthPriv), 6);
     client.ask(Duration::from_secs(3600), PduKind::Get, get(), &mut carry).answer();
-    let directions: Vec<_> = client.said.iter().map(|(direction, _)| *direction).collect();
+    let directions: Vec<_> = client.log.iter().map(|(direction, _)| *direction).collect();
     assert_eq!(
         directions,
         [Direction::ToDevice, Direction::FromDevice, Direction::ToDevice, Direction::FromDevice]

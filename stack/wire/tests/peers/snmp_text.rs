@@ -292,7 +292,7 @@ fn what_snmpwalk_prints_is_what_snmpd_has() {
 }
 
 #[test]
-fn without_types_only_what_cannot_be_told_is_guessed() {
+fn without_types_only_what_cannot_be_derived_is_guessed() {
     let snmpd = snmpd();
     let ours = walk_directly(&snmpd, OURS);
     for form in ["-Onq", "-Oeqn", "-OQn", "-Oq"] {

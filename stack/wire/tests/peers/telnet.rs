@@ -7,7 +7,7 @@ use std::thread::{JoinHandle, spawn};
 
 use fencelab_peers::{HANG_LIMIT, run};
 use fencelab_wire::telnet::describe::pieces;
-use fencelab_wire::telnet::{Config, OptionSide, Received, Telnet, TelnetOption, TelnetSignal};
+use fencelab_wire::telnet::{Config, OptionSide, ReceivedData, Telnet, TelnetOption, TelnetSignal};
 use rexpect::session::{PtySession, spawn_command};
 
 /// Our end of a telnet connection on a real socket.
@@ -18,14 +18,14 @@ struct SocketEnd {
     data: Vec<u8>,
     signals: Vec<TelnetSignal>,
     /// All bytes so far, for the text of a failure.
-    heard: Vec<u8>,
+    received: Vec<u8>,
 }
 
 impl SocketEnd {
     fn new(mut telnet: Telnet, mut stream: TcpStream) -> Self {
         stream.set_read_timeout(Some(HANG_LIMIT)).expect("a timeout");
         stream.write_all(&telnet.open()).expect("the opening is sent");
-        Self { telnet, stream, data: Vec::new(), signals: Vec::new(), heard: Vec::new() }
+        Self { telnet, stream, data: Vec::new(), signals: Vec::new(), received: Vec::new() }
     }
 
     fn send(&mut self, data: &[u8]) {
@@ -44,8 +44,8 @@ impl SocketEnd {
             if count == 0 {
                 return false;
             }
-            self.heard.extend(&buffer[..count]);
-            let Received { data, reply, signals, .. } = self.telnet.receive(&buffer[..count]);
+            self.received.extend(&buffer[..count]);
+            let ReceivedData { data, reply, signals, .. } = self.telnet.receive(&buffer[..count]);
             self.stream.write_all(&reply).expect("the reply is sent");
             let answer = each(&data);
             self.send(&answer);
@@ -56,8 +56,8 @@ impl SocketEnd {
     }
 
     fn describe_traffic(&self) -> String {
-        let told: Vec<String> = pieces(&self.heard).iter().map(ToString::to_string).collect();
-        format!("heard {}; {:?}", told.join(", "), self.telnet)
+        let descriptions: Vec<String> = pieces(&self.received).iter().map(ToString::to_string).collect();
+        format!("heard {}; {:?}", descriptions.join(", "), self.telnet)
     }
 
     /// Reads until the peer closes, so that nothing is left unanswered or half read.
@@ -124,7 +124,7 @@ fn log_in(terminal: &mut PtySession) {
 }
 
 #[test]
-fn a_client_that_says_nothing_of_itself_goes_to_character_mode() {
+fn a_passive_client_goes_to_character_mode() {
     let (port, device) = device(Config::device());
     let mut terminal = telnet(&format!("127.0.0.1 {port}"));
     log_in(&mut terminal);

@@ -47,7 +47,7 @@ pub(crate) struct LoggingClient {
     pub(crate) client: Client,
     pub(crate) from: SocketAddr,
     pub(crate) random: RandomFn,
-    pub(crate) said: Vec<(Direction, Vec<u8>)>,
+    pub(crate) log: Vec<(Direction, Vec<u8>)>,
 }
 
 /// The outcome of an exchange between the client and the BMC.
@@ -63,18 +63,18 @@ pub(crate) enum SessionResult {
 impl LoggingClient {
     pub(crate) fn new(config: ClientConfig, n: u16) -> Self {
         let random = Box::new(generator(u64::from(n) + 1000));
-        Self { client: Client::new(config), from: peer(n), random, said: Vec::new() }
+        Self { client: Client::new(config), from: peer(n), random, log: Vec::new() }
     }
 
     /// Sends a datagram, and continues until the exchange has an outcome.
     pub(crate) fn exchange(&mut self, bmc: &mut MemoryBmc, mut datagram: Vec<u8>) -> SessionResult {
         loop {
             assert!(!datagram.is_empty(), "nothing to send");
-            self.said.push((Direction::ToDevice, datagram.clone()));
+            self.log.push((Direction::ToDevice, datagram.clone()));
             let Some(answer) = bmc.handle_datagram(self.from, &datagram) else {
                 return SessionResult::Silence;
             };
-            self.said.push((Direction::FromDevice, answer.clone()));
+            self.log.push((Direction::FromDevice, answer.clone()));
             datagram = match self.client.receive(&answer, &mut self.random) {
                 Ok(Progress::Send(next)) => next,
                 Ok(Progress::Established) => return SessionResult::Established,
@@ -104,7 +104,7 @@ impl LoggingClient {
     /// Returns the events of a listener with these credentials for the logged datagrams.
     pub(crate) fn tap_events(&self, credentials: Vec<IpmiCredential>) -> Vec<TapEvent> {
         let mut tap = Tap::new(credentials);
-        self.said.iter().flat_map(|(direction, datagram)| tap.observe(*direction, datagram)).collect()
+        self.log.iter().flat_map(|(direction, datagram)| tap.observe(*direction, datagram)).collect()
     }
 }
 

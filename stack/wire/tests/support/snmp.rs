@@ -185,7 +185,7 @@ pub(crate) fn login(version: Version) -> manager::Config {
 pub(crate) struct LoggingManager {
     pub(crate) manager: Manager,
     pub(crate) random: RandomFn,
-    pub(crate) said: DatagramLog,
+    pub(crate) log: DatagramLog,
 }
 
 /// The outcome of an exchange between the manager and a device.
@@ -208,7 +208,7 @@ impl RequestResult {
 impl LoggingManager {
     pub(crate) fn new(config: manager::Config, seed: u64) -> Self {
         let manager = Manager::new(config).expect("it can ask");
-        Self { manager, random: Box::new(generator(seed)), said: Vec::new() }
+        Self { manager, random: Box::new(generator(seed)), log: Vec::new() }
     }
 
     /// Makes a request, and passes each datagram to `carry` until there is a response.
@@ -233,9 +233,9 @@ impl LoggingManager {
         carry: &mut dyn FnMut(&[u8]) -> Option<Vec<u8>>,
     ) -> RequestResult {
         loop {
-            self.said.push((Direction::ToDevice, datagram.clone()));
+            self.log.push((Direction::ToDevice, datagram.clone()));
             let Some(reply) = carry(&datagram) else { return RequestResult::Silence };
-            self.said.push((Direction::FromDevice, reply.clone()));
+            self.log.push((Direction::FromDevice, reply.clone()));
             match self.manager.receive(now, &reply, &mut self.random) {
                 Ok(ManagerProgress::Send(next)) => datagram = next,
                 Ok(ManagerProgress::Answer(pdu)) => return RequestResult::Answer(pdu),

@@ -24,7 +24,7 @@ fn recorded() -> Vec<(Direction, Vec<u8>)> {
         talk.ask(&mut bmc, &status());
         talk.ask(&mut bmc, &power(0));
         talk.close(&mut bmc);
-        all.append(&mut talk.said);
+        all.append(&mut talk.log);
     }
     all.push((Direction::ToDevice, asf::AsfMessage::ping(3).emit()));
     all.push((Direction::FromDevice, asf::AsfMessage::pong(3).emit()));
@@ -112,9 +112,9 @@ fn assert_payload_round_trip(payload: &[u8]) {
 
 /// Asserts that a datagram has yielded exactly one `Say` or `Opaque`.
 fn assert_one_event(seen: &[TapEvent]) {
-    let said =
+    let messages =
         seen.iter().filter(|seen| matches!(seen, TapEvent::Say { .. } | TapEvent::Opaque { .. })).count();
-    assert_eq!(said, 1, "{seen:?}");
+    assert_eq!(messages, 1, "{seen:?}");
 }
 
 #[test]

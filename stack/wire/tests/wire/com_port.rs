@@ -19,17 +19,17 @@ fn client() -> Telnet {
 fn negotiate(line: Line) -> (Telnet, PortServer, String) {
     let mut client = client();
     let mut server = PortServer::new(line, "lab");
-    let mut said = Vec::new();
+    let mut traffic = Vec::new();
     let mut to_server = client.open();
     let mut to_client = server.open();
     while !to_server.is_empty() || !to_client.is_empty() {
-        said.extend(&to_client);
+        traffic.extend(&to_client);
         let reply = server.receive(&to_server).reply;
         to_server = client.receive(&to_client).reply;
         to_client = reply;
     }
-    let told = pieces(&said).iter().map(ToString::to_string).collect::<Vec<_>>().join(", ");
-    (client, server, told)
+    let description = pieces(&traffic).iter().map(ToString::to_string).collect::<Vec<_>>().join(", ");
+    (client, server, description)
 }
 
 fn ask(server: &mut PortServer, asked: &ComPort) -> String {
@@ -39,8 +39,8 @@ fn ask(server: &mut PortServer, asked: &ComPort) -> String {
 }
 
 #[test]
-fn they_agree_and_the_modem_wires_are_told() {
-    let (client, _, told) = negotiate(Line::default());
+fn they_agree_and_the_modem_wires_are_reported() {
+    let (client, _, description) = negotiate(Line::default());
     assert!(
         client.is_on(TelnetOption::COM_PORT, OptionSide::Ours)
             && !client.awaits(TelnetOption::COM_PORT, OptionSide::Ours)
@@ -50,8 +50,9 @@ fn they_agree_and_the_modem_wires_are_told() {
             && client.is_on(TelnetOption::BINARY, OptionSide::Theirs)
     );
     assert!(
-        told.contains("DO COM-PORT") && told.ends_with("SB COM-PORT server: NOTIFY-MODEMSTATE b0"),
-        "{told}"
+        description.contains("DO COM-PORT")
+            && description.ends_with("SB COM-PORT server: NOTIFY-MODEMSTATE b0"),
+        "{description}"
     );
 }
 
@@ -119,9 +120,9 @@ proptest! {
     fn parse_and_emit(bytes in prop_oneof![vec(any::<u8>(), 0..8), vec(0..16_u8, 0..6)]) {
         match ComPort::parse(&bytes) {
             None => prop_assert!(bytes.is_empty()),
-            Some((from_server, said)) => {
-                prop_assert_eq!(said.emit(from_server), bytes);
-                prop_assert!(!said.to_string().is_empty());
+            Some((from_server, message)) => {
+                prop_assert_eq!(message.emit(from_server), bytes);
+                prop_assert!(!message.to_string().is_empty());
             }
         }
     }

@@ -28,10 +28,10 @@ fn session(bmc: &mut MemoryBmc, n: u16, user: &str, password: &str, interface: I
 
 fn observe(
     credentials: Vec<IpmiCredential>,
-    said: impl IntoIterator<Item = (Direction, Vec<u8>)>,
+    log: impl IntoIterator<Item = (Direction, Vec<u8>)>,
 ) -> Vec<TapEvent> {
     let mut tap = Tap::new(credentials);
-    said.into_iter().flat_map(|(direction, datagram)| tap.observe(direction, &datagram)).collect()
+    log.into_iter().flat_map(|(direction, datagram)| tap.observe(direction, &datagram)).collect()
 }
 
 fn number(seen: &TapEvent) -> u32 {
@@ -60,18 +60,18 @@ fn opaque(seen: &[TapEvent]) -> Vec<&str> {
 #[test]
 fn interleaved_sessions() {
     let mut bmc = MemoryBmc::new(config());
-    let mut said: Vec<_> = [
+    let mut log: Vec<_> = [
         session(&mut bmc, 1, "admin", "secret", lanplus(17)),
         session(&mut bmc, 1, "oper", "operpw", lanplus(17)),
         session(&mut bmc, 2, "oper", "operpw", lanplus(3)),
         session(&mut bmc, 3, "admin", "secret", Interface::Lan { auth: Some(AuthType::Md5) }),
     ]
     .into_iter()
-    .map(|talk| talk.said.into_iter())
+    .map(|talk| talk.log.into_iter())
     .collect();
     let mut mixed = Vec::new();
     loop {
-        let turn: Vec<_> = said.iter_mut().filter_map(|one| one.next()).collect();
+        let turn: Vec<_> = log.iter_mut().filter_map(|one| one.next()).collect();
         if turn.is_empty() {
             break;
         }
@@ -80,8 +80,8 @@ fn interleaved_sessions() {
     let total = mixed.len();
     let seen = observe(vec![credential("admin", "secret"), credential("oper", "operpw")], mixed);
     assert_eq!(opaque(&seen), Vec::<&str>::new());
-    let said = seen.iter().filter(|seen| matches!(seen, TapEvent::Say { .. })).count();
-    assert_eq!(said, total);
+    let message_count = seen.iter().filter(|seen| matches!(seen, TapEvent::Say { .. })).count();
+    assert_eq!(message_count, total);
     for session in 1..=4 {
         let own = events_in_session(&seen, session);
         let wanted =
@@ -103,17 +103,18 @@ fn interleaved_sessions() {
 
 /// If each datagram comes twice, each message is reported twice, but the session opens and closes once.
 #[test]
-fn repetitions_are_said_too() {
+fn repetitions_are_recorded_too() {
     for interface in [lanplus(17), lanplus(0), Interface::Lan { auth: Some(AuthType::Md5) }] {
         let talk = session(&mut MemoryBmc::new(config()), 1, "admin", "secret", interface);
-        let once = observe(vec![credential("admin", "secret")], talk.said.clone());
-        let twice = talk.said.iter().flat_map(|said| [said.clone(), said.clone()]);
+        let once = observe(vec![credential("admin", "secret")], talk.log.clone());
+        let twice = talk.log.iter().flat_map(|entry| [entry.clone(), entry.clone()]);
         let seen = observe(vec![credential("admin", "secret")], twice);
-        let says = |seen: &[TapEvent]| {
+        let messages = |seen: &[TapEvent]| {
             seen.iter().filter(|seen| matches!(seen, TapEvent::Say { .. })).cloned().collect::<Vec<_>>()
         };
-        let doubled: Vec<TapEvent> = says(&once).into_iter().flat_map(|say| [say.clone(), say]).collect();
-        assert_eq!(says(&seen), doubled);
+        let doubled: Vec<TapEvent> =
+            messages(&once).into_iter().flat_map(|message| [message.clone(), message]).collect();
+        assert_eq!(messages(&seen), doubled);
         assert_eq!(seen.len() - doubled.len(), 2, "one open, one close: {seen:?}");
     }
 }
@@ -124,7 +125,7 @@ fn an_unknown_password_hides_what_is_encrypted_and_nothing_else() {
     {
         let talk = session(&mut MemoryBmc::new(config()), 1, "admin", "secret", lanplus(suite));
         let seen =
-            observe(vec![credential("admin", "other"), credential("oper", "secret")], talk.said.clone());
+            observe(vec![credential("admin", "other"), credential("oper", "secret")], talk.log.clone());
         let unreadable = seen
             .iter()
             .any(|seen| matches!(seen, TapEvent::Open { details, .. } if details.contains_key("unreadable")));
@@ -140,8 +141,8 @@ fn an_unknown_password_hides_what_is_encrypted_and_nothing_else() {
                 _ => None,
             })
             .collect();
-        let said: Vec<Vec<u8>> = talk.said.iter().map(|(_, datagram)| datagram.clone()).collect();
-        assert!(said.ends_with(&kept[..kept.len().min(10)]));
+        let log: Vec<Vec<u8>> = talk.log.iter().map(|(_, datagram)| datagram.clone()).collect();
+        assert!(log.ends_with(&kept[..kept.len().min(10)]));
     }
 }
 
@@ -149,7 +150,7 @@ fn an_unknown_password_hides_what_is_encrypted_and_nothing_else() {
 fn each_credential_is_tried() {
     let talk = session(&mut MemoryBmc::new(config()), 1, "admin", "secret", lanplus(17));
     let any = |password: &str| IpmiCredential { username: None, ..credential("", password) };
-    assert!(opaque(&observe(vec![any("a"), any("secret"), any("b")], talk.said.clone())).is_empty());
+    assert!(opaque(&observe(vec![any("a"), any("secret"), any("b")], talk.log.clone())).is_empty());
     let mut config = config();
     config.kg = Some(Secret::from("bmc key"));
     let mut with_key = login("admin", "secret", lanplus(17));
@@ -173,7 +174,7 @@ fn missing_beginnings() {
         (Interface::Lan { auth: Some(AuthType::Md5) }, true),
     ] {
         let talk = session(&mut MemoryBmc::new(config()), 1, "admin", "secret", interface);
-        let tail = talk.said[talk.said.len() - 8..].to_vec();
+        let tail = talk.log[talk.log.len() - 8..].to_vec();
         let seen = observe(vec![credential("admin", "secret")], tail);
         if readable {
             let wanted = [(0, 1), (1, 1), (0, 2), (1, 2), (0, 2), (1, 2), (6, 0x3c), (7, 0x3c)];
@@ -191,9 +192,9 @@ fn missing_beginnings() {
 fn a_missing_rakp_4() {
     let talk = session(&mut MemoryBmc::new(config()), 1, "admin", "secret", lanplus(17));
     let is_rakp4 = |(_, datagram): &&(Direction, Vec<u8>)| datagram.get(5) != Some(&0x15);
-    let said: Vec<_> = talk.said.iter().filter(is_rakp4).cloned().collect();
-    assert_eq!(said.len(), talk.said.len() - 1);
-    let seen = observe(vec![credential("admin", "secret")], said);
+    let log: Vec<_> = talk.log.iter().filter(is_rakp4).cloned().collect();
+    assert_eq!(log.len(), talk.log.len() - 1);
+    let seen = observe(vec![credential("admin", "secret")], log);
     assert_eq!(opaque(&seen), Vec::<&str>::new());
     assert!(commands(&seen).contains(&(0, 2)));
 }

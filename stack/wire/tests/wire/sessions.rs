@@ -31,12 +31,12 @@ fn whole_session(bmc: &mut MemoryBmc, talk: &mut LoggingClient, credentials: Vec
     assert_eq!(bmc.server.sessions(), 0);
 
     let seen = talk.tap_events(credentials);
-    let heard = commands(&seen);
+    let observed = commands(&seen);
     let wanted = [(6, 0x3b), (7, 0x3b), (0, 1), (1, 1), (0, 2), (1, 2), (0, 1), (1, 1), (6, 0x3c), (7, 0x3c)];
-    assert!(heard.ends_with(&wanted), "{heard:?}");
+    assert!(observed.ends_with(&wanted), "{observed:?}");
     assert!(!seen.iter().any(|seen| matches!(seen, TapEvent::Opaque { .. })), "{seen:?}");
-    let said = seen.iter().filter(|seen| matches!(seen, TapEvent::Say { .. })).count();
-    assert_eq!(said, talk.said.len(), "one for each datagram");
+    let message_count = seen.iter().filter(|seen| matches!(seen, TapEvent::Say { .. })).count();
+    assert_eq!(message_count, talk.log.len(), "one for each datagram");
     let opened = seen.iter().filter(|seen| matches!(seen, TapEvent::Open { session: 1, .. })).count();
     assert_eq!(opened, 1);
     assert_eq!(seen.last(), Some(&TapEvent::Close { session: 1, by_device: false }));

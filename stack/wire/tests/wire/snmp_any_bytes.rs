@@ -87,8 +87,9 @@ fn survives(datagram: &[u8], device: &mut MemoryDevice, client: &mut LoggingMana
     let _ = client.manager.receive(NOW, datagram, &mut client.random);
     for direction in [Direction::ToDevice, Direction::FromDevice] {
         let seen = tap.observe(direction, datagram);
-        let said = seen.iter().filter(|seen| matches!(seen, TapEvent::Say { .. } | TapEvent::Opaque { .. }));
-        assert_eq!(said.count(), 1, "{seen:?}");
+        let messages =
+            seen.iter().filter(|seen| matches!(seen, TapEvent::Say { .. } | TapEvent::Opaque { .. }));
+        assert_eq!(messages.count(), 1, "{seen:?}");
         assert!(!format!("{seen:?}").contains(COMMUNITY));
     }
 }
@@ -131,7 +132,7 @@ proptest! {
         let answer = ended.answer();
         prop_assert_eq!(Some(&answer), sent.as_ref());
         let mut tap = Tap::new(credentials());
-        let seen: Vec<TapEvent> = client.said.iter().flat_map(|(way, bytes)| tap.observe(*way, bytes)).collect();
+        let seen: Vec<TapEvent> = client.log.iter().flat_map(|(way, bytes)| tap.observe(*way, bytes)).collect();
         prop_assert_eq!(observed_pdus(&seen), vec![request.pdu.clone(), answer]);
     }
 

@@ -23,11 +23,11 @@ fn full() -> User {
 fn get(device: &mut MemoryDevice, config: manager::Config) -> DatagramLog {
     let mut client = LoggingManager::new(config, 1);
     let _ = client.ask_device(NOW, device, PduKind::Get, vec![Binding::ask(oid("1.3.6.1.2.1.1.3.0"))]);
-    client.said
+    client.log
 }
 
-fn observe(tap: &mut Tap, said: &DatagramLog) -> Vec<TapEvent> {
-    said.iter().flat_map(|(direction, datagram)| tap.observe(*direction, datagram)).collect()
+fn observe(tap: &mut Tap, log: &DatagramLog) -> Vec<TapEvent> {
+    log.iter().flat_map(|(direction, datagram)| tap.observe(*direction, datagram)).collect()
 }
 
 /// Describes events briefly: `1 open …`, `1> get`, `1< response`, `1>! why`. Setup messages are in brackets.
@@ -54,7 +54,7 @@ fn short(seen: &[TapEvent]) -> Vec<String> {
 }
 
 #[test]
-fn sessions_are_told_apart_by_version_access_user_level_and_context() {
+fn sessions_are_distinguished_by_version_access_user_level_and_context() {
     let mut device = MemoryDevice::new(config());
     let mut tap = Tap::new(vec![SnmpCredential::User(full())]);
     let mut stranger = login(Version::V2c);
@@ -121,25 +121,25 @@ fn sessions_are_told_apart_by_version_access_user_level_and_context() {
 }
 
 #[test]
-fn a_reboot_is_heard_as_a_set_up() {
+fn a_reboot_is_observed_as_a_set_up() {
     let mut device = MemoryDevice::new(config());
     let mut client = LoggingManager::new(login_v3(full(), SecurityLevel::AuthPriv), 1);
     let ask = || vec![Binding::ask(oid("1.3.6.1.2.1.1.3.0"))];
     client.ask_device(NOW, &mut device, PduKind::Get, ask()).answer();
     device.agent.reboot(NOW);
     client.ask_device(NOW, &mut device, PduKind::Get, ask()).answer();
-    let seen = observe(&mut Tap::new(vec![SnmpCredential::User(full())]), &client.said);
+    let seen = observe(&mut Tap::new(vec![SnmpCredential::User(full())]), &client.log);
     let after: Vec<String> = short(&seen).split_off(5);
     assert_eq!(after, ["1> get", "1< [report]", "1> get", "1< response"]);
 }
 
 #[test]
-fn passphrases_that_are_wrong_or_missing_are_told() {
+fn passphrases_that_are_wrong_or_missing_are_reported() {
     let mut device = MemoryDevice::new(config());
-    let said = get(&mut device, login_v3(full(), SecurityLevel::AuthPriv));
-    let hear = |credentials: Vec<User>| {
+    let log = get(&mut device, login_v3(full(), SecurityLevel::AuthPriv));
+    let observe_with = |credentials: Vec<User>| {
         let credentials = credentials.into_iter().map(SnmpCredential::User).collect();
-        short(&observe(&mut Tap::new(credentials), &said)).split_off(2)
+        short(&observe(&mut Tap::new(credentials), &log)).split_off(2)
     };
     let with = |auth: &str, privacy: &str| {
         user_with(Some((AuthProtocol::Sha1, auth)), Some((PrivProtocol::Aes128, privacy)))
@@ -157,10 +157,10 @@ fn passphrases_that_are_wrong_or_missing_are_told() {
     ] {
         let unreadable = why.replace('"', "\\\"");
         let opened = format!("{open}{keys} unreadable={unreadable}");
-        assert_eq!(hear(users), [format!("0>! {why}"), opened, format!("1<! {why}")]);
+        assert_eq!(observe_with(users), [format!("0>! {why}"), opened, format!("1<! {why}")]);
     }
     // One matching user among several is enough.
-    let both = hear(vec![with("no", "no"), full()]);
+    let both = observe_with(vec![with("no", "no"), full()]);
     assert_eq!(both, [format!("{open}{keys}"), "1> get".to_owned(), "1< response".to_owned()]);
 }
 
@@ -168,14 +168,14 @@ fn passphrases_that_are_wrong_or_missing_are_told() {
 fn refusals_end_the_set_up() {
     let mut device = MemoryDevice::new(config());
     let stranger = User::new("nobody", Some((AuthProtocol::Md5, Secret::from("something"))), None);
-    let said = get(&mut device, login_v3(stranger.clone(), SecurityLevel::AuthNoPriv));
+    let log = get(&mut device, login_v3(stranger.clone(), SecurityLevel::AuthNoPriv));
     // A listener with the keys sees a request and its report.
-    let seen = short(&observe(&mut Tap::new(vec![SnmpCredential::User(stranger)]), &said)).split_off(2);
+    let seen = short(&observe(&mut Tap::new(vec![SnmpCredential::User(stranger)]), &log)).split_off(2);
     assert_eq!(seen, ["1 open version=3 user=nobody level=authNoPriv auth=MD5", "1> get", "1< [report]"]);
     // One without them at least sees why the request failed.
     let wrong = user_with(Some((AuthProtocol::Sha1, "no")), Some((PrivProtocol::Aes128, "no")));
-    let said = get(&mut device, login_v3(wrong, SecurityLevel::AuthPriv));
-    let seen = short(&observe(&mut Tap::new(vec![SnmpCredential::User(full())]), &said));
+    let log = get(&mut device, login_v3(wrong, SecurityLevel::AuthPriv));
+    let seen = short(&observe(&mut Tap::new(vec![SnmpCredential::User(full())]), &log));
     assert_eq!(
         seen[2..],
         [
@@ -190,8 +190,8 @@ fn refusals_end_the_set_up() {
 #[test]
 fn what_is_only_signed_is_readable() {
     let mut device = MemoryDevice::new(config());
-    let said = get(&mut device, login_v3(user(Some(AuthProtocol::Sha512), None), SecurityLevel::AuthNoPriv));
-    let seen = short(&observe(&mut Tap::new(Vec::new()), &said)).split_off(2);
+    let log = get(&mut device, login_v3(user(Some(AuthProtocol::Sha512), None), SecurityLevel::AuthNoPriv));
+    let seen = short(&observe(&mut Tap::new(Vec::new()), &log)).split_off(2);
     assert_eq!(seen, ["1 open version=3 user=SHA512_none level=authNoPriv", "1> get", "1< response"]);
 }
 
@@ -238,12 +238,12 @@ fn a_second_decoder_must_agree() {
     }
     let mut device = MemoryDevice::new(config());
     for (config, set_up) in [(login(Version::V2c), 0), (login_v3(full(), SecurityLevel::AuthPriv), 2)] {
-        let said = get(&mut device, config);
+        let log = get(&mut device, config);
         let mut tap = Tap::with_decoder(vec![SnmpCredential::User(full())], agreeing);
-        let seen = observe(&mut tap, &said);
+        let seen = observe(&mut tap, &log);
         assert!(!seen.iter().any(|seen| matches!(seen, TapEvent::Opaque { .. })), "{seen:?}");
         let mut tap = Tap::with_decoder(vec![SnmpCredential::User(full())], biased);
-        let seen = short(&observe(&mut tap, &said)).split_off(set_up);
+        let seen = short(&observe(&mut tap, &log)).split_off(set_up);
         assert_eq!(seen[0], "0>! another decoder does not read it: a get", "{seen:?}");
         assert!(
             seen.last().is_some_and(|last| last.ends_with("<! two decoders read it differently")),
@@ -254,7 +254,7 @@ fn a_second_decoder_must_agree() {
 
 /// Traps are messages of the device without a request.
 #[test]
-fn traps_are_heard() {
+fn traps_are_observed() {
     let pdu = Pdu::new(PduKind::Trap, 1, Vec::new());
     let community = Secret::from(COMMUNITY);
     let trap = Message::Community { version: Version::V2c, community, body: pdu.into() }.emit();

@@ -138,9 +138,9 @@ fn no_community_shows_in_debug() {
 }
 
 #[test]
-fn what_is_wrong_is_told_with_its_place() {
+fn what_is_wrong_is_reported_with_its_place() {
     let (_, get) = frozen().remove(0);
-    let told = |change: &dyn Fn(&mut Vec<u8>)| {
+    let error_after = |change: &dyn Fn(&mut Vec<u8>)| {
         let mut changed = get.clone();
         change(&mut changed);
         Message::parse(&changed).unwrap_err().to_string()
@@ -157,7 +157,7 @@ fn what_is_wrong_is_told_with_its_place() {
         (&|b| b[1] = 0x80, "byte 1: message: an indefinite length, which SNMP forbids"),
         (&|b| b.clear(), "byte 0: message: cut short: 0 of 1 bytes are there"),
     ] {
-        assert_eq!(told(change), error);
+        assert_eq!(error_after(change), error);
     }
 }
 
@@ -171,7 +171,7 @@ fn bytes_after_the_message_are_only_passed_over_on_purpose() {
 }
 
 #[test]
-fn the_place_of_the_code_is_told_both_ways() {
+fn the_place_of_the_code_is_reported_both_ways() {
     let usm = UsmParameters {
         engine_id: vec![1; 9],
         user: vec![b'u'; 130],

@@ -56,7 +56,7 @@ fn discovery_can_be_a_step_of_its_own() {
     assert_eq!(client.manager.engine_id(), Some(&ENGINE[..]));
     assert_eq!(client.manager.start(&mut client.random), None);
     client.ask_device(NOW, &mut device, PduKind::Get, get()).answer();
-    assert_eq!(client.said.len(), 2, "the agent's time came with its id");
+    assert_eq!(client.log.len(), 2, "the agent's time came with its id");
     assert_eq!(LoggingManager::new(login(Version::V1), 1).manager.start(&mut client.random), None);
 }
 
@@ -67,11 +67,11 @@ fn after_a_reboot_the_time_is_learned_with_one_more_message() {
         let mut client = LoggingManager::new(login_v3(full(), level), 1);
         client.ask_device(NOW, &mut device, PduKind::Get, get()).answer();
         device.agent.reboot(NOW);
-        client.said.clear();
+        client.log.clear();
         client.ask_device(NOW + seconds(1), &mut device, PduKind::Get, get()).answer();
-        assert_eq!(client.said.len(), 4);
+        assert_eq!(client.log.len(), 4);
         assert_eq!(device.agent.count(EngineCounter::NotInTimeWindows), 1);
-        let Ok(Message::V3(report)) = Message::parse(&client.said[1].1) else { panic!("v3") };
+        let Ok(Message::V3(report)) = Message::parse(&client.log[1].1) else { panic!("v3") };
         assert_eq!(
             SecurityLevel::from_bits(report.flags),
             Some(SecurityLevel::AuthNoPriv),
@@ -210,7 +210,7 @@ fn communities_are_known_or_met_with_silence() {
 }
 
 #[test]
-fn what_is_too_big_is_said_to_be() {
+fn what_is_too_big_is_reported_as_such() {
     let mut device = MemoryDevice::new(config());
     let both = || ["1.3.6.1.2.1.1.5.0", "1.3.6.1.2.1.1.6.0"].map(|text| Binding::ask(oid(text))).to_vec();
     for config in [login(Version::V1), login(Version::V2c), login_v3(full(), SecurityLevel::AuthPriv)] {
@@ -323,8 +323,8 @@ fn what_is_not_authentic_is_no_answer() {
     let Ok(Message::V3(true_answer)) = Message::parse(&answer) else { panic!("v3") };
     // An attacker who has seen the request, and knows everything but the passphrases, answers with no code or
     // a wrong one.
-    let told = fencelab_wire::snmp::Pdu::new(PduKind::Response, 1, get());
-    let scoped = ScopedPdu { engine_id: ENGINE.to_vec(), context: Vec::new(), body: told.into() };
+    let pdu = fencelab_wire::snmp::Pdu::new(PduKind::Response, 1, get());
+    let scoped = ScopedPdu { engine_id: ENGINE.to_vec(), context: Vec::new(), body: pdu.into() };
     let mut forged = V3Message { flags: 0, data: ScopedData::Plain(scoped.clone()), ..true_answer.clone() };
     forged.usm.auth.clear();
     forged.usm.privacy.clear();
@@ -444,8 +444,8 @@ fn what_cannot_ask_is_not_made() {
     assert_eq!(Manager::new(config).err(), Some(ConfigError::Community(Version::V1)));
     let mut config = login_v3(user(Some(AuthProtocol::Md5), None), SecurityLevel::AuthPriv);
     let error = Manager::new(config.clone()).expect_err("no privacy").to_string();
-    let said = "level authPriv needs an authentication and a privacy passphrase, but the user can only do authNoPriv";
-    assert_eq!(error, said);
+    let expected = "level authPriv needs an authentication and a privacy passphrase, but the user can only do authNoPriv";
+    assert_eq!(error, expected);
     config.user = None;
     assert_eq!(Manager::new(config).err(), Some(ConfigError::User));
 }
@@ -454,8 +454,8 @@ fn what_cannot_ask_is_not_made() {
 fn an_engine_is_small_and_shares_its_keys() {
     assert!(size_of::<Agent>() <= 128, "{} bytes", size_of::<Agent>());
     let agent = Agent::new(Arc::new(config()));
-    let said = format!("{agent:?} {:?}", priv_client(1).manager);
+    let debug_text = format!("{agent:?} {:?}", priv_client(1).manager);
     for secret in [AUTH, PRIVACY, support::snmp::COMMUNITY] {
-        assert!(!said.contains(secret));
+        assert!(!debug_text.contains(secret));
     }
 }

@@ -3,7 +3,7 @@
 use etherparse::{SlicedPacket, TransportSlice};
 use fencelab_peers::captures;
 use fencelab_wire::telnet::describe::{TelnetPiece, pieces};
-use fencelab_wire::telnet::{Config, OptionSide, Received, Telnet, TelnetOption, TelnetSignal};
+use fencelab_wire::telnet::{Config, OptionSide, ReceivedData, Telnet, TelnetOption, TelnetSignal};
 use pcap_file::DataLink;
 use pcap_file::pcap::PcapReader;
 
@@ -23,12 +23,12 @@ fn device() -> Telnet {
     device
 }
 
-fn data(bytes: &[u8]) -> Received {
-    Received { data: bytes.to_vec(), ..Received::default() }
+fn data(bytes: &[u8]) -> ReceivedData {
+    ReceivedData { data: bytes.to_vec(), ..ReceivedData::default() }
 }
 
-fn reply(bytes: &[u8]) -> Received {
-    Received { reply: bytes.to_vec(), ..Received::default() }
+fn reply(bytes: &[u8]) -> ReceivedData {
+    ReceivedData { reply: bytes.to_vec(), ..ReceivedData::default() }
 }
 
 #[test]
@@ -46,7 +46,7 @@ fn both_ends_agree() {
     let mut client = Telnet::new(Config::client());
     let answer = client.receive(OPENING);
     assert_eq!(describe_stream(&answer.reply), "DO ECHO, DO SGA, WILL SGA, WILL NAWS, SB NAWS 80x24");
-    assert_eq!(device.receive(&answer.reply), Received::default(), "answers are not answered");
+    assert_eq!(device.receive(&answer.reply), ReceivedData::default(), "answers are not answered");
     for (opt, side, other) in [
         (TelnetOption::ECHO, OptionSide::Ours, OptionSide::Theirs),
         (TelnetOption::SGA, OptionSide::Ours, OptionSide::Theirs),
@@ -119,7 +119,10 @@ fn lines_of_the_network_virtual_terminal() {
     let mut device = device();
     assert_eq!(device.receive(b"a\r\nb\r\0c\rd\0\r"), data(b"a\r\nb\rc\rd\0\r"));
     assert_eq!(device.receive(b"\0\0"), data(b"\0"), "the padding came later");
-    assert_eq!(device.receive(b"\r\xff\xf1\0"), Received { signals: vec![TelnetSignal::Nop], ..data(b"\r") });
+    assert_eq!(
+        device.receive(b"\r\xff\xf1\0"),
+        ReceivedData { signals: vec![TelnetSignal::Nop], ..data(b"\r") }
+    );
     assert_eq!(device.send(b"a\r\nb\rc\n\r\0\xff\r"), b"a\r\nb\r\0c\n\r\0\0\xff\xff\r\0");
     device.receive(b"\xff\xfd\x00");
     assert_eq!(device.send(b"a\rb\xff\r"), b"a\rb\xff\xff\r", "our side is BINARY");
@@ -136,7 +139,7 @@ fn what_is_not_agreed_is_refused_and_refusals_are_not_answered() {
         client.receive(b"\xff\xfb\xc8\xff\xfd\xc8\xff\xfd\x01"),
         reply(b"\xff\xfe\xc8\xff\xfc\xc8\xff\xfc\x01")
     );
-    assert_eq!(client.receive(b"\xff\xfc\xc8\xff\xfe\xc8"), Received::default());
+    assert_eq!(client.receive(b"\xff\xfc\xc8\xff\xfe\xc8"), ReceivedData::default());
     assert!(
         !client.is_on(TelnetOption(200), OptionSide::Ours)
             && !client.is_on(TelnetOption(200), OptionSide::Theirs)
@@ -162,7 +165,7 @@ fn contrary_offers_do_not_run_around_for_ever() {
         to_client = device.receive(&to_device).reply;
     }
     assert_eq!(describe_stream(&to_client), "WONT ECHO");
-    assert_eq!(client.receive(&to_client), Received::default());
+    assert_eq!(client.receive(&to_client), ReceivedData::default());
     assert!(
         !device.is_on(TelnetOption::ECHO, OptionSide::Ours)
             && !client.is_on(TelnetOption::ECHO, OptionSide::Theirs)
@@ -171,20 +174,20 @@ fn contrary_offers_do_not_run_around_for_ever() {
 
 #[test]
 fn are_you_there_is_answered_by_those_who_say_so() {
-    let there = Received { signals: vec![TelnetSignal::AreYouThere], ..Received::default() };
-    let yes = Received { reply: b"\r\n[Yes]\r\n".to_vec(), ..there.clone() };
+    let there = ReceivedData { signals: vec![TelnetSignal::AreYouThere], ..ReceivedData::default() };
+    let yes = ReceivedData { reply: b"\r\n[Yes]\r\n".to_vec(), ..there.clone() };
     assert_eq!(device().receive(b"\xff\xf6"), yes);
     assert_eq!(Telnet::new(Config::client()).receive(b"\xff\xf6"), there);
 }
 
 #[test]
-fn a_client_tells_its_terminal_when_it_is_asked() {
+fn a_client_sends_its_terminal_type_when_it_is_asked() {
     let asked = b"\xff\xfa\x18\x01\xff\xf0";
     for (terminal, name) in
         [("VT100", "VT100"), ("", "UNKNOWN"), ("dé c\n", "dc"), (&"x".repeat(50), &"x".repeat(40))]
     {
         let mut client = Telnet::new(Config { terminal: terminal.to_owned(), ..Config::client() });
-        assert_eq!(client.receive(asked), Received::default(), "TTYPE is not on");
+        assert_eq!(client.receive(asked), ReceivedData::default(), "TTYPE is not on");
         assert_eq!(describe_stream(&client.receive(b"\xff\xfd\x18").reply), "WILL TTYPE");
         for _ in 0..2 {
             assert_eq!(describe_stream(&client.receive(asked).reply), format!("SB TTYPE IS {name}"));
@@ -193,13 +196,13 @@ fn a_client_tells_its_terminal_when_it_is_asked() {
 }
 
 #[test]
-fn what_the_peer_tells_is_checked_and_forgotten() {
+fn subnegotiations_of_the_peer_are_checked_and_forgotten() {
     let mut device =
         Telnet::new(Config { asks_for: vec![TelnetOption::TTYPE, TelnetOption::NAWS], ..Config::device() });
     device.open();
     assert_eq!(
         device.receive(b"\xff\xfa\x1f\0\x50\0\x18\xff\xf0\xff\xfa\x18\0VT100\xff\xf0"),
-        Received::default()
+        ReceivedData::default()
     );
     assert_eq!((device.window(), device.terminal()), (None, None), "the options are not on");
     assert_eq!(describe_stream(&device.receive(b"\xff\xfb\x18\xff\xfb\x1f").reply), "SB TTYPE SEND");
@@ -245,16 +248,16 @@ fn a_subnegotiation_has_a_bound() {
 }
 
 #[test]
-fn a_broken_subnegotiation_says_nothing() {
+fn a_broken_subnegotiation_is_dropped() {
     let mut device = device();
     device.receive(b"\xff\xfb\x1f");
     let broken = b"\xff\xfa\x1f\0\x50\0\x18\xff\xf4data";
     let signals = vec![TelnetSignal::InterruptProcess];
-    assert_eq!(device.receive(broken), Received { signals, ..data(b"data") });
+    assert_eq!(device.receive(broken), ReceivedData { signals, ..data(b"data") });
     assert_eq!((device.dropped(), device.window()), (4, None));
     assert_eq!(
         device.receive(b"\xff\xfa\x1f\xff\xfd\x00data"),
-        Received { data: b"data".to_vec(), ..reply(b"\xff\xfb\x00") }
+        ReceivedData { data: b"data".to_vec(), ..reply(b"\xff\xfb\x00") }
     );
 }
 
@@ -295,12 +298,12 @@ fn an_option_that_is_wanted_otherwise() {
 fn an_option_that_nobody_agreed_to_is_ignored() {
     let sent = b"\xff\xfa\x25\x02\x02\xff\xf0";
     assert_eq!(describe_stream(sent), "SB AUTHENTICATION 0202");
-    assert_eq!(device().receive(sent), Received::default());
+    assert_eq!(device().receive(sent), ReceivedData::default());
 }
 
 #[test]
 fn captures_come_back_bit_for_bit() {
-    let mut said = Vec::new();
+    let mut traffic = Vec::new();
     for path in captures::all("telnet") {
         let bytes = std::fs::read(&path).expect("the capture can be read");
         let mut reader = PcapReader::new(bytes.as_slice()).expect("a pcap file");
@@ -313,10 +316,10 @@ fn captures_come_back_bit_for_bit() {
             let Some(TransportSlice::Tcp(tcp)) = sliced.expect("IP").transport else { panic!("not TCP") };
             let payload = tcp.payload();
             assert_eq!(pieces(payload).iter().flat_map(TelnetPiece::emit).collect::<Vec<u8>>(), payload);
-            said.extend(pieces(payload).iter().map(ToString::to_string));
+            traffic.extend(pieces(payload).iter().map(ToString::to_string));
         }
     }
     for words in ["DO NAWS", "WILL ECHO", "SB TTYPE SEND"] {
-        assert!(said.iter().any(|it| it == words), "{words}: {said:?}");
+        assert!(traffic.iter().any(|it| it == words), "{words}: {traffic:?}");
     }
 }

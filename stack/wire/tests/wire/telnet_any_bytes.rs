@@ -3,7 +3,7 @@
 use std::collections::VecDeque;
 
 use fencelab_wire::telnet::describe::{TelnetPiece, pieces};
-use fencelab_wire::telnet::{Config, OptionSide, Received, Telnet, TelnetOption, TelnetSignal};
+use fencelab_wire::telnet::{Config, OptionSide, ReceivedData, Telnet, TelnetOption, TelnetSignal};
 use proptest::collection::vec;
 use proptest::prelude::*;
 
@@ -34,7 +34,7 @@ fn bytes() -> impl Strategy<Value = Vec<u8>> {
     let negotiation = (251..=254_u8, opts()).prop_map(|(verb, opt)| vec![255, verb, opt.0]);
     let subnegotiation = (opts(), vec(any::<u8>(), 0..8))
         .prop_map(|(opt, inside)| TelnetPiece::Subnegotiation { opt, bytes: inside }.emit());
-    let told = prop::sample::select(vec![
+    let payloads = prop::sample::select(vec![
         b"\xff\xfa\x18\x01\xff\xf0".to_vec(),
         b"\xff\xfa\x18\0VT100\xff\xf0".to_vec(),
         b"\xff\xfa\x1f\0\x50\0\x18\xff\xf0".to_vec(),
@@ -48,11 +48,11 @@ fn bytes() -> impl Strategy<Value = Vec<u8>> {
         b"\xff\xf0".to_vec(),
     ]);
     let anything = vec(any::<u8>(), 0..12);
-    let part = prop_oneof![4 => negotiation, 2 => subnegotiation, 3 => told, 1 => anything];
+    let part = prop_oneof![4 => negotiation, 2 => subnegotiation, 3 => payloads, 1 => anything];
     vec(part, 0..24).prop_map(|parts| parts.concat())
 }
 
-fn add(all: &mut Received, one: Received) {
+fn add(all: &mut ReceivedData, one: ReceivedData) {
     all.data.extend(one.data);
     all.reply.extend(one.reply);
     all.signals.extend(one.signals);
@@ -149,7 +149,7 @@ proptest! {
         let mut places: Vec<usize> = cuts.iter().map(|cut| cut.index(bytes.len() + 1)).collect();
         places.extend([0, bytes.len()]);
         places.sort_unstable();
-        let mut all = Received::default();
+        let mut all = ReceivedData::default();
         for pair in places.windows(2) {
             add(&mut all, cut.receive(&bytes[pair[0]..pair[1]]));
         }
@@ -199,7 +199,7 @@ proptest! {
         wired.settle();
         let sent = wired.ends[0].send(&data);
         let received = wired.ends[1].receive(&sent);
-        prop_assert_eq!(received, Received { data, ..Received::default() });
+        prop_assert_eq!(received, ReceivedData { data, ..ReceivedData::default() });
     }
 
     /// Splitting any bytes into pieces and emitting them gives the same bytes.
@@ -261,6 +261,6 @@ proptest! {
             after_cr = *byte == b'\r';
             !padding
         });
-        prop_assert_eq!(received, Received { data, reply, signals, told: vec![] });
+        prop_assert_eq!(received, ReceivedData { data, reply, signals, told: vec![] });
     }
 }

@@ -33,8 +33,8 @@ fn session(client: Config, ended: TelnetOption) -> Vec<u8> {
     let offered = device.open();
     settle(&mut device, &mut client, asked, offered);
     let typed = client.send(b"adm\xff\r");
-    let said = device.send(b"Password: \r\n");
-    settle(&mut device, &mut client, typed, said);
+    let sent = device.send(b"Password: \r\n");
+    settle(&mut device, &mut client, typed, sent);
     let end = device.ask(ended, OptionSide::Theirs, false);
     settle(&mut device, &mut client, b"\xff\xf6".to_vec(), end);
     input.0

@@ -23,39 +23,39 @@ struct DecodedStream {
 }
 
 fn ours(config: Config, parts: &[Vec<u8>]) -> DecodedStream {
-    let mut heard = DecodedStream::default();
+    let mut decoded = DecodedStream::default();
     let mut telnet = Telnet::new(config);
     for part in parts {
         let received = telnet.receive(part);
-        heard.data.extend(received.data);
-        heard.commands.extend(received.signals.into_iter().map(u8::from));
-        heard.reply.extend(received.reply);
+        decoded.data.extend(received.data);
+        decoded.commands.extend(received.signals.into_iter().map(u8::from));
+        decoded.reply.extend(received.reply);
     }
     for piece in pieces(&parts.concat()) {
         if let TelnetPiece::Subnegotiation { opt, bytes } = piece {
-            heard.subnegotiations.push((opt.0, bytes));
+            decoded.subnegotiations.push((opt.0, bytes));
         }
     }
-    heard
+    decoded
 }
 
 fn theirs(table: CompatibilityTable, parts: &[Vec<u8>]) -> DecodedStream {
-    let mut heard = DecodedStream::default();
+    let mut decoded = DecodedStream::default();
     let mut parser = Parser::with_support(table);
     for event in parts.iter().flat_map(|part| parser.receive(part)) {
         match event {
-            TelnetEvents::DataReceive(data) => heard.data.extend(data),
-            TelnetEvents::DataSend(data) => heard.reply.extend(data),
-            TelnetEvents::IAC(iac) => heard.commands.push(iac.command),
+            TelnetEvents::DataReceive(data) => decoded.data.extend(data),
+            TelnetEvents::DataSend(data) => decoded.reply.extend(data),
+            TelnetEvents::IAC(iac) => decoded.commands.push(iac.command),
             TelnetEvents::Subnegotiation(sub) => {
-                heard.subnegotiations.push((sub.option, sub.buffer.to_vec()))
+                decoded.subnegotiations.push((sub.option, sub.buffer.to_vec()))
             }
             // It has understood these offers, and its reply shows its decision.
             TelnetEvents::Negotiation(_) => {}
             other => panic!("{other:?}"),
         }
     }
-    heard
+    decoded
 }
 
 /// An option that is always on for both ends, so that its subnegotiations are accepted. The codec does not
@@ -90,7 +90,7 @@ fn streams() -> impl Strategy<Value = (Vec<TelnetPiece>, Vec<TelnetOption>, Vec<
 
 proptest! {
     #[test]
-    fn both_hear_and_answer_the_same(
+    fn both_decode_and_answer_the_same(
         (stream, do_ours, do_theirs) in streams(),
         cuts in vec(any::<prop::sample::Index>(), 0..6),
     ) {

@@ -98,7 +98,7 @@ fn snmprec_in_all_its_forms() {
 }
 
 #[test]
-fn broken_lines_of_snmprec_are_told_and_passed_over() {
+fn broken_lines_of_snmprec_are_reported_and_passed_over() {
     let mut text = concat!(
         "1.3.6.1.9|2|1\n",
         "1.3.6.1.8|2|2\n",
@@ -126,7 +126,7 @@ fn broken_lines_of_snmprec_are_told_and_passed_over() {
         ["1.3.6.1.8 Integer(2)", "1.3.6.1.9 Integer(1)", "1.3.6.3 OctetString([255, 254])"]
     );
     assert_eq!(walk.unsorted, [2]);
-    let told = skipped(&walk);
+    let reported = skipped(&walk);
     for (line, word) in [
         (3, "stands in line 1 already, with another value"),
         (4, "OID|TAG|VALUE"),
@@ -146,11 +146,11 @@ fn broken_lines_of_snmprec_are_told_and_passed_over() {
     ] {
         let start = format!("line {line}: ");
         assert!(
-            told.iter().any(|told| told.starts_with(&start) && told.contains(word)),
-            "{line} {word}: {told:#?}"
+            reported.iter().any(|text| text.starts_with(&start) && text.contains(word)),
+            "{line} {word}: {reported:#?}"
         );
     }
-    assert_eq!(told.len(), 15);
+    assert_eq!(reported.len(), 15);
 }
 
 const TYPED: &str = r#".1.3.6.1.2.1.1.1.0 = STRING: "A \"quoted\" \\ thing"
@@ -240,7 +240,7 @@ fn carriage_returns_of_the_device_stay_in_its_text() {
 }
 
 #[test]
-fn without_types_the_object_tells_it_or_it_is_guessed() {
+fn without_types_the_object_determines_it_or_it_is_guessed() {
     let text = concat!(
         ".1.3.6.1.2.1.1.3.0 0:3:25:45.67\n",
         ".1.3.6.1.2.1.2.2.1.7.1 = up(1)\n",
@@ -278,7 +278,7 @@ fn without_types_the_object_tells_it_or_it_is_guessed() {
 }
 
 #[test]
-fn what_is_no_value_in_a_walk_is_told() {
+fn what_is_no_value_in_a_walk_is_reported() {
     let text = concat!(
         "some words before\n",
         "PowerNet-MIB::rPDUOutletNoSuch.1 = INTEGER: 1\n",
@@ -292,8 +292,8 @@ fn what_is_no_value_in_a_walk_is_told() {
     );
     let walk = snmpwalk(text.as_bytes());
     assert_eq!(format_entries(&walk), ["1.3.6.1.6 Integer(1)"]);
-    let told = skipped(&walk);
-    for (told, word) in told.iter().zip([
+    let reported = skipped(&walk);
+    for (reported, word) in reported.iter().zip([
         "line 1: ",
         "line 2: the name",
         "line 3: the index",
@@ -303,9 +303,9 @@ fn what_is_no_value_in_a_walk_is_told() {
         "line 8: ",
         "line 9: ",
     ]) {
-        assert!(told.starts_with(word), "{told} / {word}");
+        assert!(reported.starts_with(word), "{reported} / {word}");
     }
-    assert_eq!(told.len(), 8);
+    assert_eq!(reported.len(), 8);
 }
 
 /// Parses a text, and asserts that no line is skipped and that it has these values.
@@ -367,7 +367,7 @@ fn a_linux_host_as_snmpwalk_shows_it_without_options() {
 }
 
 #[test]
-fn names_that_are_not_known_are_told_from_lines_that_are_none() {
+fn names_that_are_not_known_are_distinguished_from_lines_that_are_none() {
     let walk = read(include_bytes!("../files/unknown-names.walk"));
     assert_eq!((walk.entries.len(), &walk.unknown[..]), (2, &[3, 4, 5, 6][..]));
     assert!(walk.is_likely());

@@ -74,7 +74,7 @@ impl Client {
             return Ok(Progress::Ignored);
         };
         let Some((seq, LanBody::Response(response))) =
-            LanMessage::parse(packet.payload).ok().map(|heard| (heard.seq, heard.body))
+            LanMessage::parse(packet.payload).ok().map(|received| (received.seq, received.body))
         else {
             return Ok(Progress::Ignored);
         };

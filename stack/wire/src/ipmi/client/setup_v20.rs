@@ -152,7 +152,9 @@ impl Client {
         let &ClientState::OpenSession { tag, console, suite } = &self.state else {
             return Ok(Progress::Ignored);
         };
-        if let Some((_, status)) = OpenResponse::refusal(payload).filter(|(heard, _)| *heard == tag) {
+        if let Some((_, status)) =
+            OpenResponse::refusal(payload).filter(|(received_tag, _)| *received_tag == tag)
+        {
             return Err(Refused::Status { step, status });
         }
         let Some(response) = OpenResponse::parse(payload).filter(|r| (r.tag, r.console) == (tag, console))

@@ -196,12 +196,12 @@ impl fmt::Display for SelfTest {
 
 impl fmt::Display for SetAcpi {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let told = |byte: u8, name: String| if byte & 0x80 == 0 { "untouched".to_owned() } else { name };
+        let describe = |byte: u8, name: String| if byte & 0x80 == 0 { "untouched".to_owned() } else { name };
         write!(
             f,
             "system {}, device {}",
-            told(self.system, SystemState::from(self.system & 0x7f).to_string()),
-            told(self.device, DeviceState::from(self.device & 0x7f).to_string()),
+            describe(self.system, SystemState::from(self.system & 0x7f).to_string()),
+            describe(self.device, DeviceState::from(self.device & 0x7f).to_string()),
         )
     }
 }

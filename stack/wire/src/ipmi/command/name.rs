@@ -74,7 +74,7 @@ mod tests {
     use super::{APP, BRIDGE, CHASSIS, SENSOR, STORAGE, TRANSPORT, name};
 
     #[test]
-    fn names_go_by_request_or_answer_and_unknown_ones_tell_their_numbers() {
+    fn names_go_by_request_or_answer_and_unknown_ones_show_their_numbers() {
         assert_eq!(name(0x00, 0x01), "Get Chassis Status");
         assert_eq!(name(0x01, 0x01), "Get Chassis Status");
         assert_eq!(name(0x06, 0xee), "app cmd 0xee");

@@ -9,9 +9,9 @@ proptest! {
     #[test]
     fn parse_then_emit_is_the_identity(data in prop::collection::vec(any::<u8>(), 0..80)) {
         for (netfn, command) in TABLE {
-            for told in [describe_request_data(*netfn, *command, &data), describe_answer_data(*netfn, *command, &data)] {
-                if let Ok(told) = told.expect("it is in the table") {
-                    prop_assert_eq!(&told.again, &data, "netfn {:02x} cmd {:02x}", netfn, command);
+            for description in [describe_request_data(*netfn, *command, &data), describe_answer_data(*netfn, *command, &data)] {
+                if let Ok(description) = description.expect("it is in the table") {
+                    prop_assert_eq!(&description.again, &data, "netfn {:02x} cmd {:02x}", netfn, command);
                 }
             }
         }
@@ -21,11 +21,11 @@ proptest! {
 #[test]
 fn long_enough_data_are_never_refused() {
     for (netfn, command) in TABLE {
-        for told in [
+        for description in [
             describe_request_data(*netfn, *command, &[0xa5; 32]),
             describe_answer_data(*netfn, *command, &[0xa5; 32]),
         ] {
-            assert!(told.expect("it is in the table").is_ok(), "netfn {netfn:02x} cmd {command:02x}");
+            assert!(description.expect("it is in the table").is_ok(), "netfn {netfn:02x} cmd {command:02x}");
         }
     }
 }

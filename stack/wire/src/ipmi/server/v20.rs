@@ -177,11 +177,11 @@ impl Server {
                 id
             }
         };
-        let told = if self.config.echoes_open_session_privilege { asked } else { privilege };
+        let reported_privilege = if self.config.echoes_open_session_privilege { asked } else { privilege };
         let response = OpenResponse {
             tag: request.tag,
             status: status::OK,
-            privilege: told.into(),
+            privilege: reported_privilege.into(),
             reserved: 0,
             console: request.console,
             accepted: Some((id, suite.into())),

@@ -142,10 +142,10 @@ impl Manager {
         };
         let known = self.engine.as_ref().map(|engine| engine.id.as_slice());
         let is_unknown_engine = EngineCounter::from_oid(oid) == Some(EngineCounter::UnknownEngines);
-        let told = message.usm.engine_id.as_slice();
+        let reported_id = message.usm.engine_id.as_slice();
         // Either this is the discovery, or the engine's id has changed since.
-        if known.is_none() || is_unknown_engine && known != Some(told) {
-            if told.is_empty() || told.len() > ENGINE_ID_MAX {
+        if known.is_none() || is_unknown_engine && known != Some(reported_id) {
+            if reported_id.is_empty() || reported_id.len() > ENGINE_ID_MAX {
                 return Ok(ManagerProgress::Ignored("a report without an engine id"));
             }
             return self.handle_discovery(now, message, oid, random);
@@ -242,14 +242,14 @@ mod tests {
         let at = Duration::from_secs;
         let engine =
             RemoteEngine { id: vec![1], keys: None, boots: 9, time: 9, at: at(0), is_synchronised: false };
-        let mut heard = engine.clone();
-        assert!(heard.update_time(at(0), 2, 1000), "nothing was authentic before: it is believed");
-        assert!(heard.clone().update_time(at(150), 2, 1000));
-        assert!(!heard.clone().update_time(at(151), 2, 1000));
-        assert!(!heard.clone().update_time(at(0), 1, 1000), "before its last start");
-        assert!(heard.clone().update_time(at(0), 3, 0), "it has started again");
-        assert!(!heard.clone().update_time(at(0), -1, 0));
-        assert!(!heard.update_time(at(0), i32::MAX, 0));
+        let mut updated = engine.clone();
+        assert!(updated.update_time(at(0), 2, 1000), "nothing was authentic before: it is believed");
+        assert!(updated.clone().update_time(at(150), 2, 1000));
+        assert!(!updated.clone().update_time(at(151), 2, 1000));
+        assert!(!updated.clone().update_time(at(0), 1, 1000), "before its last start");
+        assert!(updated.clone().update_time(at(0), 3, 0), "it has started again");
+        assert!(!updated.clone().update_time(at(0), -1, 0));
+        assert!(!updated.update_time(at(0), i32::MAX, 0));
         assert_eq!(engine.time_at(at(5)), 14);
     }
 }

@@ -42,8 +42,8 @@ impl Tap {
                 if !observed.from_device {
                     self.remember_request(message.id, session, None);
                 }
-                let said = observed.message_event(session, &scoped.body, &scoped.context, Vec::new(), false);
-                opened.into_iter().chain([said]).collect()
+                let event = observed.message_event(session, &scoped.body, &scoped.context, Vec::new(), false);
+                opened.into_iter().chain([event]).collect()
             }
         }
     }
@@ -151,7 +151,7 @@ impl Tap {
         scoped: &ScopedPdu,
     ) -> Vec<TapEvent> {
         let (session, who) = self.find_request(message.id).unwrap_or_else(|| (self.setup_session(), None));
-        let said = observed.message_event(session, &scoped.body, &scoped.context, Vec::new(), true);
+        let event = observed.message_event(session, &scoped.body, &scoped.context, Vec::new(), true);
         let counter = report.bindings.first().and_then(|binding| EngineCounter::from_oid(&binding.object));
         let refused = match counter {
             Some(EngineCounter::UnknownEngines | EngineCounter::NotInTimeWindows) | None => None,
@@ -160,7 +160,7 @@ impl Tap {
                 self.open_unread(who, &message.usm.engine_id, "error", why)
             }),
         };
-        [said].into_iter().chain(refused).collect()
+        [event].into_iter().chain(refused).collect()
     }
 }
 

@@ -39,7 +39,7 @@ impl UsmDigest {
 /// Shows the length only: a digest may be a key.
 impl fmt::Debug for UsmDigest {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "Digest({} bytes)", self.length)
+        write!(f, "UsmDigest({} bytes)", self.length)
     }
 }
 

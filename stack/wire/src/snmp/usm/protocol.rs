@@ -289,7 +289,7 @@ mod tests {
     #[test]
     fn unknown_names_say_what_is_known() {
         let error = "ROT13".parse::<PrivProtocol>().map_err(|error| error.to_string());
-        let said = "unknown privacy protocol \"ROT13\"; known are DES, 3DES, AES, AES-192, AES-256, AES-192-C, AES-256-C";
-        assert_eq!(error, Err(said.to_owned()));
+        let expected = "unknown privacy protocol \"ROT13\"; known are DES, 3DES, AES, AES-192, AES-256, AES-192-C, AES-256-C";
+        assert_eq!(error, Err(expected.to_owned()));
     }
 }

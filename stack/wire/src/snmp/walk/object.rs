@@ -10,8 +10,8 @@ pub(super) fn object(text: &[u8]) -> Result<Oid, String> {
         return Oid::from_ascii(text).map_err(|error| error.to_string());
     }
     parse_named(text).unwrap_or_else(|| {
-        let mend = "walk with -On, so that objects stand there as numbers, or translate the names with `snmptranslate -On`";
-        Err(format!("the name {} is not known here; {mend}", quote(text)))
+        let hint = "walk with -On, so that objects stand there as numbers, or translate the names with `snmptranslate -On`";
+        Err(format!("the name {} is not known here; {hint}", quote(text)))
     })
 }
 
@@ -150,7 +150,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_not_known_is_told() {
+    fn what_is_not_known_is_reported() {
         assert!(object(b"PowerNet-MIB::nosuch.1").unwrap_err().contains("-On"));
         assert!(object(b"IP-MIB::ipAddressIfIndex.ipv4.\"eth0\"").unwrap_err().contains("text"));
         assert!(object(b"").is_err());
