@@ -4,7 +4,7 @@ use std::path::Path;
 
 use fencelab_devices::DeviceSpec;
 use fencelab_recorder::RedactingWriter;
-use fencelab_recorder::tape::captured_now;
+use fencelab_recorder::redacting_writer::captured_now;
 use fencelab_serve::DeviceHandle;
 use fencelab_transcript::scan::SecretScan;
 use fencelab_transcript::{DeviceIdentity, LinkInfo, TranscriptHeader};

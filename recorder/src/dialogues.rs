@@ -59,7 +59,7 @@ pub struct StreamTranscriber {
     /// For each stream, the start of its earliest event that is not complete yet.
     begun: StreamTimes,
     /// For each stream with an unfinished turn, the time of its last bytes.
-    heard: StreamTimes,
+    last_activity: StreamTimes,
     /// The secrets that the streams have shown since the caller last took them.
     found: Vec<scan::Secret>,
 }
@@ -75,16 +75,16 @@ impl StreamTranscriber {
             last: 0,
             waiting: OrderedEvents::default(),
             begun: StreamTimes::default(),
-            heard: StreamTimes::default(),
+            last_activity: StreamTimes::default(),
             found: Vec::new(),
         }
     }
 
     /// Handles one event of a stream. Time must not go back.
-    pub fn handle_event(&mut self, at: Duration, stream: u64, said: StreamEvent) {
-        if let StreamEvent::Begins(details) = said {
+    pub fn handle_event(&mut self, at: Duration, stream: u64, event: StreamEvent) {
+        if let StreamEvent::Begins(details) = event {
             self.begin(at, stream, details);
-        } else if let StreamEvent::Ends(side, more) = said {
+        } else if let StreamEvent::Ends(side, more) = event {
             if let Some(mut dialogue) = self.by_stream.remove(&stream) {
                 self.waiting.extend(dialogue.flush());
                 self.found.extend(dialogue.take_secrets());
@@ -92,12 +92,12 @@ impl StreamTranscriber {
                 self.waiting.push(TranscriptEvent { extra: more, ..end });
             }
         } else if let Some(dialogue) = self.by_stream.get_mut(&stream) {
-            self.waiting.extend(dialogue.handle_event(at, said));
+            self.waiting.extend(dialogue.handle_event(at, event));
             self.found.extend(dialogue.take_secrets());
         }
         let dialogue = self.by_stream.get(&stream);
         self.begun.set(stream, dialogue.and_then(StreamState::pending_since));
-        self.heard.set(stream, dialogue.map(StreamState::last_activity));
+        self.last_activity.set(stream, dialogue.map(StreamState::last_activity));
     }
 
     /// Adds an event that belongs to no stream.
@@ -108,15 +108,15 @@ impl StreamTranscriber {
     /// Removes and returns the events that can be written, because no earlier event can arrive any more.
     pub fn take_ready(&mut self, now: Duration) -> Vec<TranscriptEvent> {
         // End the turns that have been silent too long, or one idle stream would delay all others.
-        while let Some((heard, stream)) = self.heard.first()
-            && now.saturating_sub(heard) >= TURN_TIMEOUT
+        while let Some((active_at, stream)) = self.last_activity.first()
+            && now.saturating_sub(active_at) >= TURN_TIMEOUT
         {
             if let Some(dialogue) = self.by_stream.get_mut(&stream) {
                 self.waiting.extend(dialogue.give_up());
                 self.found.extend(dialogue.take_secrets());
             }
             self.begun.set(stream, self.by_stream.get(&stream).and_then(StreamState::pending_since));
-            self.heard.set(stream, None);
+            self.last_activity.set(stream, None);
         }
         self.waiting.take(self.begun.first().map(|(until, _)| until))
     }
@@ -192,7 +192,7 @@ mod tests {
     }
 
     #[test]
-    fn who_says_nothing_more_keeps_nobody_waiting() {
+    fn a_silent_stream_does_not_delay_the_others() {
         let mut dialogues = dialogues();
         dialogues.handle_event(at(1), 1, StreamEvent::Begins(Map::new()));
         dialogues.handle_event(at(1), 1, bytes(Side::Device, b"Password: "));
@@ -242,11 +242,11 @@ mod tests {
         ] {
             dialogues.handle_event(at(1), 1, bytes(side, text));
         }
-        let said = dialogues.finish();
+        let events = dialogues.finish();
         let agent = |event: &&TranscriptEvent| {
             matches!(event.kind, fencelab_transcript::EventKind::Say { from: Side::Agent, .. })
         };
-        let agent: Vec<TranscriptEvent> = said.iter().filter(agent).cloned().collect();
+        let agent: Vec<TranscriptEvent> = events.iter().filter(agent).cloned().collect();
         let text = |text| TranscriptEvent::say_text(at(1), 1, Side::Agent, text);
         assert_eq!(agent, [text("lab\r\n"), text("********\r\n"), text("status\r\n")]);
     }

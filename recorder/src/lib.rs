@@ -7,7 +7,7 @@
 //! * [`import`] converts existing captures and logs into transcripts.
 //! * [`fabric`] computes the statistics and the load of recorded cluster traffic.
 //! * [`export`] writes transcripts in the formats of other tools.
-//! * [`tape`] redacts each event, checks it for secrets and writes it at once.
+//! * [`redacting_writer`] redacts each event, checks it for secrets and writes it at once.
 
 pub mod decode;
 pub mod dialogues;
@@ -20,11 +20,14 @@ pub mod listen;
 pub mod memory;
 mod place;
 pub mod proxy;
+pub mod redacting_writer;
 pub mod run;
-pub mod tape;
 pub mod walk;
 
 pub use link::DeviceLink;
 pub use place::ListenLocation;
 pub use proxy::RecordingProxy;
-pub use tape::RedactingWriter;
+// The earlier name of the module.
+#[doc(hidden)]
+pub use redacting_writer as tape;
+pub use redacting_writer::RedactingWriter;

@@ -122,7 +122,7 @@ impl DeviceLink {
 
 impl fmt::Debug for DeviceLink {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("Link")
+        f.debug_struct("DeviceLink")
             .field("protocol", &self.protocol.name())
             .field("secrets", &self.secrets)
             .finish()

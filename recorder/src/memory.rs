@@ -17,7 +17,7 @@ pub struct MemoryBudget {
 }
 
 impl MemoryBudget {
-    /// Allows one of `parts` equal parts. The others are for growing lists and for the work on what was read.
+    /// Creates a budget of 1/`parts` of the free memory. The rest is for growing lists and later work.
     #[must_use]
     pub fn with_share(parts: u64) -> Self {
         let free = [
@@ -50,12 +50,12 @@ impl MemoryBudget {
 /// Returns the size of the data that this process has written to. The allocator reserves far more than that
 /// at once.
 fn size() -> Option<u64> {
-    in_kilobytes(&fs::read_to_string("/proc/self/status").ok()?, "RssAnon:")
+    bytes_of_field(&fs::read_to_string("/proc/self/status").ok()?, "RssAnon:")
 }
 
 /// Returns the memory that the system has left (proc_meminfo(5)).
 fn available() -> Option<u64> {
-    in_kilobytes(&fs::read_to_string("/proc/meminfo").ok()?, "MemAvailable:")
+    bytes_of_field(&fs::read_to_string("/proc/meminfo").ok()?, "MemAvailable:")
 }
 
 /// Returns the memory that the process's control group has left, if it has a limit, as in a container.
@@ -68,11 +68,12 @@ fn left_in_cgroup() -> Option<u64> {
 /// Returns what is left of `ulimit -v` or `ulimit -d`.
 fn left_in_rlimit(resource: Resource, usage: &str) -> Option<u64> {
     let (limit, _) = getrlimit(resource).ok()?;
-    let used = in_kilobytes(&fs::read_to_string("/proc/self/status").ok()?, usage)?;
+    let used = bytes_of_field(&fs::read_to_string("/proc/self/status").ok()?, usage)?;
     Some(limit.saturating_sub(used))
 }
 
-fn in_kilobytes(table: &str, name: &str) -> Option<u64> {
+/// Returns the value of a field in bytes. The kernel's tables give it in kB.
+fn bytes_of_field(table: &str, name: &str) -> Option<u64> {
     number(table, name)?.checked_mul(1024)
 }
 
@@ -86,7 +87,7 @@ mod tests {
 
     #[test]
     fn tables_of_the_kernel_are_read() {
-        assert_eq!(in_kilobytes("MemTotal: 9 kB\nMemAvailable:    7 kB\n", "MemAvailable:"), Some(7_168));
-        assert_eq!(in_kilobytes("", "MemAvailable:"), None);
+        assert_eq!(bytes_of_field("MemTotal: 9 kB\nMemAvailable:    7 kB\n", "MemAvailable:"), Some(7_168));
+        assert_eq!(bytes_of_field("", "MemAvailable:"), None);
     }
 }

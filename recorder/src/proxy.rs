@@ -134,7 +134,7 @@ enum RelayMessage {
     Stream {
         at: Instant,
         stream: u64,
-        said: StreamEvent,
+        event: StreamEvent,
     },
     Mark {
         at: Instant,
@@ -144,7 +144,7 @@ enum RelayMessage {
 }
 
 impl RecordingProxy {
-    /// Starts relaying from `listen` to `device`, and recording to `tape`. With port 0, the kernel chooses a
+    /// Starts relaying from `listen` to `device`, and recording to `writer`. With port 0, the kernel chooses a
     /// port. With the link's credentials, encrypted sessions are recorded in plain text.
     ///
     /// # Errors
@@ -153,9 +153,9 @@ impl RecordingProxy {
         listen: SocketAddr,
         device: impl Into<DeviceAddress>,
         link: DeviceLink,
-        tape: RedactingWriter,
+        writer: RedactingWriter,
     ) -> io::Result<Self> {
-        Self::start_limited(listen, device, link, tape, ProxyLimits::default())
+        Self::start_limited(listen, device, link, writer, ProxyLimits::default())
     }
 
     /// Starts a proxy like [`RecordingProxy::start`], with other limits.
@@ -166,11 +166,11 @@ impl RecordingProxy {
         listen: SocketAddr,
         device: impl Into<DeviceAddress>,
         link: DeviceLink,
-        tape: RedactingWriter,
+        writer: RedactingWriter,
         limits: ProxyLimits,
     ) -> io::Result<Self> {
         let device = device.into();
-        Self::begin(link, tape, limits.settle, |carries, notes| match carries {
+        Self::begin(link, writer, limits.settle, |carries, notes| match carries {
             LinkKind::Datagrams(_) => relay_datagrams(listen, device.socket, limits, notes),
             LinkKind::Streams(streams) => {
                 let exchange = ReporterFactory::new(notes);
@@ -187,8 +187,8 @@ impl RecordingProxy {
     /// # Errors
     /// The port cannot be opened or configured, no pseudo-terminal is available, or the link is not a serial
     /// line.
-    pub fn start_serial(port: &Path, link: DeviceLink, tape: RedactingWriter) -> io::Result<Self> {
-        Self::begin(link, tape, ProxyLimits::default().settle, |carries, notes| match carries {
+    pub fn start_serial(port: &Path, link: DeviceLink, writer: RedactingWriter) -> io::Result<Self> {
+        Self::begin(link, writer, ProxyLimits::default().settle, |carries, notes| match carries {
             LinkKind::Streams(StreamSettings { carrier: StreamCarrier::Serial(line), .. }) => {
                 let exchange = ReporterFactory::new(notes);
                 let clients = Arc::clone(exchange.clients());
@@ -201,16 +201,16 @@ impl RecordingProxy {
 
     fn begin(
         link: DeviceLink,
-        tape: RedactingWriter,
+        writer: RedactingWriter,
         settle_limit: Duration,
         relay: impl FnOnce(&LinkKind, SyncSender<RelayMessage>) -> io::Result<(ListenLocation, RelayHandle)>,
     ) -> io::Result<Self> {
         let started = Instant::now();
-        let (notes, heard) = sync_channel(QUEUE_MAX);
+        let (notes, receiver) = sync_channel(QUEUE_MAX);
         let (place, relaying) = relay(link.kind(), notes.clone())?;
         let writer_thread = std::thread::Builder::new()
             .name("fencelab-scribe".into())
-            .spawn(move || EventWriter::new(tape, &link, started).write(&heard))?;
+            .spawn(move || EventWriter::new(writer, &link, started).write(&receiver))?;
         Ok(Self {
             place,
             started,

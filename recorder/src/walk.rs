@@ -122,7 +122,7 @@ pub fn live(
     walk: &WalkSettings,
     target: &LinkTarget,
     world: &mut dyn World,
-    tape: &mut RedactingWriter,
+    writer: &mut RedactingWriter,
     progress: &mut dyn FnMut(WalkProgress<'_>) -> bool,
 ) -> Result<WalkSummary, WalkError> {
     let datagrams = world.datagrams(target)?;
@@ -130,7 +130,7 @@ pub fn live(
     let recording = WalkRecording { listeners: DatagramTranscriber::new(&listening), start: world.now() };
     let manager = Manager::new(walk.login.clone())?;
     let to_leave_out = Vec::new();
-    let mut dialogue = LiveWalk { walk, target, world, tape, datagrams, manager, recording, to_leave_out };
+    let mut dialogue = LiveWalk { walk, target, world, writer, datagrams, manager, recording, to_leave_out };
     dialogue.mark(ActionMark::begin("walk", None))?;
     let walked = dialogue.walk(progress);
     for left_out in walked.iter().flat_map(|walked| &walked.left_out) {
@@ -153,7 +153,7 @@ struct LiveWalk<'a> {
     walk: &'a WalkSettings,
     target: &'a LinkTarget,
     world: &'a mut dyn World,
-    tape: &'a mut RedactingWriter,
+    writer: &'a mut RedactingWriter,
     datagrams: Box<dyn DatagramLink>,
     manager: Manager,
     recording: WalkRecording,
@@ -258,20 +258,20 @@ impl LiveWalk<'_> {
         let at = self.world.now().saturating_sub(*start);
         for mut event in listeners.observe((), at, direction, datagram) {
             private::remove_private_objects(&self.to_leave_out, &mut event);
-            self.tape.record(event)?;
+            self.writer.record(event)?;
         }
         Ok(())
     }
 
     fn mark(&mut self, mark: ActionMark) -> Result<(), WalkError> {
         let at = self.world.now().saturating_sub(self.recording.start);
-        Ok(self.tape.record(TranscriptEvent::mark(at, 0, mark))?)
+        Ok(self.writer.record(TranscriptEvent::mark(at, 0, mark))?)
     }
 
     fn note(&mut self, words: &str) -> Result<(), WalkError> {
         let at = self.world.now().saturating_sub(self.recording.start);
         Ok(self
-            .tape
+            .writer
             .record(TranscriptEvent::mark(at, 0, ActionMark::new(ActionMark::NOTE)).with("text", words))?)
     }
 }

@@ -10,7 +10,7 @@ use std::sync::Arc;
 
 use clap::{Args, ValueEnum};
 use fencelab_recorder::run::{CommandIntent, RecordedCommand};
-use fencelab_recorder::{DeviceLink, RecordingProxy, RedactingWriter, tape};
+use fencelab_recorder::{DeviceLink, RecordingProxy, RedactingWriter, redacting_writer};
 use fencelab_transcript::{ActionMark, ClientIdentity, TranscriptHeader};
 use real_device::RecordedDevice;
 use serde_json::{Map, Value, json};
@@ -223,7 +223,7 @@ fn header(args: &RecordArgs, link: &DeviceLink, port: Option<u16>) -> Transcript
         .map(|program| ClientIdentity::new(program.rsplit('/').next().unwrap_or(program)));
     let mut header = TranscriptHeader::new(args.identity.device(), link.info(port));
     header.speaker = speaker;
-    header.captured = Some(tape::captured_now());
+    header.captured = Some(redacting_writer::captured_now());
     header.by = Some(author_name("record"));
     header.provenance = Some(String::from("recorded live, through the recording proxy"));
     args.identity.fill_header(&mut header);
@@ -232,8 +232,11 @@ fn header(args: &RecordArgs, link: &DeviceLink, port: Option<u16>) -> Transcript
 
 /// Returns a name such as `ipmi-10.0.0.5-20261122T131004Z.jsonl`, with a number added if that exists.
 fn file_name(args: &RecordArgs) -> PathBuf {
-    let now: String =
-        tape::captured_now().chars().take_while(|c| *c != '.').filter(|c| c.is_alphanumeric()).collect();
+    let now: String = redacting_writer::captured_now()
+        .chars()
+        .take_while(|c| *c != '.')
+        .filter(|c| c.is_alphanumeric())
+        .collect();
     let plain: String =
         args.device.chars().map(|c| if c.is_alphanumeric() || c == '.' { c } else { '-' }).collect();
     let link = args.link.to_possible_value().map_or_else(String::new, |value| value.get_name().to_owned());

@@ -86,11 +86,11 @@ fn variants() -> Vec<Message> {
 fn only_readings_of_the_same_message_are_the_same() {
     let messages = variants();
     let datagrams: Vec<Vec<u8>> = messages.iter().map(Message::emit).collect();
-    for (datagram, said) in datagrams.iter().zip(&messages) {
+    for (datagram, message) in datagrams.iter().zip(&messages) {
         let (_, theirs) = parse_snmp_generic_message(datagram).unwrap();
         for ours in &messages {
             let is_same = compare_message(&theirs, ours).is_ok();
-            assert_eq!(is_same, ours == said, "{said:?}\n{ours:?}");
+            assert_eq!(is_same, ours == message, "{message:?}\n{ours:?}");
         }
     }
 }

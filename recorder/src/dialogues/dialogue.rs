@@ -7,7 +7,7 @@ use fencelab_transcript::scan::Secret;
 use fencelab_transcript::turns::TurnBuilder;
 use fencelab_transcript::{ActionMark, Map, Side, TranscriptEvent};
 use fencelab_wire::http;
-use fencelab_wire::telnet::{Listener, TelnetOption};
+use fencelab_wire::telnet::{TelnetObserver, TelnetOption};
 use serde_json::Value;
 
 use super::StreamEvent;
@@ -19,7 +19,7 @@ use crate::link::console::StreamCarrier;
 #[derive(Debug)]
 pub(super) struct StreamState {
     turns: TurnBuilder,
-    telnet: Option<Listener>,
+    telnet: Option<TelnetObserver>,
     /// Whether the stream carries HTTP messages instead of lines.
     is_web: bool,
     in_line: InlinePasswords,
@@ -30,18 +30,18 @@ pub(super) struct StreamState {
     was_echo_on: Option<bool>,
     /// The `open` event, which is held back because it lists the negotiated options.
     open: Option<(Duration, Map)>,
-    heard: Duration,
+    last_activity: Duration,
 }
 
 impl StreamState {
     pub(super) fn new(turns: TurnBuilder, carrier: &StreamCarrier, at: Duration, details: Map) -> Self {
-        let telnet = matches!(carrier, StreamCarrier::Telnet).then(Listener::default);
+        let telnet = matches!(carrier, StreamCarrier::Telnet).then(TelnetObserver::default);
         let is_web = matches!(carrier, StreamCarrier::Http | StreamCarrier::Https);
         let turns = if is_web { turns.with_messages(http::unpack_contents) } else { turns };
         let open = Some((at, details));
         let in_line = InlinePasswords::default();
         let echo = EchoDetector::default();
-        Self { turns, telnet, is_web, in_line, echo, unechoed: 0, was_echo_on: None, open, heard: at }
+        Self { turns, telnet, is_web, in_line, echo, unechoed: 0, was_echo_on: None, open, last_activity: at }
     }
 
     /// Returns the number of the session.
@@ -51,12 +51,12 @@ impl StreamState {
 
     /// Returns when the stream last carried bytes.
     pub(super) fn last_activity(&self) -> Duration {
-        self.heard
+        self.last_activity
     }
 
     /// Handles an event of the stream, and returns the transcript events that it completes.
-    pub(super) fn handle_event(&mut self, at: Duration, said: StreamEvent) -> Vec<TranscriptEvent> {
-        match said {
+    pub(super) fn handle_event(&mut self, at: Duration, event: StreamEvent) -> Vec<TranscriptEvent> {
+        match event {
             StreamEvent::Secret(secret) => self.turns.add_secret("password", secret.expose()),
             StreamEvent::SecretDue => {
                 let events = self.settle();
@@ -88,7 +88,7 @@ impl StreamState {
 
     /// Handles bytes of one side, and returns the events that they complete.
     fn handle_bytes(&mut self, at: Duration, side: Side, bytes: &[u8]) -> Vec<TranscriptEvent> {
-        self.heard = at;
+        self.last_activity = at;
         if self.is_web {
             let events = self.turns.push(at, side, bytes);
             return if events.is_empty() { events } else { self.prepend_open(events) };
@@ -155,7 +155,7 @@ impl StreamState {
         let steps = self.echo.give_up();
         let mut events = self.apply_steps(steps);
         events.extend(self.turns.pause());
-        events.extend(unechoed_note(self.heard, self.session(), std::mem::take(&mut self.unechoed)));
+        events.extend(unechoed_note(self.last_activity, self.session(), std::mem::take(&mut self.unechoed)));
         self.prepend_open(events)
     }
 
@@ -163,7 +163,7 @@ impl StreamState {
     fn pause(&mut self) -> Vec<TranscriptEvent> {
         let mut events = self.settle();
         events.extend(self.turns.pause());
-        events.extend(unechoed_note(self.heard, self.session(), std::mem::take(&mut self.unechoed)));
+        events.extend(unechoed_note(self.last_activity, self.session(), std::mem::take(&mut self.unechoed)));
         self.prepend_open(events)
     }
 
@@ -176,7 +176,7 @@ impl StreamState {
     pub(super) fn flush(&mut self) -> Vec<TranscriptEvent> {
         let mut events = self.settle();
         events.extend(self.turns.flush());
-        events.extend(unechoed_note(self.heard, self.session(), std::mem::take(&mut self.unechoed)));
+        events.extend(unechoed_note(self.last_activity, self.session(), std::mem::take(&mut self.unechoed)));
         self.prepend_open(events)
     }
 

@@ -83,9 +83,9 @@ impl DeviceReply {
 }
 
 /// Returns whether the device echoes anything in a dialogue.
-pub(crate) fn device_echoes<'a>(mut said: impl Iterator<Item = (Side, &'a [u8])>) -> bool {
+pub(crate) fn device_echoes<'a>(mut chunks: impl Iterator<Item = (Side, &'a [u8])>) -> bool {
     let mut echo = EchoDetector::default();
-    said.any(|(side, bytes)| {
+    chunks.any(|(side, bytes)| {
         echo.handle_bytes(Duration::ZERO, side, bytes);
         echo.is_known
     })
@@ -371,12 +371,12 @@ mod tests {
     use Side::{Agent, Device};
 
     /// Returns the text of a dialogue, with `<` before each secret line.
-    fn mark_secrets(known: bool, said: &[(Side, &str)]) -> String {
+    fn mark_secrets(known: bool, chunks: &[(Side, &str)]) -> String {
         let mut echo = EchoDetector::default();
         if known {
             echo.assume_echo();
         }
-        let mut steps: Vec<EchoStep> = said
+        let mut steps: Vec<EchoStep> = chunks
             .iter()
             .flat_map(|(side, text)| echo.handle_bytes(Duration::ZERO, *side, text.as_bytes()))
             .collect();
@@ -406,7 +406,7 @@ mod tests {
 
     #[test]
     fn what_is_shown_and_what_cannot_be_known_is_no_secret() {
-        for said in [
+        for chunks in [
             &[(Agent, "status 3\r"), (Device, "status 3\r\non\r\n> ")][..],
             &[(Agent, "st"), (Device, "s"), (Agent, "at\r"), (Device, "tat\r\non\r\n> ")],
             &[(Agent, "sta\t\r"), (Device, "status\r\non\r\n> ")],
@@ -417,7 +417,7 @@ mod tests {
             // The device has echoed at this prompt before.
             &[(Device, "> "), (Agent, "st\r"), (Device, "st\r\n> "), (Agent, "quit\r"), (Device, "bye\r\n")],
         ] {
-            assert!(!mark_secrets(true, said).contains('<'), "{said:?}");
+            assert!(!mark_secrets(true, chunks).contains('<'), "{chunks:?}");
         }
         let silent =
             [(Agent, "status\r"), (Device, "status: on\r\n"), (Agent, "off\r"), (Device, "done\r\n")];
@@ -441,23 +441,23 @@ mod tests {
             "sesame" => "\r\n> ".to_owned(),
             line => format!("{line}\r\n{answer}> "),
         };
-        let mut said = vec![(Device, "> ".to_owned())];
+        let mut chunks = vec![(Device, "> ".to_owned())];
         let mut sent = 0;
         let mut due = String::new();
         let mut next = 0;
         let ends: Vec<usize> = typed.match_indices('\n').map(|(at, _)| at).collect();
         while sent < typed.len() || !due.is_empty() {
             let end = typed.len().min(sent + sizes[0]);
-            said.extend((end > sent).then(|| (Agent, typed[sent..end].to_owned())));
+            chunks.extend((end > sent).then(|| (Agent, typed[sent..end].to_owned())));
             sent = end;
             while ends.get(next).is_some_and(|end| *end < sent) {
                 due += &shown(&lines[next]);
                 next += 1;
             }
             let piece: String = due.drain(..due.len().min(sizes[1])).collect();
-            said.extend((!piece.is_empty()).then_some((Device, piece)));
+            chunks.extend((!piece.is_empty()).then_some((Device, piece)));
         }
-        mark_secrets(true, &said.iter().map(|(side, text)| (*side, text.as_str())).collect::<Vec<_>>())
+        mark_secrets(true, &chunks.iter().map(|(side, text)| (*side, text.as_str())).collect::<Vec<_>>())
     }
 
     #[test]
@@ -476,8 +476,8 @@ mod tests {
         lines.splice(40..40, ["enable", "sesame"].map(str::to_owned));
         // Single keys that are each followed by an answer look like the choices of a menu.
         for sizes in cuts().filter(|[typed, _]| *typed > 1) {
-            let said = paste(&lines, &answer, sizes);
-            assert!(said.matches('<').count() == 1 && said.contains("<s"), "{sizes:?}");
+            let output = paste(&lines, &answer, sizes);
+            assert!(output.matches('<').count() == 1 && output.contains("<s"), "{sizes:?}");
         }
     }
 
@@ -485,9 +485,9 @@ mod tests {
     fn the_number_of_secrets_that_are_searched_everywhere_is_limited() {
         let lines: String =
             (0..100).flat_map(|number| ["word".to_owned(), number.to_string(), "\r".to_owned()]).collect();
-        let said = mark_secrets(true, &[(Agent, &lines), (Device, "\r\nBusy\r\n")]);
-        assert_eq!([said.matches("<word").count(), said.matches("#********\r").count()], [64, 36]);
-        assert!(!said.contains("word64"));
+        let output = mark_secrets(true, &[(Agent, &lines), (Device, "\r\nBusy\r\n")]);
+        assert_eq!([output.matches("<word").count(), output.matches("#********\r").count()], [64, 36]);
+        assert!(!output.contains("word64"));
     }
 
     #[test]
@@ -499,15 +499,18 @@ mod tests {
             text.as_bytes().chunks(size).map(move |piece| (side, std::str::from_utf8(piece).unwrap()))
         };
         for size in [1, 2, 5, 99] {
-            for mut said in [
+            for mut chunks in [
                 vec![(Device, prompt), (Agent, typed)],
                 vec![(Agent, typed), (Device, prompt)],
                 vec![(Device, prompt), (Agent, &typed[..4]), (Agent, &typed[4..])],
             ] {
-                said.extend(pieces(Device, shown, size));
-                said.extend([(Agent, "status\r"), (Device, "status\r\nOK\r\n> ")]);
-                let told = mark_secrets(false, &said);
-                assert!(told.matches('<').count() == 1 && told.contains("<Zk7"), "{said:?}: {told:?}");
+                chunks.extend(pieces(Device, shown, size));
+                chunks.extend([(Agent, "status\r"), (Device, "status\r\nOK\r\n> ")]);
+                let marked = mark_secrets(false, &chunks);
+                assert!(
+                    marked.matches('<').count() == 1 && marked.contains("<Zk7"),
+                    "{chunks:?}: {marked:?}"
+                );
             }
         }
         let silent = [(Agent, "status\roff 3\ron 3\r"), (Device, "Wrong status\r\nOK\r\nOK\r\n")];

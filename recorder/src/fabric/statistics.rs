@@ -255,8 +255,8 @@ impl Display for Statistics {
         if self.unanswered > 0 {
             writeln!(f, "pings without a pong: {}", self.unanswered)?;
         }
-        for (says, count) in &self.acknowledges {
-            writeln!(f, "acknowledges: {count} {says}")?;
+        for (syndrome, count) in &self.acknowledges {
+            writeln!(f, "acknowledges: {count} {syndrome}")?;
         }
         for (what, count) in [
             ("sent again", self.repeated),

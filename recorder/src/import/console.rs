@@ -292,8 +292,9 @@ pub fn import(
     let mut by_protocol: BTreeMap<&str, (&'static dyn RecordedProtocol, Vec<ImportedSession>)> =
         BTreeMap::new();
     for session in sessions {
-        let told = options.protocol.or_else(|| session.command.as_deref().and_then(command_protocol));
-        let protocol = told.ok_or_else(|| ImportError::NoProtocol { file: file.name.into() })?;
+        let known_protocol =
+            options.protocol.or_else(|| session.command.as_deref().and_then(command_protocol));
+        let protocol = known_protocol.ok_or_else(|| ImportError::NoProtocol { file: file.name.into() })?;
         by_protocol.entry(protocol.name()).or_insert((protocol, Vec::new())).1.push(session);
     }
     let short = file.name.rsplit('/').next().unwrap_or(file.name);

@@ -67,10 +67,10 @@ impl DatagramFilter {
         });
         let flow = &mut self.flows[number];
         let direction = if from == flow.ends.0 { Direction::ToDevice } else { Direction::FromDevice };
-        if let Some(said) = self.protocol.direction(payload) {
+        if let Some(apparent_direction) = self.protocol.direction(payload) {
             // A client that answers a device's call looks like a device, so the first vote breaks a tie.
             let weight = if flow.votes == 0 { 3 } else { 2 };
-            flow.votes += if said == direction { weight } else { -weight };
+            flow.votes += if apparent_direction == direction { weight } else { -weight };
         }
         let micros = u64::try_from(time.as_micros()).unwrap_or(u64::MAX);
         flow.datagrams.push(DatagramEntry {
@@ -106,8 +106,8 @@ impl DatagramFilter {
             };
             flow.add_to(dialogues.entry(device).or_default(), caller);
         }
-        for heard in dialogues.values_mut() {
-            heard.sort_unstable_by_key(|heard| (heard.micros, heard.slot));
+        for entries in dialogues.values_mut() {
+            entries.sort_unstable_by_key(|entry| (entry.micros, entry.slot));
         }
         dialogues
     }
@@ -175,7 +175,7 @@ mod tests {
         for (time, datagram) in datagrams {
             picker.offer(time, &datagram, &mut spool).unwrap();
         }
-        picker.dialogues().into_iter().map(|(device, said)| (device.to_string(), said.len())).collect()
+        picker.dialogues().into_iter().map(|(device, entries)| (device.to_string(), entries.len())).collect()
     }
 
     #[test]

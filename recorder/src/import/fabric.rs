@@ -27,7 +27,7 @@ use fencelab_transcript::{
 use super::frames::CapturedPacket;
 use super::pcap::ImportError;
 use crate::memory::MemoryBudget;
-use crate::tape;
+use crate::redacting_writer;
 use packets::RereadableCapture;
 use sessions::PendingEvents;
 
@@ -120,8 +120,8 @@ fn collect_events(capture: Capture<impl Read + Seek>) -> Result<FabricImport, Im
     let mut events = Vec::new();
     let mut warnings = Vec::new();
     let mut room = MemoryBudget::with_share(2);
-    capture.for_each_event(|heard| {
-        match heard {
+    capture.for_each_event(|capture_event| {
+        match capture_event {
             CaptureEvent::Event(_) if !room.admit_item() => {
                 // Each packet gives an event or more.
                 let packets = u64::try_from(events.len()).unwrap_or(u64::MAX);
@@ -180,7 +180,7 @@ impl<R: Read + Seek> Capture<R> {
         let captured = micros.and_then(|micros| jiff::Timestamp::from_microsecond(micros).ok());
         let short = name.rsplit('/').next().unwrap_or(name);
         let header = TranscriptHeader {
-            captured: captured.map(tape::format_captured),
+            captured: captured.map(redacting_writer::format_captured),
             by: options.by.clone(),
             provenance: Some(format!("imported from {short}")),
             redacted: options.fabric.redacted().iter().copied().map(String::from).collect(),
@@ -197,15 +197,16 @@ impl<R: Read + Seek> Capture<R> {
         let Self { name, mut packets, known, left_out, .. } = self;
         let mut warnings = std::mem::take(&mut packets.warnings);
         let mut speaker = known.converter();
-        let mut told = Ok(());
+        let mut delivery = Ok(());
         let read = packets.read_while(|packet| {
             speaker.handle_packet(packet, &mut warnings);
-            told = warnings.drain(..).try_for_each(|warning| each(CaptureEvent::Warning(warning))).and_then(
-                |()| speaker.events().take_ready().try_for_each(|event| each(CaptureEvent::Event(event))),
-            );
-            if told.is_ok() { ControlFlow::Continue(()) } else { ControlFlow::Break(()) }
+            delivery =
+                warnings.drain(..).try_for_each(|warning| each(CaptureEvent::Warning(warning))).and_then(
+                    |()| speaker.events().take_ready().try_for_each(|event| each(CaptureEvent::Event(event))),
+                );
+            if delivery.is_ok() { ControlFlow::Continue(()) } else { ControlFlow::Break(()) }
         });
-        told?;
+        delivery?;
         if let Err(reason) = read {
             each(CaptureEvent::Warning(format!("{name}: {reason}")))?;
         }

@@ -140,14 +140,17 @@ impl HarEntry {
             .unwrap_or_default();
         let status = answered.and_then(|answered| answered.get("status")).and_then(Value::as_u64);
         let status = status.and_then(|status| u16::try_from(status).ok()).filter(|status| *status > 0);
-        let said = answered.and_then(|answered| answered.get("content"));
+        let content_object = answered.and_then(|answered| answered.get("content"));
         let response = status.map(|status| {
             let mut response = Response::new(status);
             response.headers = answered.map(headers).unwrap_or_default();
-            response.body = said.map(content).unwrap_or_default();
+            response.body = content_object.map(content).unwrap_or_default();
             response
         });
-        let size = said.and_then(|said| said.get("size")).and_then(Value::as_i64).unwrap_or_default();
+        let size = content_object
+            .and_then(|content_object| content_object.get("size"))
+            .and_then(Value::as_i64)
+            .unwrap_or_default();
         let took = entry.get("time").and_then(Value::as_f64).unwrap_or_default().clamp(0.0, 86_400_000.0);
         Some(Self {
             server,
@@ -167,7 +170,7 @@ impl HarEntry {
             began: Some(start),
             opened,
             port: Some(self.server.port),
-            hears_agent: true,
+            has_agent_input: true,
             secrets: self.secrets,
             ..ImportedSession::default()
         };
@@ -267,9 +270,9 @@ fn form(data: &Value, headers: &mut Headers) -> Option<Vec<u8>> {
     Some(pairs.join("&").into_bytes())
 }
 
-fn content(said: &Value) -> Vec<u8> {
-    let text = said.get("text").and_then(Value::as_str).unwrap_or_default();
-    let is_packed = said.get("encoding").and_then(Value::as_str) == Some("base64");
+fn content(content_object: &Value) -> Vec<u8> {
+    let text = content_object.get("text").and_then(Value::as_str).unwrap_or_default();
+    let is_packed = content_object.get("encoding").and_then(Value::as_str) == Some("base64");
     let packed = is_packed.then(|| BASE64.decode(text.as_bytes()).ok()).flatten();
     packed.unwrap_or_else(|| text.as_bytes().to_vec())
 }
@@ -349,7 +352,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_none_says_why() {
+    fn invalid_input_is_refused_with_a_reason() {
         assert!(imported(&[]).unwrap_err().contains("nothing is said"));
         let error = import("x.har", b"{\"log\":{", &ConsoleOptions::default()).unwrap_err();
         assert!(error.starts_with("x.har:1:8: this is no whole HAR file"), "{error}");

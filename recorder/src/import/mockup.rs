@@ -208,10 +208,12 @@ mod tests {
             let mockup = imported(write_files(&files).path()).unwrap();
             let addresses: Vec<&String> = mockup.resources.keys().collect();
             assert_eq!(addresses, ["/redfish/v1", "/redfish/v1/Systems/A B"]);
-            let told = mockup.warnings.join("; ");
+            let warnings = mockup.warnings.join("; ");
             assert!(
-                told.contains("no JSON") && told.contains("masked: Password (1)") && told.contains("1 links"),
-                "{told}"
+                warnings.contains("no JSON")
+                    && warnings.contains("masked: Password (1)")
+                    && warnings.contains("1 links"),
+                "{warnings}"
             );
             assert!(!format!("{mockup:?}").contains("geheim"));
         }

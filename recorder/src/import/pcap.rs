@@ -22,7 +22,7 @@ use super::{frames, udp};
 use crate::link::{DatagramSettings, LinkKind};
 use crate::listen::DatagramTranscriber;
 use crate::memory::MemoryBudget;
-use crate::{DeviceLink, tape};
+use crate::{DeviceLink, redacting_writer};
 
 /// The options for importing a packet capture.
 #[derive(Clone, Debug)]
@@ -207,14 +207,14 @@ pub fn survey(
     let spool = Rc::new(RefCell::new(spool));
     let mut dialogues = Vec::new();
     let mut needs_login = false;
-    for (device, heard) in picker.dialogues() {
-        let header = header(name, device, &heard, options);
+    for (device, entries) in picker.dialogues() {
+        let header = header(name, device, &entries, options);
         let datagrams = datagrams.clone();
         let link = options.link.clone();
         let mut spooled = SpooledDialogue {
             device,
             header,
-            heard,
+            entries,
             spool: Rc::clone(&spool),
             datagrams,
             link,
@@ -235,14 +235,15 @@ pub fn survey(
 fn header(
     file: &str,
     device: SocketAddr,
-    heard: &[DatagramEntry],
+    entries: &[DatagramEntry],
     options: &CaptureOptions,
 ) -> TranscriptHeader {
     let identity = options.device.clone().unwrap_or_else(|| DeviceIdentity::new("unknown", "unknown"));
-    let start =
-        heard.first().and_then(|first| jiff::Timestamp::from_microsecond(first.micros.try_into().ok()?).ok());
+    let start = entries
+        .first()
+        .and_then(|first| jiff::Timestamp::from_microsecond(first.micros.try_into().ok()?).ok());
     TranscriptHeader {
-        captured: start.map(tape::format_captured),
+        captured: start.map(redacting_writer::format_captured),
         by: options.by.clone(),
         provenance: Some(format!("imported from {}", file.rsplit('/').next().unwrap_or(file))),
         ..TranscriptHeader::new(identity, options.link.info(Some(device.port())))
@@ -255,7 +256,7 @@ pub struct SpooledDialogue {
     pub device: SocketAddr,
     /// The first line of its transcript.
     pub header: TranscriptHeader,
-    heard: Vec<DatagramEntry>,
+    entries: Vec<DatagramEntry>,
     spool: Rc<RefCell<DatagramSpool>>,
     datagrams: DatagramSettings,
     link: DeviceLink,
@@ -272,26 +273,26 @@ impl SpooledDialogue {
         &self,
         mut each: impl FnMut(TranscriptEvent) -> Result<(), E>,
     ) -> Result<BTreeSet<String>, E> {
-        let start = self.heard.first().map_or(0, |first| first.micros);
+        let start = self.entries.first().map_or(0, |first| first.micros);
         let secrets = self.link.secrets();
         let mut redactor = Redactor::new(secrets.clone());
         redactor.extend(&self.learnt.borrow());
         let mut listeners = DatagramTranscriber::new(&self.datagrams);
         let mut redacted = BTreeSet::new();
         let mut last = HashMap::new();
-        for (index, heard) in self.heard.iter().enumerate() {
-            last.insert(heard.flow, index);
+        for (index, entry) in self.entries.iter().enumerate() {
+            last.insert(entry.flow, index);
         }
-        for (index, heard) in self.heard.iter().enumerate() {
-            let payload = self.spool.borrow_mut().read(heard.slot).map_err(ImportError::Spool)?;
-            let at = Duration::from_micros(heard.micros - start);
-            for mut event in listeners.observe(heard.flow, at, heard.direction, &payload) {
+        for (index, entry) in self.entries.iter().enumerate() {
+            let payload = self.spool.borrow_mut().read(entry.slot).map_err(ImportError::Spool)?;
+            let at = Duration::from_micros(entry.micros - start);
+            for mut event in listeners.observe(entry.flow, at, entry.direction, &payload) {
                 redacted.extend(secrets.event(&event).into_iter().map(|leak| leak.secret));
                 redactor.clean(&mut event);
                 each(event)?;
             }
-            if last.get(&heard.flow) == Some(&index) {
-                listeners.forget(&heard.flow);
+            if last.get(&entry.flow) == Some(&index) {
+                listeners.forget(&entry.flow);
             }
         }
         self.learnt.replace(listeners.secrets().to_vec());

@@ -64,7 +64,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn each_kind_is_told_from_the_others() {
+    fn each_kind_is_distinguished_from_the_others() {
         for (bytes, kind) in [
             (&b"\xd4\xc3\xb2\xa1\x02\0"[..], Ok(ImportKind::Capture)),
             (b"\x0a\x0d\x0d\x0a", Ok(ImportKind::Capture)),

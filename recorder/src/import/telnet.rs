@@ -161,11 +161,11 @@ fn session(
             .and_then(|micros| jiff::Timestamp::from_microsecond(micros).ok()),
         opened: since(connection.began),
         port: Some(device.port()),
-        hears_agent: true,
+        has_agent_input: true,
         ..ImportedSession::default()
     };
     if !(ends.from_client.has_begin() || ends.from_device.has_begin()) {
-        session.unheard = Some("the capture began in the middle of the connection".into());
+        session.omissions = Some("the capture began in the middle of the connection".into());
     }
     let refused = ends.ended.is_some_and(|(_, by_device)| by_device);
     if !connection.is_answered() {

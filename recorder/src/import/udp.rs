@@ -101,7 +101,7 @@ mod tests {
     }
 
     #[test]
-    fn a_fragment_is_told_from_a_datagram() {
+    fn a_fragment_is_distinguished_from_a_datagram() {
         let mut packet = ipv4();
         packet[6] |= 0x20; // more fragments
         assert!(matches!(udp(101, &packet), Err(UnusablePacket::Fragment)));

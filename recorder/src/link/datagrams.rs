@@ -104,7 +104,7 @@ impl DatagramSettings {
 
 impl fmt::Debug for DatagramSettings {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_tuple("Datagrams").field(&self.protocol.name()).finish()
+        f.debug_tuple("DatagramSettings").field(&self.protocol.name()).finish()
     }
 }
 

@@ -56,10 +56,10 @@ pub fn datagrams(credentials: Vec<SnmpCredential>) -> DatagramSettings {
         (!arcs.is_empty()).then(|| -> Arc<BodyMasker> { Arc::new(move |body| arcs::mask(&arcs, body)) });
     let taps = move || -> TapFactory {
         let credentials = credentials.clone();
-        let heard = Arc::default();
+        let seen_secrets = Arc::default();
         Box::new(move || {
             let tap = Tap::with_decoder(credentials.clone(), decode);
-            Box::new(RecordingTap { tap, heard: Arc::clone(&heard) })
+            Box::new(RecordingTap { tap, seen_secrets: Arc::clone(&seen_secrets) })
         })
     };
     DatagramSettings::new(&SnmpOverUdp, taps).with_masker(clean)
@@ -89,7 +89,7 @@ fn named_secrets(credentials: &[SnmpCredential]) -> Vec<NamedSecret> {
 #[derive(Debug)]
 struct RecordingTap {
     tap: Tap,
-    heard: Arc<Mutex<Vec<Secret>>>,
+    seen_secrets: Arc<Mutex<Vec<Secret>>>,
 }
 
 /// Communities that get a number of their own; all others share the last one.
@@ -127,13 +127,13 @@ impl RecordingTap {
         let MessageStart { rest, .. } = start(datagram)?;
         let community = rest.get(community(rest)?)?;
         // No thread panics while it holds the lock, and the data would be valid anyway.
-        let mut heard = self.heard.lock().unwrap_or_else(PoisonError::into_inner);
-        let known = heard.iter().position(|known| known.expose() == community);
+        let mut seen_secrets = self.seen_secrets.lock().unwrap_or_else(PoisonError::into_inner);
+        let known = seen_secrets.iter().position(|known| known.expose() == community);
         let position = known.unwrap_or_else(|| {
-            if heard.len() < COMMUNITIES_MAX {
-                heard.push(Secret::new(community));
+            if seen_secrets.len() < COMMUNITIES_MAX {
+                seen_secrets.push(Secret::new(community));
             }
-            heard.len().min(COMMUNITIES_MAX) - 1
+            seen_secrets.len().min(COMMUNITIES_MAX) - 1
         });
         Some(position + 1)
     }
@@ -371,7 +371,7 @@ mod tests {
     }
 
     #[test]
-    fn the_kind_of_pdu_tells_the_direction() {
+    fn the_kind_of_pdu_determines_the_direction() {
         for version in [Version::V2c, Version::V3] {
             for (kind, to_device) in
                 [(PduKind::Set, true), (PduKind::Response, false), (PduKind::Inform, false)]

@@ -9,7 +9,7 @@ use super::{DeviceLink, LinkKind, RecordedProtocol, StreamSettings, console};
 /// given.
 const REDACTED: &[&str] = &["password", "token"];
 
-/// A protocol over HTTP.
+/// HTTP, HTTPS, Redfish, or a bare stream inside TLS.
 #[derive(Clone, Copy, Debug)]
 pub struct WebProtocol {
     name: &'static str,

@@ -24,7 +24,7 @@ const WARNINGS_MAX: usize = 16;
 
 /// The writer that converts the relay's messages into events of a transcript.
 pub(super) struct EventWriter {
-    tape: RedactingWriter,
+    writer: RedactingWriter,
     started: Instant,
     converter: TrafficConverter,
     summary: RecordingSummary,
@@ -38,7 +38,7 @@ enum TrafficConverter {
 }
 
 impl EventWriter {
-    pub(super) fn new(tape: RedactingWriter, link: &DeviceLink, started: Instant) -> Self {
+    pub(super) fn new(writer: RedactingWriter, link: &DeviceLink, started: Instant) -> Self {
         let converter = match link.kind() {
             LinkKind::Datagrams(datagrams) => {
                 TrafficConverter::Datagrams(DatagramTranscriber::new(datagrams))
@@ -47,7 +47,7 @@ impl EventWriter {
                 TrafficConverter::Streams(Box::new(StreamTranscriber::new(streams, link.secrets())))
             }
         };
-        Self { tape, started, converter, summary: RecordingSummary::default(), failed: None }
+        Self { writer, started, converter, summary: RecordingSummary::default(), failed: None }
     }
 
     /// Writes until it is asked to finish. It continues after an error, because the next event may succeed.
@@ -79,9 +79,9 @@ impl EventWriter {
             let rest = dialogues.finish();
             self.record_turns(rest);
         }
-        self.tape.finish()?;
+        self.writer.finish()?;
         let summary =
-            RecordingSummary { events: self.tape.events(), masked: self.tape.masked(), ..self.summary };
+            RecordingSummary { events: self.writer.events(), masked: self.writer.masked(), ..self.summary };
         self.failed.map_or(Ok(summary), Err)
     }
 
@@ -109,7 +109,7 @@ impl EventWriter {
                 let at = at.duration_since(self.started);
                 let known = listeners.secrets().len();
                 let events = listeners.observe(client, at, direction, &bytes);
-                self.tape.add_secrets(&listeners.secrets()[known..]);
+                self.writer.add_secrets(&listeners.secrets()[known..]);
                 for event in events {
                     self.record(event);
                 }
@@ -117,14 +117,17 @@ impl EventWriter {
             (RelayMessage::Gone { client }, TrafficConverter::Datagrams(listeners)) => {
                 listeners.forget(&client)
             }
-            (RelayMessage::Stream { at, stream, said }, TrafficConverter::Streams(dialogues)) => {
+            (
+                RelayMessage::Stream { at, stream, event: stream_event },
+                TrafficConverter::Streams(dialogues),
+            ) => {
                 let at = at.duration_since(self.started);
-                if let StreamEvent::Begins(details) = &said
+                if let StreamEvent::Begins(details) = &stream_event
                     && let Some(why) = details.get("error").and_then(serde_json::Value::as_str)
                 {
                     self.summary.unreachable = Some(why.to_owned());
                 }
-                dialogues.handle_event(at, stream, said);
+                dialogues.handle_event(at, stream, stream_event);
                 self.write_what_is_ready(at);
             }
             (RelayMessage::Mark { at, mark }, converter) => {
@@ -153,7 +156,7 @@ impl EventWriter {
 
     fn record_turns(&mut self, events: Vec<TranscriptEvent>) {
         if let TrafficConverter::Streams(dialogues) = &mut self.converter {
-            self.tape.add_secrets(&dialogues.take_secrets());
+            self.writer.add_secrets(&dialogues.take_secrets());
         }
         for event in events {
             match event.kind {
@@ -166,7 +169,7 @@ impl EventWriter {
     }
 
     fn record(&mut self, event: TranscriptEvent) {
-        if let Err(error) = self.tape.record(event)
+        if let Err(error) = self.writer.record(event)
             && self.failed.is_none()
         {
             tracing::error!("an event could not be recorded: {error}");

@@ -120,10 +120,10 @@ impl WalkCursor {
                 None => *object <= self.at && (self.found || *object != self.at),
             };
             if is_known {
-                let mend =
+                let hint =
                     if self.seen.is_some() { "" } else { "; --any-order goes on, as snmpwalk -Cc does" };
                 self.warn(&format!(
-                    "the device goes back to {object}; the walk of this subtree ends here, because it might never end{mend}"
+                    "the device goes back to {object}; the walk of this subtree ends here, because it might never end{hint}"
                 ));
                 return self.next_subtree();
             }

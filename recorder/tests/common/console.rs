@@ -29,15 +29,15 @@ const DIALOGUE: [(Side, &str); 9] = [
 
 /// Returns the text of each turn. Consecutive turns of one side are joined.
 pub(crate) fn turns(transcript: &Transcript) -> Vec<(Side, String)> {
-    let mut said: Vec<(Side, String)> = Vec::new();
+    let mut all_turns: Vec<(Side, String)> = Vec::new();
     for event in &transcript.events {
         let EventKind::Say { from, body: MessageBody::Text(text) } = &event.kind else { continue };
-        match said.last_mut() {
+        match all_turns.last_mut() {
             Some((side, words)) if side == from => words.push_str(text),
-            _ => said.push((*from, text.clone())),
+            _ => all_turns.push((*from, text.clone())),
         }
     }
-    said
+    all_turns
 }
 
 pub(crate) fn dialogue() -> Vec<(Side, String)> {

@@ -16,6 +16,6 @@ pub(crate) fn single_transcript(imported: &ConsoleImport) -> &Transcript {
 }
 
 /// Returns all text that the device sent.
-pub(crate) fn device_text(said: &[(Side, String)]) -> String {
-    said.iter().filter(|(side, _)| *side == Side::Device).map(|(_, text)| text.as_str()).collect()
+pub(crate) fn device_text(turns: &[(Side, String)]) -> String {
+    turns.iter().filter(|(side, _)| *side == Side::Device).map(|(_, text)| text.as_str()).collect()
 }

@@ -31,10 +31,10 @@ pub(crate) fn walk(
 ) -> (Result<WalkSummary, WalkError>, Transcript) {
     let shared = SharedFile::default();
     let link = walk.link();
-    let mut tape =
+    let mut writer =
         RedactingWriter::from_writer(Box::new(shared.clone()), header(&link), link.secrets().clone())
             .unwrap();
-    let walked = live(walk, target, world, &mut tape, &mut |_| true);
+    let walked = live(walk, target, world, &mut writer, &mut |_| true);
     let text = shared.text();
     assert!(!text.contains(COMMUNITY), "the community is in the file");
     let transcript = Transcript::parse("walk", &text).unwrap();

@@ -69,7 +69,7 @@ impl Write for SharedFile {
 
 pub(crate) fn header(link: &DeviceLink) -> TranscriptHeader {
     TranscriptHeader {
-        captured: Some(fencelab_recorder::tape::captured_now()),
+        captured: Some(fencelab_recorder::redacting_writer::captured_now()),
         ..TranscriptHeader::new(DeviceIdentity::new("test", "device"), link.info(None))
     }
 }
@@ -78,11 +78,11 @@ pub(crate) fn ipmi(credentials: &[IpmiCredential]) -> DeviceLink {
     link::ipmi::link(credentials.to_vec())
 }
 
-pub(crate) fn tape(link: &DeviceLink) -> (SharedFile, RedactingWriter) {
+pub(crate) fn memory_writer(link: &DeviceLink) -> (SharedFile, RedactingWriter) {
     let shared = SharedFile::default();
-    let tape =
+    let writer =
         RedactingWriter::from_writer(Box::new(shared.clone()), header(link), link.secrets().clone()).unwrap();
-    (shared, tape)
+    (shared, writer)
 }
 
 /// Asserts that a transcript has no error, and holds none of the secrets.

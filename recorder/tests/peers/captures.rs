@@ -52,7 +52,7 @@ fn every_capture_imports_without_loss_and_without_secrets() {
 }
 
 #[test]
-fn what_tshark_sees_in_the_export_is_what_was_said() {
+fn tshark_sees_the_recorded_traffic_in_the_export() {
     let directory = tempfile::tempdir().unwrap();
     for path in captures::all("ipmi") {
         let (_, transcript, _) = load(&path, logins());

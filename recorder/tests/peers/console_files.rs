@@ -99,9 +99,9 @@ fn script_with_the_output_only() {
         );
         let imported = recorded.import("out", timing, None, &serial());
         let transcript = single_transcript(&imported);
-        let said = turns(transcript);
-        assert_eq!(device_text(&said), device_text(&dialogue()), "{arguments:?}");
-        assert!(said.iter().all(|(side, _)| *side == Side::Device));
+        let recorded_turns = turns(transcript);
+        assert_eq!(device_text(&recorded_turns), device_text(&dialogue()), "{arguments:?}");
+        assert!(recorded_turns.iter().all(|(side, _)| *side == Side::Device));
         let open = transcript.canonical().lines().nth(1).unwrap().to_owned();
         assert!(open.contains("\"unheard\":\"a typescript of the terminal's output"), "{open}");
         std::fs::remove_file(recorded.path("out")).unwrap();

@@ -156,7 +156,7 @@ fn the_load_is_each_message_once_with_its_whole_length() {
 }
 
 #[test]
-fn what_nodes_tell_each_other_is_never_kept() {
+fn payloads_between_nodes_are_never_kept() {
     for path in captures::all("corosync") {
         let file = path.display();
         let imported = import_path(&path, FabricProtocol::Corosync);

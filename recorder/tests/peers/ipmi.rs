@@ -26,9 +26,9 @@ impl IpmiRecording {
         });
         std::fs::write(sim.path("password"), PASSWORD).unwrap();
         let link = ipmi(&[credential(USER, PASSWORD)]);
-        let tape =
+        let writer =
             RedactingWriter::create(&sim.path("t.jsonl"), header(&link), link.secrets().clone()).unwrap();
-        let proxy = RecordingProxy::start("127.0.0.1:0".parse().unwrap(), sim.address, link, tape).unwrap();
+        let proxy = RecordingProxy::start("127.0.0.1:0".parse().unwrap(), sim.address, link, writer).unwrap();
         Self { sim, proxy }
     }
 
@@ -106,9 +106,12 @@ fn fence_ipmilan_switches_through_the_proxy_and_everything_is_in_the_transcript(
     assert!(recording.sim.is_on());
     let transcript = recording.finish();
     assert_eq!(opaque(&transcript), 0, "{transcript}");
-    let said = messages(&transcript);
-    assert!(said.contains(&chassis_control("00")) && said.contains(&chassis_control("01")), "{said:?}");
-    assert!(said.contains(&(Side::Device, 1, 2, Some(0), String::new())), "{said:?}");
+    let recorded = messages(&transcript);
+    assert!(
+        recorded.contains(&chassis_control("00")) && recorded.contains(&chassis_control("01")),
+        "{recorded:?}"
+    );
+    assert!(recorded.contains(&(Side::Device, 1, 2, Some(0), String::new())), "{recorded:?}");
     for open in open_details(&transcript) {
         assert_eq!(
             (&open["version"], &open["cipher"], &open["user"]),
@@ -155,8 +158,10 @@ fn every_kind_of_session_is_recorded_in_the_clear() {
     assert_eq!(recording.run(power), Some(0));
     let transcript = recording.finish();
     assert_eq!(opaque(&transcript), 0, "{transcript}");
-    let answers =
-        messages(&transcript).into_iter().filter(|said| (said.1, said.2, said.3) == (1, 1, Some(0))).count();
+    let answers = messages(&transcript)
+        .into_iter()
+        .filter(|message| (message.1, message.2, message.3) == (1, 1, Some(0)))
+        .count();
     assert!(answers > kinds.len(), "{answers} answers to Get Chassis Status");
     let opened = open_details(&transcript);
     assert_eq!(opened.len(), kinds.len() + 1, "{opened:?}");

@@ -29,7 +29,7 @@ fn patient_walk(login: Config, roots: Vec<Oid>) -> WalkSettings {
 }
 
 #[test]
-fn snmpd_walked_by_us_says_what_it_says_to_snmpwalk() {
+fn our_walk_of_snmpd_matches_that_of_snmpwalk() {
     let user =
         SnmpUser { name: "lab", auth: Some(("SHA", "authphrase")), privacy: Some(("AES", "privphrase")) };
     let snmpd = Snmpd::start(&SnmpdSetup::new().community(COMMUNITY, false).user(user));

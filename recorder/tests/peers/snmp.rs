@@ -60,9 +60,10 @@ impl SnmpRecording {
         let snmpd = Snmpd::start(setup);
         let folder = tempfile::tempdir().unwrap();
         let path = folder.path().join("t.jsonl");
-        let tape = RedactingWriter::create(&path, header(&link), link.secrets().clone()).unwrap();
+        let writer = RedactingWriter::create(&path, header(&link), link.secrets().clone()).unwrap();
         let proxy =
-            RecordingProxy::start("127.0.0.1:0".parse().unwrap(), snmpd.address, link.clone(), tape).unwrap();
+            RecordingProxy::start("127.0.0.1:0".parse().unwrap(), snmpd.address, link.clone(), writer)
+                .unwrap();
         Self { snmpd, proxy, link, folder }
     }
 

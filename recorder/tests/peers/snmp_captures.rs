@@ -73,7 +73,7 @@ fn the_devices_are_those_that_have_the_port() {
 }
 
 #[test]
-fn an_export_holds_what_was_said_and_imports_again() {
+fn an_export_holds_the_traffic_and_imports_again() {
     let directory = tempfile::tempdir().unwrap();
     for path in captures::all("snmp") {
         for DeviceDialogue { transcript, .. } in load(&path, communities(&[])).dialogues {

@@ -40,17 +40,17 @@ fn capture_tool(device: SocketAddr, line: &str) -> (String, DatagramLog) {
     let relay = std::thread::spawn(move || {
         let client = CLIENT.parse().unwrap();
         let device = DEVICE.parse().unwrap();
-        let mut heard = DatagramLog::new();
+        let mut datagrams = DatagramLog::new();
         let mut buffer = vec![0; 65_536];
         loop {
             let (length, from) = front.recv_from(&mut buffer).unwrap();
             if is_done.try_recv().is_ok() {
-                return heard;
+                return datagrams;
             }
-            heard.push((client, device, buffer[..length].to_vec()));
+            datagrams.push((client, device, buffer[..length].to_vec()));
             back.send(&buffer[..length]).unwrap();
             let length = back.recv(&mut buffer).unwrap();
-            heard.push((device, client, buffer[..length].to_vec()));
+            datagrams.push((device, client, buffer[..length].to_vec()));
             front.send_to(&buffer[..length], from).unwrap();
         }
     });
@@ -137,8 +137,9 @@ fn with_the_keys_everything_is_in_the_clear_and_tshark_decrypts_the_same() {
             let (transcript, warnings) = load(&bytes, wrong);
             let text = transcript.canonical();
             assert_clean(name, &transcript, &users(AUTH, PRIVACY));
-            let says = transcript.events.iter().filter(|event| matches!(event.kind, EventKind::Say { .. }));
-            assert_eq!(says.count(), datagrams.len(), "nothing is lost");
+            let messages =
+                transcript.events.iter().filter(|event| matches!(event.kind, EventKind::Say { .. }));
+            assert_eq!(messages.count(), datagrams.len(), "nothing is lost");
             // The engine discovery is not encrypted.
             assert_eq!(opaque(&transcript), datagrams.len() - 2, "{text}");
             assert!(warnings.iter().any(|warning| warning.contains("password")), "{warnings:?}");

@@ -7,7 +7,7 @@ use fencelab_peers::{HANG_LIMIT, Sshd};
 use fencelab_recorder::RecordingProxy;
 use fencelab_recorder::link::console::{self, ConsoleCredential};
 
-use crate::common::tape;
+use crate::common::memory_writer;
 
 /// Runs `cat` on the server through the recorder. Returns what the client printed, and the transcript.
 fn cat(server: &Sshd, options: &[String], input: &[u8]) -> (Output, String) {
@@ -16,8 +16,8 @@ fn cat(server: &Sshd, options: &[String], input: &[u8]) -> (Output, String) {
         ..ConsoleCredential::default()
     }])
     .unwrap();
-    let (shared, tape) = tape(&link);
-    let proxy = RecordingProxy::start("127.0.0.1:0".parse().unwrap(), server.address, link, tape).unwrap();
+    let (shared, writer) = memory_writer(&link);
+    let proxy = RecordingProxy::start("127.0.0.1:0".parse().unwrap(), server.address, link, writer).unwrap();
     fs::write(server.path("input"), input).unwrap();
     let output = Command::new("timeout")
         .arg(HANG_LIMIT.as_secs().to_string())

@@ -81,15 +81,15 @@ fn scrambled(texts: &[(bool, String)], order: &[usize]) -> TcpBuilder {
     for (to_device, text) in texts {
         tcp = tcp.send(*to_device, text.as_bytes());
     }
-    let mut said = tcp.packets.split_off(3);
+    let mut data_packets = tcp.packets.split_off(3);
     // Nothing is acknowledged before it was captured: tshark would take it for lost.
     let client = tcp.packets[2].ack;
     let device = tcp.packets[1].ack;
-    said.iter_mut().for_each(|packet| packet.ack = if packet.to_device { client } else { device });
+    data_packets.iter_mut().for_each(|packet| packet.ack = if packet.to_device { client } else { device });
     for &index in order {
-        tcp.packets.push(said[index % said.len()].clone());
+        tcp.packets.push(data_packets[index % data_packets.len()].clone());
     }
-    for packet in said {
+    for packet in data_packets {
         tcp.packets.push(packet);
     }
     tcp

@@ -40,13 +40,13 @@ fn start_tapped_telnetd(folder: &Path) -> (SocketAddr, JoinHandle<Vec<RelayedPie
         // The command holds the server's end, too.
         drop(telnetd);
         let mut telnetd = running;
-        let (heard, pieces) = mpsc::channel();
+        let (sender, pieces) = mpsc::channel();
         let pass = |mut from: TcpStream, mut to: TcpStream, to_device: bool| {
-            let heard = heard.clone();
+            let sender = sender.clone();
             std::thread::spawn(move || {
                 let mut buffer = [0; 4096];
                 while let Ok(count @ 1..) = from.read(&mut buffer) {
-                    heard.send((to_device, buffer[..count].to_vec())).unwrap();
+                    sender.send((to_device, buffer[..count].to_vec())).unwrap();
                     if to.write_all(&buffer[..count]).is_err() {
                         break;
                     }
@@ -59,7 +59,7 @@ fn start_tapped_telnetd(folder: &Path) -> (SocketAddr, JoinHandle<Vec<RelayedPie
         back.join().unwrap();
         there.join().unwrap();
         telnetd.wait().unwrap();
-        drop(heard);
+        drop(sender);
         pieces.into_iter().collect()
     });
     (address, tap)
@@ -91,8 +91,8 @@ fn a_real_client_and_a_real_server_as_the_wire_and_the_terminal_have_them() {
     let imported =
         telnet::import("capture", pcap(&[wire.end(false, "F")]).as_slice(), &ConsoleOptions::default())
             .unwrap();
-    let [heard] = imported.dialogues.as_slice() else { panic!("one device") };
-    let wired = &heard.transcript;
+    let [captured] = imported.dialogues.as_slice() else { panic!("one device") };
+    let wired = &captured.transcript;
     assert_eq!(without_padding(wired)[..8], dialogue()[..8]);
     assert_eq!(imported.warnings, [""; 0]);
     let sent: Vec<u8> =

@@ -70,7 +70,7 @@ fn a_damaged_capture_gives_what_could_be_read_and_says_where_it_ends() {
 }
 
 #[test]
-fn what_is_no_capture_is_told() {
+fn what_is_no_capture_is_reported() {
     let error = |bytes: &[u8]| import("f", bytes, &options_with(Vec::new())).unwrap_err().to_string();
     assert!(error(&[0x1f, 0x8b, 8, 0]).contains("packed by gzip"), "{}", error(&[0x1f, 0x8b, 8, 0]));
     assert!(error(b"{\"transcript\":").contains("looks like a transcript"));

@@ -18,7 +18,7 @@ fn read(bytes: &[u8], options: &ConsoleOptions) -> Result<ConsoleImport, ImportE
 }
 
 #[test]
-fn what_cannot_be_imported_is_told_in_words() {
+fn what_cannot_be_imported_is_reported_in_words() {
     for (text, words) in [
         ("", "f:1:1: the file is empty"),
         (
@@ -40,7 +40,7 @@ fn what_cannot_be_imported_is_told_in_words() {
 }
 
 #[test]
-fn a_secret_that_is_echoed_is_masked_even_where_the_agent_is_not_heard() {
+fn an_echoed_secret_is_masked_even_without_the_agent_input() {
     let cast = "{\"version\":2,\"width\":80,\"command\":\"telnet pdu\"}\n[0,\"o\",\"Password: \"]\n[1,\"o\",\"geh\"]\n[1.5,\"o\",\"eim\\r\\nok geheim\\r\\n> \"]\n";
     let secrets = SecretScan::new().with("password", "geheim");
     let imported =

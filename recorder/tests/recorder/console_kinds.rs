@@ -27,8 +27,9 @@ fn protocol_and_text(imported: &ConsoleImport) -> (&str, String) {
     let [transcript] = imported.transcripts.as_slice() else {
         panic!("{} transcripts", imported.transcripts.len())
     };
-    let said = turns(transcript).into_iter().map(|(side, text)| format!("{}:{text}", &side.name()[..1]));
-    (&transcript.header.link.protocol, said.collect())
+    let recorded_turns =
+        turns(transcript).into_iter().map(|(side, text)| format!("{}:{text}", &side.name()[..1]));
+    (&transcript.header.link.protocol, recorded_turns.collect())
 }
 
 #[test]

@@ -33,7 +33,7 @@ fn the_engineer_sees_rings_rotations_and_load() {
 }
 
 #[test]
-fn copies_are_told_from_what_is_sent_again() {
+fn copies_are_distinguished_from_what_is_sent_again() {
     // After its links came back a node has more sockets to the same peer, and each message goes out more than once.
     for path in captures::named(UDPU) {
         let imported = import_path(&path, FabricProtocol::Corosync);

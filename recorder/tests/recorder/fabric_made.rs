@@ -136,19 +136,19 @@ fn what_is_encrypted_is_named_with_its_length_and_time() {
     assert_eq!(imported.warnings, [""; 0]);
     let seen = statistics(&imported);
     assert_eq!(seen.kinds, [("knet encrypted".to_owned(), 5)].into_iter().collect());
-    let told: Vec<u64> =
+    let reported: Vec<u64> =
         values(&imported.transcript, "knet").iter().map(|value| value["bytes"].as_u64().unwrap()).collect();
-    assert_eq!(told, lengths.map(|length| length as u64));
+    assert_eq!(reported, lengths.map(|length| length as u64));
     assert_eq!(seen.duration, Duration::from_millis(4));
     assert_eq!(load(&imported.transcript), []);
     assert!(!imported.transcript.to_string().contains("hex"));
 }
 
 #[test]
-fn signatures_are_no_part_of_what_is_said() {
+fn signatures_are_no_part_of_the_messages() {
     let all = packets::read(&captures::own("corosync/corosync3-knet-nocrypto.pcap"));
     for has_pings in [true, false] {
-        let told = |signature: usize| {
+        let describe = |signature: usize| {
             let again = (0..).zip(&all).map(|(seed, (time, frame, _))| {
                 let ip = packets::ip(frame);
                 let payload = [&ip[28..], &pseudo_random(signature, seed)].concat();
@@ -161,9 +161,9 @@ fn signatures_are_no_part_of_what_is_said() {
                 again.filter(|(_, packet, _)| has_pings || packet[29] < 0x80).collect();
             import_packets(&wanted, FabricProtocol::Corosync).transcript
         };
-        let unsigned = told(0);
+        let unsigned = describe(0);
         for length in [16, 20, 32, 48, 64] {
-            assert_eq!(told(length), unsigned, "{length} {has_pings}");
+            assert_eq!(describe(length), unsigned, "{length} {has_pings}");
         }
     }
 }
@@ -217,7 +217,7 @@ fn a_capture_without_any_says_so() {
 }
 
 #[test]
-fn every_datagram_cut_at_every_byte_is_told() {
+fn every_datagram_cut_at_every_byte_is_reported() {
     for file in ["corosync/corosync3-knet-nocrypto.pcap", "corosync/corosync3-udpu-nocrypto.pcap"] {
         let whole = packets::read(&captures::own(file));
         // One of each length is enough.
@@ -308,9 +308,9 @@ fn refusals_losses_and_congestion_of_connections_are_counted() {
     let imported = import_packets(&packets, FabricProtocol::InfiniBand);
     assert_eq!(imported.warnings, [""; 0]);
     let seen = statistics(&imported);
-    let says: Vec<(&str, u64)> =
-        seen.acknowledges.iter().map(|(says, count)| (says.as_str(), *count)).collect();
-    assert_eq!(says, [("ACK", 1), ("NAK PSN sequence error", 1), ("RNR NAK", 1)]);
+    let syndromes: Vec<(&str, u64)> =
+        seen.acknowledges.iter().map(|(syndrome, count)| (syndrome.as_str(), *count)).collect();
+    assert_eq!(syndromes, [("ACK", 1), ("NAK PSN sequence error", 1), ("RNR NAK", 1)]);
     assert_eq!(
         (seen.repeated, seen.missing, seen.congested),
         (1, 2, 0),
@@ -324,7 +324,7 @@ fn refusals_losses_and_congestion_of_connections_are_counted() {
 }
 
 #[test]
-fn connections_and_groups_that_come_and_go_are_told() {
+fn connections_and_groups_that_come_and_go_are_reported() {
     let cm = [1, 7, 2, 3];
     let ids = |local: u8, remote: u8| [0, 0, 0, local, 0, 0, 0, remote];
     let mut request = vec![0; 140];
@@ -378,7 +378,7 @@ fn connections_and_groups_that_come_and_go_are_told() {
 }
 
 #[test]
-fn every_packet_of_the_fabric_cut_at_every_byte_is_told() {
+fn every_packet_of_the_fabric_cut_at_every_byte_is_reported() {
     let transports = packets::transports(&captures::own("infiniband/softroce-rping.pcap"));
     let whole =
         packets::map_bytes(&transports, |inside| packets::erf(21, &[], &packets::in_fabric(1, 2, inside)));

@@ -30,7 +30,7 @@ fn a_file_that_is_written_event_by_event_is_the_transcript() {
             let mut saver = TranscriptFile::new(&saved, &capture.header, SecretScan::new()).unwrap();
             let mut warnings = Vec::new();
             capture
-                .for_each_event(|heard| match heard {
+                .for_each_event(|capture_event| match capture_event {
                     CaptureEvent::Event(event) => saver.write(&event),
                     CaptureEvent::Warning(warning) => {
                         warnings.push(warning);
@@ -91,8 +91,8 @@ fn to_transcript(packets: &[TimedPacket]) -> Transcript {
     let header = capture.header.clone();
     let mut events = Vec::new();
     capture
-        .for_each_event(|heard| {
-            if let CaptureEvent::Event(event) = heard {
+        .for_each_event(|capture_event| {
+            if let CaptureEvent::Event(event) = capture_event {
                 events.push(event);
             }
             Ok::<_, ()>(())
@@ -102,13 +102,13 @@ fn to_transcript(packets: &[TimedPacket]) -> Transcript {
 }
 
 fn message(transcript: &Transcript) -> &Value {
-    let said = transcript.events.iter().find_map(|event| match &event.kind {
+    let first_message = transcript.events.iter().find_map(|event| match &event.kind {
         EventKind::Say { body: MessageBody::Object { protocol, value }, .. } if protocol == "totem" => {
             Some(value)
         }
         _ => None,
     });
-    said.unwrap()
+    first_message.unwrap()
 }
 
 #[test]
@@ -135,7 +135,7 @@ fn a_message_waits_for_its_fragments_and_not_for_ever() {
 }
 
 #[test]
-fn events_are_told_while_the_capture_is_read() {
+fn events_are_emitted_while_the_capture_is_read() {
     let (_, _, ping) = fragments();
     let bytes = packets::write(link::ETHERNET, &vec![ping; 20_000]);
     let length = bytes.len() as u64;

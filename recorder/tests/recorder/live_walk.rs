@@ -123,7 +123,7 @@ fn silence_is_asked_again_then_for_less_then_given_up() {
 }
 
 #[test]
-fn v1_ends_by_an_error_and_a_refusal_is_told() {
+fn v1_ends_by_an_error_and_a_refusal_is_reported() {
     let end = |error| {
         emulated(Version::V1, move |pdu| {
             let at = pdu.bindings[0].object.as_arcs().get(4).copied().unwrap_or(0);
@@ -137,7 +137,7 @@ fn v1_ends_by_an_error_and_a_refusal_is_told() {
 }
 
 #[test]
-fn progress_is_told_and_may_end_the_walk() {
+fn progress_is_reported_and_may_end_the_walk() {
     let mut world = MemoryWorld::new(7);
     let device = ScriptedDevice {
         answer: Box::new(|pdu| Some(following(pdu, 25))),
@@ -147,11 +147,11 @@ fn progress_is_told_and_may_end_the_walk() {
     world.route("pdu", 161, Rc::new(RefCell::new(device)));
     let order = WalkSettings::new(community(Version::V2c), vec![oid("1.3.6.1")]);
     let link = order.link();
-    let mut tape =
+    let mut writer =
         RedactingWriter::from_writer(Box::new(SharedFile::default()), header(&link), link.secrets().clone())
             .unwrap();
     let mut seen = Vec::new();
-    let walked = live(&order, &LinkTarget::new("pdu", 161), &mut world, &mut tape, &mut |standing| {
+    let walked = live(&order, &LinkTarget::new("pdu", 161), &mut world, &mut writer, &mut |standing| {
         seen.push((standing.objects, standing.at.to_string()));
         seen.len() < 2
     });

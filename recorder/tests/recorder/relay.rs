@@ -8,7 +8,7 @@ use fencelab_peers::{HANG_LIMIT, in_own_process};
 use fencelab_recorder::proxy::{ProxyLimits, RecordingProxy};
 use fencelab_transcript::{ActionMark, EventKind, MessageBody, Side, Transcript};
 
-use crate::common::{SharedFile, header, ipmi, tape};
+use crate::common::{SharedFile, header, ipmi, memory_writer};
 
 fn socket() -> UdpSocket {
     let socket = UdpSocket::bind("127.0.0.1:0").unwrap();
@@ -21,9 +21,9 @@ fn anywhere() -> SocketAddr {
 }
 
 fn start(device: &UdpSocket, limits: ProxyLimits) -> (SharedFile, RecordingProxy) {
-    let (shared, tape) = tape(&ipmi(&[]));
+    let (shared, writer) = memory_writer(&ipmi(&[]));
     let proxy =
-        RecordingProxy::start_limited(anywhere(), device.local_addr().unwrap(), ipmi(&[]), tape, limits)
+        RecordingProxy::start_limited(anywhere(), device.local_addr().unwrap(), ipmi(&[]), writer, limits)
             .unwrap();
     (shared, proxy)
 }
@@ -67,10 +67,10 @@ fn every_datagram_is_relayed_byte_for_byte_and_recorded() {
     }
     let summary = proxy.finish().unwrap();
     assert_eq!((summary.to_device, summary.from_device), (4, 4));
-    let said = recorded_datagrams(&shared.text());
+    let recorded = recorded_datagrams(&shared.text());
     for datagram in datagrams {
-        assert!(said.contains(&(Side::Agent, datagram.to_vec())), "{datagram:?}");
-        assert!(said.contains(&(Side::Device, [datagram, b"!"].concat())), "{datagram:?}");
+        assert!(recorded.contains(&(Side::Agent, datagram.to_vec())), "{datagram:?}");
+        assert!(recorded.contains(&(Side::Device, [datagram, b"!"].concat())), "{datagram:?}");
     }
 }
 
@@ -182,8 +182,9 @@ fn a_storm_of_any_bytes_from_both_sides_leaves_it_serving() {
     let summary = proxy.finish().unwrap();
     assert_eq!((summary.to_device, summary.from_device), (2001, 2001));
     let transcript = Transcript::parse("storm", &shared.text()).unwrap();
-    let says = transcript.events.iter().filter(|event| matches!(event.kind, EventKind::Say { .. })).count();
-    assert_eq!(says, 4002, "nothing said is lost, and nothing is said twice");
+    let message_count =
+        transcript.events.iter().filter(|event| matches!(event.kind, EventKind::Say { .. })).count();
+    assert_eq!(message_count, 4002, "nothing said is lost, and nothing is said twice");
 }
 
 #[test]
@@ -191,9 +192,9 @@ fn what_was_relayed_is_in_the_file_even_if_the_proxy_is_never_finished() {
     let device = socket();
     let directory = tempfile::tempdir().unwrap();
     let path = directory.path().join("t.jsonl");
-    let tape =
+    let writer =
         fencelab_recorder::RedactingWriter::create(&path, header(&ipmi(&[])), Default::default()).unwrap();
-    let proxy = RecordingProxy::start(anywhere(), device.local_addr().unwrap(), ipmi(&[]), tape).unwrap();
+    let proxy = RecordingProxy::start(anywhere(), device.local_addr().unwrap(), ipmi(&[]), writer).unwrap();
     let client = socket();
     round_trip(&client, &proxy, &device, b"one", b"two");
     proxy.mark(ActionMark::new(ActionMark::NOTE));

@@ -29,7 +29,7 @@ fn damage_anywhere_is_survived() {
 }
 
 #[test]
-fn a_capture_without_snmp_is_told() {
+fn a_capture_without_snmp_is_reported() {
     let ipmi = captures::own("ipmi/ipmisim-ipmitool-lan15-md5.pcap");
     let error = import_file(&ipmi, &CaptureOptions::new(communities(&[]))).unwrap_err().to_string();
     assert!(error.contains("contains no SNMP"), "{error}");
@@ -81,14 +81,14 @@ fn a_trap_belongs_to_the_device_that_is_asked_at_its_address() {
 #[test]
 fn communities_are_counted_over_all_clients_of_a_device() {
     let device = address("10.0.0.5:161");
-    let said = |client: &str, community: &str| {
+    let exchange = |client: &str, community: &str| {
         (address(client), device, common::encode_pdu_with(community, PduKind::Get, 1))
     };
     let capture = common::capture(&[
-        said("10.0.0.8:1", "first"),
-        said("10.0.0.9:2", "second"),
-        said("10.0.0.9:2", "first"),
-        said("10.0.0.9:3", "second"),
+        exchange("10.0.0.8:1", "first"),
+        exchange("10.0.0.9:2", "second"),
+        exchange("10.0.0.9:2", "first"),
+        exchange("10.0.0.9:3", "second"),
     ]);
     let imported = import("two", &capture[..], &CaptureOptions::new(communities(&[]))).unwrap();
     let access = |event: &TranscriptEvent| match &event.kind {
@@ -122,7 +122,7 @@ fn what_the_decoders_do_not_read_alike_is_kept_as_it_was_with_both_readings() {
 }
 
 #[test]
-fn a_device_with_a_port_of_its_own_is_known_by_what_is_said_or_by_its_port() {
+fn a_device_with_a_port_of_its_own_is_known_by_its_traffic_or_its_port() {
     let client = address("10.0.0.9:4000");
     let device = address("10.0.0.4:1161");
     let other = address("10.0.0.5:161");

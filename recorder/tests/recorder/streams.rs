@@ -15,7 +15,7 @@ use fencelab_transcript::{EventKind, MessageBody, Side, Transcript, TranscriptEv
 use rustix::net::sockopt::set_socket_oobinline;
 use rustix::net::{SendFlags, send};
 
-use crate::common::{SharedFile, assert_clean, tape};
+use crate::common::{SharedFile, assert_clean, memory_writer};
 
 const PASSWORD: &str = "s3cr3t-Zebra";
 
@@ -48,8 +48,8 @@ fn connect(proxy: &RecordingProxy) -> TcpStream {
 }
 
 fn start(link: &DeviceLink, device: SocketAddr) -> (SharedFile, RecordingProxy) {
-    let (shared, tape) = tape(link);
-    (shared, RecordingProxy::start(anywhere(), device, link.clone(), tape).unwrap())
+    let (shared, writer) = memory_writer(link);
+    (shared, RecordingProxy::start(anywhere(), device, link.clone(), writer).unwrap())
 }
 
 /// Waits until no client is connected, and finishes the recording.
@@ -196,11 +196,11 @@ fn a_person_types_and_no_password_is_written_whether_it_is_known_or_not() {
         shared.wait_for_ends(1);
         let (transcript, _) = finish(&shared, proxy, &link);
         assert_eq!(transcript.find_leaks(&SecretScan::new().with("password", "Tr0ub4dor&3")), []);
-        let said = turns(&transcript.events, 1);
-        let masked: Vec<_> = said.iter().filter(|(_, text)| text.contains('*')).collect();
+        let recorded_turns = turns(&transcript.events, 1);
+        let masked: Vec<_> = recorded_turns.iter().filter(|(_, text)| text.contains('*')).collect();
         let placeholder = (Side::Agent, "********\r".to_owned());
-        let told = (Side::Device, "\r\nWelcome, your password is ********\r\n".to_owned());
-        assert_eq!(masked, [&placeholder, &placeholder, &told], "{said:?}");
+        let welcome = (Side::Device, "\r\nWelcome, your password is ********\r\n".to_owned());
+        assert_eq!(masked, [&placeholder, &placeholder, &welcome], "{recorded_turns:?}");
     }
 }
 
@@ -304,15 +304,15 @@ fn a_device_that_is_down_ends_the_connection_and_may_come_back() {
 }
 
 #[test]
-fn what_was_said_before_a_command_ended_stands_before_its_mark() {
+fn traffic_before_the_end_of_a_command_precedes_its_mark() {
     let (address, serving) = device(1, |mut client| {
         client.write_all(b"welcome\n").unwrap();
         assert_eq!(rest(&mut client), b"");
     });
     let link = console::raw(&[]);
-    let (shared, tape) = tape(&link);
+    let (shared, writer) = memory_writer(&link);
     let limits = ProxyLimits { settle: HANG_LIMIT, ..ProxyLimits::default() };
-    let proxy = RecordingProxy::start_limited(anywhere(), address, link.clone(), tape, limits).unwrap();
+    let proxy = RecordingProxy::start_limited(anywhere(), address, link.clone(), writer, limits).unwrap();
     let words = ["bash", "-c", "exec 3<>/dev/tcp/{host}/{port}; read -r -u 3 line; test \"$line\" = welcome"];
     let words = words.map(String::from);
     assert_eq!(fencelab_recorder::run::run(&words, &proxy).unwrap().code(), Some(0));
@@ -363,9 +363,9 @@ fn a_byte_that_is_marked_as_urgent_is_passed_on_in_its_place() {
 /// Returns a proxy for a device on loopback that is known by a name.
 fn start_named(web: &'static WebProtocol, socket: SocketAddr) -> (DeviceLink, SharedFile, RecordingProxy) {
     let link = web::link(web, &[]);
-    let (shared, tape) = tape(&link);
+    let (shared, writer) = memory_writer(&link);
     let device = DeviceAddress { socket, name: Some("bmc.example".to_owned()), others: Vec::new() };
-    (link.clone(), shared, RecordingProxy::start(anywhere(), device, link, tape).unwrap())
+    (link.clone(), shared, RecordingProxy::start(anywhere(), device, link, writer).unwrap())
 }
 
 #[test]

@@ -136,10 +136,10 @@ fn a_capture_of_one_side_or_that_began_late_shows_no_password() {
     for first in 0..whole.packets.len() - 1 {
         for mut tcp in [whole.clone(), client.clone()] {
             tcp.packets.drain(..first.min(tcp.packets.len() - 1));
-            let told =
+            let warning =
                 describe_events(single_transcript(&import_connections(&[tcp], &ConsoleOptions::default())))
                     .join("|");
-            assert!(!told.contains("gehe") && !told.contains("im\\r"), "{first}: {told}");
+            assert!(!warning.contains("gehe") && !warning.contains("im\\r"), "{first}: {warning}");
         }
     }
 }
@@ -235,11 +235,11 @@ fn a_long_session_is_kept_whole_and_what_is_no_telnet_beside_it_is_not() {
 
 #[test]
 fn known_secrets_are_masked_wherever_they_stand() {
-    let told_by_device = TcpBuilder::new(CLIENT, DEVICE).open().device(b"community=").device(b"c0mm");
-    let told_by_device = told_by_device.device(b"unity\r\n");
+    let sent_by_device = TcpBuilder::new(CLIENT, DEVICE).open().device(b"community=").device(b"c0mm");
+    let sent_by_device = sent_by_device.device(b"unity\r\n");
     let secrets = SecretScan::new().with("password", "c0mmunity");
     let imported = import_connections(
-        &[told_by_device],
+        &[sent_by_device],
         &ConsoleOptions { secrets: secrets.clone(), ..ConsoleOptions::default() },
     );
     assert_eq!(describe_events(single_transcript(&imported))[1], "1 device: community=********\\r\\n");
@@ -251,8 +251,8 @@ proptest! {
 
     #[test]
     fn a_capture_cut_off_anywhere_or_damaged_gives_what_can_be_read(cut in any::<u16>(), at in any::<u16>(), byte in any::<u8>()) {
-        let said = TcpBuilder::new(CLIENT, DEVICE).open().device(b"\xff\xfb\x01login: ").agent(b"lab\r\n").device(b"> ").end(false, "F");
-        let mut bytes = pcap(&[said]);
+        let connection = TcpBuilder::new(CLIENT, DEVICE).open().device(b"\xff\xfb\x01login: ").agent(b"lab\r\n").device(b"> ").end(false, "F");
+        let mut bytes = pcap(&[connection]);
         let cut = usize::from(cut) % (bytes.len() + 1);
         let at = usize::from(at) % bytes.len();
         for damage in [false, true] {

@@ -77,7 +77,7 @@ fn recorded_walks_import_and_export_again() {
 }
 
 #[test]
-fn a_walk_stands_between_two_marks_and_the_format_is_told_by_the_bytes() {
+fn a_walk_stands_between_two_marks_and_its_format_is_detected() {
     let rec = read("1.3.6.1.2.1.1.1.0|4|Switch\n1.3.6.1.2.1.1.3.0|67|1234\n");
     let net =
         read(".1.3.6.1.2.1.1.1.0 = STRING: \"Switch\"\n.1.3.6.1.2.1.1.3.0 = Timeticks: (1234) 0:00:12.34\n");
@@ -95,7 +95,7 @@ fn a_walk_stands_between_two_marks_and_the_format_is_told_by_the_bytes() {
 }
 
 #[test]
-fn broken_lines_are_told_with_their_number_and_skipped() {
+fn broken_lines_are_reported_with_their_number_and_skipped() {
     let text = "1.3.6.1.2.1.1.1.0|4|fine\nnonsense\n1.3.6.1.2.1.1.2.0|2|not a number\n\n# a remark\n\
                 1.3.6.1.2.1.1.5.0|4x|6162zz\n1.3.6.1.2.1.1.6.0|4x|6162\n1.3.6.99999999999.1|2|1\n1.3.6.1.2.1.1.7.0|999|1\n";
     let WalkImport { transcript, objects, warnings } = read(text);

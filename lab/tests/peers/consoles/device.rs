@@ -111,7 +111,7 @@ impl ProxyRecording {
         proxy: impl FnOnce(DeviceLink, RedactingWriter) -> RecordingProxy,
     ) -> Self {
         let folder = tempfile::tempdir().unwrap();
-        let captured = Some(fencelab_recorder::tape::captured_now());
+        let captured = Some(fencelab_recorder::redacting_writer::captured_now());
         let header = TranscriptHeader {
             captured,
             ..TranscriptHeader::new(DeviceIdentity::new("test", "console"), link.info(None))

@@ -44,11 +44,11 @@ pub(super) fn is_agent_log(bytes: &[u8]) -> bool {
 
 /// Extracts an agent's log from terminal output, whose lines end in CR LF.
 pub(super) fn extract_from_terminal(session: &ImportedSession) -> Option<Vec<u8>> {
-    let said = session.events.iter().filter_map(|event| match &event.what {
+    let chunks = session.events.iter().filter_map(|event| match &event.what {
         SessionEventKind::Said(Side::Device, bytes) => Some(bytes.as_slice()),
         _ => None,
     });
-    let shown: Vec<u8> = said.flatten().copied().collect();
+    let shown: Vec<u8> = chunks.flatten().copied().collect();
     let mut text = Vec::with_capacity(shown.len());
     for (_, line) in lines(&shown) {
         text.extend_from_slice(line.strip_suffix(b"\r").unwrap_or(line));
@@ -119,7 +119,7 @@ pub(super) fn read(
                     source.position(record.at)
                 ));
                 let mut late = SessionBuilder::new(now, b"", prompts);
-                late.session.unheard = Some("the log begins in the middle of the session".into());
+                late.session.omissions = Some("the log begins in the middle of the session".into());
                 late.session.push(now, SessionEventKind::Lost(Side::Device, None));
                 late.read(now, record.level, record.content(source.bytes));
                 reader = Some(late);
@@ -153,15 +153,15 @@ impl<'a> SessionBuilder<'a> {
         let before_telnet = program.rsplit('/').next() == Some("telnet");
         let session = ImportedSession {
             command: Some(command),
-            hears_agent: true,
+            has_agent_input: true,
             opened,
             ..ImportedSession::default()
         };
         Self { session, prompts, before_telnet, sent: Vec::new(), login: false, first_prompt: None }
     }
 
-    fn read(&mut self, at: Duration, level: &str, says: RecordContent<'_>) {
-        match says {
+    fn read(&mut self, at: Duration, level: &str, content: RecordContent<'_>) {
+        match content {
             RecordContent::Sent(bytes) if self.before_telnet => {
                 self.session.port = port(bytes).or(self.session.port)
             }
@@ -349,7 +349,7 @@ mod tests {
         assert_eq!(words(&sessions[0]), ["d:password:", "a:gehei"]);
         let (sessions, warnings) = parse_log(&one[one.find('\n').unwrap() + 1..]);
         assert!(warnings[0].starts_with("log:1:1: the log begins in the middle"), "{warnings:?}");
-        assert!(sessions[0].unheard.is_some());
+        assert!(sessions[0].omissions.is_some());
         assert_eq!(words(&sessions[0])[0], "l:device:", "it may have been a prompt");
         assert!(
             !is_agent_log(b"2026-11-27 18:55:28,798 INFO: Executing: ipmitool\n")

@@ -47,9 +47,9 @@ pub(super) fn read(
             ));
         }
     };
-    if !session.hears_agent {
+    if !session.has_agent_input {
         let what = "a cast without input events: what was typed shows only where it was echoed";
-        session.unheard = Some(what.into());
+        session.omissions = Some(what.into());
     }
     Ok(session)
 }
@@ -149,7 +149,7 @@ fn read_json_lines(source: SourceFile<'_>, times: TimeBase, warnings: &mut Vec<S
         match code.as_str() {
             "o" => session.push_bytes(now, Side::Device, text.as_bytes()),
             "i" => {
-                session.hears_agent = true;
+                session.has_agent_input = true;
                 session.push_bytes(now, Side::Agent, text.as_bytes());
             }
             "m" => session.push(now, SessionEventKind::Note(format!("marker {text}").trim_end().into())),
@@ -202,14 +202,14 @@ mod tests {
         assert_eq!(warnings, [""; 0]);
         assert_eq!(events(&session), expected(&[(250, "d:login: "), (1750, "d:adm\\x1b\\r\\n")]));
         assert_eq!(session.command.as_deref(), Some("ssh pdu"));
-        assert!(session.unheard.is_some());
+        assert!(session.omissions.is_some());
         let dialogue = [(250, "d:login: "), (1750, "a:admin\\r"), (1750, "d:admin\\r\\n")];
         let (session, warnings) = parse_cast(V2);
         assert_eq!(warnings, [""; 0]);
         let notes = [(2000, "n:marker"), (2500, "n:the window has 90x30 now")];
         assert_eq!(events(&session), expected(&[&dialogue[..], &notes].concat()));
         assert_eq!(session.began.unwrap().to_string(), "2017-09-03T19:35:15Z");
-        assert_eq!(session.unheard, None);
+        assert_eq!(session.omissions, None);
         let (session, warnings) = parse_cast(V3);
         assert_eq!(warnings, [""; 0]);
         let end = [(2000, "n:the recorded command ended with status 0")];
@@ -217,7 +217,7 @@ mod tests {
     }
 
     #[test]
-    fn damage_is_told_with_its_place_and_the_rest_is_kept() {
+    fn damage_is_reported_with_its_place_and_the_rest_is_kept() {
         let (session, warnings) = parse_cast(&V1[..V1.find("\\u001b").unwrap()]);
         assert_eq!(events(&session), expected(&[(250, "d:login: ")]));
         assert!(warnings[0].starts_with("c:6:3: this frame cannot be read: EOF"), "{warnings:?}");
@@ -231,7 +231,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_no_cast_is_told_from_one() {
+    fn casts_are_distinguished_from_other_files() {
         for other in ["", "{", "[1]", "{\"transcript\":\"1.0\"}", "{\"version\":2}", "Script started on x"] {
             assert_eq!(version(other.as_bytes()), None, "{other}");
         }

@@ -235,7 +235,7 @@ mod tests {
     fn session(command: &str, turns: &[(Side, &str)]) -> ImportedSession {
         let mut session = ImportedSession {
             command: Some(command.into()),
-            hears_agent: true,
+            has_agent_input: true,
             ..ImportedSession::default()
         };
         for (side, text) in turns {

@@ -108,10 +108,10 @@ mod tests {
 
     #[test]
     fn what_stands_behind_a_prompt_is_masked_in_any_cuts() {
-        let said = "login: lab\r\nPassword  : geheim!\r\nWelcome, password: is good\r\n> ";
+        let output = "login: lab\r\nPassword  : geheim!\r\nWelcome, password: is good\r\n> ";
         let expected = "login: lab\r\nPassword  : ********\r\nWelcome, password: ********\r\n> ";
-        for cut in 0..said.len() {
-            let (one, two) = said.split_at(cut);
+        for cut in 0..output.len() {
+            let (one, two) = output.split_at(cut);
             assert_eq!(shown(&[one, two]), expected, "{cut}");
         }
         assert_eq!(shown(&["Password", "geheim\r\n"]), "Password********\r\n", "it waited behind the prompt");

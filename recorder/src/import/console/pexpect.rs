@@ -20,8 +20,8 @@ pub(super) fn read_separate(
     warnings: &mut Vec<String>,
 ) -> ImportedSession {
     let mut session = ImportedSession {
-        hears_agent: true,
-        unheard: Some(
+        has_agent_input: true,
+        omissions: Some(
             "the order of what the two sides said is that of the echoes; there are no times".into(),
         ),
         ..ImportedSession::default()
@@ -105,8 +105,8 @@ pub(super) fn read_combined(
     warnings: &mut Vec<String>,
 ) -> ImportedSession {
     let mut session = ImportedSession {
-        hears_agent: true,
-        unheard: Some("the sides were told apart by echoes and line ends; there are no times".into()),
+        has_agent_input: true,
+        omissions: Some("the sides were told apart by echoes and line ends; there are no times".into()),
         ..ImportedSession::default()
     };
     // Lines from a terminal end in CR LF, and those that pexpect sends in LF alone.

@@ -24,18 +24,18 @@ pub(super) fn read(source: SourceFile<'_>) -> Vec<ImportedSession> {
             let words =
                 "a log of PuTTY: what was typed shows only where it was echoed, and there are no times";
             sessions.push((
-                ImportedSession { unheard: Some(words.into()), ..ImportedSession::default() },
+                ImportedSession { omissions: Some(words.into()), ..ImportedSession::default() },
                 Vec::new(),
             ));
-        } else if let Some((_, said)) = sessions.last_mut() {
-            said.extend_from_slice(source.bytes.get(at..at + line.len() + 1).unwrap_or(line));
+        } else if let Some((_, output)) = sessions.last_mut() {
+            output.extend_from_slice(source.bytes.get(at..at + line.len() + 1).unwrap_or(line));
         }
     }
-    let session = |(mut session, said): (ImportedSession, Vec<u8>)| {
+    let session = |(mut session, output): (ImportedSession, Vec<u8>)| {
         // With SSH, PuTTY itself asks for the user name. Otherwise nothing reveals the protocol.
-        let is_ssh = [&b"login as: "[..], b"Using username "].iter().any(|words| said.starts_with(words));
+        let is_ssh = [&b"login as: "[..], b"Using username "].iter().any(|words| output.starts_with(words));
         session.command = Some(if is_ssh { "plink" } else { "telnet" }.into());
-        session.push_bytes(Duration::ZERO, Side::Device, &said);
+        session.push_bytes(Duration::ZERO, Side::Device, &output);
         session
     };
     sessions.into_iter().map(session).collect()
@@ -52,10 +52,13 @@ mod tests {
         let log = format!("{rule}User Name : ops\r\n{rule}login as: lab\r\n> ");
         assert!(is_log(log.as_bytes()) && !is_log(b"User Name : "));
         let sessions = read(SourceFile { name: "log", bytes: log.as_bytes() });
-        let told: Vec<_> = sessions
+        let summaries: Vec<_> = sessions
             .iter()
             .map(|it| (it.command.as_deref().unwrap(), text_sent_by(it, Side::Device)))
             .collect();
-        assert_eq!(told, [("telnet", "User Name : ops\r\n".into()), ("plink", "login as: lab\r\n> ".into())]);
+        assert_eq!(
+            summaries,
+            [("telnet", "User Name : ops\r\n".into()), ("plink", "login as: lab\r\n> ".into())]
+        );
     }
 }

@@ -4,7 +4,7 @@
 use std::time::Duration;
 
 use fencelab_transcript::Side;
-use fencelab_wire::telnet::Listener;
+use fencelab_wire::telnet::TelnetObserver;
 use fencelab_wire::telnet::command::{IAC, SB};
 
 use super::session::ImportedSession;
@@ -20,9 +20,9 @@ pub(super) fn is_recording(bytes: &[u8]) -> bool {
 
 /// Parses a recording. Problems are added to `warnings` with their position.
 pub(super) fn read(source: SourceFile<'_>, warnings: &mut Vec<String>) -> ImportedSession {
-    let mut session = ImportedSession { hears_agent: true, ..ImportedSession::default() };
+    let mut session = ImportedSession { has_agent_input: true, ..ImportedSession::default() };
     let mut now = Duration::ZERO;
-    let mut telnet = Listener::default();
+    let mut telnet = TelnetObserver::default();
     let mut is_telnet = false;
     for (at, line) in lines(source.bytes).filter(|(_, line)| !line.trim_ascii().is_empty()) {
         let Some((time, side, bytes)) = parse_line(line) else {

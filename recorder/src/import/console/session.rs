@@ -18,12 +18,12 @@ pub(in super::super) struct ImportedSession {
     /// The device's port, if it is known.
     pub(in super::super) port: Option<u16>,
     /// A description of what the file lacks.
-    pub(in super::super) unheard: Option<String>,
+    pub(in super::super) omissions: Option<String>,
     /// Why the session failed to start.
     pub(in super::super) error: Option<String>,
     /// Whether the file contains the agent's input. If not, the device's echo may still contain its
     /// passwords.
-    pub(in super::super) hears_agent: bool,
+    pub(in super::super) has_agent_input: bool,
     /// The secrets that were identified in the file itself.
     pub(in super::super) secrets: Vec<Vec<u8>>,
 }

@@ -134,10 +134,10 @@ mod tests {
     use Side::{Agent, Device};
 
     #[test]
-    fn only_what_the_device_said_is_kept() {
+    fn only_the_output_of_the_device_is_kept() {
         let mut shell = ImportedSession {
             command: Some("/bin/bash".into()),
-            hears_agent: true,
+            has_agent_input: true,
             ..ImportedSession::default()
         };
         for (side, text) in [

@@ -12,7 +12,7 @@ use super::echo_mask::EchoMasker;
 use super::session::{ImportedSession, SessionEventKind};
 use crate::dialogues::{StreamEvent, StreamTranscriber, device_echoes};
 use crate::link::{RecordedProtocol, StreamSettings};
-use crate::tape;
+use crate::redacting_writer;
 
 /// The silence that ends a turn of the device in files that lack the agent's input.
 const WAIT: Duration = Duration::from_millis(500);
@@ -47,7 +47,7 @@ pub(in super::super) fn partly_masked(
     let port = sessions.iter().find_map(|session| session.port).or(protocol.ports().first().copied());
     let identity = options.device.clone().unwrap_or_else(|| DeviceIdentity::new("unknown", "unknown"));
     let header = TranscriptHeader {
-        captured: began.map(tape::format_captured),
+        captured: began.map(redacting_writer::format_captured),
         by: options.by.clone(),
         provenance: Some(format!("imported from {file}")),
         redacted: protocol.redacted().iter().copied().map(String::from).collect(),
@@ -55,17 +55,17 @@ pub(in super::super) fn partly_masked(
     };
     // Sessions may overlap.
     let numbered = (0..).zip(sessions);
-    let mut heard: Vec<(Duration, u64, StreamEvent)> = numbered
+    let mut merged: Vec<(Duration, u64, StreamEvent)> = numbered
         .flat_map(|(number, session)| {
-            stream_events(session, &streams.prompts).map(move |(at, said)| (at, number, said))
+            stream_events(session, &streams.prompts).map(move |(at, event)| (at, number, event))
         })
         .collect();
-    heard.sort_by_key(|(at, _, _)| *at);
+    merged.sort_by_key(|(at, _, _)| *at);
     let mut dialogues = StreamTranscriber::new(streams, &options.secrets);
     let mut events = Vec::new();
-    for (at, number, said) in heard {
+    for (at, number, event) in merged {
         events.extend(dialogues.take_ready(at));
-        dialogues.handle_event(at, number, said);
+        dialogues.handle_event(at, number, event);
     }
     events.extend(dialogues.finish());
     redactor.extend(&dialogues.take_secrets());
@@ -77,39 +77,39 @@ fn stream_events(
     session: ImportedSession,
     prompts: &Prompts,
 ) -> impl Iterator<Item = (Duration, StreamEvent)> + use<> {
-    let details = [("error", session.error), ("unheard", session.unheard)];
+    let details = [("error", session.error), ("unheard", session.omissions)];
     let details: Map =
         details.into_iter().filter_map(|(name, words)| Some((name.to_owned(), words?.into()))).collect();
-    let mut said = vec![(session.opened, StreamEvent::Begins(details))];
+    let mut timeline = vec![(session.opened, StreamEvent::Begins(details))];
     let secrets = session.secrets.into_iter();
-    said.extend(secrets.map(|secret| (session.opened, StreamEvent::Secret(Secret::new(secret)))));
+    timeline.extend(secrets.map(|secret| (session.opened, StreamEvent::Secret(Secret::new(secret)))));
     let words = session.events.iter().filter_map(|event| match &event.what {
         SessionEventKind::Said(side, bytes) => Some((*side, bytes.as_slice())),
         _ => None,
     });
     if device_echoes(words) {
-        said.push((session.opened, StreamEvent::Echoes));
+        timeline.push((session.opened, StreamEvent::Echoes));
     }
-    let mut hidden = (!session.hears_agent).then(|| EchoMasker::new(prompts.clone()));
+    let mut hidden = (!session.has_agent_input).then(|| EchoMasker::new(prompts.clone()));
     let mut last = session.opened;
     for happened in session.events {
         let at = happened.at;
-        let mut hear = |one| said.push((at, one));
+        let mut push_event = |one| timeline.push((at, one));
         match (happened.what, &mut hidden) {
             (SessionEventKind::Said(Side::Device, bytes), Some(hidden)) => {
                 if at.saturating_sub(last) >= WAIT {
                     hidden.handle_pause();
-                    hear(StreamEvent::Waits);
+                    push_event(StreamEvent::Waits);
                 }
-                hear(StreamEvent::Bytes(Side::Device, hidden.filter(&bytes)));
+                push_event(StreamEvent::Bytes(Side::Device, hidden.filter(&bytes)));
             }
-            (SessionEventKind::Said(side, bytes), _) => hear(StreamEvent::Bytes(side, bytes)),
-            (SessionEventKind::SecretDue, _) => hear(StreamEvent::SecretDue),
-            (SessionEventKind::Lost(side, words), _) => hear(StreamEvent::Lost(side, words)),
-            (SessionEventKind::Note(words), _) => hear(StreamEvent::Note(words)),
-            (SessionEventKind::Closed(by), _) => hear(StreamEvent::Ends(by, Map::new())),
+            (SessionEventKind::Said(side, bytes), _) => push_event(StreamEvent::Bytes(side, bytes)),
+            (SessionEventKind::SecretDue, _) => push_event(StreamEvent::SecretDue),
+            (SessionEventKind::Lost(side, words), _) => push_event(StreamEvent::Lost(side, words)),
+            (SessionEventKind::Note(words), _) => push_event(StreamEvent::Note(words)),
+            (SessionEventKind::Closed(by), _) => push_event(StreamEvent::Ends(by, Map::new())),
         }
         last = at;
     }
-    said.into_iter().map(|(at, said)| (at.min(LATEST), said))
+    timeline.into_iter().map(|(at, timeline)| (at.min(LATEST), timeline))
 }

@@ -64,9 +64,9 @@ pub(super) fn read(
             }
         }
     }
-    if !session.hears_agent {
+    if !session.has_agent_input {
         let what = "a typescript of the terminal's output: what was typed shows only where it was echoed";
-        session.unheard = Some(what.into());
+        session.omissions = Some(what.into());
     }
     session
 }
@@ -111,7 +111,7 @@ fn read_with_timing(
                         continue;
                     }
                 };
-                session.hears_agent = true;
+                session.has_agent_input = true;
                 session.push_bytes(now, Side::Agent, bytes);
                 short
             }
@@ -144,7 +144,7 @@ fn read_with_timing(
                 script.position(),
                 script.rest.len()
             ));
-            session.hears_agent |= side == Side::Agent;
+            session.has_agent_input |= side == Side::Agent;
         }
     }
     // The input is placed where the device echoes it or asks for it.
@@ -233,7 +233,7 @@ mod tests {
         ];
         assert_eq!(describe_events(&session), words.map(|(at, words)| (at, words.to_owned())));
         assert_eq!(session.began.unwrap().to_string(), "2026-11-27T18:58:43Z");
-        assert_eq!((session.command.as_deref(), session.unheard), (Some("telnet 10.0.0.5"), None));
+        assert_eq!((session.command.as_deref(), session.omissions), (Some("telnet 10.0.0.5"), None));
     }
 
     #[test]
@@ -249,11 +249,11 @@ mod tests {
     }
 
     #[test]
-    fn the_classic_format_and_no_timing_at_all_hold_what_the_device_said() {
+    fn the_classic_format_and_no_timing_at_all_hold_the_device_output() {
         let (session, warnings) = parse_typescript(OUT, None, Some("0.5 7\n1.5 9\n"));
         assert_eq!(warnings, [""; 0]);
         assert_eq!(describe_events(&session), [(500, "d:login: ".into()), (2000, "d:admin\\r\\n> ".into())]);
-        assert!(session.unheard.unwrap().contains("only where it was echoed"));
+        assert!(session.omissions.unwrap().contains("only where it was echoed"));
         let (session, _) = parse_typescript(OUT, None, None);
         assert_eq!(describe_events(&session), [(0, "d:login: admin\\r\\n> ".into())]);
         assert_eq!(session.command.as_deref(), Some("telnet 10.0.0.5"));
@@ -283,16 +283,16 @@ mod tests {
     }
 
     #[test]
-    fn what_was_typed_but_not_named_is_told() {
+    fn what_was_typed_but_not_named_is_reported() {
         let (session, warnings) = parse_typescript(OUT, None, Some(ADVANCED));
-        assert!(session.unheard.is_some() && !session.hears_agent);
+        assert!(session.omissions.is_some() && !session.has_agent_input);
         assert_eq!(warnings, ["what was typed is in in; name it by --input to have it in the transcript"]);
         let (_, warnings) = parse_typescript(OUT, Some(IN), None);
         assert!(warnings[0].contains("without the timing file"), "{warnings:?}");
     }
 
     #[test]
-    fn damage_is_told_with_its_place_and_the_rest_is_kept() {
+    fn damage_is_reported_with_its_place_and_the_rest_is_kept() {
         let bad = "0.5 7\n0.5 x\n1.0 2\n";
         let (session, warnings) = parse_typescript(OUT, None, Some(bad));
         assert!(warnings[0].starts_with("timing:2:1: this is no line"), "{warnings:?}");

@@ -64,11 +64,11 @@ pub(super) fn survey(
     let mut signature = SignatureEvidence::default();
     let mut transport = TransportEvidence::default();
     packets.read(|packet| match flows.read(packet) {
-        Ok((datagram, said)) => {
+        Ok((datagram, payload)) => {
             start.get_or_insert(datagram.time);
-            nodes.learn(&datagram, &said);
-            signature.learn(&datagram, &said);
-            transport.learn(&datagram, &said);
+            nodes.learn(&datagram, &payload);
+            signature.learn(&datagram, &payload);
+            transport.learn(&datagram, &payload);
         }
         Err(reason) => left_out.count(reason, packet.number),
     })?;
@@ -91,10 +91,10 @@ struct TransportEvidence {
 }
 
 impl TransportEvidence {
-    fn learn(&mut self, datagram: &CorosyncDatagram<'_>, said: &CorosyncPayload) {
+    fn learn(&mut self, datagram: &CorosyncDatagram<'_>, payload: &CorosyncPayload) {
         *self.ports.entry(datagram.to.port()).or_default() += 1;
-        self.knet |= matches!(said, CorosyncPayload::Knet(_));
-        self.totem |= matches!(said, CorosyncPayload::Totem(_));
+        self.knet |= matches!(payload, CorosyncPayload::Knet(_));
+        self.totem |= matches!(payload, CorosyncPayload::Totem(_));
     }
 
     fn link(self) -> Option<LinkInfo> {

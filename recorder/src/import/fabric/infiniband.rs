@@ -50,7 +50,7 @@ pub(super) fn survey(
                 gids.entry(lid).or_insert(gid);
             }
             let mad = frame
-                .said
+                .parsed
                 .ok()
                 .filter(convert::is_management)
                 .map(|transport| Mad::parse(transport.unpadded_payload()));

@@ -219,8 +219,8 @@ mod tests {
         ] {
             take(&mut connections, CLIENT, DEVICE, &segment);
         }
-        let said: Vec<String> = connections.all().iter().map(|it| text(it.ends(2001).from_client)).collect();
-        assert_eq!(said, ["one", "two"]);
+        let texts: Vec<String> = connections.all().iter().map(|it| text(it.ends(2001).from_client)).collect();
+        assert_eq!(texts, ["one", "two"]);
     }
 
     #[test]

@@ -285,7 +285,7 @@ mod tests {
     }
 
     #[test]
-    fn a_second_copy_that_says_something_else_is_told() {
+    fn a_second_copy_with_other_content_is_reported() {
         let half = reassemble(Some(9), &[(10, "abcd"), (11, "XY"), (13, "z")]);
         assert_eq!((half.pieces(), half.contradictions()), (vec![data_piece(1, "abcd")], &[3_u64][..]));
     }
@@ -320,7 +320,7 @@ mod tests {
     }
 
     #[test]
-    fn sequence_numbers_wrap_and_a_reset_tells_nothing() {
+    fn sequence_numbers_wrap_and_a_reset_changes_nothing() {
         let mut half = reassemble(Some(u32::MAX - 1), &[(u32::MAX, "ab"), (1, "cd")]);
         half.add_segment((seconds(5), 5), &TcpSegment { seq: 1 << 31, rst: true, ..TcpSegment::default() });
         assert_eq!(half.pieces(), [data_piece(1, "ab"), data_piece(2, "cd")]);

@@ -95,9 +95,9 @@ impl StreamReporter {
         self.send_event(StreamEvent::Ends(by, more));
     }
 
-    fn send_event(&self, said: StreamEvent) {
+    fn send_event(&self, event: StreamEvent) {
         // The writer lives as long as the proxy.
-        let _ = self.notes.send(RelayMessage::Stream { at: Instant::now(), stream: self.stream, said });
+        let _ = self.notes.send(RelayMessage::Stream { at: Instant::now(), stream: self.stream, event });
     }
 }
 

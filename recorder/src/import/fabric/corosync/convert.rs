@@ -34,14 +34,14 @@ pub(super) struct CorosyncConverter<'a> {
 
 impl PacketConverter for CorosyncConverter<'_> {
     fn handle_packet(&mut self, packet: &CapturedPacket<'_>, warnings: &mut Vec<String>) {
-        let Ok((datagram, said)) = self.known.flows.read(packet) else { return };
+        let Ok((datagram, payload)) = self.known.flows.read(packet) else { return };
         if datagram.missing > 0 {
             warnings.push(format!(
                 "packet {} was captured without its last {} bytes; the rest is kept",
                 datagram.number, datagram.missing
             ));
         }
-        match said {
+        match payload {
             CorosyncPayload::Knet(knet) => self.handle_knet(&datagram, &knet, warnings),
             CorosyncPayload::Totem(totem) => {
                 self.handle_totem(&datagram, &totem, false);

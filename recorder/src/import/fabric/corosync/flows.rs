@@ -63,8 +63,11 @@ impl CorosyncFlows {
         if !self.port.map_or(usual || is_begun, |port| port == to.port()) {
             return Err("UDP of another port, and not corosync's".into());
         }
-        let said = datagram::parse_payload(payload, self.port.is_some() || spoken.is_some())?;
-        Ok((CorosyncDatagram { time: packet.time, number: packet.number, from, to, payload, missing }, said))
+        let content = datagram::parse_payload(payload, self.port.is_some() || spoken.is_some())?;
+        Ok((
+            CorosyncDatagram { time: packet.time, number: packet.number, from, to, payload, missing },
+            content,
+        ))
     }
 }
 

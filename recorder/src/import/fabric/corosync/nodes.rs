@@ -17,9 +17,9 @@ pub(super) struct NodeAddresses {
 }
 
 impl NodeAddresses {
-    pub(super) fn learn(&mut self, datagram: &CorosyncDatagram<'_>, said: &CorosyncPayload) {
+    pub(super) fn learn(&mut self, datagram: &CorosyncDatagram<'_>, payload: &CorosyncPayload) {
         self.listening.insert(datagram.to);
-        if let Some(node) = sender(said) {
+        if let Some(node) = sender(payload) {
             self.senders.entry(datagram.from).or_insert(node);
         }
     }
@@ -65,8 +65,8 @@ impl NodeAddresses {
 
 /// Returns the node that sent a datagram, if the datagram shows that. A retransmitted message keeps the id of
 /// its originator.
-fn sender(said: &CorosyncPayload) -> Option<u32> {
-    match said {
+fn sender(payload: &CorosyncPayload) -> Option<u32> {
+    match payload {
         CorosyncPayload::Knet(knet) => Some(knet.node.into()),
         CorosyncPayload::Totem(totem) => match &totem.body {
             TotemBody::Token(_) | TotemBody::CommitToken(_) | TotemBody::MergeDetect(_) => Some(totem.node),

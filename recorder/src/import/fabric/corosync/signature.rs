@@ -25,8 +25,8 @@ pub(super) struct SignatureEvidence {
 }
 
 impl SignatureEvidence {
-    pub(super) fn learn(&mut self, datagram: &CorosyncDatagram<'_>, said: &CorosyncPayload) {
-        let CorosyncPayload::Knet(knet) = said else { return };
+    pub(super) fn learn(&mut self, datagram: &CorosyncDatagram<'_>, payload: &CorosyncPayload) {
+        let CorosyncPayload::Knet(knet) = payload else { return };
         if datagram.missing > 0 {
             return;
         }

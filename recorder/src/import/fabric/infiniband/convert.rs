@@ -44,7 +44,7 @@ impl PacketConverter for InfiniBandConverter<'_> {
                 packet.number, frame.missing
             ));
         }
-        let transport = match &frame.said {
+        let transport = match &frame.parsed {
             Ok(transport) => transport,
             Err(malformed) => return self.malformed(packet, &frame, *malformed, warnings),
         };
@@ -53,17 +53,17 @@ impl PacketConverter for InfiniBandConverter<'_> {
             return self.push_event(packet, &frame, frame.carrier.body(), value, None);
         }
         match Mad::parse(transport.unpadded_payload())
-            .and_then(|mad| self.management.describe(&mad).map(|told| (mad, told)))
+            .and_then(|mad| self.management.describe(&mad).map(|description| (mad, description)))
         {
-            Ok((mad, told)) => {
-                for qp in told.anew {
+            Ok((mad, description)) => {
+                for qp in description.anew {
                     self.sequences.forget(qp);
                 }
-                if let Some((text, more)) = told.remark {
+                if let Some((text, more)) = description.remark {
                     self.sessions.note(packet.time, text, more);
                 }
                 let answers = u8::from(mad.header.method) & 0x80 != 0;
-                self.push_event(packet, &frame, told.protocol, told.value, Some(answers));
+                self.push_event(packet, &frame, description.protocol, description.value, Some(answers));
             }
             Err(malformed) => self.malformed(packet, &frame, malformed, warnings),
         }
@@ -144,10 +144,10 @@ impl<'a> InfiniBandConverter<'a> {
         }
         value["psn"] = bth.psn.0.into();
         match transport.extended.aeth.as_ref().map(|aeth| (aeth, aeth.decode_syndrome())) {
-            Some((aeth, says)) => {
-                value["says"] = says.to_string().into();
+            Some((aeth, syndrome)) => {
+                value["says"] = syndrome.to_string().into();
                 value["msn"] = aeth.msn.0.into();
-                if let AckSyndrome::Rnr(timer) = says {
+                if let AckSyndrome::Rnr(timer) = syndrome {
                     value["timer"] = timer.into();
                 }
                 if bth.opcode.is_read_response() {

@@ -43,7 +43,7 @@ impl FrameCarrier {
 pub(super) struct TransportFrame {
     pub(super) ends: PacketEnds,
     pub(super) carrier: FrameCarrier,
-    pub(super) said: Result<Transport, MalformedBytes>,
+    pub(super) parsed: Result<Transport, MalformedBytes>,
     pub(super) captured: usize,
     pub(super) missing: usize,
     /// Whether the IP header has a congestion mark. InfiniBand's transport layer has its own marks.
@@ -74,7 +74,7 @@ pub(super) fn find(packet: &CapturedPacket<'_>, port: u16) -> Result<TransportFr
             Ok(TransportFrame {
                 ends: PacketEnds::from_ips(ip.from, ip.to),
                 carrier: FrameCarrier::RoceV2,
-                said: Transport::parse(payload, missing == 0),
+                parsed: Transport::parse(payload, missing == 0),
                 captured: payload.len(),
                 missing,
                 is_congested: ip.is_congested,
@@ -109,7 +109,7 @@ fn fabric(bytes: &[u8]) -> Result<TransportFrame, String> {
             Ok(TransportFrame {
                 ends: PacketEnds::from_fabric(&lrh, grh.as_ref()),
                 carrier: FrameCarrier::Fabric,
-                said: Ok(*transport),
+                parsed: Ok(*transport),
                 captured: captured.min(lrh.bytes()).saturating_sub(before),
                 missing: lrh.bytes().saturating_sub(captured),
                 is_congested: false,
@@ -123,7 +123,7 @@ fn fabric(bytes: &[u8]) -> Result<TransportFrame, String> {
             Ok(TransportFrame {
                 ends,
                 carrier: FrameCarrier::Fabric,
-                said: Err(malformed),
+                parsed: Err(malformed),
                 captured,
                 missing: 0,
                 is_congested: false,
@@ -149,7 +149,7 @@ fn roce_v1(link: u32, bytes: &[u8]) -> Option<&[u8]> {
 }
 
 fn ethernet(bytes: &[u8], whole: bool) -> TransportFrame {
-    let (ends, said) = match roce::parse_v1(bytes, whole) {
+    let (ends, parsed) = match roce::parse_v1(bytes, whole) {
         Ok((grh, transport)) => (Some(PacketEnds::from_gids(&grh)), Ok(transport)),
         Err(malformed) => (
             fencelab_wire::infiniband::Grh::parse(bytes).ok().map(|grh| PacketEnds::from_gids(&grh)),
@@ -162,5 +162,5 @@ fn ethernet(bytes: &[u8], whole: bool) -> TransportFrame {
     let behind = bytes.len().saturating_sub(GRH);
     let missing = if whole { 0 } else { length.saturating_sub(behind) };
     let captured = behind.min(length.max(1));
-    TransportFrame { ends, carrier: FrameCarrier::RoceV1, said, captured, missing, is_congested: false }
+    TransportFrame { ends, carrier: FrameCarrier::RoceV1, parsed, captured, missing, is_congested: false }
 }

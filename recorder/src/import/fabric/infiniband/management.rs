@@ -65,28 +65,34 @@ impl ManagementState {
         if status != 0 {
             value["status"] = status.into();
         }
-        let mut told = MadDescription::new("mad", value);
+        let mut description = MadDescription::new("mad", value);
         if header.class == MadClass::SubnetAdministration && header.attribute == MC_MEMBER_RECORD {
             let membership = MemberRecordData::parse(&mad.data)?;
-            self.member(header.method, status, &membership.record, &mut told);
+            self.member(header.method, status, &membership.record, &mut description);
         }
-        Ok(told)
+        Ok(description)
     }
 
-    fn member(&mut self, method: MadMethod, status: u16, record: &McMemberRecord, told: &mut MadDescription) {
+    fn member(
+        &mut self,
+        method: MadMethod,
+        status: u16,
+        record: &McMemberRecord,
+        description: &mut MadDescription,
+    ) {
         const AS: [(u8, &str); 3] = [(1, "full"), (2, "non-member"), (4, "send only")];
         let as_what: Vec<&str> =
             AS.iter().filter(|(bit, _)| record.join & bit != 0).map(|(_, name)| *name).collect();
-        told.value["group"] = format_gid(record.mgid).into();
-        told.value["port"] = format_gid(record.port).into();
+        description.value["group"] = format_gid(record.mgid).into();
+        description.value["port"] = format_gid(record.port).into();
         if record.mlid != 0 {
-            told.value["mlid"] = format!("{:#06x}", record.mlid).into();
+            description.value["mlid"] = format!("{:#06x}", record.mlid).into();
         }
-        told.value["join"] = json!(as_what);
+        description.value["join"] = json!(as_what);
         let member = (record.mgid, record.port);
         let words = match method {
             MadMethod::Set if !self.members.insert(member) => {
-                told.value["rejoin"] = true.into();
+                description.value["rejoin"] = true.into();
                 "joins once more"
             }
             MadMethod::Set => "joins",
@@ -99,7 +105,7 @@ impl ManagementState {
             format_gid(record.port),
             format_gid(record.mgid)
         );
-        told.remark = Some((text, [("multicast".to_owned(), words.into())].into_iter().collect()));
+        description.remark = Some((text, [("multicast".to_owned(), words.into())].into_iter().collect()));
     }
 
     fn communication(

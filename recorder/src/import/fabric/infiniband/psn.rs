@@ -38,7 +38,7 @@ impl PsnTracker {
         let psn = bth.psn.0;
         let reads = bth.opcode.operation == TransportOperation::ReadRequest;
         let key = (from, to, bth.destination);
-        let tells = match self.next.get(&key) {
+        let verdict = match self.next.get(&key) {
             None => SequenceCheck::Next,
             Some((expected, after_read)) => {
                 let ahead = psn.wrapping_sub(*expected) % ALL;
@@ -50,10 +50,10 @@ impl PsnTracker {
                 }
             }
         };
-        if tells != SequenceCheck::Again {
+        if verdict != SequenceCheck::Again {
             self.next.insert(key, ((psn + 1) % ALL, reads));
         }
-        tells
+        verdict
     }
 
     /// Restarts the sequence of a queue pair.
@@ -81,7 +81,7 @@ mod tests {
     }
 
     #[test]
-    fn numbers_that_come_again_are_told_from_missing_ones() {
+    fn numbers_that_come_again_are_distinguished_from_missing_ones() {
         let mut sequences = PsnTracker::default();
         let mut take = |opcode, psn| sequences.check((PortEnd::Lid(1), PortEnd::Lid(2)), &bth(opcode, psn));
         assert_eq!(take(4, 0xff_fffe), SequenceCheck::Next);

@@ -59,10 +59,10 @@ impl RedactingWriter {
         let file = File::options().write(true).create_new(true).open(path);
         let file = file.map_err(|source| Error::Io { doing: "create", path: PathBuf::from(path), source })?;
         // An empty file would keep the next attempt from using the name.
-        let mut tape = Self::from_writer(Box::new(file), header, secrets)
+        let mut writer = Self::from_writer(Box::new(file), header, secrets)
             .inspect_err(|_| _ = std::fs::remove_file(path))?;
-        (tape.path, tape.is_started) = (Some(path.into()), Arc::new(AtomicBool::new(true)));
-        Ok(tape)
+        (writer.path, writer.is_started) = (Some(path.into()), Arc::new(AtomicBool::new(true)));
+        Ok(writer)
     }
 
     /// Starts a file that replaces any existing one. The old file stays if the new one cannot be started.
@@ -108,9 +108,9 @@ impl RedactingWriter {
             held: Vec::new(),
             file: None,
         };
-        let mut tape = Self::from_writer(Box::new(late), header, secrets)?;
-        (tape.path, tape.is_started) = (Some(path.into()), is_answered);
-        Ok(tape)
+        let mut writer = Self::from_writer(Box::new(late), header, secrets)?;
+        (writer.path, writer.is_started) = (Some(path.into()), is_answered);
+        Ok(writer)
     }
 
     /// Writes to any destination, which should not buffer: each event is one write and one flush. Unlike in a
@@ -352,10 +352,10 @@ mod tests {
     }
 
     #[test]
-    fn what_is_on_the_tape_can_be_read_at_any_moment_and_holds_no_secret() {
+    fn the_recording_can_be_read_at_any_moment_and_holds_no_secret() {
         let shared = SharedBuffer::default();
         let scan = SecretScan::new().with("password", "calvin");
-        let mut tape =
+        let mut writer =
             RedactingWriter::from_writer(Box::new(shared.clone()), header(), scan.clone()).unwrap();
         let at = Duration::from_millis;
         let events = [
@@ -363,7 +363,7 @@ mod tests {
             TranscriptEvent::say_object(at(2), 0, Side::Agent, "ipmi", json!({"data": "63616c76696e"})),
         ];
         for (count, event) in events.into_iter().enumerate() {
-            tape.record(event).unwrap();
+            writer.record(event).unwrap();
             let text = String::from_utf8(shared.0.lock().unwrap().clone()).unwrap();
             let transcript = Transcript::parse("t", &text).unwrap();
             assert_eq!(transcript.events.len(), count + 1);
@@ -371,7 +371,7 @@ mod tests {
             assert_eq!(transcript.find_leaks(&scan), []);
             assert!(!transcript.header.redacted.is_empty());
         }
-        assert_eq!((tape.events(), tape.masked()), (2, 0));
+        assert_eq!((writer.events(), writer.masked()), (2, 0));
     }
 
     #[test]
@@ -383,10 +383,11 @@ mod tests {
             format!("HTTP/1.1 200 OK\r\nContent-Length: {length}\r\n\r\n{{\"value\":\"{value}\"}}")
         };
         let request = |value| format!("GET / HTTP/1.1\r\nvmware-api-session-id: {value}\r\n\r\n");
-        let mut tape = RedactingWriter::create_on_answer(&path, false, header(), SecretScan::new()).unwrap();
-        tape.record(say(Side::Device, &answer(22, "7f3c9a51e2"))).unwrap();
-        tape.record(say(Side::Agent, &request("7f3c9a51e2"))).unwrap();
-        tape.record(say(Side::Device, "bye")).unwrap();
+        let mut writer =
+            RedactingWriter::create_on_answer(&path, false, header(), SecretScan::new()).unwrap();
+        writer.record(say(Side::Device, &answer(22, "7f3c9a51e2"))).unwrap();
+        writer.record(say(Side::Agent, &request("7f3c9a51e2"))).unwrap();
+        writer.record(say(Side::Device, "bye")).unwrap();
         assert_eq!(
             Transcript::load(&path).unwrap().events,
             [
@@ -412,29 +413,30 @@ mod tests {
         let directory = tempfile::tempdir().unwrap();
         let path = directory.path().join("t.jsonl");
         let say = |side| TranscriptEvent::say_text(Duration::ZERO, 1, side, "x");
-        let mut tape = RedactingWriter::create_on_answer(&path, false, header(), SecretScan::new()).unwrap();
-        tape.record(say(Side::Agent)).unwrap();
+        let mut writer =
+            RedactingWriter::create_on_answer(&path, false, header(), SecretScan::new()).unwrap();
+        writer.record(say(Side::Agent)).unwrap();
         assert!(!path.exists());
-        tape.record(say(Side::Device)).unwrap();
-        tape.record(say(Side::Agent)).unwrap();
+        writer.record(say(Side::Device)).unwrap();
+        writer.record(say(Side::Agent)).unwrap();
         assert_eq!(Transcript::load(&path).unwrap().events.len(), 3);
 
         assert!(RedactingWriter::create_on_answer(&path, false, header(), SecretScan::new()).is_err());
-        let mut tape = RedactingWriter::create_on_answer(&path, true, header(), SecretScan::new()).unwrap();
-        tape.record(say(Side::Agent)).unwrap();
+        let mut writer = RedactingWriter::create_on_answer(&path, true, header(), SecretScan::new()).unwrap();
+        writer.record(say(Side::Agent)).unwrap();
         assert_eq!(
             Transcript::load(&path).unwrap().events.len(),
             3,
             "the old file stays until there is a new one"
         );
-        tape.record(say(Side::Device)).unwrap();
+        writer.record(say(Side::Device)).unwrap();
         assert_eq!(Transcript::load(&path).unwrap().events.len(), 2);
     }
 
-    fn type_keys(tape: &mut RedactingWriter, text: &str) {
+    fn type_keys(writer: &mut RedactingWriter, text: &str) {
         for key in text.chars() {
             for side in [Side::Agent, Side::Device] {
-                tape.record(TranscriptEvent::say_text(Duration::ZERO, 1, side, key)).unwrap();
+                writer.record(TranscriptEvent::say_text(Duration::ZERO, 1, side, key)).unwrap();
             }
         }
     }
@@ -452,14 +454,14 @@ mod tests {
             };
             texts.iter().flat_map(both).collect()
         };
-        let mut tape =
+        let mut writer =
             RedactingWriter::create(&path, header(), scan.clone().with("password", secret)).unwrap();
-        type_keys(&mut tape, &format!("a {secret}\r"));
+        type_keys(&mut writer, &format!("a {secret}\r"));
         assert_eq!(Transcript::load(&path).unwrap().events, line(&["a", " ", "********", "\r"]));
-        type_keys(&mut tape, secret);
-        tape.finish().unwrap();
+        type_keys(&mut writer, secret);
+        writer.finish().unwrap();
         assert_eq!(Transcript::load(&path).unwrap().events, line(&["a", " ", "********", "\r", "********"]));
-        assert_eq!(tape.events(), 10);
+        assert_eq!(writer.events(), 10);
 
         let mut piped = RedactingWriter::from_writer(
             Box::new(SharedBuffer::default()),
