@@ -24,12 +24,12 @@ pub(crate) const BODIES: [&str; 6] = ["text", "hex", "ipmi", "rmcp+", "asf", "sn
 pub(crate) struct FieldError {
     pub(crate) path: Vec<&'static str>,
     pub(crate) what: String,
-    pub(crate) mend: String,
+    pub(crate) hint: String,
 }
 
 impl FieldError {
-    fn new(path: &[&'static str], what: impl Into<String>, mend: impl Into<String>) -> Self {
-        Self { path: path.to_vec(), what: what.into(), mend: mend.into() }
+    fn new(path: &[&'static str], what: impl Into<String>, hint: impl Into<String>) -> Self {
+        Self { path: path.to_vec(), what: what.into(), hint: hint.into() }
     }
 
     /// Converts it to an error with a file, line and column.
@@ -39,7 +39,7 @@ impl FieldError {
             place: FilePosition { file: file.into(), line, column },
             field: (!self.path.is_empty()).then(|| self.path.join(".")),
             what: self.what,
-            mend: self.mend,
+            hint: self.hint,
         }
     }
 }
@@ -66,7 +66,7 @@ fn object(file: &str, line: usize, text: &str) -> Result<Map, Error> {
         place: FilePosition { file: file.into(), line, column: json::column(text, syntax.offset) },
         field: None,
         what: syntax.what,
-        mend: syntax.mend,
+        hint: syntax.hint,
     })
 }
 
@@ -255,10 +255,10 @@ struct FieldReader<'a> {
 }
 
 impl FieldReader<'_> {
-    fn error(&self, field: &'static str, what: impl Into<String>, mend: impl Into<String>) -> FieldError {
+    fn error(&self, field: &'static str, what: impl Into<String>, hint: impl Into<String>) -> FieldError {
         let mut path = self.path.to_vec();
         path.push(field);
-        FieldError { path, what: what.into(), mend: mend.into() }
+        FieldError { path, what: what.into(), hint: hint.into() }
     }
 
     fn string(&mut self, field: &'static str) -> Result<Option<String>, FieldError> {

@@ -25,7 +25,7 @@ impl fmt::Display for FilePosition {
 #[derive(Debug, thiserror::Error)]
 pub enum Error {
     /// A line violates the format.
-    #[error("{place}: {}{what}; {mend}", field_prefix(.field))]
+    #[error("{place}: {}{what}; {hint}", field_prefix(.field))]
     Line {
         /// The position of the error.
         place: FilePosition,
@@ -34,7 +34,7 @@ pub enum Error {
         /// What is wrong.
         what: String,
         /// How to fix it.
-        mend: String,
+        hint: String,
     },
     /// A file could not be read or written.
     #[error("cannot {doing} {}: {source}", path.display())]

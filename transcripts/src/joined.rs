@@ -38,7 +38,7 @@ impl LineJoiner {
     pub fn push(&mut self, number: usize, event: &TranscriptEvent) -> Vec<JoinedLine> {
         let key = |from: Side| (event.session, from == Side::Device);
         let hex;
-        let (from, said) = match &event.kind {
+        let (from, content) = match &event.kind {
             EventKind::Say { from, body: MessageBody::Text(text) } => (*from, text.as_bytes()),
             EventKind::Say { from, body: MessageBody::Hex(bytes) } => {
                 hex = searchable(bytes);
@@ -52,14 +52,14 @@ impl LineJoiner {
         };
         let mut line = self.unfinished.remove(&key(from)).unwrap_or(JoinedLine { from, bytes: Vec::new() });
         // An HTTP message is not joined, because it is complete and its length must stay right.
-        if !http::starts_message(said) {
-            let placed = |offset: usize| PlacedByte { byte: said[offset], event: number, offset };
+        if !http::starts_message(content) {
+            let placed = |offset: usize| PlacedByte { byte: content[offset], event: number, offset };
             let is_end = |byte: &u8| matches!(byte, b'\r' | b'\n');
-            let first_end = said.iter().position(is_end).map_or(said.len(), |end| end + 1);
+            let first_end = content.iter().position(is_end).map_or(content.len(), |end| end + 1);
             line.bytes.extend((0..first_end.min(REACH)).map(placed));
-            let last_start = said.iter().rposition(is_end).map_or(0, |end| end + 1);
-            let rest = if last_start > 0 || said.len() > REACH {
-                (last_start.max(said.len().saturating_sub(REACH))..said.len()).map(placed).collect()
+            let last_start = content.iter().rposition(is_end).map_or(0, |end| end + 1);
+            let rest = if last_start > 0 || content.len() > REACH {
+                (last_start.max(content.len().saturating_sub(REACH))..content.len()).map(placed).collect()
             } else if line.bytes.len() > 4 * REACH {
                 line.bytes[line.bytes.len() - REACH..].to_vec()
             } else {

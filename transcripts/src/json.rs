@@ -12,7 +12,7 @@ use crate::Map;
 pub(crate) struct SyntaxError {
     pub(crate) offset: usize,
     pub(crate) what: String,
-    pub(crate) mend: String,
+    pub(crate) hint: String,
 }
 
 /// Parses one line as an object. A duplicate field is an error at any depth, because one of the two would be
@@ -25,7 +25,7 @@ pub(crate) fn object(line: &str) -> Result<Map, SyntaxError> {
         Ok(_) => Err(SyntaxError {
             offset: 0,
             what: "the line is not a JSON object".into(),
-            mend: "write one object a line: {\"t\":0.0,\"s\":1,…}".into(),
+            hint: "write one object a line: {\"t\":0.0,\"s\":1,…}".into(),
         }),
         Err(error) => {
             let text = error.to_string();
@@ -33,7 +33,7 @@ pub(crate) fn object(line: &str) -> Result<Map, SyntaxError> {
             Err(SyntaxError {
                 offset: error.column().saturating_sub(1),
                 what: format!("not JSON: {what}"),
-                mend: if error.is_eof() {
+                hint: if error.is_eof() {
                     "the line is cut off; complete or delete it".into()
                 } else if what.starts_with("duplicate") {
                     "keep one of the two".into()

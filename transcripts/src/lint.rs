@@ -162,7 +162,7 @@ impl FileLinter<'_> {
         field: &str,
         severity: LintSeverity,
         what: impl Into<String>,
-        mend: impl Into<String>,
+        hint: impl Into<String>,
     ) {
         let path: Vec<&str> = field.split('.').filter(|name| !name.is_empty()).collect();
         self.findings.push(LintFinding {
@@ -171,7 +171,7 @@ impl FileLinter<'_> {
             column: json::column(at.line, json::locate(at.line, &path)),
             field: (!path.is_empty()).then(|| field.into()),
             what: what.into(),
-            mend: mend.into(),
+            mend: hint.into(),
             severity,
         });
     }
@@ -179,8 +179,8 @@ impl FileLinter<'_> {
     fn add_error(&mut self, error: Error) {
         let (line, column) = error.place().map_or((1, 1), |place| (place.line, place.column));
         let field = error.field().map(String::from);
-        let (what, mend) = match error {
-            Error::Line { what, mend, .. } => (what, mend),
+        let (what, hint) = match error {
+            Error::Line { what, hint, .. } => (what, hint),
             other => (other.to_string(), "see there".into()),
         };
         self.findings.push(LintFinding {
@@ -189,7 +189,7 @@ impl FileLinter<'_> {
             column,
             field,
             what,
-            mend,
+            mend: hint,
             severity: LintSeverity::Error,
         });
     }
@@ -229,7 +229,7 @@ impl FileLinter<'_> {
     }
 
     fn check_required_fields(&mut self, at: &NumberedLine<'_>, header: &TranscriptHeader) {
-        for (field, there, mend) in [
+        for (field, there, hint) in [
             (
                 "captured",
                 header.captured.is_some(),
@@ -240,7 +240,7 @@ impl FileLinter<'_> {
             ("provenance", header.provenance.is_some(), "say from what the recording was made"),
         ] {
             if !there {
-                self.add_finding(at, field, LintSeverity::Warning, "is missing", mend);
+                self.add_finding(at, field, LintSeverity::Warning, "is missing", hint);
             }
         }
     }
@@ -306,13 +306,13 @@ impl FileLinter<'_> {
 
     /// Reports what the recorder would have masked or left out of a turn.
     fn check_masking(&mut self, at: &NumberedLine<'_>, event: &TranscriptEvent) {
-        let (field, said) = match &event.kind {
+        let (field, content) = match &event.kind {
             EventKind::Say { body: MessageBody::Text(text), .. } => ("text", text.clone().into_bytes()),
             EventKind::Say { body: MessageBody::Hex(bytes), .. } => ("hex", searchable(bytes)),
             _ => return,
         };
         let fields =
-            http::texts(&said).into_iter().flat_map(|(text, syntax)| FieldFinder::new(syntax).find(&text));
+            http::texts(&content).into_iter().flat_map(|(text, syntax)| FieldFinder::new(syntax).find(&text));
         let names: BTreeSet<String> =
             fields.filter(|field| field.is_secret() && !field.is_masked()).map(|field| field.name).collect();
         for name in names {
@@ -320,7 +320,7 @@ impl FileLinter<'_> {
             self.add_finding(at, field, LintSeverity::Warning, what, "replace it by ******** if it is one");
         }
         for why in
-            http::split(&said).0.iter().filter_map(|message| message.why_unreadable(&message.content()))
+            http::split(&content).0.iter().filter_map(|message| message.why_unreadable(&message.content()))
         {
             let what = format!("has content that cannot be checked for secrets: {why}");
             self.add_finding(at, field, LintSeverity::Warning, what, "remove it, or record it again");
@@ -330,7 +330,7 @@ impl FileLinter<'_> {
     fn check_session(&mut self, at: &NumberedLine<'_>, event: &TranscriptEvent) {
         let number = event.session;
         let state = self.sessions.get(&number).copied();
-        let (what, mend) = match (&event.kind, state) {
+        let (what, hint) = match (&event.kind, state) {
             (EventKind::Mark(_) | EventKind::Other, _) => return,
             (EventKind::Open(_) | EventKind::Close(_), _) if number == 0 => (
                 format!("is 0, which is outside any session and is never {}", "opened or closed"),
@@ -365,7 +365,7 @@ impl FileLinter<'_> {
                 return;
             }
         };
-        self.add_finding(at, "s", LintSeverity::Error, what, mend);
+        self.add_finding(at, "s", LintSeverity::Error, what, hint);
     }
 
     fn check_mark(&mut self, at: &NumberedLine<'_>, mark: &ActionMark) {
@@ -374,8 +374,8 @@ impl FileLinter<'_> {
             ActionMark::BEGIN => self.marks.entry(key).or_default().push(at.number),
             ActionMark::END => {
                 if self.marks.get_mut(&key).and_then(Vec::pop).is_none() {
-                    let mend = "add the mark `begin` of the same action and plug before it";
-                    self.add_finding(at, "mark", LintSeverity::Error, "ends what has not begun", mend);
+                    let hint = "add the mark `begin` of the same action and plug before it";
+                    self.add_finding(at, "mark", LintSeverity::Error, "ends what has not begun", hint);
                 }
             }
             ActionMark::NOTE => {}
@@ -430,12 +430,12 @@ impl FileLinter<'_> {
         if let ("ipmi" | "rmcp+" | "asf", Some(Value::String(data))) = (protocol, value.get("data"))
             && let Err(why) = data.parse::<crate::RecordedBytes>()
         {
-            let mend = "write two hex digits a byte, and `xx` for a redacted one";
-            self.add_finding(at, &join(protocol, "data"), LintSeverity::Error, why.to_string(), mend);
+            let hint = "write two hex digits a byte, and `xx` for a redacted one";
+            self.add_finding(at, &join(protocol, "data"), LintSeverity::Error, why.to_string(), hint);
         }
         if protocol == "snmp" {
-            for (field, what, mend) in snmp::find_problems(value) {
-                self.add_finding(at, &field, LintSeverity::Error, what, mend);
+            for (field, what, hint) in snmp::find_problems(value) {
+                self.add_finding(at, &field, LintSeverity::Error, what, hint);
             }
         }
         self.check_secret_fields(at, protocol, value);

@@ -265,14 +265,15 @@ impl RedactionPass<'_> {
 
     /// Masks a turn of a stream or a datagram, and returns the notes about what was left out.
     fn mask_body(&mut self, body: &mut MessageBody) -> Vec<String> {
-        let (field, said) = match body {
+        let (field, content) = match body {
             MessageBody::Text(text) if self.is_secret("text") => {
                 self.text("text", text);
                 return Vec::new();
             }
             MessageBody::Text(text) => ("text", text.clone().into_bytes()),
-            MessageBody::Hex(bytes) => match bytes.to_exact().filter(|said| http::starts_message(said)) {
-                Some(said) if !self.is_secret("hex") => ("hex", said),
+            MessageBody::Hex(bytes) => match bytes.to_exact().filter(|content| http::starts_message(content))
+            {
+                Some(content) if !self.is_secret("hex") => ("hex", content),
                 _ => {
                     self.bytes("hex", bytes, Some(FieldFinder::new(TextSyntax::Console)));
                     return Vec::new();
@@ -280,8 +281,8 @@ impl RedactionPass<'_> {
             },
             MessageBody::Object { .. } => return Vec::new(),
         };
-        let (masked, notes) = http::mask(&self.redactor.scan.masker, &said);
-        if masked != said {
+        let (masked, notes) = http::mask(&self.redactor.scan.masker, &content);
+        if masked != content {
             *body = body_from_bytes(masked);
             self.touch(field);
         }

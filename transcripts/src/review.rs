@@ -25,7 +25,7 @@ pub fn add_event(review: &mut MaskingReview, place: &str, event: &TranscriptEven
     if let Some(note) = event.extra.get(OMITTED).and_then(Value::as_str) {
         review.add_omitted(place, note);
     }
-    let said = match &event.kind {
+    let content = match &event.kind {
         EventKind::Say { body: MessageBody::Text(text), .. } => text.clone().into_bytes(),
         EventKind::Say { body: MessageBody::Hex(bytes), .. } if bytes.is_redacted() => {
             return review.add_masked("hex", 1);
@@ -41,7 +41,7 @@ pub fn add_event(review: &mut MaskingReview, place: &str, event: &TranscriptEven
         }
         _ => return,
     };
-    for (text, syntax) in http::texts(&said) {
+    for (text, syntax) in http::texts(&content) {
         review.add_text(place, &text, syntax);
     }
 }

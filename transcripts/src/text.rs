@@ -76,8 +76,8 @@ impl<R: BufRead> LineReader<R> {
     }
 
     /// Returns an error about the current line.
-    pub(crate) fn error(&self, column: usize, what: &str, mend: &str) -> Error {
+    pub(crate) fn error(&self, column: usize, what: &str, hint: &str) -> Error {
         let place = FilePosition { file: self.file.clone(), line: self.number.max(1), column };
-        Error::Line { place, field: None, what: what.into(), mend: mend.into() }
+        Error::Line { place, field: None, what: what.into(), hint: hint.into() }
     }
 }

@@ -229,9 +229,9 @@ impl TurnBuilder {
             if !entry.has_pending_echo() {
                 self.echo_at = at;
             }
-            let (taken, heard) = entry.handle_output(bytes);
+            let (taken, verdict) = entry.handle_output(bytes);
             rest = bytes.get(taken..).unwrap_or_default();
-            self.handle_echo_verdict(heard, events);
+            self.handle_echo_verdict(verdict, events);
         }
         if !rest.is_empty() {
             self.line.extend(rest);
@@ -243,17 +243,17 @@ impl TurnBuilder {
     /// flushed.
     fn settle_echo(&mut self, events: &mut Vec<TranscriptEvent>) {
         if let Some(entry) = self.entry.as_mut().filter(|entry| entry.has_pending_echo()) {
-            let heard = entry.decide();
-            self.handle_echo_verdict(heard, events);
+            let verdict = entry.decide();
+            self.handle_echo_verdict(verdict, events);
         }
     }
 
-    fn handle_echo_verdict(&mut self, heard: EchoVerdict, events: &mut Vec<TranscriptEvent>) {
-        if let EchoVerdict::Words(words) = &heard {
+    fn handle_echo_verdict(&mut self, verdict: EchoVerdict, events: &mut Vec<TranscriptEvent>) {
+        if let EchoVerdict::Words(words) = &verdict {
             self.line.extend(words);
             self.append(self.echo_at, Side::Device, words, events);
         }
-        if heard != EchoVerdict::Undecided && self.entry.as_ref().is_some_and(|entry| entry.is_complete) {
+        if verdict != EchoVerdict::Undecided && self.entry.as_ref().is_some_and(|entry| entry.is_complete) {
             self.entry = None;
         }
     }
@@ -261,14 +261,15 @@ impl TurnBuilder {
     /// Writes one placeholder for the secret that is being typed, however many chunks it has.
     fn mask(&mut self, at: Duration, events: &mut Vec<TranscriptEvent>) {
         let is_masked = |turn: &StreamTurn| {
-            turn.from == Side::Agent && turn.masked.last().is_some_and(|masked| masked.end == turn.said.len())
+            turn.from == Side::Agent
+                && turn.masked.last().is_some_and(|masked| masked.end == turn.content.len())
         };
         if self.turn.as_ref().is_some_and(is_masked) {
             return;
         }
         self.append(at, Side::Agent, PLACEHOLDER.as_bytes(), events);
         if let Some(turn) = &mut self.turn {
-            let end = turn.said.len();
+            let end = turn.content.len();
             turn.masked.push(end.saturating_sub(PLACEHOLDER.len())..end);
         }
     }
@@ -284,8 +285,8 @@ impl TurnBuilder {
         while !rest.is_empty() {
             let turn = self.turn.get_or_insert_with(|| StreamTurn::new(at, from));
             let end = turn.end_in(rest);
-            let (said, behind) = rest.split_at(end.unwrap_or(rest.len()));
-            turn.said.extend_from_slice(said);
+            let (head, behind) = rest.split_at(end.unwrap_or(rest.len()));
+            turn.content.extend_from_slice(head);
             rest = behind;
             if end.is_some() {
                 self.finish(events);
@@ -315,30 +316,30 @@ impl TurnBuilder {
 struct StreamTurn {
     at: Duration,
     from: Side,
-    said: Vec<u8>,
+    content: Vec<u8>,
     /// The ranges of the placeholders.
     masked: Vec<Range<usize>>,
 }
 
 impl StreamTurn {
     fn new(at: Duration, from: Side) -> Self {
-        Self { at, from, said: Vec::new(), masked: Vec::new() }
+        Self { at, from, content: Vec::new(), masked: Vec::new() }
     }
 
     /// Returns the position in these bytes at which the turn must end because of its length.
     fn end_in(&self, bytes: &[u8]) -> Option<usize> {
         let is_over =
             |length: usize, byte: u8| length >= TURN_BYTES_MAX || length >= TURN_BYTES && byte == b'\n';
-        if self.said.len() + bytes.len() < TURN_BYTES {
+        if self.content.len() + bytes.len() < TURN_BYTES {
             return None;
         }
-        let mut lengths = (self.said.len() + 1..).zip(bytes);
+        let mut lengths = (self.content.len() + 1..).zip(bytes);
         lengths.position(|(length, byte)| is_over(length, *byte)).map(|last| last + 1)
     }
 
     fn into_event(self, session: u32) -> TranscriptEvent {
-        let Self { at, from, said, masked } = self;
-        let body = match String::from_utf8(said) {
+        let Self { at, from, content, masked } = self;
+        let body = match String::from_utf8(content) {
             Ok(text) => MessageBody::Text(text),
             Err(error) => {
                 let mut bytes = RecordedBytes::from(error.into_bytes());

@@ -13,7 +13,7 @@ const HEX: &str = "write two hex digits a byte, and `xx` for a redacted one";
 /// Returns the problems of a body, each as a field, a message and a hint.
 pub(super) fn find_problems(body: &Value) -> Vec<(String, String, &'static str)> {
     let mut faults = Vec::new();
-    let mut find = |field: &str, what: &str, mend| faults.push((field.to_owned(), what.to_owned(), mend));
+    let mut find = |field: &str, what: &str, hint| faults.push((field.to_owned(), what.to_owned(), hint));
     if !body.get("pdu").is_some_and(Value::is_string) {
         find("snmp.pdu", "is missing, or no name", PDU);
     }

@@ -108,15 +108,15 @@ impl TypedSecret {
 mod tests {
     use super::*;
 
-    fn verdict_for(typed: &[u8], said: &[u8]) -> EchoVerdict {
+    fn verdict_for(typed: &[u8], output: &[u8]) -> EchoVerdict {
         let mut entry = TypedSecret::default();
         assert!(entry.type_in(typed).is_some());
-        match entry.handle_output(said) {
+        match entry.handle_output(output) {
             (taken, EchoVerdict::Undecided) => {
-                assert_eq!(taken, said.len());
+                assert_eq!(taken, output.len());
                 entry.decide()
             }
-            (_, heard) => heard,
+            (_, verdict) => verdict,
         }
     }
 

@@ -31,7 +31,7 @@ pub(super) struct MessageTurns {
 struct HttpTurn {
     at: Duration,
     from: Side,
-    said: Vec<u8>,
+    content: Vec<u8>,
     dropped: usize,
     /// Whether it ends inside a message. This is decided when the other side speaks.
     is_cut: bool,
@@ -69,13 +69,13 @@ impl MessageTurns {
             }
             Some((index, turn))
                 if index + 1 == count
-                    && (turn.said.len() < CONTENT_MAX / 2 || starts_message(&turn.said)) =>
+                    && (turn.content.len() < CONTENT_MAX / 2 || starts_message(&turn.content)) =>
             {
                 turn.extend(bytes);
             }
             own => {
                 own.into_iter().for_each(|(_, turn)| turn.is_cut = false);
-                let mut turn = HttpTurn { at, from, said: Vec::new(), dropped: 0, is_cut: false };
+                let mut turn = HttpTurn { at, from, content: Vec::new(), dropped: 0, is_cut: false };
                 turn.extend(bytes);
                 self.open.push_back(turn);
             }
@@ -103,25 +103,27 @@ impl MessageTurns {
     fn take(&mut self, session: u32, count: usize) -> Vec<TranscriptEvent> {
         let unpack = self.unpack;
         let is_upgraded = &mut self.is_upgraded;
-        let event = |HttpTurn { at, from, mut said, dropped, .. }| {
-            let end_of_http = if *is_upgraded { Some(0) } else { end_of_upgrade(from, &said) };
+        let event = |HttpTurn { at, from, mut content, dropped, .. }| {
+            let end_of_http = if *is_upgraded { Some(0) } else { end_of_upgrade(from, &content) };
             *is_upgraded = end_of_http.is_some();
-            if let Some(end) = end_of_http.filter(|end| *end < said.len()) {
-                let note =
-                    format!("{} bytes: frames of WebSocket cannot be searched", said.len() - end + dropped);
-                said.truncate(end);
-                said.extend(if end == 0 { PLACEHOLDER.as_bytes() } else { &[] });
+            if let Some(end) = end_of_http.filter(|end| *end < content.len()) {
+                let note = format!(
+                    "{} bytes: frames of WebSocket cannot be searched",
+                    content.len() - end + dropped
+                );
+                content.truncate(end);
+                content.extend(if end == 0 { PLACEHOLDER.as_bytes() } else { &[] });
                 return TranscriptEvent::new(
                     at,
                     session,
-                    EventKind::Say { from, body: body_from_bytes(said) },
+                    EventKind::Say { from, body: body_from_bytes(content) },
                 )
                 .with(OMITTED, note);
             }
             let event = TranscriptEvent::new(
                 at,
                 session,
-                EventKind::Say { from, body: body_from_bytes(unpack(&said)) },
+                EventKind::Say { from, body: body_from_bytes(unpack(&content)) },
             );
             if dropped == 0 {
                 event
@@ -134,21 +136,22 @@ impl MessageTurns {
 }
 
 /// Returns where the answer `101 Switching Protocols` ends, if a turn begins with it.
-fn end_of_upgrade(from: Side, said: &[u8]) -> Option<usize> {
-    let is_upgrade = from == Side::Device && said.starts_with(b"HTTP/1.1 101");
-    is_upgrade.then(|| said.windows(4).position(|end| end == b"\r\n\r\n").map_or(said.len(), |at| at + 4))
+fn end_of_upgrade(from: Side, content: &[u8]) -> Option<usize> {
+    let is_upgrade = from == Side::Device && content.starts_with(b"HTTP/1.1 101");
+    is_upgrade
+        .then(|| content.windows(4).position(|end| end == b"\r\n\r\n").map_or(content.len(), |at| at + 4))
 }
 
 impl HttpTurn {
     fn extend(&mut self, bytes: &[u8]) {
-        let (kept, dropped) = bytes.split_at(bytes.len().min(TURN_BYTES_MAX - self.said.len()));
-        self.said.extend_from_slice(kept);
+        let (kept, dropped) = bytes.split_at(bytes.len().min(TURN_BYTES_MAX - self.content.len()));
+        self.content.extend_from_slice(kept);
         self.dropped += dropped.len();
     }
 
     /// `is_last` says that the other side has not spoken since.
     fn ends_inside_message(&self, is_last: bool) -> bool {
-        match split(&self.said) {
+        match split(&self.content) {
             // Once the client goes on, an answer without content was one to HEAD.
             (messages, []) => messages.last().is_some_and(|last| {
                 !last.is_complete && (is_last || self.from == Side::Agent || last.has_content())

@@ -258,21 +258,21 @@ mod tests {
 
     #[test]
     fn the_last_line_is_the_same_however_it_comes() {
-        let said = b"Welcome\r\nlogin: lab\r\nPassword: ";
-        for cut in 0..=said.len() {
+        let output = b"Welcome\r\nlogin: lab\r\nPassword: ";
+        for cut in 0..=output.len() {
             let mut line = LastLine::default();
-            line.extend(&said[..cut]);
-            line.extend(&said[cut..]);
+            line.extend(&output[..cut]);
+            line.extend(&output[cut..]);
             assert_eq!(line.take(b"").text, b"Password: ");
         }
     }
 
     #[test]
     fn a_prompt_may_end_its_line() {
-        for said in ["Password:\r\n", "Password:\r\n\r\n> ", "Password:\r\n\u{1b}[0m"] {
+        for output in ["Password:\r\n", "Password:\r\n\r\n> ", "Password:\r\n\u{1b}[0m"] {
             let mut line = LastLine::default();
-            line.extend(said.as_bytes());
-            assert_eq!(line.take(b"").text, b"Password:", "{said:?}");
+            line.extend(output.as_bytes());
+            assert_eq!(line.take(b"").text, b"Password:", "{output:?}");
             line.extend(b"\r\n");
             assert_eq!(line.take(b"").text, b"", "it was answered");
         }

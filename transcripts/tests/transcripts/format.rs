@@ -121,7 +121,7 @@ fn errors_point_to_line_column_and_field() {
 }
 
 #[test]
-fn lint_says_what_where_and_how_to_mend() {
+fn lint_reports_the_problem_its_place_and_a_hint() {
     for (events, expected) in [
         (
             "{\"t\":1.0,\"s\":1,\"open\":{}}\n{\"t\":0.9,\"s\":1,\"close\":\"agent\"}",

@@ -44,7 +44,7 @@ fn expected(turns: &[(Side, &str)]) -> Vec<(Side, String)> {
 }
 
 #[test]
-fn a_turn_is_all_that_a_side_says_and_begins_with_its_first_byte() {
+fn a_turn_is_all_that_a_side_sends_and_begins_with_its_first_byte() {
     let chunks: [(Side, &[u8]); 6] = [
         (Device, b"log"),
         (Device, b"in: "),
@@ -125,7 +125,7 @@ fn a_password_is_one_placeholder_however_it_is_typed_and_echoed() {
 }
 
 #[test]
-fn what_the_device_says_meanwhile_is_kept() {
+fn what_the_device_sends_meanwhile_is_kept() {
     let chunks: [(Side, &[u8]); 6] = [
         (Device, b"Password: "),
         (Agent, b"gehe"),
@@ -181,7 +181,7 @@ fn nothing_typed_and_anything_typed_look_the_same() {
 }
 
 #[test]
-fn whoever_knows_that_a_secret_comes_says_so() {
+fn the_caller_can_announce_a_secret() {
     let mut turns =
         TurnBuilder::new(1, Redactor::default()).with_prompts(Prompts::new().with("the magic word"));
     let mut events = turns.push(at(0), Device, b"Say the magic word: ");
@@ -192,14 +192,14 @@ fn whoever_knows_that_a_secret_comes_says_so() {
     turns.expect_secret();
     events.extend(turns.push(at(4), Agent, b"sala\rstatus\r"));
     events.extend(turns.flush());
-    let said: Vec<_> = events.into_iter().map(side_and_text).collect();
+    let sent: Vec<_> = events.into_iter().map(side_and_text).collect();
     let turns = [
         (Device, "Say the magic word: "),
         (Agent, "********\r"),
         (Device, "\r\nCode> "),
         (Agent, "********\rstatus\r"),
     ];
-    assert_eq!(said, expected(&turns));
+    assert_eq!(sent, expected(&turns));
 }
 
 #[test]
@@ -248,7 +248,7 @@ proptest! {
         let mut whole: Vec<(Side, Vec<u8>)> = Vec::new();
         for (side, bytes) in words {
             match whole.last_mut() {
-                Some((last, said)) if *last == side => said.extend(bytes),
+                Some((last, turns)) if *last == side => turns.extend(bytes),
                 _ => whole.push((side, bytes)),
             }
         }
@@ -271,7 +271,7 @@ proptest! {
     fn a_password_that_nobody_knew_is_nowhere(
         keys in prop::collection::vec((1..5_usize, any::<bool>()), 1..16),
         echo in 0..4_u8,
-        told in 0..4_u8,
+        announcement in 0..4_u8,
     ) {
         let mut chunks: Vec<(Side, Vec<u8>)> = vec![(Device, b"login: ".to_vec()), (Agent, b"lab\r".to_vec())];
         chunks.push((Device, b"lab\r\nlab's password: ".to_vec()));
@@ -295,13 +295,13 @@ proptest! {
             }
         }
         chunks.push((Agent, [left, b"\r"].concat()));
-        let told = match told {
+        let announcement = match announcement {
             0 => String::new(),
             1 => format!("you said {SECRET}"),
             2 => RecordedBytes::from(SECRET.as_bytes()).to_string(),
             _ => SECRET.to_uppercase(),
         };
-        chunks.push((Device, [&echo(due), b"\r\n".as_slice(), told.as_bytes(), b"\r\n> "].concat()));
+        chunks.push((Device, [&echo(due), b"\r\n".as_slice(), announcement.as_bytes(), b"\r\n> "].concat()));
         let chunks: Vec<(Side, &[u8])> = chunks.iter().map(|(side, bytes)| (*side, bytes.as_slice())).collect();
         let events = collect_turns(TurnBuilder::new(1, Redactor::default()), &chunks);
         prop_assert!(is_clean(&events), "{events:?}");
