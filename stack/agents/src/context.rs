@@ -18,12 +18,12 @@ pub(crate) struct RunContext<'a> {
     /// The time at which any single exchange ends, if the current action has a time limit.
     pub(crate) deadline: Option<Duration>,
     /// The time at which the run gives up. It is cleared when the device first responds.
-    pub(crate) unheard_until: Option<Duration>,
+    pub(crate) first_response_deadline: Option<Duration>,
 }
 
 impl<'a> RunContext<'a> {
     pub(crate) fn new(world: &'a mut dyn World, log: AgentLog<'a>, timing: RunTimeouts) -> Self {
-        Self { world, log, timing, deadline: None, unheard_until: None }
+        Self { world, log, timing, deadline: None, first_response_deadline: None }
     }
 
     /// Returns the log, at the end of the run.
@@ -71,16 +71,16 @@ impl<'a> RunContext<'a> {
         {
             opened = self.world.stream(target, way, until);
         }
-        opened.inspect(|_| self.unheard_until = None)
+        opened.inspect(|_| self.first_response_deadline = None)
     }
 
     /// Returns `until`, or an earlier time if the device has not yet responded at all.
     pub(crate) fn cap_by_first_response(&self, until: Duration) -> Duration {
-        self.unheard_until.map_or(until, |limit| until.min(limit))
+        self.first_response_deadline.map_or(until, |limit| until.min(limit))
     }
 
     pub(crate) fn is_cancelled(&self) -> bool {
-        self.world.cancelled() || self.unheard_until.is_some_and(|limit| self.now() >= limit)
+        self.world.cancelled() || self.first_response_deadline.is_some_and(|limit| self.now() >= limit)
     }
 
     /// Returns the time `limit` from now, or the deadline of the action if that is earlier.

@@ -102,7 +102,7 @@ impl RetryingLink {
                 }
                 Err(error) => return Err(link_failure(&error)),
             };
-            context.unheard_until = None;
+            context.first_response_deadline = None;
             if let Some(progress) = dialogue.handle_datagram(context, &bytes)? {
                 return Ok(ExchangeResult::Progress(progress));
             }

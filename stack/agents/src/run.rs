@@ -232,7 +232,7 @@ fn act(
         context.info(&format!("waiting {} s, as delay asks", context.timing.delay.as_secs()));
         context.sleep(context.timing.delay);
     }
-    context.unheard_until = context.timing.first_sign.map(|time| context.now() + time);
+    context.first_response_deadline = context.timing.first_sign.map(|time| context.now() + time);
     let mut fence = (agent.build)(values)?;
     let done = drive(&job, fence.as_mut(), context);
     fence.close(context);

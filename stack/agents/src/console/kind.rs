@@ -44,7 +44,7 @@ pub(crate) struct ConsoleKind {
     /// Whether the plugs belong to a managed system, which the options must name.
     pub(crate) managed: bool,
     /// Unmistakable patterns at which the device waits for input. They are tried before the prompts.
-    pub(crate) telling: &'static [&'static str],
+    pub(crate) distinctive: &'static [&'static str],
     /// Whether the console is a menu, in which an empty line may select an entry.
     pub(crate) menu: bool,
     /// How the dialect is chosen.
@@ -83,7 +83,7 @@ impl ConsoleKind {
             switched: false,
             optional_plug: false,
             managed: false,
-            telling: &[],
+            distinctive: &[],
             menu: false,
             dialect,
         }
@@ -150,8 +150,8 @@ impl ConsoleKind {
     }
 
     /// Sets the unmistakable patterns at which the device waits for input.
-    pub(crate) const fn distinctive_endings(self, telling: &'static [&'static str]) -> Self {
-        Self { telling, ..self }
+    pub(crate) const fn distinctive_endings(self, distinctive: &'static [&'static str]) -> Self {
+        Self { distinctive, ..self }
     }
 
     /// Marks the console as a menu.
@@ -171,8 +171,8 @@ impl ConsoleKind {
     /// Returns the prompts of this user's session.
     pub(crate) fn prompts(&self, user: &str) -> Vec<OutputEnding> {
         let prompt = |pattern: &&str| OutputEnding::prompt(&pattern.replace("{user}", &regex::escape(user)));
-        let telling = self.telling.iter().map(|pattern| OutputEnding::distinctive(pattern));
-        telling.chain(self.prompts.iter().map(prompt)).collect()
+        let endings = self.distinctive.iter().map(|pattern| OutputEnding::distinctive(pattern));
+        endings.chain(self.prompts.iter().map(prompt)).collect()
     }
 
     /// Parses a plug of the options. Under `port_as_ip`, it is the address of a device with a single plug.

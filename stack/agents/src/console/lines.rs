@@ -118,7 +118,7 @@ impl LineDialect {
     fn pagers(&self) -> Vec<PagerPrompt> {
         self.pagers
             .iter()
-            .map(|(pattern, say)| PagerPrompt { ending: OutputEnding::distinctive(pattern), say })
+            .map(|(pattern, reply)| PagerPrompt { ending: OutputEnding::distinctive(pattern), reply })
             .collect()
     }
 
@@ -164,7 +164,7 @@ impl LineDialect {
     fn order(
         &self,
         talk: &mut ConsoleDialogue<'_, '_>,
-        says: &[ConsoleInput],
+        inputs: &[ConsoleInput],
         plug: &ConsolePlug,
     ) -> Result<(), AgentFailure> {
         let mut plug = plug.clone();
@@ -179,11 +179,11 @@ impl LineDialect {
             })?;
         }
         let pagers = self.pagers();
-        for say in says {
-            let answer = talk.send(say, &plug, &self.refusals, &pagers)?;
+        for input in inputs {
+            let answer = talk.send(input, &plug, &self.refusals, &pagers)?;
             // Only the order itself must be confirmed, not the inputs that lead to it or back.
-            if say.slow && say.until.is_none() {
-                self.refusals.check_order(&answer.text, &plug.name, &talk.fill(say.line, &plug))?;
+            if input.slow && input.until.is_none() {
+                self.refusals.check_order(&answer.text, &plug.name, &talk.fill(input.line, &plug))?;
             }
         }
         Ok(())
@@ -210,11 +210,11 @@ impl ConsoleDialect for LineDialect {
         plug: &ConsolePlug,
         wanted: WantedState,
     ) -> Result<(), AgentFailure> {
-        let says = match wanted {
+        let inputs = match wanted {
             WantedState::On => self.on,
             WantedState::Off => self.off,
         };
-        self.order(talk, says, plug)
+        self.order(talk, inputs, plug)
     }
 
     fn cycle(&self, talk: &mut ConsoleDialogue<'_, '_>, plug: &ConsolePlug) -> Result<(), AgentFailure> {

@@ -82,13 +82,13 @@ impl InteractiveLogin<'_> {
                 false => RepeatablePrompts::Never,
             };
             let expected = ExpectedOutput { endings: &endings, pagers: &[], repeats };
-            let heard = self.terminal.read_answer(context, None, &expected, until);
-            let answer = match heard {
+            let result = self.terminal.read_answer(context, None, &expected, until);
+            let answer = match result {
                 // Some devices hang up after a refusal, and others fall silent.
                 Err(_) if self.passwords > 0 && contains_pattern(REFUSED, &self.terminal.unanswered()) => {
                     return Err(self.refusal(&self.terminal.unanswered(), ""));
                 }
-                heard => heard?,
+                result => result?,
             };
             context.debug(&format!("it shows {:?}, and {:?}", one_line(&answer.text), answer.end));
             self.shown.push_str(&answer.text);
@@ -162,10 +162,10 @@ impl InteractiveLogin<'_> {
 
     fn refusal(&self, text: &str, end: &str) -> AgentFailure {
         let target = &self.terminal.target;
-        let said = format!("{text}{end}");
-        let said = said.lines().rfind(|line| contains_pattern(REFUSED, line)).map(one_line);
-        let said = said.map(|line| format!(": it says {line:?}")).unwrap_or_default();
-        lasting(format!("{target} does not let the user in{said}"))
+        let quote = format!("{text}{end}");
+        let quote = quote.lines().rfind(|line| contains_pattern(REFUSED, line)).map(one_line);
+        let quote = quote.map(|line| format!(": it says {line:?}")).unwrap_or_default();
+        lasting(format!("{target} does not let the user in{quote}"))
     }
 }
 

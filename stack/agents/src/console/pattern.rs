@@ -181,7 +181,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_no_prompt_is_said_before_any_contact() {
+    fn an_invalid_prompt_is_reported_before_any_contact() {
         for pattern in ["(", "", "a*", "x{1000}{1000}{1000}", "(?<!a)b"] {
             assert!(OutputEnding::parse_python(pattern).is_err(), "{pattern}");
         }

@@ -289,23 +289,23 @@ impl RefusalPatterns {
     }
 
     /// Fails if an answer refuses the command.
-    pub(crate) fn check(&self, answer: &str, plug: &str, said: &str) -> Result<(), AgentFailure> {
+    pub(crate) fn check(&self, answer: &str, plug: &str, command: &str) -> Result<(), AgentFailure> {
         if let Some(line) = self.absent.and_then(|absent| line_with(absent, answer)) {
             return Err(absent(plug, &format!("the device answers {:?}", one_line(line))));
         }
         if let Some(line) = self.line.and_then(|refused| line_with(refused, answer)) {
-            let seen = format!("the device answers {:?} to {:?}", one_line(line), one_line(said));
+            let seen = format!("the device answers {:?} to {:?}", one_line(line), one_line(command));
             return Err(AgentFailure::permanent(FailedStep::Command, seen));
         }
         Ok(())
     }
 
     /// Fails unless an answer accepts the order.
-    pub(crate) fn check_order(&self, answer: &str, plug: &str, said: &str) -> Result<(), AgentFailure> {
-        self.check(answer, plug, said)?;
+    pub(crate) fn check_order(&self, answer: &str, plug: &str, command: &str) -> Result<(), AgentFailure> {
+        self.check(answer, plug, command)?;
         match self.taken {
             Some(taken) if line_with(taken, answer).is_none() => {
-                let seen = format!("the device does not confirm {:?}", one_line(said));
+                let seen = format!("the device does not confirm {:?}", one_line(command));
                 Err(AgentFailure::transient(FailedStep::Command, seen))
             }
             _ => Ok(()),

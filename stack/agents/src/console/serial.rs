@@ -66,7 +66,10 @@ mod tests {
         assert_eq!(parse_address("pdu1"), None);
         assert_eq!(parse_address("2001:db8::1"), None);
         for ip in ["/dev/ttyUSB0,fast", "rfc2217://", "rfc2217://ts1:x", "rfc2217://ts1,9"] {
-            assert!(parse_address(ip).is_some_and(|told| told.is_err() == (ip != "rfc2217://ts1,9")), "{ip}");
+            assert!(
+                parse_address(ip).is_some_and(|parsed| parsed.is_err() == (ip != "rfc2217://ts1,9")),
+                "{ip}"
+            );
         }
     }
 }

@@ -28,26 +28,26 @@ impl ConsoleDialogue<'_, '_> {
     /// Sends one input, and returns the answer.
     pub(crate) fn send(
         &mut self,
-        say: &ConsoleInput,
+        input: &ConsoleInput,
         plug: &ConsolePlug,
         refusals: &RefusalPatterns,
         pagers: &[PagerPrompt],
     ) -> Result<ConsoleAnswer, AgentFailure> {
-        let mut line = self.fill(say.line, plug);
-        let expected_first = say
+        let mut line = self.fill(input.line, plug);
+        let expected_first = input
             .until
             .map(|pattern| OutputEnding::distinctive(&pattern.replace("{plug}", &regex::escape(&plug.name))));
-        let mut otherwise = say.otherwise;
+        let mut otherwise = input.otherwise;
         loop {
             let endings: Vec<OutputEnding> =
                 expected_first.iter().chain(&self.terminal.prompts).cloned().collect();
-            let repeats = match (say.bare || say.slow, say.new_prompt) {
+            let repeats = match (input.bare || input.slow, input.new_prompt) {
                 (true, _) => RepeatablePrompts::Never,
                 (false, true) => RepeatablePrompts::Any,
                 (false, false) => RepeatablePrompts::Known,
             };
             let expected = ExpectedOutput { endings: &endings, pagers, repeats };
-            let answer = self.exchange(&line, say.bare, say.slow, &expected)?;
+            let answer = self.exchange(&line, input.bare, input.slow, &expected)?;
             // The prompt came instead of the expected output.
             if expected_first.is_some() && answer.ending > 0 {
                 if let Some(next) = otherwise.take() {
@@ -62,10 +62,10 @@ impl ConsoleDialogue<'_, '_> {
                 );
                 return Err(AgentFailure::permanent(FailedStep::Command, seen));
             }
-            if !say.may_fail {
+            if !input.may_fail {
                 refusals.check(&answer.text, &plug.name, &line)?;
             }
-            if say.new_prompt {
+            if input.new_prompt {
                 self.terminal.remember_prompt(&answer);
                 // From now on, only the prompt that the agent has set counts.
                 if let Some(own) = &expected_first {
@@ -79,14 +79,14 @@ impl ConsoleDialogue<'_, '_> {
     /// Sends several inputs in order, and returns the answer to the last one.
     pub(crate) fn send_all(
         &mut self,
-        says: &[ConsoleInput],
+        inputs: &[ConsoleInput],
         plug: &ConsolePlug,
         refusals: &RefusalPatterns,
         pagers: &[PagerPrompt],
     ) -> Result<ConsoleAnswer, AgentFailure> {
         let mut last = ConsoleAnswer::default();
-        for say in says {
-            last = self.send(say, plug, refusals, pagers)?;
+        for input in inputs {
+            last = self.send(input, plug, refusals, pagers)?;
         }
         Ok(last)
     }

@@ -67,7 +67,7 @@ pub(crate) enum RepeatablePrompts {
 pub(crate) struct PagerPrompt {
     pub(crate) ending: OutputEnding,
     /// The reply, which is sent unchanged.
-    pub(crate) say: &'static str,
+    pub(crate) reply: &'static str,
 }
 
 /// The maximum number of such questions in one answer.
@@ -182,17 +182,17 @@ impl Terminal {
         self.read_answer(context, Some(line), expected, until)
     }
 
-    /// Reads until the output ends as expected. `said` is the line whose echo begins the answer.
+    /// Reads until the output ends as expected. `command` is the line whose echo begins the answer.
     pub(crate) fn read_answer(
         &mut self,
         context: &mut RunContext<'_>,
-        said: Option<&str>,
+        command: Option<&str>,
         expected: &ExpectedOutput<'_>,
         until: Duration,
     ) -> Result<ConsoleAnswer, AgentFailure> {
         // An empty line has no echo.
-        let said = said.filter(|line| !line.trim().is_empty());
-        let mut echo = PendingEcho { line: said, found: false };
+        let command = command.filter(|line| !line.trim().is_empty());
+        let mut echo = PendingEcho { line: command, found: false };
         let mut pages = 0;
         // The position and the text of the prompt whose repetition was requested.
         let mut asked_at: Option<(usize, String)> = None;
@@ -201,13 +201,13 @@ impl Terminal {
             if let Some(pager) = self.pager(expected, &echo) {
                 pages += 1;
                 if pages > PAGES_MAX {
-                    return Err(self.failure(said, "asks without end whether to go on"));
+                    return Err(self.failure(command, "asks without end whether to go on"));
                 }
                 self.text.drop_last_line();
-                self.send(pager.say)?;
+                self.send(pager.reply)?;
             }
             if context.now() > until.saturating_add(LONG_SETTLING) {
-                return Err(self.failure(said, "has not come to a prompt in time"));
+                return Err(self.failure(command, "has not come to a prompt in time"));
             }
             let mut found = self.find_ending(expected, &echo);
             if let Some(found) = found.as_mut().filter(|found| found.repeats && self.repeats) {
@@ -240,12 +240,12 @@ impl Terminal {
                         }
                         return Ok(self.take_answer(found, &echo));
                     }
-                    return Err(self.failure(said, "has not come to a prompt in time"));
+                    return Err(self.failure(command, "has not come to a prompt in time"));
                 }
-                ReadResult::End => return Err(self.failure(said, "has hung up")),
+                ReadResult::End => return Err(self.failure(command, "has hung up")),
             }
             if self.text.len() > ANSWER_MAX {
-                return Err(self.failure(said, "talks on and on without a prompt"));
+                return Err(self.failure(command, "talks on and on without a prompt"));
             }
         }
     }
@@ -292,10 +292,10 @@ impl Terminal {
         let known = self.prompt.as_deref().is_some_and(|prompt| prompt == last.trim());
         // A prompt may follow the answer on the same line, unless the whole line is the known prompt.
         let end = if known { last } else { tail.get(start.max(line)..).unwrap_or_default() };
-        let telling = ending.proof == EndingProof::Telling;
+        let is_distinctive = ending.proof == EndingProof::Telling;
         let settling = if echo.is_awaited() {
-            if telling && self.echoes == Some(false) { SHORT_SETTLING } else { LONG_SETTLING }
-        } else if telling || (known && last.trim().chars().count() >= DISTINCTIVE_LENGTH) {
+            if is_distinctive && self.echoes == Some(false) { SHORT_SETTLING } else { LONG_SETTLING }
+        } else if is_distinctive || (known && last.trim().chars().count() >= DISTINCTIVE_LENGTH) {
             Duration::ZERO
         } else if known {
             SHORT_SETTLING
@@ -377,15 +377,15 @@ impl Terminal {
     }
 
     /// Returns a failure that quotes the last line of the output.
-    pub(crate) fn failure(&self, said: Option<&str>, what: &str) -> AgentFailure {
+    pub(crate) fn failure(&self, command: Option<&str>, what: &str) -> AgentFailure {
         let target = &self.target;
-        let after = said.map(|line| format!(" after {:?}", one_line(line))).unwrap_or_default();
+        let after = command.map(|line| format!(" after {:?}", one_line(line))).unwrap_or_default();
         let tail = self.text.tail(TAIL);
         let seen = match tail.lines().rev().map(one_line).find(|line| !line.is_empty()) {
             Some(line) => format!("{target} {what}{after}; the last line was {line:?}"),
             None => format!("{target} {what}{after}; it said nothing"),
         };
-        AgentFailure::transient(if said.is_some() { FailedStep::Command } else { FailedStep::Login }, seen)
+        AgentFailure::transient(if command.is_some() { FailedStep::Command } else { FailedStep::Login }, seen)
     }
 }
 

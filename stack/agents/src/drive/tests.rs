@@ -28,7 +28,7 @@ struct ScriptedFence {
     off_phase: Duration,
     /// The time that an unanswered order takes.
     patience: Duration,
-    said: Vec<String>,
+    calls: Vec<String>,
 }
 
 impl ScriptedFence {
@@ -53,7 +53,7 @@ impl ScriptedFence {
 impl Fence for ScriptedFence {
     fn power(&mut self, context: &mut RunContext<'_>, plug: &str) -> Result<PowerState, AgentFailure> {
         self.settle(context.now());
-        self.said.push(format!("power {plug}"));
+        self.calls.push(format!("power {plug}"));
         if let Some(answer) = self.answers.pop_front() {
             return answer;
         }
@@ -73,7 +73,7 @@ impl Fence for ScriptedFence {
         plug: &str,
         wanted: WantedState,
     ) -> Result<(), AgentFailure> {
-        self.said.push(format!("{} {plug}", wanted.word()));
+        self.calls.push(format!("{} {plug}", wanted.word()));
         if let Some(failure) = self.orders.pop_front() {
             context.sleep_until(context.until(self.patience));
             return Err(failure);
@@ -85,7 +85,7 @@ impl Fence for ScriptedFence {
     }
 
     fn cycle(&mut self, context: &mut RunContext<'_>, plug: &str) -> Result<(), AgentFailure> {
-        self.said.push(format!("cycle {plug}"));
+        self.calls.push(format!("cycle {plug}"));
         if let Some(failure) = self.orders.pop_front() {
             return Err(failure);
         }
@@ -97,7 +97,7 @@ impl Fence for ScriptedFence {
     }
 
     fn diag(&mut self, _: &mut RunContext<'_>, plug: &str) -> Result<(), AgentFailure> {
-        self.said.push(format!("diag {plug}"));
+        self.calls.push(format!("diag {plug}"));
         self.orders.pop_front().map_or(Ok(()), Err)
     }
 
@@ -155,7 +155,7 @@ fn silence() -> AgentFailure {
 }
 
 #[test]
-fn status_is_told_in_words_and_exit() {
+fn status_is_reported_in_words_and_exit() {
     assert_eq!(
         play(&mut ScriptedFence::with(&[("1", true)]), FenceAction::Status, &[]).done,
         success("Status: ON")
@@ -185,17 +185,17 @@ fn several_plugs_are_off_only_if_each_is() {
 fn what_is_there_already_is_not_moved() {
     let mut fake = ScriptedFence::with(&[("1", false)]);
     assert_eq!(play(&mut fake, FenceAction::Off, &[]).done, success("Success: Already OFF"));
-    assert_eq!(fake.said, ["power 1"]);
+    assert_eq!(fake.calls, ["power 1"]);
     let mut fake = ScriptedFence::with(&[("1", true)]);
     assert_eq!(play(&mut fake, FenceAction::On, &[]).done, success("Success: Already ON"));
-    assert_eq!(fake.said, ["power 1"]);
+    assert_eq!(fake.calls, ["power 1"]);
 }
 
 #[test]
 fn only_the_plug_that_is_not_there_is_ordered() {
     let mut fake = ScriptedFence::with(&[("1", false), ("2", true)]);
     assert_eq!(play(&mut fake, FenceAction::Off, &[]).done, success("Success: Powered OFF"));
-    assert_eq!(fake.said, ["power 1", "power 2", "OFF 2", "power 1", "power 2"]);
+    assert_eq!(fake.calls, ["power 1", "power 2", "OFF 2", "power 1", "power 2"]);
 }
 
 /// Returns the states that two plugs report in each round, where `true` is on.
@@ -247,7 +247,7 @@ fn off_that_is_acknowledged_but_not_done_fails() {
     let failure = play(&mut fake, FenceAction::Reboot, &[]).done.unwrap_err();
     assert_eq!(failure.step, FailedStep::Verify);
     assert!(
-        !fake.said.iter().any(|said| said.starts_with("ON")),
+        !fake.calls.iter().any(|call| call.starts_with("ON")),
         "nothing is switched on before off is verified"
     );
 }
@@ -257,7 +257,7 @@ fn unknown_is_never_off() {
     let mut fake = ScriptedFence::with(&[("1", true)]);
     fake.answers.extend(std::iter::repeat_n(Ok(PowerState::Unknown("?".to_owned())), 100));
     assert!(play(&mut fake, FenceAction::Off, &[]).done.is_err());
-    assert!(fake.said.contains(&"OFF 1".to_owned()), "but it is ordered off all the same");
+    assert!(fake.calls.contains(&"OFF 1".to_owned()), "but it is ordered off all the same");
 }
 
 #[test]
@@ -267,7 +267,7 @@ fn hiccups_on_the_way_do_not_matter() {
     fake.answers.extend([Ok(PowerState::On), Err(silence()), Ok(PowerState::Unknown("?".to_owned()))]);
     assert_eq!(play(&mut fake, FenceAction::Off, &[]).done, success("Success: Powered OFF"));
     assert_eq!(
-        fake.said.iter().filter(|said| *said == "OFF 1").count(),
+        fake.calls.iter().filter(|call| *call == "OFF 1").count(),
         2,
         "an unanswered order is given again"
     );
@@ -303,7 +303,7 @@ fn on_is_tried_again_as_often_as_asked() {
         let mut fake =
             ScriptedFence { deaf_to: Some(WantedState::On), ..ScriptedFence::with(&[("1", false)]) };
         assert!(play(&mut fake, FenceAction::On, args).done.is_err());
-        assert_eq!(fake.said.iter().filter(|said| *said == "ON 1").count(), orders, "{args:?}");
+        assert_eq!(fake.calls.iter().filter(|call| *call == "ON 1").count(), orders, "{args:?}");
     }
 }
 
@@ -311,11 +311,11 @@ fn on_is_tried_again_as_often_as_asked() {
 fn reboot_verifies_off_and_then_does_its_best_to_switch_on() {
     let mut fake = ScriptedFence::with(&[("1", true)]);
     assert_eq!(play(&mut fake, FenceAction::Reboot, &[]).done, success("Success: Rebooted"));
-    assert_eq!(fake.said, ["power 1", "OFF 1", "power 1", "ON 1", "power 1"]);
+    assert_eq!(fake.calls, ["power 1", "OFF 1", "power 1", "ON 1", "power 1"]);
 
     let mut fake = ScriptedFence::with(&[("1", false)]);
     assert_eq!(play(&mut fake, FenceAction::Reboot, &[]).done, success("Success: Rebooted"));
-    assert_eq!(fake.said, ["power 1", "power 1", "ON 1", "power 1"], "what is found off is looked at twice");
+    assert_eq!(fake.calls, ["power 1", "power 1", "ON 1", "power 1"], "what is found off is looked at twice");
 
     let mut fake = ScriptedFence { deaf_to: Some(WantedState::On), ..ScriptedFence::with(&[("1", true)]) };
     let ran = play(&mut fake, FenceAction::Reboot, &[]);
@@ -392,5 +392,5 @@ fn lists() {
 fn diag_is_sent_to_each_plug() {
     let mut fake = ScriptedFence::with(&[("1", true), ("2", true)]);
     assert_eq!(play(&mut fake, FenceAction::Diag, &[]).done, success("Success: Diagnostic interrupt sent"));
-    assert_eq!(fake.said, ["diag 1", "diag 2"]);
+    assert_eq!(fake.calls, ["diag 1", "diag 2"]);
 }

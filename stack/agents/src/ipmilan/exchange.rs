@@ -62,11 +62,11 @@ impl IpmiSession {
     ) -> Result<Self, AgentFailure> {
         let mut session =
             Self { line: RetryingLink::open(context, target)?, client: Client::new(login.clone()) };
-        let mut heard = false;
+        let mut has_answered = false;
         let mut datagram = session.client.start(&mut |buf| context.random(buf));
         loop {
             // Until the BMC first answers, the first request is repeated without a limit on the tries.
-            let tries = if heard { LOGIN_TRIES } else { u32::MAX };
+            let tries = if has_answered { LOGIN_TRIES } else { u32::MAX };
             if !lists_suites && session.client.waits_for().ends_with("cipher suites") {
                 session.line.first_try = UNLIKELY;
             }
@@ -76,7 +76,7 @@ impl IpmiSession {
                     return Ok(session);
                 }
                 ExchangeResult::Progress(Progress::Send(next)) => {
-                    heard = true;
+                    has_answered = true;
                     datagram = next;
                 }
                 ExchangeResult::Progress(_) => {
@@ -85,7 +85,7 @@ impl IpmiSession {
                         "the bmc ended the session at once",
                     ));
                 }
-                ExchangeResult::Silence(silence) if heard => {
+                ExchangeResult::Silence(silence) if has_answered => {
                     let step = session.client.waits_for();
                     // An IPMI 1.5 BMC silently drops unauthenticated messages (IPMI 2.0 §6.11.4). With RMCP+,
                     // it reports the reason.

@@ -158,7 +158,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_wrong_is_said_without_values() {
+    fn errors_are_reported_without_values() {
         let seen = |args: &[&str]| parse(args).err().unwrap().seen;
         assert_eq!(seen(&["--nosuch=s3cret"]), "unknown option --nosuch");
         assert_eq!(seen(&["--pasword=s3cret"]), "unknown option --pasword, did you mean --password?");

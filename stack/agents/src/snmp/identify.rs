@@ -64,12 +64,12 @@ fn has_sign(
             Ok(first.is_some_and(|object| column.plug_numbers(&object).is_some()))
         }
         DialectSign::Firmware { version, words, column } => {
-            let told = match session.get(context, &Oid::from(version))? {
+            let firmware = match session.get(context, &Oid::from(version))? {
                 ObjectReading::Value(value) => text(&value),
                 ObjectReading::Missing(_) => None,
                 ObjectReading::Odd(why) => return Err(AgentFailure::transient(FailedStep::Parse, why)),
             };
-            let named = told.is_some_and(|told| words.iter().any(|word| told.contains(word)));
+            let named = firmware.is_some_and(|firmware| words.iter().any(|word| firmware.contains(word)));
             Ok(named || session.first(context, &Oid::from(column))?.is_some())
         }
     }

@@ -301,9 +301,9 @@ impl Fence for LindyFence {
         for switch in self.switches(context)? {
             let names = self.names(context, switch)?;
             let states = self.read(context, switch)?;
-            let told = states.as_ref().map_or(&[][..], Vec::as_slice);
+            let known_states = states.as_ref().map_or(&[][..], Vec::as_slice);
             let all: BTreeSet<u32> =
-                (1..).zip(told).map(|(outlet, _)| outlet).chain(names.keys().copied()).collect();
+                (1..).zip(known_states).map(|(outlet, _)| outlet).chain(names.keys().copied()).collect();
             for outlet in all {
                 let state = match &states {
                     Ok(states) => match string_position(outlet).and_then(|at| states.get(at)) {

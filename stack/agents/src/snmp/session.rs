@@ -298,7 +298,7 @@ mod tests {
     }
 
     #[test]
-    fn only_an_answer_about_the_very_object_says_something() {
+    fn only_an_answer_about_the_requested_object_counts() {
         let off = Value::Integer(2);
         assert_eq!(
             answer(ErrorStatus::NO_ERROR, &[(&ASKED, off.clone())]),

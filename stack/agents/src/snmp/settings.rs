@@ -150,7 +150,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_not_said_is_completed_as_in_the_field() {
+    fn omitted_options_are_completed_as_in_the_field() {
         let none = SecurityLevel::NoAuthNoPriv;
         assert_eq!(login("fence_apc_snmp", &[]), (Version::V1, none));
         assert_eq!(login("fence_ifmib", &["-c", "x"]), (Version::V2c, none));
@@ -168,7 +168,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_missing_is_said_before_any_contact() {
+    fn what_is_missing_is_reported_before_any_contact() {
         let wrong = |agent: &str, args: &[&str]| SnmpSettings::check(&values(agent, args)).0;
         assert!(wrong("fence_apc_snmp", &[]).is_empty(), "its community has a default");
         assert!(wrong("fence_ibmblade", &[])[0].contains("need a community"));

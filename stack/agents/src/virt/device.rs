@@ -74,7 +74,7 @@ impl VirtFence {
                 .stream(&self.target, &StreamTransport::Tcp, until)
                 .and_then(|mut stream| stream.send(&request(None)).map(|()| stream)),
         };
-        context.unheard_until.take_if(|_| stream.is_ok());
+        context.first_response_deadline.take_if(|_| stream.is_ok());
         let mut connection = VirtConnection {
             stream: stream.map_err(|error| link_failure(&error))?,
             input: Vec::new(),

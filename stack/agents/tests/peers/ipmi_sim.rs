@@ -168,7 +168,7 @@ fn cipher_suites_and_authentication_types() {
 }
 
 #[test]
-fn who_may_not_is_told_so() {
+fn missing_permission_is_reported() {
     let sim = sim();
     // IPMI 1.5 does not answer a wrong password.
     for (name, timeout) in [("fence_ipmilan", SILENCE_LIMIT), ("fence_ipmilanplus", HANG_LIMIT)] {

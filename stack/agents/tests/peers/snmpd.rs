@@ -277,7 +277,7 @@ fn a_string_of_all_outlets_is_changed_in_one_place() {
 }
 
 #[test]
-fn who_may_not_is_told_so() {
+fn missing_permission_is_reported() {
     let snmpd = DEVICES[0].start();
     for (login, step, seen) in [
         (&["-d", "3", "-l", "nobody", "-p", AUTH, "-E", "authNoPriv"][..], "login", ""),

@@ -142,7 +142,7 @@ impl ConsoleDialect for ApcMenu {
 /// Selects an entry, and returns all pages of the screen that follows.
 fn enter(talk: &mut ConsoleDialogue<'_, '_>, entry: &str) -> Result<String, AgentFailure> {
     let endings = talk.terminal.prompts.clone();
-    let pagers = [PagerPrompt { ending: OutputEnding::distinctive(PAGER), say: "\r\n" }];
+    let pagers = [PagerPrompt { ending: OutputEnding::distinctive(PAGER), reply: "\r\n" }];
     Ok(talk
         .exchange(
             entry,

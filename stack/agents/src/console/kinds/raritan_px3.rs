@@ -52,9 +52,9 @@ fn paragraphs(
                 |name: &str| new.name(name).map(|found| found.as_str().trim().to_owned()).unwrap_or_default();
             let unknown = PowerState::Unknown("the device does not tell its state".to_owned());
             found.push((OutletParagraph { number: group("number"), name: group("name"), state: unknown }, 0));
-        } else if let (Some((paragraph, states)), Some(told)) = (found.last_mut(), state.captures(line)) {
+        } else if let (Some((paragraph, states)), Some(captures)) = (found.last_mut(), state.captures(line)) {
             *states += 1;
-            let word = told.name("state").map_or("", |word| word.as_str());
+            let word = captures.name("state").map_or("", |word| word.as_str());
             paragraph.state = match states {
                 1 => judge(word),
                 _ => PowerState::Unknown("the device tells two states of it".to_owned()),

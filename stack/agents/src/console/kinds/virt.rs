@@ -92,8 +92,8 @@ struct VirtualBox;
 
 impl VirtualBox {
     fn machines(talk: &mut ConsoleDialogue<'_, '_>) -> Result<PlugTable, AgentFailure> {
-        let say = ConsoleInput::line("{sudo}{program} list vms");
-        let answer = talk.send(&say, &ConsolePlug::default(), &VBOX_REFUSALS, &[])?.text;
+        let input = ConsoleInput::line("{sudo}{program} list vms");
+        let answer = talk.send(&input, &ConsolePlug::default(), &VBOX_REFUSALS, &[])?.text;
         let row = whole_line_regex(MACHINES.row);
         let stray = answer.lines().map(str::trim).find(|line| !line.is_empty() && !row.is_match(line));
         match stray {

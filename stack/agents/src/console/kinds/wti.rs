@@ -36,10 +36,10 @@ struct StatusTable {
 impl StatusTable {
     /// Parses the table whose first heading is `first`. Each page may repeat the headings. A row with too few
     /// cells ends the table, and other lines are skipped.
-    fn parse(screen: &str, first: &str) -> Option<Self> {
+    fn parse(output: &str, first: &str) -> Option<Self> {
         let columns =
             |line: &str| line.split('|').map(|column| column.trim().to_owned()).collect::<TableCells>();
-        let mut lines = screen.lines().map(str::trim_end);
+        let mut lines = output.lines().map(str::trim_end);
         let heads = lines.find_map(|line| {
             let heads = columns(line);
             heads.first().is_some_and(|head| head.eq_ignore_ascii_case(first)).then_some(heads)
@@ -62,9 +62,9 @@ impl StatusTable {
 /// The name, the alias and the state of a plug or a group.
 type ListedPlug = (String, String, PowerState);
 
-fn plugs(screen: &str) -> Result<Vec<ListedPlug>, AgentFailure> {
-    let Some(table) = StatusTable::parse(screen, "PLUG") else {
-        let seen = format!("the device shows no table of plugs, but {:?}", one_line(screen));
+fn plugs(output: &str) -> Result<Vec<ListedPlug>, AgentFailure> {
+    let Some(table) = StatusTable::parse(output, "PLUG") else {
+        let seen = format!("the device shows no table of plugs, but {:?}", one_line(output));
         return Err(AgentFailure::transient(FailedStep::Parse, seen));
     };
     let plug = table.column("PLUG")?;
@@ -76,8 +76,8 @@ fn plugs(screen: &str) -> Result<Vec<ListedPlug>, AgentFailure> {
 }
 
 /// Parses the groups. The rows of a group are consecutive, and only the first has its name.
-fn groups(screen: &str) -> Result<Vec<ListedPlug>, AgentFailure> {
-    let Some(table) = StatusTable::parse(screen, "GROUP NAME") else { return Ok(Vec::new()) };
+fn groups(output: &str) -> Result<Vec<ListedPlug>, AgentFailure> {
+    let Some(table) = StatusTable::parse(output, "GROUP NAME") else { return Ok(Vec::new()) };
     let name = table.column("GROUP NAME")?;
     let plug = table.column("PLUG")?;
     let status = table.column("STATUS")?;
@@ -143,11 +143,11 @@ impl WtiDialect {
 
     fn send(
         talk: &mut ConsoleDialogue<'_, '_>,
-        say: ConsoleInput,
+        input: ConsoleInput,
         plug: &ConsolePlug,
     ) -> Result<String, AgentFailure> {
-        let pagers = [PagerPrompt { ending: OutputEnding::distinctive("(?i)Enter:"), say: "\r\n" }];
-        Ok(talk.send(&say, plug, &REFUSALS, &pagers)?.text)
+        let pagers = [PagerPrompt { ending: OutputEnding::distinctive("(?i)Enter:"), reply: "\r\n" }];
+        Ok(talk.send(&input, plug, &REFUSALS, &pagers)?.text)
     }
 
     fn find(talk: &mut ConsoleDialogue<'_, '_>, plug: &ConsolePlug) -> Result<ListedPlug, AgentFailure> {
@@ -177,11 +177,11 @@ impl ConsoleDialect for WtiDialect {
     ) -> Result<(), AgentFailure> {
         // This refuses expressions for several plugs, because the device does not list them.
         Self::find(talk, plug)?;
-        let say = match wanted {
+        let input = match wanted {
             WantedState::On => ConsoleInput::line("/on {plug},y"),
             WantedState::Off => ConsoleInput::line("/off {plug},y"),
         };
-        Self::send(talk, say.slow(), plug)?;
+        Self::send(talk, input.slow(), plug)?;
         Ok(())
     }
 

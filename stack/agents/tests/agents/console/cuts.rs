@@ -52,7 +52,7 @@ fn a_cut_anywhere_changes_no_verdict() {
 }
 
 #[test]
-fn a_device_that_says_nothing_more_is_never_off() {
+fn a_device_that_falls_silent_is_never_off() {
     for model in MODELS.iter() {
         let bench = |cut| {
             let bench = ConsoleBench::new(model);
@@ -126,7 +126,7 @@ proptest! {
 
     /// Any bytes replace each answer, with or without the prompt after them.
     #[test]
-    fn whatever_is_said_is_never_off_by_chance(bytes: Vec<u8>, keep in any::<bool>(), index in 0..MODELS.len()) {
+    fn arbitrary_output_is_never_off_by_chance(bytes: Vec<u8>, keep in any::<bool>(), index in 0..MODELS.len()) {
         let model = &MODELS[index];
         let mut bench = ConsoleBench::new(model);
         bench.tap().rewrite = Some(Box::new(move |_, usual| {
