@@ -47,7 +47,7 @@ impl XPathValue {
             Self::Nodes(nodes) => !nodes.is_empty(),
             Self::Text(text) => !text.is_empty(),
             Self::Number(number) => *number > 0,
-            Self::Truth(truth) => *truth,
+            Self::Truth(boolean) => *boolean,
         }
     }
 }
@@ -68,7 +68,7 @@ impl XPathEvaluator<'_> {
             }
             XPathValue::Text(text) => vec![text.clone()],
             XPathValue::Number(number) => vec![number.to_string()],
-            XPathValue::Truth(truth) => vec![truth.to_string()],
+            XPathValue::Truth(boolean) => vec![boolean.to_string()],
         }
     }
 
