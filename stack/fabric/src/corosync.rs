@@ -89,7 +89,7 @@ impl CorosyncNode {
         &mut self,
         load: &RingLoad,
         wishes: &LoadControl,
-        tell: &mut dyn FnMut(RingEvent),
+        on_event: &mut dyn FnMut(RingEvent),
     ) -> Result<(), Error> {
         let config = config::CorosyncConfig {
             wire: self.wire,
@@ -98,7 +98,7 @@ impl CorosyncNode {
         };
         let daemon = daemon::CorosyncDaemon::start(&config)?;
         match load_run::CorosyncLoadRun::join(load, self.waiting, daemon, wishes)? {
-            Some(turning) => turning.run(wishes, tell),
+            Some(turning) => turning.run(wishes, on_event),
             None => Ok(()),
         }
     }

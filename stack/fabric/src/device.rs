@@ -139,7 +139,7 @@ mod tests {
     }
 
     #[test]
-    fn software_is_told_from_hardware() {
+    fn software_is_distinguished_from_hardware() {
         let root = tempfile::tempdir().unwrap();
         let root = root.path();
         let port = |device: &str, name: &str, value: &str| {

@@ -92,12 +92,12 @@ impl RingMember {
         &mut self,
         load: &RingLoad,
         wishes: &LoadControl,
-        tell: &mut dyn FnMut(RingEvent),
+        on_event: &mut dyn FnMut(RingEvent),
     ) -> Result<Option<RingNodeStatus>, Error> {
         match self {
-            Self::Ours(transport) => load::run_ring(transport.as_mut(), load, wishes, tell).map(Some),
+            Self::Ours(transport) => load::run_ring(transport.as_mut(), load, wishes, on_event).map(Some),
             #[cfg(feature = "corosync")]
-            Self::Corosync(ring) => ring.run_load(load, wishes, tell).map(|()| None),
+            Self::Corosync(ring) => ring.run_load(load, wishes, on_event).map(|()| None),
         }
     }
 }

@@ -104,9 +104,9 @@ impl NodeGroup {
         let keep = |node, command: &[OsString]| {
             let sender = sender.clone();
             // After the benchmark has ended, answers are dropped.
-            let tell = Arc::new(move |line| drop(sender.send((node, line))));
+            let on_line = Arc::new(move |line| drop(sender.send((node, line))));
             let keeper =
-                NodeSupervisor::start(command, tell).map_err(Error::system(format!("node {node}")))?;
+                NodeSupervisor::start(command, on_line).map_err(Error::system(format!("node {node}")))?;
             Ok::<NodeHandle, Error>(NodeHandle::Here(Box::new(keeper)))
         };
         let ip = match nodes {
@@ -243,17 +243,17 @@ impl NodeGroup {
 
     fn receive(&mut self, patience: Duration) -> Result<Option<(NodeId, NodeAnswer)>, Error> {
         let until = Instant::now() + patience;
-        let heard = loop {
+        let received = loop {
             if self.stop.is_asked() {
                 return Err(Error::Stopped);
             }
             let left = until.saturating_duration_since(Instant::now());
             match self.answers.recv_timeout(left.min(STOPS_WITHIN)) {
                 Err(RecvTimeoutError::Timeout) if left > STOPS_WITHIN => {}
-                heard => break heard,
+                received => break received,
             }
         };
-        match heard {
+        match received {
             Ok((node, line)) => match serde_json::from_str(&line) {
                 Ok(NodeAnswer::Failed(why)) => Err(Error::Unfit(format!("node {node}: {why}"))),
                 Ok(NodeAnswer::NoDevice(why)) => Err(Error::NoDevice(why)),
@@ -280,11 +280,12 @@ impl NodeGroup {
         let mut kept = std::mem::take(&mut self.kept);
         let found = loop {
             let left = until.saturating_duration_since(Instant::now());
-            let heard = match kept.iter().position(|(from, _)| *from == node).and_then(|at| kept.remove(at)) {
-                Some(heard) => Some(heard),
-                None => self.receive(left)?,
-            };
-            match heard {
+            let received =
+                match kept.iter().position(|(from, _)| *from == node).and_then(|at| kept.remove(at)) {
+                    Some(received) => Some(received),
+                    None => self.receive(left)?,
+                };
+            match received {
                 Some((from, answer)) if from == node => {
                     if let Some(found) = wanted(answer) {
                         break found;
@@ -358,14 +359,14 @@ impl NodeGroup {
             for _ in 0..CLOCKS {
                 let asked = measure::now();
                 self.order(node, &NodeOrder::Clock)?;
-                let told = self.answer(node, QUICK, |answer| match answer {
+                let node_time = self.answer(node, QUICK, |answer| match answer {
                     NodeAnswer::Clock(time) => Some(time),
                     _ => None,
                 })?;
                 let took = measure::now() - asked;
                 let middle = asked + took / 2;
                 if best.is_none_or(|(shortest, _)| took < shortest) {
-                    best = Some((took, middle.cast_signed().wrapping_sub(told.cast_signed())));
+                    best = Some((took, middle.cast_signed().wrapping_sub(node_time.cast_signed())));
                 }
             }
             here.push(best.unwrap_or_default());

@@ -22,6 +22,6 @@ impl BenchStop {
 
 impl fmt::Debug for BenchStop {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "Stop({})", self.is_asked())
+        write!(f, "BenchStop({})", self.is_asked())
     }
 }

@@ -19,16 +19,16 @@ type LineCallback = Arc<dyn Fn(String) + Send + Sync>;
 /// The supervisor of one node's processes, which end when it is dropped.
 pub(crate) struct NodeSupervisor {
     command: Vec<OsString>,
-    tell: LineCallback,
+    on_line: LineCallback,
     processes: ProcessGroup,
     input: ChildStdin,
 }
 
 impl NodeSupervisor {
     /// Starts the node's process.
-    pub(crate) fn start(command: &[OsString], tell: LineCallback) -> std::io::Result<Self> {
-        let (processes, input) = spawn(command, &tell)?;
-        Ok(Self { command: command.to_vec(), tell, processes, input })
+    pub(crate) fn start(command: &[OsString], on_line: LineCallback) -> std::io::Result<Self> {
+        let (processes, input) = spawn(command, &on_line)?;
+        Ok(Self { command: command.to_vec(), on_line, processes, input })
     }
 
     /// Carries out an order, or passes it to the node.
@@ -46,23 +46,23 @@ impl NodeSupervisor {
         self.processes.signal(signal)?;
         if signal == Signal::SIGKILL {
             self.processes.wait()?;
-            (self.processes, self.input) = spawn(&self.command, &self.tell)?;
+            (self.processes, self.input) = spawn(&self.command, &self.on_line)?;
         }
-        (self.tell)(serde_json::to_string(&NodeAnswer::Done(at))?);
+        (self.on_line)(serde_json::to_string(&NodeAnswer::Done(at))?);
         Ok(())
     }
 }
 
 /// Starts a node as a process group, so that a signal also reaches everything that it has started.
-fn spawn(words: &[OsString], tell: &LineCallback) -> std::io::Result<(ProcessGroup, ChildStdin)> {
+fn spawn(words: &[OsString], on_line: &LineCallback) -> std::io::Result<(ProcessGroup, ChildStdin)> {
     let mut command = command(words);
     command.stdin(Stdio::piped()).stdout(Stdio::piped());
     let mut processes = ProcessGroup::spawn(command)?;
     let input = processes.take_stdin()?;
     let output = processes.take_stdout()?;
-    let tell = Arc::clone(tell);
+    let on_line = Arc::clone(on_line);
     std::thread::spawn(move || {
-        BufReader::new(output).lines().map_while(Result::ok).for_each(|line| tell(line));
+        BufReader::new(output).lines().map_while(Result::ok).for_each(|line| on_line(line));
     });
     Ok((processes, input))
 }
@@ -85,12 +85,12 @@ pub fn serve(listener: &TcpListener, command: &[OsString]) -> std::io::Result<()
 fn serve_connection(stream: TcpStream, command: &[OsString]) -> std::io::Result<()> {
     stream.set_nodelay(true)?;
     let output = Mutex::new(stream.try_clone()?);
-    let tell = move |line: String| {
+    let on_line = move |line: String| {
         let mut output = output.lock().unwrap_or_else(PoisonError::into_inner);
         // A closed connection needs no answer.
         let _ = output.write_all(format!("{line}\n").as_bytes());
     };
-    let mut keeper = NodeSupervisor::start(command, Arc::new(tell))?;
+    let mut keeper = NodeSupervisor::start(command, Arc::new(on_line))?;
     for line in BufReader::new(stream).lines() {
         let order = serde_json::from_str(&line?)?;
         keeper.handle_order(&order)?;

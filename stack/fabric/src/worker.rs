@@ -61,7 +61,7 @@ impl NodeWorker {
     fn run(&mut self, orders: &Receiver<QueuedOrder>, answers: &mut impl Write) -> std::io::Result<()> {
         let mut lost = None;
         for (order, wishes) in orders {
-            let mut tell = |answer: &NodeAnswer| {
+            let mut send_answer = |answer: &NodeAnswer| {
                 let line = serde_json::to_string(answer).unwrap_or_default();
                 if let Err(error) = writeln!(answers, "{line}").and_then(|()| answers.flush()) {
                     // The benchmark has gone.
@@ -69,9 +69,10 @@ impl NodeWorker {
                     lost = Some(error);
                 }
             };
-            let done =
-                order.map_err(Error::Unfit).and_then(|order| self.handle_order(order, &wishes, &mut tell));
-            tell(&done.unwrap_or_else(|error| match error {
+            let done = order
+                .map_err(Error::Unfit)
+                .and_then(|order| self.handle_order(order, &wishes, &mut send_answer));
+            send_answer(&done.unwrap_or_else(|error| match error {
                 Error::NoDevice(why) => NodeAnswer::NoDevice(why),
                 error => NodeAnswer::Failed(error.to_string()),
             }));
@@ -86,7 +87,7 @@ impl NodeWorker {
         &mut self,
         order: NodeOrder,
         wishes: &LoadControl,
-        tell: &mut dyn FnMut(&NodeAnswer),
+        send_answer: &mut dyn FnMut(&NodeAnswer),
     ) -> Result<NodeAnswer, Error> {
         match order {
             NodeOrder::Open { kind, ip, nodes, message, waiting, device } => {
@@ -117,8 +118,9 @@ impl NodeWorker {
                 Ok(NodeAnswer::Stream(Box::new(load::stream(self.transport()?, &load, wishes)?)))
             }
             NodeOrder::Ring(load) => {
-                let turned =
-                    self.linked()?.run_ring(&load, wishes, &mut |event| tell(&NodeAnswer::Ring(event)));
+                let turned = self
+                    .linked()?
+                    .run_ring(&load, wishes, &mut |event| send_answer(&NodeAnswer::Ring(event)));
                 Ok(NodeAnswer::Stopped(turned?.map(Box::new)))
             }
             NodeOrder::Stop | NodeOrder::Cut(_) | NodeOrder::Kill | NodeOrder::Freeze | NodeOrder::Thaw => {

@@ -456,13 +456,13 @@ mod tests {
     fn each_result_says_whether_it_is_emulated() {
         let text = include_str!("../../tests/data/report-1.4.json");
         let mut report: FabricReport = serde_json::from_str(text).unwrap();
-        let told = |report: &mut FabricReport| {
+        let emulated_flags = |report: &mut FabricReport| {
             report.mark_emulated();
             let json = serde_json::to_value(report).unwrap();
             [0, 1].map(|place: usize| json["transports"][place]["emulated"].clone())
         };
         // The second transport had no device, and so no result.
-        assert_eq!(told(&mut report), [Value::Bool(true), Value::Null]);
+        assert_eq!(emulated_flags(&mut report), [Value::Bool(true), Value::Null]);
         let interface = crate::measure::NetworkInterface {
             name: String::from("eth0"),
             kind: 1,
@@ -471,6 +471,6 @@ mod tests {
             mode: None,
         };
         report.environments.iter_mut().for_each(|machine| machine.interface = Some(interface.clone()));
-        assert_eq!(told(&mut report), [Value::Bool(false), Value::Null]);
+        assert_eq!(emulated_flags(&mut report), [Value::Bool(false), Value::Null]);
     }
 }

@@ -202,12 +202,12 @@ fn run_figures(results: &[RingResult], offer: &OfferedLoad) -> RunFigures {
     // If only the first node listens, only it is counted. A node that listens and receives nothing counts
     // like any other.
     let flaws: Vec<DefectCounts> = results.iter().filter_map(|result| result.flaws).collect();
-    let hear = if *offer == OfferedLoad::FloodOne && !flaws.is_empty() { 1.0 } else { count };
-    run.put("received", delivered / hear);
+    let receivers = if *offer == OfferedLoad::FloodOne && !flaws.is_empty() { 1.0 } else { count };
+    run.put("received", delivered / receivers);
     run.put("bytes_per_write", sum(&|result| result.bytes as f64) / delivered);
     run.put("runtime_s", sum(&|result| result.seconds) / count);
-    run.put("messages_per_s", sum(&|result| result.messages as f64 / result.seconds) / hear);
-    run.put("megabytes_per_s", sum(&|result| result.bytes as f64 / 1e6 / result.seconds) / hear);
+    run.put("messages_per_s", sum(&|result| result.messages as f64 / result.seconds) / receivers);
+    run.put("megabytes_per_s", sum(&|result| result.bytes as f64 / 1e6 / result.seconds) / receivers);
     run.put("cpu_us", sum(&|result| result.usage.cpu()) * 1e6 / delivered);
     run.put("s_per_gb", sum(&|result| result.usage.cpu()) / (sum(&|result| result.bytes as f64) / 1e9));
     run.put("switches", sum(&|result| result.usage.waits as f64) / delivered);

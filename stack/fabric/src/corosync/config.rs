@@ -115,8 +115,8 @@ mod tests {
             prop_assert_eq!(of("totem.token"), [token.to_string()]);
             prop_assert_eq!(of("totem.token_coefficient"), ["0"]);
             prop_assert_eq!(of("totem.transport"), [if is_knet { "knet" } else { "udpu" }]);
-            let told: Vec<String> = addresses.iter().map(ToString::to_string).collect();
-            prop_assert_eq!(of("nodelist.node.ring0_addr"), told);
+            let texts: Vec<String> = addresses.iter().map(ToString::to_string).collect();
+            prop_assert_eq!(of("nodelist.node.ring0_addr"), texts);
             let numbers: Vec<String> = (1..=nodes).map(|number| number.to_string()).collect();
             prop_assert_eq!(of("nodelist.node.nodeid"), numbers);
         }

@@ -40,19 +40,19 @@ pub(super) enum GroupEvent {
 
 thread_local! {
     // The library's callbacks take no context. They run in the thread that dispatches.
-    static HEARD: RefCell<Vec<GroupEvent>> = const { RefCell::new(Vec::new()) };
+    static EVENTS: RefCell<Vec<GroupEvent>> = const { RefCell::new(Vec::new()) };
 }
 
 fn deliver(_: &Handle, _: String, from: NodeId, _: u32, message: &[u8], _: usize) {
     let header = message::read(message);
-    let heard = GroupEvent::Message { from: from.into(), at: measure::now(), bytes: message.len(), header };
-    HEARD.with_borrow_mut(|all| all.push(heard));
+    let event = GroupEvent::Message { from: from.into(), at: measure::now(), bytes: message.len(), header };
+    EVENTS.with_borrow_mut(|all| all.push(event));
 }
 
 fn change(_: &Handle, _: &str, members: Vec<Address>, left: Vec<Address>, joined: Vec<Address>) {
     let members = members.iter().map(|address| address.nodeid.into()).collect();
     let is_leave = joined.is_empty() && left.iter().all(|address| matches!(address.reason, Reason::Leave));
-    HEARD.with_borrow_mut(|all| all.push(GroupEvent::Members { at: measure::now(), members, is_leave }));
+    EVENTS.with_borrow_mut(|all| all.push(GroupEvent::Members { at: measure::now(), members, is_leave }));
 }
 
 /// This node's membership in the group.
@@ -67,7 +67,7 @@ impl CpgMember {
     /// # Errors
     /// corosync or the kernel refuses.
     pub(super) fn join() -> Result<Option<Self>, Error> {
-        HEARD.with_borrow_mut(Vec::clear);
+        EVENTS.with_borrow_mut(Vec::clear);
         let model = ModelData::ModelV1(Model1Data {
             flags: Model1Flags::None,
             deliver_fn: Some(deliver),
@@ -125,11 +125,11 @@ impl CpgMember {
                 Err(CsError::CsErrTryAgain) => break,
                 Err(error) => return Err(failed("dispatch", error)),
             }
-            if HEARD.with_borrow(Vec::len) < taken {
+            if EVENTS.with_borrow(Vec::len) < taken {
                 break;
             }
         }
-        Ok(HEARD.with_borrow_mut(std::mem::take))
+        Ok(EVENTS.with_borrow_mut(std::mem::take))
     }
 
     /// Waits for an event, for at most `patience`.

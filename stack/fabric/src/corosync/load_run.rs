@@ -81,10 +81,14 @@ impl<'a> CorosyncLoadRun<'a> {
     }
 
     /// Runs the load until it is stopped.
-    pub(super) fn run(mut self, wishes: &LoadControl, tell: &mut dyn FnMut(RingEvent)) -> Result<(), Error> {
+    pub(super) fn run(
+        mut self,
+        wishes: &LoadControl,
+        on_event: &mut dyn FnMut(RingEvent),
+    ) -> Result<(), Error> {
         while !wishes.is_stopped() {
             self.cut(wishes.is_cut())?;
-            self.mark_time(tell)?;
+            self.mark_time(on_event)?;
             let Some(group) = self.group.clone() else {
                 self.daemon.check()?;
                 std::thread::sleep(self.sleep_time(true));
@@ -97,13 +101,13 @@ impl<'a> CorosyncLoadRun<'a> {
             }
             let is_taken = self.voice.send_due(&group)?;
             // A failure of corosync shows here first.
-            let heard = match group.receive() {
-                Ok(heard) => heard,
+            let event = match group.receive() {
+                Ok(event) => event,
                 Err(error) => return Err(self.daemon.check().err().unwrap_or(error)),
             };
-            let is_quiet = heard.is_empty();
-            for heard in heard {
-                self.handle_event(heard, &group, tell);
+            let is_quiet = event.is_empty();
+            for event in event {
+                self.handle_event(event, &group, on_event);
             }
             if is_quiet {
                 group.wait(self.sleep_time(is_taken))?;
@@ -137,7 +141,7 @@ impl<'a> CorosyncLoadRun<'a> {
     }
 
     /// Starts and ends the measured period.
-    fn mark_time(&mut self, tell: &mut dyn FnMut(RingEvent)) -> Result<(), Error> {
+    fn mark_time(&mut self, on_event: &mut dyn FnMut(RingEvent)) -> Result<(), Error> {
         let now = measure::now();
         // The statistics are read only when needed, because each request costs corosync time.
         if self.span.next().is_none_or(|next| now < next) {
@@ -152,7 +156,7 @@ impl<'a> CorosyncLoadRun<'a> {
         result.flaws = Some(self.flaws);
         // Messages that are offered from now on are not measured.
         result.behind = self.voice.end()?;
-        tell(RingEvent::Measured(Box::new(result)));
+        on_event(RingEvent::Measured(Box::new(result)));
         Ok(())
     }
 
@@ -161,13 +165,18 @@ impl<'a> CorosyncLoadRun<'a> {
         ResourceUsage::now().with(self.daemon.usage())
     }
 
-    fn handle_event(&mut self, heard: GroupEvent, group: &Arc<CpgMember>, tell: &mut dyn FnMut(RingEvent)) {
-        match heard {
+    fn handle_event(
+        &mut self,
+        event: GroupEvent,
+        group: &Arc<CpgMember>,
+        on_event: &mut dyn FnMut(RingEvent),
+    ) {
+        match event {
             GroupEvent::Members { at, members, is_leave } => {
                 if self.span.counts() && !is_leave {
                     self.result.changes += 1;
                 }
-                self.handle_members(at, &members, group, tell);
+                self.handle_members(at, &members, group, on_event);
             }
             GroupEvent::Message { from, at, bytes, header } => {
                 let counts = self.span.note_delivery();
@@ -199,7 +208,7 @@ impl<'a> CorosyncLoadRun<'a> {
         at: u64,
         members: &[u32],
         group: &Arc<CpgMember>,
-        tell: &mut dyn FnMut(RingEvent),
+        on_event: &mut dyn FnMut(RingEvent),
     ) {
         let members: BTreeSet<NodeId> = members.iter().filter_map(|nodeid| super::node(*nodeid)).collect();
         if members.len() == self.load.nodes && !self.span.is_set() {
@@ -208,6 +217,6 @@ impl<'a> CorosyncLoadRun<'a> {
             // cpgbench is alone in its group, so its messages are delivered only to itself.
             self.wants_out = self.load.offer == OfferedLoad::FloodOne && self.load.own != 0;
         }
-        tell(RingEvent::Members { at: self.to_common_clock(at), members });
+        on_event(RingEvent::Members { at: self.to_common_clock(at), members });
     }
 }

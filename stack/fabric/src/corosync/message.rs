@@ -27,11 +27,11 @@ pub(super) fn write(buffer: &mut Vec<u8>, header: LoadHeader, bytes: usize) {
     let bytes = bytes.max(HEADER);
     buffer.resize(bytes, 0x5A);
     let length = u32::try_from(bytes).unwrap_or(u32::MAX);
-    let mut told = header.number.to_le_bytes().to_vec();
-    told.extend(header.born.to_le_bytes());
-    told.extend(length.to_le_bytes());
+    let mut fields = header.number.to_le_bytes().to_vec();
+    fields.extend(header.born.to_le_bytes());
+    fields.extend(length.to_le_bytes());
     if let Some(place) = buffer.get_mut(..CRC.start) {
-        place.copy_from_slice(&told);
+        place.copy_from_slice(&fields);
     }
     let crc = crc(buffer).to_le_bytes();
     if let Some(place) = buffer.get_mut(CRC) {
@@ -47,11 +47,11 @@ pub(super) fn read(message: &[u8]) -> Result<LoadHeader, MessageDefect> {
     let (number, rest) = message.split_first_chunk().ok_or(MessageDefect::Length)?;
     let (born, rest) = rest.split_first_chunk().ok_or(MessageDefect::Length)?;
     let (length, rest) = rest.split_first_chunk().ok_or(MessageDefect::Length)?;
-    let (told, _) = rest.split_first_chunk().ok_or(MessageDefect::Length)?;
+    let (stored_crc, _) = rest.split_first_chunk().ok_or(MessageDefect::Length)?;
     if usize::try_from(u32::from_le_bytes(*length)) != Ok(message.len()) {
         return Err(MessageDefect::Length);
     }
-    if u32::from_le_bytes(*told) != crc(message) {
+    if u32::from_le_bytes(*stored_crc) != crc(message) {
         return Err(MessageDefect::Crc);
     }
     Ok(LoadHeader { number: u64::from_le_bytes(*number), born: u64::from_le_bytes(*born) })

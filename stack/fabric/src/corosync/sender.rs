@@ -20,7 +20,7 @@ struct SendQueue {
     /// The offset from this machine's clock to that of the first node, in nanoseconds.
     clock: i64,
     /// The number of messages sent so far.
-    said: u64,
+    sent_count: u64,
     /// The message that corosync has refused.
     kept: Option<Vec<u8>>,
 }
@@ -35,8 +35,8 @@ impl SendQueue {
                     let Some((due, bytes)) = self.source.next(measure::now(), 0) else { return Ok(true) };
                     let mut message = Vec::with_capacity(bytes);
                     let born = due.saturating_add_signed(self.clock);
-                    message::write(&mut message, LoadHeader { number: self.said, born }, bytes);
-                    self.said += 1;
+                    message::write(&mut message, LoadHeader { number: self.sent_count, born }, bytes);
+                    self.sent_count += 1;
                     message
                 }
             };
@@ -68,7 +68,8 @@ pub(super) struct LoadSender {
 
 impl LoadSender {
     pub(super) fn new(load: &RingLoad, waiting: WaitMode) -> Self {
-        let speaker = SendQueue { source: MessageSource::new(load), clock: load.clock, said: 0, kept: None };
+        let speaker =
+            SendQueue { source: MessageSource::new(load), clock: load.clock, sent_count: 0, kept: None };
         Self { waiting, place: SendingThread::Here(Box::new(speaker)), is_over: Arc::default() }
     }
 

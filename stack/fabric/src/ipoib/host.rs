@@ -110,7 +110,7 @@ mod tests {
     }
 
     #[test]
-    fn interfaces_of_infiniband_are_told_from_others() {
+    fn interfaces_of_infiniband_are_distinguished_from_others() {
         let root = tempfile::tempdir().unwrap();
         let root = root.path();
         interface(root, "eth0", &[("type", "1"), ("mtu", "1500")]);
@@ -127,9 +127,9 @@ mod tests {
         symlink("../../../bus/pci/drivers/mlx5_core", ib1.join("device/driver")).unwrap();
         interface(root, "ib2", &[("type", "32")]);
 
-        let told: Vec<_> = IpoibInterface::all(root).iter().map(ToString::to_string).collect();
+        let descriptions: Vec<_> = IpoibInterface::all(root).iter().map(ToString::to_string).collect();
         assert_eq!(
-            told,
+            descriptions,
             [
                 "ib0: connected, MTU 65520, up, on ",
                 "ib1: datagram, enhanced, MTU 2044, up, on mlx5_1",

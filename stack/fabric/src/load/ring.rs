@@ -68,7 +68,7 @@ impl OfferedLoad {
     #[must_use]
     pub fn span(&self) -> Option<f64> {
         match self {
-            Self::Schedule(messages) => messages.last().map(|said| said.seconds),
+            Self::Schedule(messages) => messages.last().map(|message| message.seconds),
             Self::Nothing | Self::Rate(_) | Self::Flood | Self::FloodOne => None,
         }
     }
@@ -180,9 +180,9 @@ pub(crate) fn run_ring(
     transport: &mut dyn Transport,
     load: &RingLoad,
     wishes: &LoadControl,
-    tell: &mut dyn FnMut(RingEvent),
+    on_event: &mut dyn FnMut(RingEvent),
 ) -> Result<RingNodeStatus, Error> {
-    RingLoadRun::new(load, transport.limits()).run(transport, wishes, tell)
+    RingLoadRun::new(load, transport.limits()).run(transport, wishes, on_event)
 }
 
 /// The state of a load that runs on one node of our own ring.
@@ -193,7 +193,7 @@ struct RingLoadRun<'a> {
     span: MeasuredPeriod<(ResourceUsage, RingStatistics)>,
     result: RingResult,
     /// For each node, the number of its packets and when the last one arrived.
-    heard: Vec<(u64, u64)>,
+    arrivals: Vec<(u64, u64)>,
     sent: u64,
     /// When the loop last read the clock, and the longest time between two readings.
     looked: u64,
@@ -214,7 +214,7 @@ impl<'a> RingLoadRun<'a> {
             source: MessageSource::new(load),
             span: MeasuredPeriod::new(),
             result: RingResult::default(),
-            heard: vec![(0, 0); load.nodes],
+            arrivals: vec![(0, 0); load.nodes],
             sent: 0,
             looked: start,
             pause: 0,
@@ -227,44 +227,44 @@ impl<'a> RingLoadRun<'a> {
         mut self,
         transport: &mut dyn Transport,
         wishes: &LoadControl,
-        tell: &mut dyn FnMut(RingEvent),
+        on_event: &mut dyn FnMut(RingEvent),
     ) -> Result<RingNodeStatus, Error> {
         let mut buffer = vec![0; self.load.config.packet.max(1024)];
         while !wishes.is_stopped() {
             let now = measure::now();
             self.pause = self.pause.max(now - self.looked);
             self.looked = now;
-            self.mark_time(now, transport, tell);
+            self.mark_time(now, transport, on_event);
             self.offer(now);
             let since = Duration::from_nanos(now - self.start);
             if self.node.next_wake().is_some_and(|wake| wake <= since) {
                 self.node.wake(since);
             }
-            self.handle_outputs(now, transport, wishes, tell)?;
+            self.handle_outputs(now, transport, wishes, on_event)?;
             let wake = self.node.next_wake().map_or(LONGEST, |wake| wake.saturating_sub(since));
             let Some(received) = transport.receive(&mut buffer, wake.min(LONGEST))? else { continue };
             if wishes.is_cut() {
                 continue;
             }
             let came = measure::now();
-            if let Some((count, last)) = self.heard.get_mut(received.from) {
+            if let Some((count, last)) = self.arrivals.get_mut(received.from) {
                 (*count, *last) = (*count + 1, came);
             }
             self.offer(came);
             let packet = buffer.get(..received.bytes).unwrap_or_default();
             self.node.handle(Duration::from_nanos(came - self.start), packet);
-            self.handle_outputs(came, transport, wishes, tell)?;
+            self.handle_outputs(came, transport, wishes, on_event)?;
         }
         Ok(self.status(transport))
     }
 
     fn status(&self, transport: &dyn Transport) -> RingNodeStatus {
         let now = measure::now();
-        let heard = |(count, last): &(u64, u64)| (*count, seconds(now.saturating_sub(*last)));
+        let arrivals = |(count, last): &(u64, u64)| (*count, seconds(now.saturating_sub(*last)));
         RingNodeStatus {
             doing: self.node.phase(),
             members: self.node.members().clone(),
-            heard: self.heard.iter().map(heard).collect(),
+            heard: self.arrivals.iter().map(arrivals).collect(),
             sent: self.sent,
             longest_pause: seconds(self.pause),
             tally: self.node.tally(),
@@ -278,7 +278,7 @@ impl<'a> RingLoadRun<'a> {
     }
 
     /// Starts and ends the measured period.
-    fn mark_time(&mut self, now: u64, transport: &mut dyn Transport, tell: &mut dyn FnMut(RingEvent)) {
+    fn mark_time(&mut self, now: u64, transport: &mut dyn Transport, on_event: &mut dyn FnMut(RingEvent)) {
         let mark = || (ResourceUsage::now(), self.node.tally());
         let Some((began, (usage, tally))) = self.span.step(now, mark) else { return };
         let mut result = std::mem::take(&mut self.result);
@@ -289,7 +289,7 @@ impl<'a> RingLoadRun<'a> {
         result.behind = self.source.backlog(now) + u64::try_from(self.node.waiting()).unwrap_or_default();
         // Messages that are offered from now on are not measured.
         self.source.end();
-        tell(RingEvent::Measured(Box::new(result)));
+        on_event(RingEvent::Measured(Box::new(result)));
     }
 
     fn offer(&mut self, now: u64) {
@@ -308,7 +308,7 @@ impl<'a> RingLoadRun<'a> {
         came: u64,
         transport: &mut dyn Transport,
         wishes: &LoadControl,
-        tell: &mut dyn FnMut(RingEvent),
+        on_event: &mut dyn FnMut(RingEvent),
     ) -> Result<(), Error> {
         let mut had_token = false;
         for output in self.node.outputs() {
@@ -343,7 +343,7 @@ impl<'a> RingLoadRun<'a> {
                         self.result.rotation.record(u64::try_from(since.as_nanos()).unwrap_or(u64::MAX));
                     }
                 }
-                RingOutput::Members(_, members) => self.handle_members(came, members, tell),
+                RingOutput::Members(_, members) => self.handle_members(came, members, on_event),
             }
         }
         if had_token && self.span.counts() {
@@ -352,14 +352,14 @@ impl<'a> RingLoadRun<'a> {
         Ok(())
     }
 
-    fn handle_members(&mut self, came: u64, members: BTreeSet<NodeId>, tell: &mut dyn FnMut(RingEvent)) {
+    fn handle_members(&mut self, came: u64, members: BTreeSet<NodeId>, on_event: &mut dyn FnMut(RingEvent)) {
         if self.span.counts() {
             self.result.changes += 1;
         }
         if members.len() == self.load.nodes && !self.span.is_set() {
             self.source.begin(self.load.begin(came, &mut self.span));
         }
-        tell(RingEvent::Members { at: self.to_common_clock(came), members });
+        on_event(RingEvent::Members { at: self.to_common_clock(came), members });
     }
 }
 
@@ -390,8 +390,8 @@ impl MessageSource {
             offer = if load.own == 0 { OfferedLoad::Flood } else { OfferedLoad::Nothing };
         }
         if let OfferedLoad::Schedule(messages) = &mut offer {
-            messages.retain(|said| said.node == load.own);
-            longest = messages.iter().map(|said| said.bytes).max().unwrap_or_default();
+            messages.retain(|message| message.node == load.own);
+            longest = messages.iter().map(|message| message.bytes).max().unwrap_or_default();
         }
         let payload = vec![0x5A; longest];
         Self { offer, bytes: load.bytes, payload, start: None, given: 0 }
@@ -417,8 +417,8 @@ impl MessageSource {
                 Some((start.saturating_add(nanoseconds((given as f64 + 1.0) / rate)), self.bytes))
             }
             OfferedLoad::Schedule(messages) => {
-                let said = messages.get(given)?;
-                Some((start.saturating_add(nanoseconds(said.seconds)), said.bytes))
+                let message = messages.get(given)?;
+                Some((start.saturating_add(nanoseconds(message.seconds)), message.bytes))
             }
             OfferedLoad::Nothing | OfferedLoad::Rate(_) | OfferedLoad::Flood | OfferedLoad::FloodOne => None,
         }

@@ -70,7 +70,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_node_tells_whom_it_heard_and_what_it_lost() {
+    fn a_node_reports_what_it_received_and_lost() {
         let mut standing = RingNodeStatus {
             doing: RingPhase::Gather,
             members: BTreeSet::from([0, 2]),

@@ -95,7 +95,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn others_are_told_from_what_the_program_started() {
+    fn others_are_distinguished_from_what_the_program_started() {
         let folder = tempfile::tempdir().unwrap();
         let proc = folder.path();
         let write = |name: &str, text: String| {

@@ -17,7 +17,7 @@ pub(super) struct PacketHistory {
     pub(super) safe: u64,
     held: BTreeMap<u64, DataPacket>,
     /// For each missing packet, the number of tokens that have shown it to be missing.
-    told: BTreeMap<u64, u32>,
+    miss_counts: BTreeMap<u64, u32>,
 }
 
 /// The number of tokens that must show a packet to be missing before it is requested (corosync.conf(5),
@@ -59,9 +59,9 @@ impl PacketHistory {
     /// Notes a token with the sequence number `to`, and returns the numbers that have been missing for too
     /// long to be only late.
     pub(super) fn lost(&mut self, to: u64) -> Vec<u64> {
-        let tokens = |seq| (seq, self.told.get(&seq).copied().unwrap_or_default() + 1);
-        self.told = self.missing(to).map(tokens).collect();
-        self.told.iter().filter(|(_, tokens)| **tokens >= LATE).map(|(seq, _)| *seq).collect()
+        let tokens = |seq| (seq, self.miss_counts.get(&seq).copied().unwrap_or_default() + 1);
+        self.miss_counts = self.missing(to).map(tokens).collect();
+        self.miss_counts.iter().filter(|(_, tokens)| **tokens >= LATE).map(|(seq, _)| *seq).collect()
     }
 
     /// Returns the next packet to deliver, and counts it as delivered.

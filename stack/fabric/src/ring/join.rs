@@ -21,7 +21,7 @@ pub(super) struct GatherState {
     /// The nodes whose joins match this node's sets.
     agreed: BTreeSet<NodeId>,
     /// When to send the next join.
-    say_at: Duration,
+    next_join_at: Duration,
     /// When the nodes that have not agreed count as failed. It is `None` once all have agreed and the new
     /// ring is awaited.
     until: Option<Duration>,
@@ -29,7 +29,7 @@ pub(super) struct GatherState {
 
 impl GatherState {
     pub(super) fn next_wake(&self) -> Duration {
-        self.until.map_or(self.say_at, |until| until.min(self.say_at))
+        self.until.map_or(self.next_join_at, |until| until.min(self.next_join_at))
     }
 
     fn live(&self) -> BTreeSet<NodeId> {
@@ -47,7 +47,7 @@ impl RingNode {
             known,
             failed: BTreeSet::new(),
             agreed: BTreeSet::from([self.own]),
-            say_at: now,
+            next_join_at: now,
             until: Some(now + self.config.timeouts.consensus),
         });
         self.wake_gather(now);
@@ -60,15 +60,16 @@ impl RingNode {
             gather.failed.extend(silent);
             gather.agreed = BTreeSet::from([self.own]);
             gather.until = Some(now + self.config.timeouts.consensus);
-            gather.say_at = now;
+            gather.next_join_at = now;
         }
         // A change is announced at once, but with a pause after the previous join. Otherwise every node would
         // answer every join of every other.
         let pause = self.config.timeouts.join / PAUSES;
-        gather.say_at = self.said.map_or(gather.say_at, |said| gather.say_at.max(said + pause));
-        if gather.say_at <= now {
-            self.said = Some(now);
-            gather.say_at = now + self.config.timeouts.join;
+        gather.next_join_at =
+            self.last_join_at.map_or(gather.next_join_at, |last| gather.next_join_at.max(last + pause));
+        if gather.next_join_at <= now {
+            self.last_join_at = Some(now);
+            gather.next_join_at = now + self.config.timeouts.join;
             let join = JoinPacket {
                 from: self.own,
                 seq: self.highest,
@@ -122,7 +123,7 @@ impl RingNode {
             }
             gather.agreed = BTreeSet::from([self.own]);
             gather.until = Some(now + self.config.timeouts.consensus);
-            gather.say_at = now;
+            gather.next_join_at = now;
             self.token_due = None;
         }
         if known == gather.known && failed == gather.failed {

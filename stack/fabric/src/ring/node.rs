@@ -35,7 +35,7 @@ pub struct RingNode {
     /// its own number.
     pub(super) unstable: VecDeque<(u64, u64)>,
     /// When this node last sent a join.
-    pub(super) said: Option<Duration>,
+    pub(super) last_join_at: Option<Duration>,
     /// The number of packets that this node sent when it last had the token.
     pub(super) last_sent: u32,
     /// When the token last arrived.
@@ -92,7 +92,7 @@ impl RingNode {
             queue: VecDeque::new(),
             number: 0,
             unstable: VecDeque::new(),
-            said: None,
+            last_join_at: None,
             last_sent: 0,
             last_token: None,
             last_aru: 0,

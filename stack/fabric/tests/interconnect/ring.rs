@@ -226,8 +226,8 @@ fn three_nodes_find_each_other_and_agree_on_the_order() {
     assert_eq!(net.payloads(2), first);
     // The messages of each sender stay in their order.
     let of_one: Vec<_> = first.iter().filter(|payload| payload.starts_with(b"1")).cloned().collect();
-    let said: Vec<_> = (0..100).map(|round| format!("1 says {round}").into_bytes()).collect();
-    assert_eq!(of_one, said);
+    let sent: Vec<_> = (0..100).map(|round| format!("1 says {round}").into_bytes()).collect();
+    assert_eq!(of_one, sent);
     assert!((0..3).all(|node| net.seen[&node].stable == 100));
 }
 
@@ -372,7 +372,7 @@ proptest! {
     ) {
         let mut net = SimulatedNetwork::new(count, seed, NetworkConditions { lost, doubled, jitter }, packet);
         let victim = usize::try_from(seed % 7).unwrap();
-        let mut said: BTreeMap<NodeId, Vec<Vec<u8>>> = BTreeMap::new();
+        let mut sent: BTreeMap<NodeId, Vec<Vec<u8>>> = BTreeMap::new();
         for round in 0..200_u64 {
             net.run(Duration::from_micros(500));
             if round == dies_at {
@@ -384,7 +384,7 @@ proptest! {
                 let mut text = format!("{node}:{round}:").into_bytes();
                 text.resize(text.len() + length, b'x');
                 net.offer(node, &text);
-                said.entry(node).or_default().push(text);
+                sent.entry(node).or_default().push(text);
             }
         }
         net.weather = NetworkConditions::default();
@@ -399,10 +399,10 @@ proptest! {
         let rings = |node: &NodeId| -> Vec<RingId> { net.seen[node].rings.iter().map(|ring| ring.1).collect() };
         let are_together = alive.windows(2).all(|pair| rings(&pair[0]) == rings(&pair[1]));
         for node in alive.iter().filter(|_| are_together) {
-            let heard = net.payloads(*node);
-            for (speaker, texts) in said.iter().filter(|(speaker, _)| alive.contains(speaker)) {
+            let received = net.payloads(*node);
+            for (speaker, texts) in sent.iter().filter(|(speaker, _)| alive.contains(speaker)) {
                 let prefix = format!("{speaker}:").into_bytes();
-                let of_it: Vec<_> = heard.iter().filter(|text| text.starts_with(&prefix)).cloned().collect();
+                let of_it: Vec<_> = received.iter().filter(|text| text.starts_with(&prefix)).cloned().collect();
                 prop_assert!(of_it == *texts, "{} has {} of {} messages of {}", node, of_it.len(), texts.len(), speaker);
             }
         }
@@ -445,13 +445,13 @@ proptest! {
     ) {
         let mut net = SimulatedNetwork::new(count, seed, NetworkConditions::default(), 1500);
         net.run(20 * MS);
-        let mut said = 0;
+        let mut sent = 0;
         let mut flood = |net: &mut SimulatedNetwork, time: u64| for _ in 0..time {
             net.run(MS);
             for id in 0..count {
                 if floods && !net.still.contains(&id) && net.nodes[&id].waiting() < 64 {
-                    said += 1;
-                    net.offer(id, format!("{said}").as_bytes());
+                    sent += 1;
+                    net.offer(id, format!("{sent}").as_bytes());
                 }
             }
         };

@@ -31,17 +31,17 @@ fn nodes_for(message: usize, kind: TransportKind, waiting: WaitMode, count: usiz
     let (opened, addresses) = channel::<(usize, String)>();
     // A node does not receive multicast from before it joined the group.
     let all_linked = Arc::new(Barrier::new(count));
-    let mut told = Vec::new();
+    let mut senders = Vec::new();
     let mut threads = Vec::new();
     for own in 0..count {
-        let (tell, hear) = channel::<Vec<String>>();
-        told.push(tell);
+        let (sender, receiver) = channel::<Vec<String>>();
+        senders.push(sender);
         let opened = opened.clone();
         let all_linked = Arc::clone(&all_linked);
         threads.push(thread::spawn(move || {
             let unlinked = kind.open(&EndpointOptions { message, ..place(count, waiting) }).unwrap();
             opened.send((own, unlinked.address().to_owned())).unwrap();
-            let mut transport = unlinked.link(own, &hear.recv().unwrap()).unwrap();
+            let mut transport = unlinked.link(own, &receiver.recv().unwrap()).unwrap();
             all_linked.wait();
             act(own, transport.as_mut());
         }));
@@ -49,7 +49,7 @@ fn nodes_for(message: usize, kind: TransportKind, waiting: WaitMode, count: usiz
     let mut all: Vec<(usize, String)> = addresses.iter().take(count).collect();
     all.sort();
     let all: Vec<String> = all.into_iter().map(|(_, address)| address).collect();
-    told.into_iter().for_each(|tell| tell.send(all.clone()).unwrap());
+    senders.into_iter().for_each(|sender| sender.send(all.clone()).unwrap());
     threads.into_iter().for_each(|thread| thread.join().unwrap());
 }
 
@@ -71,8 +71,8 @@ fn everyone_speaks(own: usize, transport: &mut dyn Transport) {
         transport.send(Destination::Node(to), format!("{own} to {to}").as_bytes()).unwrap();
     }
     transport.send(Destination::Others, format!("{own} to all").as_bytes()).unwrap();
-    let mut heard: Vec<(usize, Vec<u8>)> = (0..6).map(|_| next(transport)).collect();
-    heard.sort();
+    let mut received: Vec<(usize, Vec<u8>)> = (0..6).map(|_| next(transport)).collect();
+    received.sort();
     let others = (0..4).filter(|from| *from != own);
     let expected: Vec<(usize, Vec<u8>)> = others
         .flat_map(|from| {
@@ -81,13 +81,13 @@ fn everyone_speaks(own: usize, transport: &mut dyn Transport) {
             both.map(|text| (from, text))
         })
         .collect();
-    assert_eq!(heard, expected);
+    assert_eq!(received, expected);
     // Nothing else arrives, and none of its own messages.
     assert_eq!(transport.receive(&mut [0; 64], Duration::from_millis(20)).unwrap(), None);
 }
 
 #[test]
-fn everyone_hears_what_is_said_to_it_and_to_all() {
+fn every_node_receives_its_unicasts_and_all_broadcasts() {
     for kind in KINDS {
         for waiting in [WaitMode::Events, WaitMode::Polled] {
             nodes(kind, waiting, 4, everyone_speaks);
@@ -125,7 +125,7 @@ fn a_message_keeps_its_bounds_at_every_length() {
 }
 
 /// Signals that node 0 has sent everything.
-static SAID: Barrier = Barrier::new(2);
+static ALL_SENT: Barrier = Barrier::new(2);
 
 /// A node that reads nothing must not block the sender. What it does not accept is counted, and the others
 /// still receive it.
@@ -137,11 +137,11 @@ fn one_reads_nothing(own: usize, transport: &mut dyn Transport) {
             }
             assert!(transport.counters().refused > 0);
             transport.send(Destination::Others, b"go").unwrap();
-            SAID.wait();
+            ALL_SENT.wait();
         }
         1 => assert_eq!(next(transport), (0, b"go".to_vec())),
         _ => {
-            SAID.wait();
+            ALL_SENT.wait();
         }
     }
 }
@@ -167,7 +167,7 @@ fn patience_ends() {
 }
 
 #[test]
-fn strangers_are_not_heard() {
+fn strangers_are_ignored() {
     let opened: Vec<_> =
         (0..2).map(|_| TransportKind::Udp.open(&place(2, WaitMode::Events)).unwrap()).collect();
     let addresses: Vec<String> = opened.iter().map(|unlinked| unlinked.address().to_owned()).collect();
@@ -208,20 +208,20 @@ fn short_ones_come_in_bursts(own: usize, transport: &mut dyn Transport) {
             }
             assert_eq!(next(transport), (0, b"more".to_vec()));
         } else {
-            let mut heard = [0; 3];
+            let mut received = [0; 3];
             for _ in 0..2 * BURST {
                 let (from, message) = next(transport);
-                assert_eq!(message, numbered(from, heard[from]), "message {} of {from}", heard[from]);
-                heard[from] += 1;
+                assert_eq!(message, numbered(from, received[from]), "message {} of {from}", received[from]);
+                received[from] += 1;
             }
-            assert_eq!(heard, [0, BURST, BURST]);
+            assert_eq!(received, [0, BURST, BURST]);
             transport.send(Destination::Others, b"more").unwrap();
         }
     }
 }
 
 #[test]
-fn short_messages_that_come_together_are_told_apart() {
+fn short_messages_that_come_together_are_distinguished() {
     for waiting in [WaitMode::Events, WaitMode::Polled] {
         for kind in KINDS {
             nodes_for(1001, kind, waiting, 3, short_ones_come_in_bursts);

@@ -188,8 +188,8 @@ impl UnlinkedVerbs {
                 PendingRequests::new(self.depths.send, self.own.message),
             ));
         }
-        let heard_at = nodes.iter().map(|node| node.calls).collect::<Option<Vec<_>>>();
-        let calls = self.calls.zip(heard_at).map(|(socket, nodes)| SideChannel::new(socket, nodes));
+        let call_addresses = nodes.iter().map(|node| node.calls).collect::<Option<Vec<_>>>();
+        let calls = self.calls.zip(call_addresses).map(|(socket, nodes)| SideChannel::new(socket, nodes));
         let mut verbs = VerbsTransport::new(VerbsResources {
             service: self.service,
             waiting: self.waiting,
@@ -228,8 +228,8 @@ impl UnlinkedVerbs {
                 QueuePairService::Connected => nodes.len() - 1,
                 QueuePairService::Datagram => 1,
             };
-            let hears = self.service == QueuePairService::Datagram || node.calls.is_some();
-            if node.service != self.service || node.queues.len() < queues || !hears {
+            let is_reachable = self.service == QueuePairService::Datagram || node.calls.is_some();
+            if node.service != self.service || node.queues.len() < queues || !is_reachable {
                 return Err(Error::Unfit(format!("node {number} was opened for something else: {node}")));
             }
         }

@@ -292,7 +292,7 @@ mod tests {
     }
 
     #[test]
-    fn a_pair_that_is_well_says_nothing() {
+    fn a_healthy_pair_sends_nothing() {
         let mut pair = SimulatedEnds::new();
         pair.step();
         assert!(pair.under_way.iter().all(Vec::is_empty));

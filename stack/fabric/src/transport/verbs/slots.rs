@@ -142,7 +142,7 @@ mod tests {
     }
 
     #[test]
-    fn one_report_tells_of_those_before_it() {
+    fn one_report_covers_those_before_it() {
         let mut pool = SlotPool::new(8);
         let mut orders = PendingRequests::new(8, 64);
         let mut reports = Vec::new();

@@ -101,14 +101,14 @@ impl VerbsTransport {
     fn update_connection(
         &mut self,
         node: NodeId,
-        hear: impl FnOnce(&mut RelinkHandshake) -> Option<QueuePairIdentity>,
+        step: impl FnOnce(&mut RelinkHandshake) -> Option<QueuePairIdentity>,
     ) -> Result<(), Error> {
         let place = queue_pair_index(node, self.parts.own);
         let Some(QueuePairEnd { relink: Some(relink), .. }) = self.parts.ends.get_mut(place) else {
             return Ok(());
         };
         let was_up = relink.is_up();
-        let to = hear(relink);
+        let to = step(relink);
         let own = relink.own();
         let is_up = relink.is_up();
         let is_broken = relink.wants_another();
