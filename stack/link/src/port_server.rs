@@ -55,13 +55,13 @@ impl<S: StreamLink> LineSetup<'_, S> {
     fn apply(&mut self, wanted: &ComPort) -> Result<(), LinkError> {
         self.stream.subnegotiate(TelnetOption::COM_PORT, &wanted.emit(false))?;
         loop {
-            for said in self.receive_replies(&format!("does not answer {wanted}"))? {
-                if said == *wanted {
+            for reply in self.receive_replies(&format!("does not answer {wanted}"))? {
+                if reply == *wanted {
                     return Ok(());
                 }
                 // Some servers report the modem lines in between.
-                if std::mem::discriminant(&said) == std::mem::discriminant(wanted) {
-                    return Err(self.unsupported(&format!("asked for {wanted}, the port server has {said}")));
+                if std::mem::discriminant(&reply) == std::mem::discriminant(wanted) {
+                    return Err(self.unsupported(&format!("asked for {wanted}, the port server has {reply}")));
                 }
             }
         }
@@ -72,8 +72,8 @@ impl<S: StreamLink> LineSetup<'_, S> {
         match self.stream.receive_decoded(self.until)? {
             Ok(received) => {
                 self.stream.early.extend(received.data);
-                let said = received.told.iter().filter_map(|(_, inside)| ComPort::parse(inside));
-                Ok(said.filter_map(|(from_server, said)| from_server.then_some(said)).collect())
+                let replies = received.told.iter().filter_map(|(_, inside)| ComPort::parse(inside));
+                Ok(replies.filter_map(|(from_server, replies)| from_server.then_some(replies)).collect())
             }
             Err(ReadResult::End) => {
                 let why = "the port server has hung up; is another program at that line?".to_owned();

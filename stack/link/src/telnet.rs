@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use fencelab_wire::telnet::{Config, Received, Telnet, TelnetOption};
+use fencelab_wire::telnet::{Config, ReceivedData, Telnet, TelnetOption};
 
 use crate::{LinkError, ReadResult, StreamLink};
 
@@ -46,7 +46,7 @@ impl<S: StreamLink> TelnetStream<S> {
     pub(crate) fn receive_decoded(
         &mut self,
         until: Duration,
-    ) -> Result<Result<Received, ReadResult>, LinkError> {
+    ) -> Result<Result<ReceivedData, ReadResult>, LinkError> {
         let bytes = match self.inner.receive(until)? {
             ReadResult::Bytes(bytes) => bytes,
             other => return Ok(Err(other)),
@@ -99,7 +99,7 @@ mod tests {
     #[derive(Clone, Default)]
     struct ScriptedStream {
         sent: Rc<RefCell<Vec<u8>>>,
-        heard: Rc<RefCell<VecDeque<ReadResult>>>,
+        incoming: Rc<RefCell<VecDeque<ReadResult>>>,
     }
 
     impl StreamLink for ScriptedStream {
@@ -113,7 +113,7 @@ mod tests {
         }
 
         fn receive(&mut self, _: Duration) -> Result<ReadResult, LinkError> {
-            Ok(self.heard.borrow_mut().pop_front().unwrap_or(ReadResult::Silence))
+            Ok(self.incoming.borrow_mut().pop_front().unwrap_or(ReadResult::Silence))
         }
     }
 
@@ -123,7 +123,7 @@ mod tests {
         let mut telnet = TelnetStream::open(script.clone()).unwrap();
         script.sent.borrow_mut().clear();
         // First WILL ECHO alone, and then a command that is split between two chunks.
-        script.heard.borrow_mut().extend([
+        script.incoming.borrow_mut().extend([
             ReadResult::Bytes(vec![255, 251, 1]),
             ReadResult::Bytes(b"log\xff".to_vec()),
             ReadResult::Bytes(vec![241, b'i', b'n', 255, 255]),
@@ -148,7 +148,7 @@ mod tests {
     fn endless_negotiation_is_silence() {
         let script = ScriptedStream::default();
         let mut telnet = TelnetStream::open(script.clone()).unwrap();
-        script.heard.borrow_mut().extend(vec![ReadResult::Bytes(vec![255, 241]); 2_000]);
+        script.incoming.borrow_mut().extend(vec![ReadResult::Bytes(vec![255, 241]); 2_000]);
         assert_eq!(telnet.receive(Duration::ZERO), Ok(ReadResult::Silence));
     }
 }

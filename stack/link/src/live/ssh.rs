@@ -130,11 +130,11 @@ impl StreamLink for SshLink {
     fn receive(&mut self, until: Duration) -> Result<ReadResult, LinkError> {
         while !self.ended {
             let left = until.saturating_sub(self.origin.elapsed());
-            let heard = match left.is_zero() {
+            let received = match left.is_zero() {
                 true => self.runtime.block_on(poll_message(&mut self.reader)),
                 false => self.runtime.block_on(async { timeout(left, self.reader.wait()).await.ok() }),
             };
-            match heard {
+            match received {
                 None => return Ok(ReadResult::Silence),
                 Some(Some(ChannelMsg::Data { data } | ChannelMsg::ExtendedData { data, .. }))
                     if !data.is_empty() =>
@@ -156,8 +156,8 @@ async fn poll_message(reader: &mut ChannelReadHalf) -> Option<Option<ChannelMsg>
     let mut waiting = pin!(reader.wait());
     for _ in 0..TURNS {
         let polled = poll_fn(|context| Poll::Ready(waiting.as_mut().poll(context))).await;
-        if let Poll::Ready(heard) = polled {
-            return Some(heard);
+        if let Poll::Ready(received) = polled {
+            return Some(received);
         }
         yield_now().await;
     }

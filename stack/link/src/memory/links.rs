@@ -103,13 +103,13 @@ mod tests {
     /// A peer that sends everything back after a tenth of a second, and closes the stream after `bye`.
     #[derive(Default)]
     struct EchoStreamPeer {
-        heard: Vec<Vec<u8>>,
+        received: Vec<Vec<u8>>,
         out: Vec<(Duration, SocketAddr, Vec<u8>)>,
     }
 
     impl Peer for EchoStreamPeer {
         fn deliver(&mut self, now: Duration, from: SocketAddr, bytes: &[u8]) {
-            self.heard.push(bytes.to_vec());
+            self.received.push(bytes.to_vec());
             let bytes = if bytes == b"bye" { Vec::new() } else { bytes.to_vec() };
             self.out.push((now + Duration::from_millis(100), from, bytes));
         }
@@ -149,7 +149,7 @@ mod tests {
         assert_eq!(link.receive(SOON), Ok(ReadResult::End), "it stays the end");
         link.send(b"lost").unwrap();
         drop(link);
-        assert_eq!(parrot.borrow().heard, [b"hello".to_vec(), b"bye".to_vec()]);
+        assert_eq!(parrot.borrow().received, [b"hello".to_vec(), b"bye".to_vec()]);
     }
 
     #[test]
@@ -158,7 +158,7 @@ mod tests {
         let parrot = Rc::new(RefCell::new(EchoStreamPeer::default()));
         world.route("pdu", 23, parrot.clone());
         drop(world.stream(&LinkTarget::new("pdu", 23), &StreamTransport::Tcp, SOON).unwrap());
-        assert_eq!(parrot.borrow().heard, [Vec::<u8>::new()]);
+        assert_eq!(parrot.borrow().received, [Vec::<u8>::new()]);
     }
 
     #[test]

@@ -47,7 +47,7 @@ fn a_port_is_one_programs_at_a_time() {
 }
 
 #[test]
-fn what_an_earlier_program_did_not_hear_is_gone() {
+fn what_an_earlier_program_did_not_read_is_gone() {
     let mut pair = TerminalPair::new();
     let mut world = LiveWorld::quiet();
     let path = pair.path.to_str().unwrap().to_owned();
@@ -61,7 +61,7 @@ fn what_an_earlier_program_did_not_hear_is_gone() {
 }
 
 #[test]
-fn what_is_no_port_is_told() {
+fn a_path_that_is_no_port_is_reported() {
     let mut world = LiveWorld::quiet();
     let mut refused = |path: &str| open(&mut world, path, "9600").err().unwrap().to_string();
     assert!(

@@ -141,7 +141,7 @@ fn a_wrong_password_is_a_refusal_without_the_password() {
 }
 
 #[test]
-fn what_listens_and_says_nothing_is_given_up_in_time() {
+fn a_silent_server_is_given_up_in_time() {
     let listener = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
     let mut world = LiveWorld::quiet();
     let target = LinkTarget::new("127.0.0.1", listener.local_addr().unwrap().port());

@@ -23,7 +23,7 @@ impl Drop for ChildGuard {
 }
 
 #[test]
-fn socat_says_back_what_it_hears() {
+fn socat_echoes_what_it_receives() {
     let folder = tempfile::tempdir().unwrap();
     let path = folder.path().join("port");
     let socat = Command::new("socat")
@@ -48,7 +48,7 @@ fn socat_says_back_what_it_hears() {
 }
 
 #[test]
-fn ser2net_sets_the_line_as_it_is_told() {
+fn ser2net_sets_the_line_as_requested() {
     let mut pair = TerminalPair::new();
     // It is kept open because ser2net closes its end when a client leaves.
     let _other = File::open(&pair.path).unwrap();
@@ -66,7 +66,7 @@ fn ser2net_sets_the_line_as_it_is_told() {
 }
 
 #[test]
-fn a_port_server_without_the_option_is_told_so() {
+fn a_port_server_without_the_option_is_reported() {
     let pair = TerminalPair::new();
     let _other = File::open(&pair.path).unwrap();
     let server = Ser2net::start(&pair.path, false);

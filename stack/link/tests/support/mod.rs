@@ -26,9 +26,9 @@ impl TerminalPair {
     }
 
     pub(crate) fn read_bytes(&mut self, length: usize) -> Vec<u8> {
-        let mut heard = vec![0; length];
-        self.device.read_exact(&mut heard).expect("the other end writes");
-        heard
+        let mut received = vec![0; length];
+        self.device.read_exact(&mut received).expect("the other end writes");
+        received
     }
 }
 
@@ -38,12 +38,12 @@ pub(crate) fn open(world: &mut LiveWorld, path: &str, line: &str) -> Result<Box<
 
 pub(crate) fn receive(stream: &mut dyn StreamLink, wanted: &[u8]) {
     let until = stream.now() + HANG_LIMIT;
-    let mut heard = Vec::new();
-    while heard.len() < wanted.len() {
+    let mut received = Vec::new();
+    while received.len() < wanted.len() {
         match stream.receive(until) {
-            Ok(ReadResult::Bytes(bytes)) => heard.extend(bytes),
-            other => panic!("{other:?} after {heard:?}"),
+            Ok(ReadResult::Bytes(bytes)) => received.extend(bytes),
+            other => panic!("{other:?} after {received:?}"),
         }
     }
-    assert_eq!(heard, wanted);
+    assert_eq!(received, wanted);
 }
