@@ -51,9 +51,9 @@ impl Pty {
         let master =
             openpt(OpenptFlags::RDWR | OpenptFlags::NOCTTY | OpenptFlags::CLOEXEC).map_err(|errno| {
                 let error = io::Error::from(errno);
-                let mend =
+                let hint =
                     "check that /dev/pts is mounted and that some are left (/proc/sys/kernel/pty/nr and max)";
-                io::Error::new(error.kind(), format!("{error}; {mend}"))
+                io::Error::new(error.kind(), format!("{error}; {hint}"))
             })?;
         grantpt(&master)?;
         unlockpt(&master)?;
