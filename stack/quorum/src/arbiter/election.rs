@@ -35,7 +35,7 @@ enum NodePresence {
 /// The arbiter's record of one node.
 struct KnownNode {
     presence: NodePresence,
-    heard: Duration,
+    last_seen: Duration,
     heartbeat: Duration,
     configured: NodeSet,
     /// Its ring, which has no members until the node has reported them.
@@ -116,7 +116,7 @@ impl ClusterElection {
         }
         let node = KnownNode {
             presence: NodePresence::Connected(connection),
-            heard: now,
+            last_seen: now,
             heartbeat: check_heartbeat(init.heartbeat)?,
             configured: NodeSet::new(),
             ring: Ring { id: init.ring, members: NodeSet::new() },
@@ -135,7 +135,7 @@ impl ClusterElection {
 
     /// Forgets the nodes whose votes have certainly ended, and returns the connections that they still have.
     pub(super) fn forget_silent(&mut self, now: Duration) -> Vec<u64> {
-        let silent = self.nodes.extract_if(.., |_, node| now > node.heard + lease(node.heartbeat));
+        let silent = self.nodes.extract_if(.., |_, node| now > node.last_seen + lease(node.heartbeat));
         silent.filter_map(|(_, node)| node.connection()).collect()
     }
 
@@ -147,7 +147,7 @@ impl ClusterElection {
         message: &Message,
     ) -> Result<Option<MessageBody>, RefusalCode> {
         let node = self.nodes.get_mut(&id).ok_or(RefusalCode::Unexpected)?;
-        node.heard = now;
+        node.last_seen = now;
         let is_valid = |nodes: &NodeSet| nodes.contains(&id) && nodes.len() <= NODES_MAX;
         let unchanged = RingVote { ring: node.ring.id, vote: VoteAnswer::Unchanged };
         Ok(Some(match &message.body {
