@@ -53,8 +53,9 @@ fn a_part_of_a_secret_is_not_a_secret() {
 
 #[test]
 fn the_audit_joins_chunks() {
-    let said = b"HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n3\r\ncal\r\n3;x\r\nvin\r\n0\r\n\r\n";
-    assert_eq!(audit::leaks(said, knowing("calvin").known.as_slice()).len(), 1);
+    let response =
+        b"HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n3\r\ncal\r\n3;x\r\nvin\r\n0\r\n\r\n";
+    assert_eq!(audit::leaks(response, knowing("calvin").known.as_slice()).len(), 1);
 }
 
 #[test]

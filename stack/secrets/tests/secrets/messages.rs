@@ -2,8 +2,8 @@
 
 use fencelab_secrets::{SecretMasker, http};
 
-fn masked(said: &str) -> (String, Vec<String>) {
-    let (bytes, notes) = http::mask(&SecretMasker::default(), said.as_bytes());
+fn masked(input: &str) -> (String, Vec<String>) {
+    let (bytes, notes) = http::mask(&SecretMasker::default(), input.as_bytes());
     (String::from_utf8(bytes).unwrap(), notes)
 }
 
@@ -25,13 +25,13 @@ fn chunks_keep_their_borders_outside_secrets() {
 
 #[test]
 fn a_message_without_secrets_stays_as_it_is() {
-    for said in [
+    for input in [
         "HTTP/1.1 200 OK\r\ncontent-length:  5\r\nContent-Encoding: gzip\r\n\r\n",
         "HTTP/1.1 200 OK\nTransfer-Encoding: chunked\n\n03;a\r\nabc\r\n9\r\nde",
         "HTTP/1.1 100 Continue\r\n\r\nHTTP/1.0 200 OK\r\n\r\nuntil the end\0",
         "\r\nGET / HTTP/1.1\r\nHost",
     ] {
-        assert_eq!(masked(said), (said.to_owned(), Vec::new()));
+        assert_eq!(masked(input), (input.to_owned(), Vec::new()));
     }
 }
 
@@ -58,10 +58,11 @@ fn frames_of_websocket_are_left_out_with_a_note() {
     ];
     let head = b"HTTP/1.1 101 Switching Protocols\r\nUpgrade: websocket\r\n\r\n";
     for frame in frames {
-        for said in [frame.to_vec(), frame.repeat(2), [frame, &frame[..4]].concat(), [head, frame].concat()] {
-            assert!(http::starts_message(&said));
-            let (masked, notes) = http::mask(&SecretMasker::default(), &said);
-            assert!(masked.is_ascii(), "{said:?}");
+        for input in [frame.to_vec(), frame.repeat(2), [frame, &frame[..4]].concat(), [head, frame].concat()]
+        {
+            assert!(http::starts_message(&input));
+            let (masked, notes) = http::mask(&SecretMasker::default(), &input);
+            assert!(masked.is_ascii(), "{input:?}");
             assert!(matches!(&notes[..], [note] if note.contains("WebSocket")), "{notes:?}");
         }
     }
