@@ -159,9 +159,9 @@ fn a_heartbeat_is_refused_for_a_promise_or_an_old_term() {
 }
 
 #[test]
-fn what_only_the_file_says_needs_a_witness_before_an_election() {
+fn a_state_only_in_the_file_needs_a_witness_before_an_election() {
     let last = state(Some(0), 5);
-    for (stored, heard, stands) in [
+    for (stored, received, stands) in [
         (StoredState::InCib(last), None, true),
         (StoredState::InFile(last), None, false),
         (StoredState::InFile(last), Some((BOOTHD, Some(0), 5)), true),
@@ -175,17 +175,17 @@ fn what_only_the_file_says_needs_a_witness_before_an_election() {
         (StoredState::Nothing, None, false),
     ] {
         let mut member = TestMember::new(stored);
-        if let Some((round, leader, term)) = heard {
+        if let Some((round, leader, term)) = received {
             member.at(0, LeaseEvent::Message(2, message(MemberCommand::State, round, leader, term)));
         }
         let reason =
             member.at(LATER, LeaseEvent::Tick).last(MemberCommand::AskVote).map(|request| request.reason);
-        assert_eq!(reason, stands.then_some(MessageReason::Lost), "{stored:?} and {heard:?}");
+        assert_eq!(reason, stands.then_some(MessageReason::Lost), "{stored:?} and {received:?}");
     }
 }
 
 #[test]
-fn a_boothd_without_a_holder_hears_only_of_a_valid_lease_or_a_revocation() {
+fn a_boothd_without_a_holder_is_sent_only_a_valid_lease_or_a_revocation() {
     let held = state(Some(2), 5);
     let revoked = state(None, 5);
     for (stored, second, round, its_holder, expected) in [

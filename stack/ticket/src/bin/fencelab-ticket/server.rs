@@ -36,7 +36,7 @@ struct TicketServer {
     site: &'static MemberContext,
     workers: BTreeMap<&'static str, SyncSender<WorkerInput>>,
     /// The time of the last message from each member, in seconds since 1970.
-    heard: Vec<AtomicU64>,
+    last_seen: Vec<AtomicU64>,
 }
 
 /// Runs the daemon. It opens its sockets and state files before it drops root.
@@ -48,8 +48,8 @@ pub(crate) fn run(site: &'static MemberContext, folder: &Path) -> anyhow::Result
     let files = tickets.iter().map(|ticket| StateFile::open(site, ticket, folder));
     let files = files.collect::<anyhow::Result<Vec<_>>>()?;
     drop_root(site)?;
-    let heard = site.config().members.iter().map(|_| 0.into()).collect();
-    let mut server = TicketServer { site, workers: BTreeMap::new(), heard };
+    let last_seen = site.config().members.iter().map(|_| 0.into()).collect();
+    let mut server = TicketServer { site, workers: BTreeMap::new(), last_seen };
     for (ticket, file) in tickets.iter().zip(files) {
         let (inbox, inputs) = sync_channel(256);
         let worker = TicketWorker::load(site, ticket, file, socket.try_clone()?, inbox.clone())?;
@@ -66,7 +66,7 @@ pub(crate) fn run(site: &'static MemberContext, folder: &Path) -> anyhow::Result
             });
         });
         let mut bytes = [0; 512];
-        let mut newest = vec![Duration::ZERO; server.heard.len()];
+        let mut newest = vec![Duration::ZERO; server.last_seen.len()];
         let mut warned = Duration::ZERO;
         loop {
             if let Ok((size, sender)) = socket.recv_from(&mut bytes)
@@ -104,7 +104,7 @@ impl TicketServer {
         ensure!(from != self.site.own, "the sender is no other member");
         ensure!(time > Some(newest[from]) || self.is_recent(time), "it is older than maxtimeskew");
         newest[from] = time.unwrap_or_default();
-        self.heard[from].store(clock().as_secs(), Ordering::Relaxed);
+        self.last_seen[from].store(clock().as_secs(), Ordering::Relaxed);
         let worker = self.workers.get(ticket.as_str()).context("its ticket is not in the configuration")?;
         worker
             .try_send(WorkerInput::Event(LeaseEvent::Message(from, message)))
@@ -118,16 +118,16 @@ impl TicketServer {
             .config()
             .members
             .iter()
-            .zip(&self.heard)
+            .zip(&self.last_seen)
             .enumerate()
             .filter(|(at, _)| *at != self.site.own);
-        let lines = others.map(|(_, (member, heard))| {
-            let heard = match heard.load(Ordering::Relaxed) {
+        let lines = others.map(|(_, (member, last_seen))| {
+            let last_seen = match last_seen.load(Ordering::Relaxed) {
                 0 => "never".to_owned(),
                 seconds => local_time(Duration::from_secs(seconds)),
             };
             format!(
-                "{:12} {}, last recv: {heard}\n",
+                "{:12} {}, last recv: {last_seen}\n",
                 if member.is_site { "site" } else { "arbitrator" },
                 member.address
             )

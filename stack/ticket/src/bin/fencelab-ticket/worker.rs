@@ -94,10 +94,10 @@ impl TicketWorker {
                 LeaseEffect::Check => self.check(),
                 LeaseEffect::Answer(result) => {
                     let result = if self.failed.is_some() { RequestStatus::Failed } else { result };
-                    let is_heard = |client: &Sender<ClientReply>| {
+                    let send_reply = |client: &Sender<ClientReply>| {
                         client.send(ClientReply { leader: self.lease.leader(), ..result.into() }).is_ok()
                     };
-                    self.client = self.client.take().filter(is_heard).filter(|_| !result.is_final());
+                    self.client = self.client.take().filter(send_reply).filter(|_| !result.is_final());
                 }
             }
         }
