@@ -100,7 +100,7 @@ pub fn status(agent: &Path, input: &str) -> Result<Duration> {
     drop(stdin);
     let output = child.wait_with_output().context("failed to wait for the agent")?;
     let time = start.elapsed();
-    let said = String::from_utf8_lossy(&output.stderr);
-    ensure!(output.status.code() == Some(0), "{} gave {}: {said}", agent.display(), output.status);
+    let stderr = String::from_utf8_lossy(&output.stderr);
+    ensure!(output.status.code() == Some(0), "{} gave {}: {stderr}", agent.display(), output.status);
     Ok(time)
 }

@@ -48,11 +48,11 @@ fn session(config: &Arc<server::Config>, cipher: u8) -> Vec<(Direction, Vec<u8>)
     let mut agent = Client::new(client::Config::new(USER, PASSWORD, interface));
     let peer = SocketAddr::from((Ipv4Addr::LOCALHOST, 623));
     let status = chassis::Status::from_power(true).emit();
-    let mut said = Vec::new();
+    let mut datagrams = Vec::new();
     let mut send = agent.start(&mut for_agent);
     loop {
         let received = bmc.receive(Duration::ZERO, peer, &mut for_bmc, &send);
-        said.push((Direction::ToDevice, send));
+        datagrams.push((Direction::ToDevice, send));
         let reply = match received {
             Received::Reply(reply) => reply,
             Received::Command { ticket, request, .. } => {
@@ -61,14 +61,14 @@ fn session(config: &Arc<server::Config>, cipher: u8) -> Vec<(Direction, Vec<u8>)
             Received::Nothing => panic!("the BMC is silent"),
         };
         let progress = agent.receive(&reply, &mut for_agent);
-        said.push((Direction::FromDevice, reply));
+        datagrams.push((Direction::FromDevice, reply));
         send = match progress {
             Ok(Progress::Send(next)) => next,
             Ok(Progress::Established) => {
                 agent.request(&chassis::GetStatus::default().request(), &mut for_agent)
             }
             Ok(Progress::Answer(_)) => agent.close(&mut for_agent),
-            Ok(Progress::Closed) => return said,
+            Ok(Progress::Closed) => return datagrams,
             other => panic!("{other:?}"),
         };
     }
@@ -87,12 +87,13 @@ fn codecs(criterion: &mut Criterion) {
     for cipher in [3, 17] {
         let name = format!("session, suite {cipher}: both ends");
         criterion.bench_function(&name, |b| b.iter(|| session(&config, cipher)));
-        let said = session(&config, cipher);
+        let datagrams = session(&config, cipher);
         criterion.bench_function(&format!("session, suite {cipher}: tap"), |b| {
             b.iter(|| {
                 let credential = IpmiCredential { username: None, password: PASSWORD.into(), kg: None };
                 let mut tap = Tap::new(vec![credential]);
-                said.iter()
+                datagrams
+                    .iter()
                     .map(|(direction, datagram)| tap.observe(*direction, datagram).len())
                     .sum::<usize>()
             });

@@ -75,8 +75,8 @@ fn measure_routes(
     let folder = tempfile::tempdir().context("failed to make a folder")?;
     let credential = IpmiCredential { username: Some(user.to_owned()), password: password.into(), kg: None };
     let link = link::ipmi::link(vec![credential]);
-    let tape = tape(folder.path(), &link)?;
-    let proxy = RecordingProxy::start("127.0.0.1:0".parse()?, bmc, link, tape)?;
+    let writer = create_writer(folder.path(), &link)?;
+    let proxy = RecordingProxy::start("127.0.0.1:0".parse()?, bmc, link, writer)?;
     let through = proxy.location().address().context("a socket has an address")?;
     let times = measure([bmc, through, bare_relay(bmc)?])?;
     let recorded = proxy.finish()?;
@@ -84,7 +84,7 @@ fn measure_routes(
     Ok(times)
 }
 
-fn tape(folder: &Path, link: &DeviceLink) -> Result<RedactingWriter> {
+fn create_writer(folder: &Path, link: &DeviceLink) -> Result<RedactingWriter> {
     let header = TranscriptHeader::new(DeviceIdentity::new("bench", "bench"), link.info(None));
     Ok(RedactingWriter::create(&folder.join("recorded.jsonl"), header, link.secrets().clone())?)
 }

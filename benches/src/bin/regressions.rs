@@ -50,11 +50,11 @@ fn main() -> Result<()> {
                     word.split_once('-')
                         .and_then(|(low, high)| Some(low.parse::<f64>().ok()?..=high.parse().ok()?))
                 };
-                let said = String::from_utf8(output.stdout)?
+                let stdout = String::from_utf8(output.stdout)?
                     .split_whitespace()
                     .find_map(interval)
                     .context("no interval was printed")?;
-                equal += u32::from(said.contains(&1.0));
+                equal += u32::from(stdout.contains(&1.0));
                 failed += u32::from(output.status.code() == Some(1));
             }
         }

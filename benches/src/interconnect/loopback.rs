@@ -45,14 +45,14 @@ impl MachinePair for LoopbackPair {
 
     fn run(&self, machine: usize, argv: &[&str]) -> Result<String> {
         let output = command(machine, argv).output().with_context(|| format!("failed to start {argv:?}"))?;
-        let said = String::from_utf8_lossy(&output.stdout).into_owned();
+        let stdout = String::from_utf8_lossy(&output.stdout).into_owned();
         ensure!(
             output.status.success(),
-            "{}: {said}{}",
+            "{}: {stdout}{}",
             argv.join(" "),
             String::from_utf8_lossy(&output.stderr)
         );
-        Ok(said)
+        Ok(stdout)
     }
 
     fn serve(&self, machine: usize, argv: &[&str], port: Option<u16>) -> Result<Box<dyn RunningServer + '_>> {

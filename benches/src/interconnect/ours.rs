@@ -50,8 +50,8 @@ impl MeasuringTool for FabricBench<'_> {
             subject.bytes,
             machines.round_trips(subject)
         );
-        let said = machines.run(0, &["sh", "-c", &line])?;
-        let report: Value = serde_json::from_str(&said).context("no report of `bench fabric`")?;
+        let output = machines.run(0, &["sh", "-c", &line])?;
+        let report: Value = serde_json::from_str(&output).context("no report of `bench fabric`")?;
         let tested = &report["transports"][0];
         if let Some(why) = tested["unavailable"].as_str() {
             anyhow::bail!("{}: {why}", subject.transport);

@@ -33,8 +33,8 @@ impl Perftest {
         let there = machines.address(1);
         // After a lost datagram, both print their figures and then keep waiting for it.
         let client = format!("timeout {PATIENCE} {line} {there} || test $? -ge 124");
-        let said = machines.run(0, &["sh", "-c", &client])?;
-        Ok(columns(&said, subject.bytes).unwrap_or_else(|| {
+        let output = machines.run(0, &["sh", "-c", &client])?;
+        Ok(columns(&output, subject.bytes).unwrap_or_else(|| {
             eprintln!("{line} has said no figures within {PATIENCE} s: this round does not count for it");
             Vec::new()
         }))
@@ -42,11 +42,11 @@ impl Perftest {
 }
 
 /// Returns the columns after the number of bytes.
-fn columns(said: &str, bytes: usize) -> Option<Vec<f64>> {
+fn columns(output: &str, bytes: usize) -> Option<Vec<f64>> {
     let numbers =
         |line: &str| line.split_whitespace().map(|word| word.parse().ok()).collect::<Option<Vec<f64>>>();
     let size = bytes.to_string();
-    let mut lines = said.lines().filter(|line| line.split_whitespace().next() == Some(&size));
+    let mut lines = output.lines().filter(|line| line.split_whitespace().next() == Some(&size));
     lines.find_map(numbers)
 }
 
@@ -75,10 +75,10 @@ mod tests {
 
     #[test]
     fn the_line_of_the_size_counts() {
-        let said =
+        let output =
             "#bytes #iterations\n 64      1000          1.00  2.00  1.50   1.60  0.10 1.9 2.0\n 128 bytes\n";
-        assert_eq!(columns(said, 64).unwrap()[4], 1.5);
-        assert_eq!(columns(said, 128), None);
+        assert_eq!(columns(output, 64).unwrap()[4], 1.5);
+        assert_eq!(columns(output, 128), None);
         assert_eq!(columns("", 64), None);
     }
 }

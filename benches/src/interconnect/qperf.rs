@@ -27,8 +27,9 @@ impl MeasuringTool for Qperf {
             client.extend(["-cm", "1", "-cp", polled]);
         }
         client.extend([&*there, &*latency, &*rate]);
-        let said = machines.run(0, &client)?;
-        let value = |name: &str| value(&said, name).with_context(|| format!("qperf says no {name}: {said}"));
+        let output = machines.run(0, &client)?;
+        let value =
+            |name: &str| value(&output, name).with_context(|| format!("qperf says no {name}: {output}"));
         let bytes_per_second = value(if subject.transport == "udp" { "recv_bw" } else { "bw" })?;
         #[expect(clippy::cast_precision_loss, reason = "sizes are far below 2^52")]
         let rate = bytes_per_second / subject.bytes as f64;
@@ -37,8 +38,8 @@ impl MeasuringTool for Qperf {
 }
 
 /// Parses a figure of the output, in seconds or in bytes per second.
-fn value(said: &str, name: &str) -> Option<f64> {
-    let line = said.lines().find(|line| line.split('=').next().is_some_and(|own| own.trim() == name))?;
+fn value(output: &str, name: &str) -> Option<f64> {
+    let line = output.lines().find(|line| line.split('=').next().is_some_and(|own| own.trim() == name))?;
     let mut words = line.split('=').nth(1)?.split_whitespace();
     let number: f64 = words.next()?.replace(',', "").parse().ok()?;
     let unit = match words.next()? {
@@ -60,9 +61,9 @@ mod tests {
 
     #[test]
     fn figures_have_units() {
-        let said = "tcp_lat:\n    latency  =  14.5 us\nudp_bw:\n    send_bw  =  9.5 MB/sec\n    recv_bw  =  5.25 KB/sec\n";
-        assert_eq!(value(said, "latency"), Some(14.5e-6));
-        assert_eq!(value(said, "recv_bw"), Some(5250.0));
-        assert_eq!(value(said, "bw"), None);
+        let output = "tcp_lat:\n    latency  =  14.5 us\nudp_bw:\n    send_bw  =  9.5 MB/sec\n    recv_bw  =  5.25 KB/sec\n";
+        assert_eq!(value(output, "latency"), Some(14.5e-6));
+        assert_eq!(value(output, "recv_bw"), Some(5250.0));
+        assert_eq!(value(output, "bw"), None);
     }
 }

@@ -23,12 +23,13 @@ impl MeasuringTool for Sockperf {
         let server: Vec<&str> = ["sockperf", "server"].into_iter().chain(common.iter().copied()).collect();
         let _server = machines.serve(1, &server, is_tcp.then_some(port))?;
         let client = ["sockperf", "ping-pong"].into_iter().chain(common).chain(["-m", &size, "-t", "1"]);
-        let said = machines.run(0, &client.collect::<Vec<_>>())?;
+        let output = machines.run(0, &client.collect::<Vec<_>>())?;
         let after = |words: &str| {
-            let value = said.split(words).nth(1)?.split_whitespace().next()?;
+            let value = output.split(words).nth(1)?.split_whitespace().next()?;
             value.trim_end_matches(|last: char| !last.is_ascii_digit()).parse().ok()
         };
-        let value = |words: &str| after(words).with_context(|| format!("sockperf says no `{words}`: {said}"));
+        let value =
+            |words: &str| after(words).with_context(|| format!("sockperf says no `{words}`: {output}"));
         Ok(LinkFigures {
             median: Some(value("percentile 50.000 =")?),
             mean: Some(value("Summary: Latency is")?),
