@@ -196,8 +196,8 @@ impl GuestArgs {
         let deadline = Instant::now() + Duration::from_secs(self.limit);
         let mut shown = String::new();
         while !bench.leader().is_over() && Instant::now() < deadline {
-            let said = bench.leader().output();
-            if let Some(line) = said.lines().last().filter(|line| *line != shown) {
+            let output = bench.leader().output();
+            if let Some(line) = output.lines().last().filter(|line| *line != shown) {
                 eprintln!("{line}");
                 shown = line.to_owned();
             }

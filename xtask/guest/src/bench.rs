@@ -65,8 +65,8 @@ impl<'a> GuestBench<'a> {
     pub fn wait_for_results(&self, limit: Duration) -> Result<BenchResults, GuestError> {
         let ran = self.leader.wait(limit)?;
         let of_node = |(number, node): (usize, &Process)| {
-            let said = node.output();
-            said.lines().map(|line| format!("node{number}: {line}")).collect::<Vec<_>>()
+            let output = node.output();
+            output.lines().map(|line| format!("node{number}: {line}")).collect::<Vec<_>>()
         };
         let nodes = (1..).zip(&self.nodes).flat_map(of_node).collect::<Vec<_>>().join("\n");
         let first = self.lab.node(1);

@@ -45,12 +45,12 @@ pub enum GuestError {
         problem: &'static str,
     },
     /// A program of the host failed.
-    #[error("{what} failed: {said}")]
+    #[error("{what} failed: {output}")]
     Chore {
         /// Its task.
         what: String,
         /// Its exit status and the end of its output.
-        said: String,
+        output: String,
     },
     /// A file has unexpected contents.
     #[error("{}: {problem}", path.display())]
@@ -98,7 +98,7 @@ pub enum GuestError {
         problem: String,
     },
     /// A program in a guest did not end in time.
-    #[error("{command} on guest {node} is not done after {} s; it has said:\n{said}", limit.as_secs_f32())]
+    #[error("{command} on guest {node} is not done after {} s; it has said:\n{output}", limit.as_secs_f32())]
     Late {
         /// The guest's number, from 1.
         node: usize,
@@ -107,7 +107,7 @@ pub enum GuestError {
         /// The time limit.
         limit: Duration,
         /// Its output by then.
-        said: String,
+        output: String,
     },
 }
 
@@ -120,10 +120,10 @@ impl GuestError {
 
     /// Returns the error for a failed program, with the end of its output.
     pub(crate) fn chore(what: impl Into<String>, output: &Output) -> Self {
-        let said = [&output.stdout, &output.stderr]
+        let streams = [&output.stdout, &output.stderr]
             .map(|bytes| String::from_utf8_lossy(bytes).into_owned())
             .concat();
-        Self::Chore { what: what.into(), said: format!("{}\n{}", output.status, last_lines(&said, 12)) }
+        Self::Chore { what: what.into(), output: format!("{}\n{}", output.status, last_lines(&streams, 12)) }
     }
 }
 

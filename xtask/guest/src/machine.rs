@@ -171,11 +171,11 @@ impl GuestMachine {
     /// As [`GuestMachine::start_process`].
     pub(crate) fn send_frame(&self, process: u32, frame: &AgentFrame) -> Result<(), GuestError> {
         let mut line = locked(&self.shared.line);
-        let told = match line.as_mut() {
+        let written = match line.as_mut() {
             Some(stream) => frame::write(stream, process, frame),
             None => Err(io::ErrorKind::NotConnected.into()),
         };
-        if told.is_err() {
+        if written.is_err() {
             // Half a frame may have been sent, so the agent could not parse any later one.
             *line = None;
             drop(line);
@@ -296,12 +296,12 @@ fn listen(listener: &UnixListener, shared: &SharedMachine) {
             if state.phase == BootPhase::Booting {
                 state.phase = BootPhase::Up;
             }
-        } else if let Some(heard) = state.processes.get_mut(&number) {
+        } else if let Some(record) = state.processes.get_mut(&number) {
             match frame {
-                AgentFrame::Output(bytes) => heard.stdout.extend(bytes),
-                AgentFrame::Errors(bytes) => heard.stderr.extend(bytes),
-                AgentFrame::Ended(end) => heard.end = Some(Ok(end)),
-                AgentFrame::Refused(why) => heard.end = Some(Err(why)),
+                AgentFrame::Output(bytes) => record.stdout.extend(bytes),
+                AgentFrame::Errors(bytes) => record.stderr.extend(bytes),
+                AgentFrame::Ended(end) => record.end = Some(Ok(end)),
+                AgentFrame::Refused(why) => record.end = Some(Err(why)),
                 _ => {}
             }
         }

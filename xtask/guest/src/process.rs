@@ -63,13 +63,13 @@ impl Process {
     /// If it could not be started, does not end within `limit`, or the guest has ended.
     pub fn wait(&self, limit: Duration) -> Result<GuestOutput, GuestError> {
         let state = self.machine.wait(limit, |state| self.record(state).end.is_some());
-        let heard = self.record(&state);
-        match &heard.end {
+        let record = self.record(&state);
+        match &record.end {
             Some(Ok(end)) => Ok(GuestOutput {
                 code: end.code,
                 signal: end.signal,
-                stdout: heard.stdout.clone(),
-                stderr: heard.stderr.clone(),
+                stdout: record.stdout.clone(),
+                stderr: record.stderr.clone(),
             }),
             _ => Err(self.unfinished(&state, limit)),
         }
@@ -82,20 +82,21 @@ impl Process {
     /// # Errors
     /// When it ends without them, has not written them within `limit`, or the guest is gone.
     pub fn wait_for(&self, words: &str, limit: Duration) -> Result<(), GuestError> {
-        let has =
-            |heard: &ProcessRecord| [&heard.stdout, &heard.stderr].iter().any(|bytes| contains(bytes, words));
+        let has = |record: &ProcessRecord| {
+            [&record.stdout, &record.stderr].iter().any(|bytes| contains(bytes, words))
+        };
         let state = self.machine.wait(limit, |state| {
-            let heard = self.record(state);
-            has(heard) || heard.end.is_some()
+            let record = self.record(state);
+            has(record) || record.end.is_some()
         });
-        let heard = self.record(&state);
-        if has(heard) {
+        let record = self.record(&state);
+        if has(record) {
             return Ok(());
         }
-        match &heard.end {
+        match &record.end {
             Some(Ok(end)) => Err(self.refused(&format!(
                 "it ended with {end:?} without having said {words:?}: {}",
-                recorded_output(heard)
+                recorded_output(record)
             ))),
             _ => Err(self.unfinished(&state, limit)),
         }
@@ -147,15 +148,15 @@ impl Process {
     }
 
     fn unfinished(&self, state: &MachineState, limit: Duration) -> GuestError {
-        let heard = self.record(state);
-        match &heard.end {
+        let record = self.record(state);
+        match &record.end {
             Some(Err(why)) => self.refused(why),
             _ if state.is_gone() => self.machine.gone(state),
             _ => GuestError::Late {
                 node: self.machine.node,
                 command: self.command.clone(),
                 limit,
-                said: recorded_output(heard),
+                output: recorded_output(record),
             },
         }
     }
@@ -179,8 +180,8 @@ impl Drop for Process {
     }
 }
 
-fn recorded_output(heard: &ProcessRecord) -> String {
-    text(&heard.stdout, &heard.stderr)
+fn recorded_output(record: &ProcessRecord) -> String {
+    text(&record.stdout, &record.stderr)
 }
 
 fn text(stdout: &[u8], stderr: &[u8]) -> String {

@@ -128,7 +128,7 @@ mod tests {
     }
 
     #[test]
-    fn the_kernel_is_told_its_memory_files_lines_and_environment() {
+    fn the_kernel_is_given_its_memory_files_lines_and_environment() {
         let arguments = arguments(&parts(), 2600);
         for wanted in [
             "mem=300M",
@@ -170,9 +170,9 @@ mod tests {
             .stderr(OwnedFd::from(console_end))
             .spawn()
             .unwrap();
-        let mut said = String::new();
-        BufReader::new(console).read_line(&mut said).unwrap();
-        assert_eq!(said, "up\n");
+        let mut output = String::new();
+        BufReader::new(console).read_line(&mut output).unwrap();
+        assert_eq!(output, "up\n");
         kill(Pid::from_raw(guest.id().cast_signed()), Signal::SIGSTOP).unwrap();
         drop(guest.stdin.take());
         assert_eq!(guest.wait().unwrap().signal(), Some(Signal::SIGKILL as i32));

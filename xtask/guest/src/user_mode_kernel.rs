@@ -190,8 +190,8 @@ fn compile(mut command: Command, log: &Path) -> Result<(), GuestError> {
     let started = Instant::now();
     let mut shown = started;
     let mut files = 0;
-    let said = BufReader::new(child.stdout.take().expect("its output was asked for"));
-    for line in said.lines().map_while(Result::ok) {
+    let output = BufReader::new(child.stdout.take().expect("its output was asked for"));
+    for line in output.lines().map_while(Result::ok) {
         // "  CC      net/ipv4/tcp.o"
         let Some(path) = line.strip_prefix("  CC ") else { continue };
         files += 1;
@@ -211,7 +211,7 @@ fn compile(mut command: Command, log: &Path) -> Result<(), GuestError> {
     let errors = fs::read_to_string(log).unwrap_or_default();
     Err(GuestError::Chore {
         what: format!("building the User-Mode Linux kernel ({} has all of it)", log.display()),
-        said: format!("{status}\n{}", last_lines(&errors, 12)),
+        output: format!("{status}\n{}", last_lines(&errors, 12)),
     })
 }
 
@@ -282,7 +282,7 @@ mod tests {
     }
 
     #[test]
-    fn a_source_that_has_become_another_is_told() {
+    fn a_source_that_has_become_another_is_reported() {
         let folder = tempfile::tempdir().unwrap();
         let path = folder.path().join("a.c");
         fs::write(&path, "one\n").unwrap();

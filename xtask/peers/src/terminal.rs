@@ -43,9 +43,9 @@ pub fn answer(terminal: &mut PtySession, password: &str) {
 /// When it does not end, or a signal ends it.
 #[track_caller]
 pub fn end(terminal: &mut PtySession) -> (String, i32) {
-    let said = terminal.exp_eof().unwrap_or_else(|error| panic!("no end: {error}"));
+    let output = terminal.exp_eof().unwrap_or_else(|error| panic!("no end: {error}"));
     match terminal.process().wait() {
-        Ok(WaitStatus::Exited(_, code)) => (said, code),
-        other => panic!("{other:?} after {said}"),
+        Ok(WaitStatus::Exited(_, code)) => (output, code),
+        other => panic!("{other:?} after {output}"),
     }
 }

@@ -66,7 +66,7 @@ fn keeps_its_promises(kernel: Kernel) {
         ("capture", perftest_measures_and_the_capture_shows_roce),
         ("rdma_cm", rping_goes_by_the_connection_manager),
         ("loss", lost_frames_are_lost_and_counted),
-        ("cut", a_cut_cable_is_silent_until_it_is_mended),
+        ("cut", a_cut_cable_is_silent_until_it_is_reconnected),
         ("delay", a_delay_is_waited_for),
         ("freeze", a_frozen_guest_does_nothing_and_goes_on_after),
         ("kill", a_killed_guest_is_gone_and_can_be_booted_again),
@@ -206,7 +206,7 @@ fn lost_frames_are_lost_and_counted(lab: &Lab, _: &Path) {
     all_pings_are_answered(lab);
 }
 
-fn a_cut_cable_is_silent_until_it_is_mended(lab: &Lab, _: &Path) {
+fn a_cut_cable_is_silent_until_it_is_reconnected(lab: &Lab, _: &Path) {
     lab.switch().cut(2);
     assert_eq!(pings(lab, 3), 0);
     assert!(lab.switch().counts(2).cut > 0);
