@@ -30,6 +30,14 @@ impl de::Error for ReadError {
         let expected = if expected.starts_with("struct ") { "a table" } else { &expected };
         Self::custom(format_args!("invalid type: {found}, expected {expected}"))
     }
+
+    fn invalid_length(length: usize, expected: &dyn de::Expected) -> Self {
+        // serde also reads a struct from a list, and fails here if the list is too short.
+        if expected.to_string().starts_with("struct ") {
+            return Self::custom("invalid type: sequence, expected a table");
+        }
+        Self::custom(format_args!("invalid length {length}, expected {expected}"))
+    }
 }
 
 impl ReadError {
@@ -293,9 +301,11 @@ mod tests {
             let ours = read::<Sample>(&table).map_err(|error| (error.message, error.span));
             let theirs =
                 toml::from_str::<Sample>(&text).map_err(|error| (error.message().to_owned(), error.span()));
-            let theirs = theirs.map_err(|(message, span)| match message.strip_suffix("struct Sample") {
-                Some(start) => (format!("{start}a table"), span),
+            // Only the name of the struct is left out.
+            let theirs = theirs.map_err(|(message, span)| match message.split_once("struct Sample") {
                 None => (message, span),
+                Some((start, "")) => (format!("{start}a table"), span),
+                Some(_) => ("invalid type: sequence, expected a table".to_owned(), span),
             });
             // `Debug` shows the places, which `PartialEq` ignores.
             assert_eq!(format!("{ours:?}"), format!("{theirs:?}"), "{rest}");

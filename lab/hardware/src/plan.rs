@@ -198,7 +198,7 @@ impl TestPlan {
         let why = match ticket {
             None => "does not exist",
             Some(ticket) if ticket.digest != self.digest() => {
-                "was made for other options, or the lab's file, a device folder or the agent has changed"
+                "was made for other options, or the lab's file, a device folder, the agent or fencelab has changed"
             }
             Some(ticket) if (clock::now() - ticket.made).abs() > HOUR => "is older than an hour",
             Some(_) => return Ok(()),

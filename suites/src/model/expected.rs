@@ -54,7 +54,7 @@ struct ExpectedEntry {
 
 /// The fields of one `[[finding]]` table.
 #[derive(Clone, Debug, Deserialize)]
-#[serde(deny_unknown_fields)]
+#[serde(deny_unknown_fields, expecting = "a table")]
 struct FindingPattern {
     agent: String,
     device: String,
