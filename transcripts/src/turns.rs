@@ -34,17 +34,17 @@ const TURN_BYTES_MAX: usize = 1 << 21;
 ///
 /// ```
 /// use std::time::Duration;
-/// use fencelab_transcript::turns::Turns;
-/// use fencelab_transcript::{Event, Side, redact::Redactor};
+/// use fencelab_transcript::turns::TurnBuilder;
+/// use fencelab_transcript::{Side, TranscriptEvent, redact::Redactor};
 ///
 /// let at = Duration::from_millis;
-/// let mut turns = Turns::new(1, Redactor::default());
-/// assert_eq!(turns.say(at(1), Side::Device, b"Pass"), []);
-/// assert_eq!(turns.say(at(2), Side::Device, b"word: "), []);
-/// let asked = turns.say(at(3), Side::Agent, b"geheim\r\n");
-/// assert_eq!(asked, [Event::say_text(at(1), 1, Side::Device, "Password: ")]);
-/// let typed = turns.say(at(4), Side::Device, b"\r\n> ");
-/// assert_eq!(typed, [Event::say_text(at(3), 1, Side::Agent, "********\r\n")]);
+/// let mut turns = TurnBuilder::new(1, Redactor::default());
+/// assert_eq!(turns.push(at(1), Side::Device, b"Pass"), []);
+/// assert_eq!(turns.push(at(2), Side::Device, b"word: "), []);
+/// let asked = turns.push(at(3), Side::Agent, b"geheim\r\n");
+/// assert_eq!(asked, [TranscriptEvent::say_text(at(1), 1, Side::Device, "Password: ")]);
+/// let typed = turns.push(at(4), Side::Device, b"\r\n> ");
+/// assert_eq!(typed, [TranscriptEvent::say_text(at(3), 1, Side::Agent, "********\r\n")]);
 /// ```
 #[derive(Debug)]
 pub struct TurnBuilder {

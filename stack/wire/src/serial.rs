@@ -6,9 +6,9 @@ use std::{fmt, str::FromStr, time::Duration};
 /// in [`default`](Self::default).
 ///
 /// ```
-/// use fencelab_wire::serial::{Flow, Line};
+/// use fencelab_wire::serial::{FlowControl, Line};
 /// let line: Line = "115200,8N1,rtscts".parse()?;
-/// assert_eq!((line.speed, line.flow), (115_200, Flow::RtsCts));
+/// assert_eq!((line.speed, line.flow), (115_200, FlowControl::RtsCts));
 /// assert_eq!("19200".parse::<Line>()?.to_string(), "19200,8N1");
 /// # Ok::<(), fencelab_wire::serial::LineError>(())
 /// ```

@@ -17,15 +17,17 @@
 //! | [`describe`] | a stream cut into pieces, each a line for a person, without the loss of a byte |
 //!
 //! ```
-//! use fencelab_wire::telnet::{Config, Opt, Side, Telnet};
+//! use fencelab_wire::telnet::{Config, OptionSide, Telnet, TelnetOption};
 //!
-//! let (mut device, mut client) = (Telnet::new(Config::device()), Telnet::new(Config::client()));
+//! let mut device = Telnet::new(Config::device());
+//! let mut client = Telnet::new(Config::client());
 //! let mut to_client = device.open();
 //! while !to_client.is_empty() {
 //!     let to_device = client.receive(&to_client).reply;
 //!     to_client = device.receive(&to_device).reply;
 //! }
-//! assert!(client.is_on(Opt::ECHO, Side::Theirs) && device.is_on(Opt::ECHO, Side::Ours));
+//! assert!(client.is_on(TelnetOption::ECHO, OptionSide::Theirs));
+//! assert!(device.is_on(TelnetOption::ECHO, OptionSide::Ours));
 //! assert_eq!(device.window(), Some((80, 24)));
 //! assert_eq!(device.receive(&client.send(b"status\r")).data, b"status\r");
 //! ```
