@@ -180,7 +180,7 @@ fn session(
     for (time, side, piece) in tcp::merge_directions(&ends) {
         last = since(time);
         match piece {
-            StreamPiece::Said(_, bytes) => session.push_bytes(last, side, &bytes),
+            StreamPiece::Data(_, bytes) => session.push_bytes(last, side, &bytes),
             StreamPiece::Missing(_, bytes) => {
                 warnings.push(format!("{bytes} bytes from the {side} between {names} were not captured"));
                 let words = format!("{bytes} bytes that the {side} said here were not captured");

@@ -34,7 +34,7 @@ enum XPathValue {
     Nodes(BTreeSet<XPathNode>),
     Text(String),
     Number(usize),
-    Truth(bool),
+    Boolean(bool),
 }
 
 impl XPathValue {
@@ -47,7 +47,7 @@ impl XPathValue {
             Self::Nodes(nodes) => !nodes.is_empty(),
             Self::Text(text) => !text.is_empty(),
             Self::Number(number) => *number > 0,
-            Self::Truth(boolean) => *boolean,
+            Self::Boolean(boolean) => *boolean,
         }
     }
 }
@@ -68,7 +68,7 @@ impl XPathEvaluator<'_> {
             }
             XPathValue::Text(text) => vec![text.clone()],
             XPathValue::Number(number) => vec![number.to_string()],
-            XPathValue::Truth(boolean) => vec![boolean.to_string()],
+            XPathValue::Boolean(boolean) => vec![boolean.to_string()],
         }
     }
 
@@ -159,11 +159,11 @@ impl XPathEvaluator<'_> {
             "position" => XPathValue::Number(position_and_size[0]),
             "last" => XPathValue::Number(position_and_size[1]),
             "name" | "local-name" => XPathValue::Text(self.name_and_value(node).0.to_owned()),
-            "or" => XPathValue::Truth(arguments.iter().any(XPathValue::is_true)),
-            "and" => XPathValue::Truth(arguments.iter().all(XPathValue::is_true)),
-            "not" => XPathValue::Truth(!arguments[0].is_true()),
-            "contains" => XPathValue::Truth(text(0).contains(&text(1))),
-            "starts-with" => XPathValue::Truth(text(0).starts_with(&text(1))),
+            "or" => XPathValue::Boolean(arguments.iter().any(XPathValue::is_true)),
+            "and" => XPathValue::Boolean(arguments.iter().all(XPathValue::is_true)),
+            "not" => XPathValue::Boolean(!arguments[0].is_true()),
+            "contains" => XPathValue::Boolean(text(0).contains(&text(1))),
+            "starts-with" => XPathValue::Boolean(text(0).starts_with(&text(1))),
             comparison => {
                 let is_numeric = comparison.contains(['<', '>'])
                     || arguments.iter().any(|value| matches!(value, XPathValue::Number(_)));
@@ -180,7 +180,9 @@ impl XPathEvaluator<'_> {
                     _ => comparison == "!=",
                 };
                 let right = self.texts(&arguments[1]);
-                XPathValue::Truth(self.texts(&arguments[0]).iter().any(|a| right.iter().any(|b| holds(a, b))))
+                XPathValue::Boolean(
+                    self.texts(&arguments[0]).iter().any(|a| right.iter().any(|b| holds(a, b))),
+                )
             }
         }
     }

@@ -45,7 +45,7 @@ pub(super) fn is_agent_log(bytes: &[u8]) -> bool {
 /// Extracts an agent's log from terminal output, whose lines end in CR LF.
 pub(super) fn extract_from_terminal(session: &ImportedSession) -> Option<Vec<u8>> {
     let chunks = session.events.iter().filter_map(|event| match &event.what {
-        SessionEventKind::Said(Side::Device, bytes) => Some(bytes.as_slice()),
+        SessionEventKind::Data(Side::Device, bytes) => Some(bytes.as_slice()),
         _ => None,
     });
     let shown: Vec<u8> = chunks.flatten().copied().collect();

@@ -59,7 +59,7 @@ fn remove_greetings(session: &mut ImportedSession) -> bool {
 /// Removes the lines that a client prints when the session ends.
 fn remove_farewells(session: &mut ImportedSession) -> bool {
     let last = session.events.iter_mut().rev().find_map(|event| match &mut event.what {
-        SessionEventKind::Said(Side::Device, bytes) => Some((event.at, bytes)),
+        SessionEventKind::Data(Side::Device, bytes) => Some((event.at, bytes)),
         _ => None,
     });
     let Some((at, bytes)) = last else { return false };
@@ -78,7 +78,7 @@ fn remove_farewells(session: &mut ImportedSession) -> bool {
     }
     session
         .events
-        .retain(|event| !matches!(&event.what, SessionEventKind::Said(_, bytes) if bytes.is_empty()));
+        .retain(|event| !matches!(&event.what, SessionEventKind::Data(_, bytes) if bytes.is_empty()));
     by.map(|by| session.push(at, SessionEventKind::Closed(by))).is_some()
 }
 
@@ -86,7 +86,7 @@ fn remove_farewells(session: &mut ImportedSession) -> bool {
 fn first_output(session: &ImportedSession) -> Vec<u8> {
     let mut first = Vec::new();
     for event in &session.events {
-        if let SessionEventKind::Said(Side::Device, bytes) = &event.what {
+        if let SessionEventKind::Data(Side::Device, bytes) = &event.what {
             first.extend_from_slice(bytes);
         }
         if first.len() > FIRST_BYTES {
@@ -136,7 +136,7 @@ fn remove_telnet_banner(session: &mut ImportedSession, is_telnet: bool) -> bool 
             let why = words.lines().find_map(|line| line.trim().strip_prefix("telnet: "));
             let why = why.unwrap_or("the telnet client did not connect");
             session.error.get_or_insert_with(|| why.to_owned());
-            session.events.retain(|event| !matches!(event.what, SessionEventKind::Said(..)));
+            session.events.retain(|event| !matches!(event.what, SessionEventKind::Data(..)));
         }
         None => return false,
     }
@@ -148,13 +148,13 @@ fn drop_device(session: &mut ImportedSession, count: usize) {
     let mut left = count;
     session.events.retain_mut(|event| match &mut event.what {
         _ if left == 0 => true,
-        SessionEventKind::Said(Side::Device, bytes) => {
+        SessionEventKind::Data(Side::Device, bytes) => {
             let gone = left.min(bytes.len());
             bytes.drain(..gone);
             left -= gone;
             !bytes.is_empty()
         }
-        SessionEventKind::Said(Side::Agent, _) => false,
+        SessionEventKind::Data(Side::Agent, _) => false,
         _ => true,
     });
 }
@@ -170,13 +170,13 @@ fn remove_ssh_login(session: &mut ImportedSession, prompts: &Prompts) -> bool {
     let mut secrets = Vec::new();
     for (index, event) in session.events.iter().enumerate() {
         match &event.what {
-            SessionEventKind::Said(Side::Device, bytes) => {
+            SessionEventKind::Data(Side::Device, bytes) => {
                 line.extend_from_slice(bytes);
                 if let Some(end) = line.iter().rposition(|byte| matches!(byte, b'\r' | b'\n')) {
                     line.drain(..=end);
                 }
             }
-            SessionEventKind::Said(Side::Agent, bytes) => {
+            SessionEventKind::Data(Side::Agent, bytes) => {
                 let is_key = find(&line, UNKNOWN_KEY).is_some();
                 // Input that answers no question of ssh is meant for the device, so the login is over.
                 if !answering && !is_key && !prompts.asks_for_secret(&line) {
@@ -201,16 +201,16 @@ fn remove_ssh_login(session: &mut ImportedSession, prompts: &Prompts) -> bool {
     }
     let Some((index, count)) = over else { return false };
     let mut rest = session.events.split_off(index);
-    if let Some(SessionEventKind::Said(_, bytes)) = rest.first_mut().map(|event| &mut event.what) {
+    if let Some(SessionEventKind::Data(_, bytes)) = rest.first_mut().map(|event| &mut event.what) {
         bytes.drain(..count.min(bytes.len()));
     }
-    rest.retain(|event| !matches!(&event.what, SessionEventKind::Said(_, bytes) if bytes.is_empty()));
+    rest.retain(|event| !matches!(&event.what, SessionEventKind::Data(_, bytes) if bytes.is_empty()));
     session.events = rest;
     // The passwords leave the session, but must still be masked if the device shows them later.
     session.secrets.extend(secrets.into_iter().filter(|secret| !secret.is_empty()));
     // ssh ends the line of its prompt.
     let next = session.events.iter_mut().find_map(|event| match &mut event.what {
-        SessionEventKind::Said(Side::Device, bytes) => Some(bytes),
+        SessionEventKind::Data(Side::Device, bytes) => Some(bytes),
         _ => None,
     });
     if let Some(bytes) = next {
@@ -221,7 +221,7 @@ fn remove_ssh_login(session: &mut ImportedSession, prompts: &Prompts) -> bool {
     }
     session
         .events
-        .retain(|event| !matches!(&event.what, SessionEventKind::Said(_, bytes) if bytes.is_empty()));
+        .retain(|event| !matches!(&event.what, SessionEventKind::Data(_, bytes) if bytes.is_empty()));
     true
 }
 

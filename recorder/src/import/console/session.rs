@@ -39,7 +39,7 @@ pub(in super::super) struct SessionEvent {
 #[derive(Clone, Debug, PartialEq)]
 pub(in super::super) enum SessionEventKind {
     /// A side sent these bytes.
-    Said(Side, Vec<u8>),
+    Data(Side, Vec<u8>),
     /// The agent's next input is a secret, up to the end of its line.
     SecretDue,
     /// A side sent bytes that the file lacks, with an optional note about them.
@@ -58,13 +58,13 @@ impl ImportedSession {
     /// Adds bytes of one side, unless they are empty.
     pub(in super::super) fn push_bytes(&mut self, at: Duration, from: Side, bytes: &[u8]) {
         if !bytes.is_empty() {
-            self.push(at, SessionEventKind::Said(from, bytes.to_vec()));
+            self.push(at, SessionEventKind::Data(from, bytes.to_vec()));
         }
     }
 
     /// Returns whether neither side sent anything.
     pub(in super::super) fn is_silent(&self) -> bool {
-        !self.events.iter().any(|event| matches!(event.what, SessionEventKind::Said(..)))
+        !self.events.iter().any(|event| matches!(event.what, SessionEventKind::Data(..)))
     }
 }
 
@@ -75,7 +75,7 @@ pub(super) mod tests {
     /// Returns everything that one side sent.
     pub(in super::super) fn text_sent_by(session: &ImportedSession, side: Side) -> String {
         let bytes = |event: &SessionEvent| match &event.what {
-            SessionEventKind::Said(from, bytes) if *from == side => bytes.clone(),
+            SessionEventKind::Data(from, bytes) if *from == side => bytes.clone(),
             _ => Vec::new(),
         };
         String::from_utf8(session.events.iter().flat_map(bytes).collect()).unwrap()
@@ -85,7 +85,7 @@ pub(super) mod tests {
     /// something was lost, `n` a note, `c` a close.
     pub(in super::super) fn describe_events(session: &ImportedSession) -> Vec<(u64, String)> {
         let words = |event: &SessionEvent| match &event.what {
-            SessionEventKind::Said(side, bytes) => format!("{}:{}", &side.name()[..1], bytes.escape_ascii()),
+            SessionEventKind::Data(side, bytes) => format!("{}:{}", &side.name()[..1], bytes.escape_ascii()),
             SessionEventKind::SecretDue => "s".into(),
             SessionEventKind::Lost(side, words) => {
                 format!("l:{side}:{}", words.as_deref().unwrap_or_default())

@@ -30,7 +30,7 @@ pub(super) fn sessions(session: &ImportedSession) -> Option<Vec<ImportedSession>
     }
     let mut shown = Vec::new();
     for event in &session.events {
-        if let SessionEventKind::Said(Side::Device, bytes) = &event.what {
+        if let SessionEventKind::Data(Side::Device, bytes) = &event.what {
             shown.extend_from_slice(bytes);
         }
     }
@@ -113,7 +113,7 @@ fn extract_session(session: &ImportedSession, found: SessionSpan) -> ImportedSes
     for SessionEvent { at: time, what } in &session.events {
         let is_within = at >= begin && at < end;
         match what {
-            SessionEventKind::Said(Side::Device, bytes) => {
+            SessionEventKind::Data(Side::Device, bytes) => {
                 let cut = |offset: usize| offset.saturating_sub(at).min(bytes.len());
                 part.push_bytes(*time, Side::Device, bytes.get(cut(begin)..cut(end)).unwrap_or_default());
                 at += bytes.len();

@@ -84,7 +84,7 @@ fn stream_events(
     let secrets = session.secrets.into_iter();
     timeline.extend(secrets.map(|secret| (session.opened, StreamEvent::Secret(Secret::new(secret)))));
     let words = session.events.iter().filter_map(|event| match &event.what {
-        SessionEventKind::Said(side, bytes) => Some((*side, bytes.as_slice())),
+        SessionEventKind::Data(side, bytes) => Some((*side, bytes.as_slice())),
         _ => None,
     });
     if device_echoes(words) {
@@ -96,14 +96,14 @@ fn stream_events(
         let at = happened.at;
         let mut push_event = |one| timeline.push((at, one));
         match (happened.what, &mut hidden) {
-            (SessionEventKind::Said(Side::Device, bytes), Some(hidden)) => {
+            (SessionEventKind::Data(Side::Device, bytes), Some(hidden)) => {
                 if at.saturating_sub(last) >= WAIT {
                     hidden.handle_pause();
                     push_event(StreamEvent::Waits);
                 }
                 push_event(StreamEvent::Bytes(Side::Device, hidden.filter(&bytes)));
             }
-            (SessionEventKind::Said(side, bytes), _) => push_event(StreamEvent::Bytes(side, bytes)),
+            (SessionEventKind::Data(side, bytes), _) => push_event(StreamEvent::Bytes(side, bytes)),
             (SessionEventKind::SecretDue, _) => push_event(StreamEvent::SecretDue),
             (SessionEventKind::Lost(side, words), _) => push_event(StreamEvent::Lost(side, words)),
             (SessionEventKind::Note(words), _) => push_event(StreamEvent::Note(words)),

@@ -177,7 +177,7 @@ mod tests {
 
     fn text(half: &HalfConnection) -> String {
         let piece = |placed: PlacedPiece| match placed.piece {
-            StreamPiece::Said(_, bytes) => String::from_utf8(bytes).unwrap(),
+            StreamPiece::Data(_, bytes) => String::from_utf8(bytes).unwrap(),
             StreamPiece::Missing(_, bytes) => format!("<{bytes}>"),
         };
         half.placed_pieces().into_iter().map(piece).collect()

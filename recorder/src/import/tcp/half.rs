@@ -52,7 +52,7 @@ impl CapturedPart {
 #[derive(Clone, Debug, Eq, PartialEq)]
 pub(in super::super) enum StreamPiece {
     /// Bytes, with the time at which the receiver had them.
-    Said(PacketTime, Vec<u8>),
+    Data(PacketTime, Vec<u8>),
     /// A gap of this number of bytes, which were not captured.
     Missing(PacketTime, u64),
 }
@@ -71,7 +71,7 @@ pub(super) struct PlacedPiece {
 
 impl StreamPiece {
     pub(super) fn at(&self) -> PacketTime {
-        let (Self::Said(at, _) | Self::Missing(at, _)) = self;
+        let (Self::Data(at, _) | Self::Missing(at, _)) = self;
         *at
     }
 
@@ -154,7 +154,7 @@ impl HalfConnection {
             if let Some((next, gap)) = next.and_then(|next| Some((next, gap(next, offset)?))) {
                 pieces.push(missing(now, next, gap));
             }
-            let piece = StreamPiece::Said(now, part.bytes.clone());
+            let piece = StreamPiece::Data(now, part.bytes.clone());
             pieces.push(piece.with_position(offset, part.ack));
             next = Some(part.end(offset));
         }
@@ -256,7 +256,7 @@ mod tests {
     }
 
     fn data_piece(time: u64, text: &str) -> StreamPiece {
-        StreamPiece::Said((seconds(time), time + 1), text.as_bytes().to_vec())
+        StreamPiece::Data((seconds(time), time + 1), text.as_bytes().to_vec())
     }
 
     /// Returns a stream of these segments (sequence number, text), one per second.
@@ -351,7 +351,7 @@ mod tests {
             let mut last = PacketTime::default();
             let mut all = Vec::new();
             for piece in half.pieces() {
-                let StreamPiece::Said(at, bytes) = piece else { panic!("a gap") };
+                let StreamPiece::Data(at, bytes) = piece else { panic!("a gap") };
                 prop_assert!(at >= last);
                 last = at;
                 all.extend(bytes);

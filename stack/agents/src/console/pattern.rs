@@ -63,7 +63,7 @@ pub(crate) struct OutputEnding {
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 pub(crate) enum EndingProof {
     /// The pattern is so distinctive that it needs no further evidence.
-    Telling,
+    Distinctive,
     /// It is a prompt, which the device repeats after an empty line.
     Repetition,
     /// No more output follows.
@@ -104,7 +104,7 @@ impl OutputEnding {
 
     /// Returns a distinctive ending, which needs no further evidence.
     pub(crate) fn distinctive(pattern: &str) -> Self {
-        Self { proof: EndingProof::Telling, ..Self::prompt(pattern) }
+        Self { proof: EndingProof::Distinctive, ..Self::prompt(pattern) }
     }
 
     /// Returns an ending that is not a prompt, and counts only if silence follows it.

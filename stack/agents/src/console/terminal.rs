@@ -292,7 +292,7 @@ impl Terminal {
         let known = self.prompt.as_deref().is_some_and(|prompt| prompt == last.trim());
         // A prompt may follow the answer on the same line, unless the whole line is the known prompt.
         let end = if known { last } else { tail.get(start.max(line)..).unwrap_or_default() };
-        let is_distinctive = ending.proof == EndingProof::Telling;
+        let is_distinctive = ending.proof == EndingProof::Distinctive;
         let settling = if echo.is_awaited() {
             if is_distinctive && self.echoes == Some(false) { SHORT_SETTLING } else { LONG_SETTLING }
         } else if is_distinctive || (known && last.trim().chars().count() >= DISTINCTIVE_LENGTH) {
