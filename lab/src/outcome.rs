@@ -1,5 +1,6 @@
 //! The result of a run of `test` or `hunt`, and the ways to order, group and merge its findings. `compare` and `report` work on it.
 
+mod completeness;
 pub(crate) mod groups;
 pub(crate) mod merge;
 pub(crate) mod order;
@@ -7,11 +8,10 @@ pub(crate) mod order;
 pub(crate) mod sample;
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::time::Duration;
 
-use fencelab_suites::{BreachClass, CaseCoverage, Finding, FindingCause, Property, Report};
+use fencelab_suites::{BreachClass, Finding, FindingCause, Property, Report};
 
-use crate::wording::{counted, format_duration};
+use crate::wording::counted;
 
 /// The report of a run of the suites, with the facts about the run that only the program knows.
 pub(crate) struct RunOutcome {
@@ -126,30 +126,11 @@ impl RunOutcome {
         }
     }
 
-    /// Returns a sentence on how much of the planned search was played, or `None` without a search.
+    /// Returns sentences on whether the complete set was played and on which clock, or `None` if there is nothing to say.
     pub(crate) fn coverage(&self) -> Option<String> {
-        let all = &self.report.coverage;
-        let sum = |of: fn(&CaseCoverage) -> u64| all.iter().map(of).fold(0, u64::saturating_add);
-        let played = sum(|it| it.played);
-        let planned = sum(|it| it.planned);
-        if planned == 0 {
-            return None;
-        }
-        if played >= planned {
-            return Some(format!("The search played all {planned} planned cases."));
-        }
-        let mut text = format!("The search played {played} of {planned} planned cases");
-        if played > 0 && !self.report.is_interrupted() {
-            let time = all.iter().map(|it| it.time_left).fold(self.report.took, Duration::saturating_add);
-            text += &format!(
-                "; a complete run takes about {}",
-                format_duration(time.max(Duration::from_secs(1)))
-            );
-        }
-        Some(match sum(|it| it.basics_left) {
-            0 => text + ".",
-            left => format!("{text}. It left out {left} of the healthy runs and plainest faults."),
-        })
+        let sentences =
+            [completeness::describe_set(&self.report), completeness::describe_clock(&self.report)];
+        Some(sentences.into_iter().flatten().collect::<Vec<_>>().join(" ")).filter(|text| !text.is_empty())
     }
 
     /// Returns the files of the libraries that the agents loaded, with one text for each folder.

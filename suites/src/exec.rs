@@ -4,7 +4,7 @@
 //!
 //! - `memory` runs a built-in agent in this process, in virtual time.
 //! - `loopback` runs an external agent against real sockets, as a new [`process`] or from a [`warm`] interpreter, and
-//!   in a [`sandbox`] if the agent or the device needs one.
+//!   in a [`sandbox`] if the agent or the device needs one. Its clock is virtual, too, unless a program prevents that.
 //! - `hardware` runs an agent against a real device.
 
 pub(crate) mod agent_runner;
@@ -16,6 +16,7 @@ pub(crate) mod emulation;
 pub(crate) mod executor;
 pub(crate) mod hardware;
 mod input_lines;
+mod known_runs;
 pub(crate) mod library;
 pub(crate) mod local_address;
 pub(crate) mod loopback;
@@ -23,10 +24,10 @@ pub(crate) mod memory;
 mod pacemaker;
 pub(crate) mod parallel;
 pub mod process;
+mod rack;
 pub mod sandbox;
 mod stand_ins;
 pub(crate) mod stop;
 pub(crate) mod substitutes;
 pub mod testability;
-pub(crate) mod throttle;
 pub mod warm;

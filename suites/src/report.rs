@@ -39,6 +39,9 @@ pub struct Report {
     pub case_limit: Option<u64>,
     /// What ended the search; `None` if there was none.
     pub ended_by: Option<SearchEnd>,
+    /// Whether the search began with the complete set, as it does since format 1.7.
+    #[serde(default)]
+    pub fixed_set: bool,
     /// How long the whole run took.
     #[serde(default, rename = "seconds", with = "seconds")]
     pub took: Duration,
@@ -116,7 +119,7 @@ impl Report {
         is_whole && !self.has_failed() && is_observed
     }
 
-    /// Returns whether the run passes, has no expected findings, observed every check that applies, and played all basic cases.
+    /// Returns whether the run passes, has no expected findings, observed every check that applies, and played the complete set.
     pub fn holds_in_full(&self) -> bool {
         self.holds()
             && self.cells.iter().all(|cell| cell.verdict == Verdict::Pass || cell.skipped)

@@ -1,6 +1,7 @@
 //! The top of the crate, above all layers: loads the agents of a plan, plays its suites one after another,
 //! and builds the report.
 
+mod confirmation;
 mod conformance;
 mod forecast;
 pub mod hardware;
@@ -124,15 +125,12 @@ fn play_part(work: &mut ReportBuilder<'_>, plan: &Plan, is_all: bool, watcher: &
         AgentRunner::new(false).is_ok_and(|caller| run(caller).is_ok())
     };
     let pairs = load_pairs(plan, &works, &mut work.troubles, &mut work.omitted);
-    let budget = plan.budget.or_else(|| plan.cases.is_none().then(|| shares::default_budget(plan, &pairs)));
-    let plan = &Plan { budget, ..plan.clone() };
-    work.budget += budget.unwrap_or_default();
     // A run under one named fault takes seconds, and needs no forecast.
     if is_all && plan.faults.is_none() {
         watcher.on_start(&RunForecast::from_pairs(plan, &pairs));
     }
     let processes = if pairs.iter().any(|pair| !pair.subject.agent.is_builtin()) {
-        ProcessEnvironment::new(plan.warm)
+        ProcessEnvironment::new(plan.warm, plan.real_time)
             .map_err(|error| work.troubles.push(format!("external agents were not tried: {error}")))
             .ok()
     } else {
@@ -161,6 +159,7 @@ fn play_part(work: &mut ReportBuilder<'_>, plan: &Plan, is_all: bool, watcher: &
                     done,
                 );
                 work.troubles.extend(search.troubles);
+                work.budget += search.budget;
                 work.trials.extend(search.trials);
                 work.case_limit = search.case_limit.map(|limit| limit + work.case_limit.unwrap_or(0));
                 work.ended_by = work.ended_by.max(search.ended_by);
@@ -170,5 +169,8 @@ fn play_part(work: &mut ReportBuilder<'_>, plan: &Plan, is_all: bool, watcher: &
         work.cells.extend(cells);
         work.coverage.extend(coverage);
     }
-    work.pairs.extend(pairs);
+    work.pairs.extend(pairs.iter().cloned());
+    if let Some(processes) = &processes {
+        confirmation::run(work, plan, &pairs, processes, &mut |progress| watcher.on_progress(progress));
+    }
 }

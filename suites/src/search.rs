@@ -1,10 +1,11 @@
 //! The fourth layer: chooses cases, has them played and judged, and reduces each failure to a finding.
 //!
 //! `plan` says what to test, and `hunt` is the main loop. For each `target`, which is one agent on one device, `space` lists what a
-//! case can vary and `sequence` orders the cases. `shrink` reduces a case that fails, `evidence` turns it into a finding, and `journal`
+//! case can vary. `case_set` has the cases that every run plays, and `sequence` those of a longer search. `shrink` reduces a case that fails, `evidence` turns it into a finding, and `journal`
 //! lets an interrupted hunt continue.
 
 mod baseline;
+mod case_set;
 mod change;
 pub(crate) mod defaults;
 mod directed;

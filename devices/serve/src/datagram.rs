@@ -14,6 +14,7 @@ use tokio::io::unix::AsyncFd;
 
 use crate::network::Network;
 use crate::router::DatagramRouter;
+use crate::tape::ClientAction;
 use fencelab_devices::DeviceOutput;
 
 /// The longest datagram that is read: RMCP+ needs less than a kilobyte, a Set of SNMP with a hundred objects a few.
@@ -63,8 +64,9 @@ impl UdpEndpoint {
 
     pub(super) async fn run(self: Arc<Self>) {
         let number = NEXT_FACE.fetch_add(1, Ordering::Relaxed);
-        let look = poll_time();
         let first = self.router.first();
+        // In virtual time, other cases have a use for the processor.
+        let look = if first.clock.is_virtual() { Duration::ZERO } else { poll_time() };
         loop {
             // Register for changes before reading the wake-up time, so that no change in between is missed.
             let changed = first.changed.notified();
@@ -74,12 +76,10 @@ impl UdpEndpoint {
                     () = changed => None,
                 },
                 Some(at) => {
-                    let until =
-                        tokio::time::Instant::from_std(first.start + at.min(fencelab_devices::duration::MAX));
                     tokio::select! {
                         readable = self.socket.readable() => readable.ok(),
                         () = changed => None,
-                        () = tokio::time::sleep_until(until) => None,
+                        () = first.clock.sleep_until(at) => None,
                     }
                 }
             };
@@ -134,13 +134,8 @@ impl UdpEndpoint {
             };
             left -= 1;
             let datagram = buffer.get(..length).unwrap_or_default();
-            let shared = self.router.device(face, datagram);
-            let now = shared.now();
-            let mut device = shared.lock();
-            device.handle(now, face, peer, datagram);
-            let due = device.take_output_for(now, face);
-            drop(device);
-            send(socket, due);
+            let device = self.router.device(face, datagram);
+            send(socket, device.react(face, peer, ClientAction::Send(datagram.into())).due);
             last = Instant::now();
         }
         false

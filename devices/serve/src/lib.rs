@@ -17,6 +17,7 @@ mod security;
 mod ssh;
 pub mod stand_in;
 mod stream;
+mod tape;
 mod tls;
 
 pub use endpoint::BoundEndpoint;
@@ -29,3 +30,4 @@ pub use pty::PtyEndpoint;
 pub use rack::SharedSocket;
 pub use router::RoutingKey;
 pub use security::{EndpointSecurity, HandshakeLog, KeyLogin};
+pub use tape::{DeviceTape, StepDigest};

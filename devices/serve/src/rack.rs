@@ -5,8 +5,8 @@ use std::collections::HashMap;
 use std::io;
 use std::net::SocketAddr;
 use std::sync::Arc;
-use std::time::Instant;
 
+use fencelab_clock::Clock;
 use fencelab_devices::{Device, SharedAddress};
 use tokio::sync::Notify;
 use tokio::task::JoinHandle;
@@ -41,7 +41,7 @@ impl SharedSocket {
         bind: SocketAddr,
     ) -> io::Result<Self> {
         let engine_id = devices.first().and_then(|(_, device)| device.engine_id(face)).unwrap_or_default();
-        let start = Instant::now();
+        let clock = Clock::real();
         let changed = Arc::new(Notify::new());
         let mut all = Vec::new();
         let mut names = HashMap::new();
@@ -56,8 +56,7 @@ impl SharedSocket {
                 let what = format!("two devices have the name `{name}`; give each its own name");
                 return Err(io::Error::new(io::ErrorKind::InvalidInput, what));
             }
-            let changed = Arc::clone(&changed);
-            all.push(DeviceHandle { device: Arc::new(std::sync::Mutex::new(device)), start, changed });
+            all.push(DeviceHandle::sibling(&clock, &changed, device));
         }
         if all.is_empty() {
             return Err(io::Error::new(io::ErrorKind::InvalidInput, "a rack needs a device"));

@@ -21,7 +21,6 @@ use tokio::io::{DuplexStream, copy, duplex, split};
 use tokio::net::TcpStream;
 use tokio::sync::watch;
 use tokio::task::{AbortHandle, JoinHandle, JoinSet};
-use tokio::time::timeout;
 
 use crate::handle::DeviceHandle;
 use crate::network::Network;
@@ -35,8 +34,6 @@ use fencelab_devices::spec::FaceSpec;
 
 /// The size of the buffer between the socket and the session, in each direction.
 const BUFFER_SIZE: usize = 65_536;
-/// The time that every refusal takes, so that timing does not reveal whether a user exists.
-const REFUSAL: Duration = Duration::from_millis(20);
 
 /// The number of password attempts that an SSH endpoint allows, and their delay.
 #[derive(Clone, Copy, Debug)]
@@ -62,8 +59,8 @@ impl LoginPolicy {
         Config {
             server_id: SshId::Standard(Cow::Borrowed("SSH-2.0-fencelab")),
             methods: client::methods(key_login),
-            auth_rejection_time: self.delay + REFUSAL,
-            auth_rejection_time_initial: Some(Duration::ZERO),
+            // The library would wait in real time. A password takes its delay on the device's clock.
+            auth_rejection_time: Duration::ZERO,
             // A client first asks for the available methods, which counts as a wrong password.
             max_auth_attempts: usize::try_from(self.tries).unwrap_or(usize::MAX).saturating_add(1),
             keys: ssh::keys(),
@@ -99,7 +96,8 @@ pub(super) fn listen(
             let presence = watch::Sender::new(false);
             let arrived = presence.subscribe();
             let client = SshClient::new(Arc::clone(&pump), peer, manners, key_login, presence.clone());
-            let task = connections.spawn(serve_connection(stream, config, client, presence));
+            let task =
+                connections.spawn(serve_connection(stream, config, client, Arc::clone(&pump), presence));
             strangers.add(task, arrived);
             while connections.try_join_next().is_some() {}
         };
@@ -130,6 +128,7 @@ async fn serve_connection(
     stream: TcpStream,
     config: Arc<Config>,
     client: SshClient,
+    pump: Arc<StreamPump>,
     presence: watch::Sender<bool>,
 ) {
     // Send each keystroke at once.
@@ -146,7 +145,7 @@ async fn serve_connection(
     };
     tokio::select! {
         _ = async { tokio::join!(session, relay(stream, outside)) } => {}
-        () = away_too_long(presence.subscribe()) => {}
+        () = away_too_long(&pump, presence.subscribe()) => {}
     }
 }
 
@@ -162,10 +161,10 @@ async fn relay(mut stream: TcpStream, outside: DuplexStream) {
 }
 
 /// Returns when the client has not been at the console for too long.
-async fn away_too_long(mut presence: watch::Receiver<bool>) {
+async fn away_too_long(pump: &StreamPump, mut presence: watch::Receiver<bool>) {
     let comes = async |presence: &mut watch::Receiver<bool>| {
-        let came = timeout(HALF_OPEN_TIME, presence.wait_for(|is_there| *is_there)).await;
-        matches!(came, Ok(Ok(_)))
+        let came = pump.within_idle_limit(HALF_OPEN_TIME, presence.wait_for(|is_there| *is_there)).await;
+        matches!(came, Some(Ok(_)))
     };
     while comes(&mut presence).await && presence.wait_for(|is_there| !*is_there).await.is_ok() {}
 }

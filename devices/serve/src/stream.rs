@@ -15,6 +15,7 @@ use tokio::task::{JoinHandle, JoinSet};
 
 use crate::handle::DeviceHandle;
 use crate::network::Network;
+use crate::tape::ClientAction;
 use fencelab_devices::DeviceOutput;
 
 /// The size of one read.
@@ -29,7 +30,7 @@ const ACCEPT_PAUSE: Duration = Duration::from_millis(10);
 /// to each client.
 #[derive(Debug)]
 pub(super) struct StreamPump {
-    device: DeviceHandle,
+    pub(super) device: DeviceHandle,
     face: usize,
     open: Mutex<HashMap<SocketAddr, mpsc::UnboundedSender<Vec<u8>>>>,
     /// Signals that the next wake-up time may have changed.
@@ -50,14 +51,27 @@ impl StreamPump {
         Arc::new(Self { device: device.clone(), face, open: Mutex::default(), moved: Notify::new() })
     }
 
+    /// Returns the result of `work`, or `None` if it outlasts a limit with which the emulator protects itself from idle clients.
+    pub(super) async fn within_idle_limit<T>(
+        &self,
+        limit: Duration,
+        work: impl Future<Output = T>,
+    ) -> Option<T> {
+        let has_limits = true;
+        self.device.clock.timeout(if has_limits { limit } else { Duration::MAX }, work).await
+    }
+
     /// Returns whether the device prompts for the login itself.
     pub(super) fn prompts_for_login(&self) -> bool {
         self.device.lock().prompts_for_login(self.face)
     }
 
     /// Returns whether a user may open a session with this password.
-    pub(super) fn admits(&self, user: &str, password: &str) -> bool {
-        self.device.with(|device, now| device.admits(now, self.face, user, Some(password)))
+    pub(super) fn admits(&self, peer: SocketAddr, user: &str, password: &str) -> bool {
+        let login = ClientAction::LogIn { user: user.to_owned(), password: password.to_owned() };
+        let reaction = self.device.react(self.face, peer, login);
+        self.route(reaction.due);
+        reaction.is_accepted
     }
 
     /// Returns whether neither side has disconnected.
@@ -79,12 +93,9 @@ impl StreamPump {
     ) -> mpsc::UnboundedReceiver<Vec<u8>> {
         let (sender, receiver) = mpsc::unbounded_channel();
         self.senders().insert(peer, sender);
-        let now = self.device.now();
-        let mut device = self.device.lock();
-        device.connect_shell(now, self.face, peer, user, prompt);
-        let due = device.take_output_for(now, self.face);
-        drop(device);
-        self.route(due);
+        let connect =
+            ClientAction::Connect { user: user.map(str::to_owned), prompt: prompt.map(str::to_owned) };
+        self.route(self.device.react(self.face, peer, connect).due);
         receiver
     }
 
@@ -96,26 +107,19 @@ impl StreamPump {
     /// Opens a connection with a command instead of a shell.
     pub(super) fn carry_out(&self, peer: SocketAddr, user: &str, command: &str) -> RunningCommand {
         let (sender, output) = mpsc::unbounded_channel();
-        let now = self.device.now();
-        let mut device = self.device.lock();
         self.senders().insert(peer, sender);
-        let status = device.run(now, self.face, peer, user, command);
-        let due = device.take_output_for(now, self.face);
-        drop(device);
-        self.route(due);
-        RunningCommand { output, status }
+        let run = ClientAction::Run { user: user.to_owned(), command: command.to_owned() };
+        let reaction = self.device.react(self.face, peer, run);
+        self.route(reaction.due);
+        RunningCommand { output, status: reaction.status }
     }
 
     /// Signals that the client has closed its sending side. If the endpoint does not support that, the
     /// connection is closed.
     pub(super) fn finish(&self, peer: SocketAddr) {
-        let now = self.device.now();
-        let mut device = self.device.lock();
-        let is_done = device.finish(now, self.face, peer);
-        let due = device.take_output_for(now, self.face);
-        drop(device);
-        self.route(due);
-        if !is_done {
+        let reaction = self.device.react(self.face, peer, ClientAction::Finish);
+        self.route(reaction.due);
+        if !reaction.is_accepted {
             self.feed(peer, &[]);
         }
     }
@@ -137,12 +141,7 @@ impl StreamPump {
 
     /// Feeds bytes to the device at once. No bytes mean that the client has disconnected.
     pub(super) fn feed(&self, peer: SocketAddr, bytes: &[u8]) {
-        let now = self.device.now();
-        let mut device = self.device.lock();
-        device.handle(now, self.face, peer, bytes);
-        let due = device.take_output_for(now, self.face);
-        drop(device);
-        self.route(due);
+        self.route(self.device.react(self.face, peer, ClientAction::Send(bytes.into())).due);
         if bytes.is_empty() {
             self.senders().remove(&peer);
         }
@@ -183,13 +182,10 @@ impl StreamPump {
             match wake {
                 None => tokio::select! { () = moved => {} () = changed => {} },
                 Some(at) => {
-                    let until = tokio::time::Instant::from_std(
-                        self.device.start + at.min(fencelab_devices::duration::MAX),
-                    );
                     tokio::select! {
                         () = moved => {}
                         () = changed => {}
-                        () = tokio::time::sleep_until(until) => {}
+                        () = self.device.clock.sleep_until(at) => {}
                     }
                 }
             }

@@ -9,7 +9,6 @@ use fencelab_wire::tls::{self, TlsSession};
 use tokio::io::{AsyncReadExt, AsyncWriteExt, copy, sink};
 use tokio::net::TcpStream;
 use tokio::task::{JoinHandle, JoinSet};
-use tokio::time::timeout;
 
 use crate::handle::DeviceHandle;
 use crate::network::Network;
@@ -85,7 +84,7 @@ pub(super) async fn converse(
             is_open &= stream.write_all(&tls.output()).await.is_ok();
         }
     };
-    if timeout(HANDSHAKE, handshake).await.is_err() || tls.is_handshaking() {
+    if pump.within_idle_limit(HANDSHAKE, handshake).await.is_none() || tls.is_handshaking() {
         return;
     }
     let mut output = pump.connect(peer, None);
@@ -108,7 +107,7 @@ pub(super) async fn converse(
     }
     tls.close();
     let _ = stream.write_all(&tls.output()).await.and(stream.shutdown().await);
-    let _ = timeout(LINGER_TIME, copy(&mut stream, &mut sink())).await;
+    let _ = pump.device.clock.timeout(LINGER_TIME, copy(&mut stream, &mut sink())).await;
 }
 
 /// Returns whether the client may send more.

@@ -10,6 +10,8 @@ use crate::terminal::harmless;
 use crate::wording::counted;
 
 const KNOWN: &str = "the baseline has it, too";
+const NEW_CASE: &str =
+    "the baseline is older than the complete set, and lacks this case; renew the baseline to compare it";
 const NEW_PROPERTY: &str = "the baseline lacks this property; renew the baseline to compare it";
 
 /// Returns whether a person or a file has given a reason for a finding. Being in another baseline does not
@@ -44,7 +46,10 @@ pub(crate) fn excuse_what_is_not_worse(baseline: &RunOutcome, outcome: &mut RunO
         match comparer.judge_new(finding) {
             _ if comparer.is_of_new_property(finding) => drop(known.insert(key(finding), NEW_PROPERTY)),
             entry if entry.worse => is_worse = true,
-            entry if entry.status == FindingChange::NotComparable => open += 1,
+            entry if entry.status == FindingChange::NotComparable && baseline.report.fixed_set => open += 1,
+            entry if entry.status == FindingChange::NotComparable => {
+                drop(known.insert(key(finding), NEW_CASE))
+            }
             _ => drop(known.insert(key(finding), KNOWN)),
         }
     }

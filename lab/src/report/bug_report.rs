@@ -6,7 +6,6 @@ use super::markdown::{block, prose, span};
 use super::{advice, agent_label, finding_text, marked_dialogue, plugs};
 use crate::highlight;
 use crate::terminal::harmless;
-use crate::wording::counted;
 
 /// The number of dialogue lines in a report, which are those around the marked ones.
 const LINES: usize = 30;
@@ -54,15 +53,14 @@ fn title(finding: &Finding, agent: &str) -> String {
 
 fn what_happens(finding: &Finding, agent: &str) -> String {
     let mut text = format!(
-        "{} was asked for `{}` of {} that was {} at the start. Seen: {}.\n\nIt shows {}; it showed in {} of {} of the same case.",
+        "{} was asked for `{}` of {} that was {} at the start. Seen: {}.\n\nIt shows {}{}.",
         span(agent),
         finding.action,
         plugs(finding),
         finding.power,
         prose(finding.evidence.trim_end_matches('.')),
         prose(&finding.condition),
-        finding.rate.0,
-        counted(finding.rate.1 as usize, "run"),
+        super::finding_text::describe_repetition(finding).map(|how| format!(" ({how})")).unwrap_or_default(),
     );
     let outputs: Vec<String> =
         [("standard output", &finding.said.stdout), ("standard error", &finding.said.stderr)]

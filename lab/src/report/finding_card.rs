@@ -59,7 +59,7 @@ fn facts(finding: &Finding) -> Markup {
             dt { "case" } dd { (finding.action) " of " @if finding.plugs.len() > 1 { "plugs " } @else { "plug " } (finding.plugs.join(", "))
                 ", " (finding.power) " at the start, seed " (finding.seed) }
             @if !circumstances.is_empty() { dt { "unusual" } dd { (circumstances.join("; ")) } }
-            dt { "seen in" } dd { (finding.rate.0) " of " (finding.rate.1) " runs of this case" }
+            @if let Some(how) = super::finding_text::describe_repetition(finding) { dt { "seen" } dd { (how) } }
             @if !finding.call.command.is_empty() { dt { "called as" } dd { (call(&finding.call)) } }
             @if let Some(neighbour) = &finding.neighbour { dt { "neighbour" } dd { (neighbour) } }
             @if let Some(reason) = &finding.expected { dt { "expected" } dd { (reason) } }

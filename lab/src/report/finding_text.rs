@@ -3,7 +3,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use fencelab_suites::{AgentCall, BreachClass, Finding, OptionMode};
+use fencelab_suites::{AgentCall, BreachClass, Confirmation, Finding, OptionMode};
 
 use super::marked_dialogue::{self, LineRole, MarkedLine};
 use super::{advice, agent_label, plugs};
@@ -59,7 +59,7 @@ pub(crate) fn headline(finding: &Finding) -> String {
     )
 }
 
-/// Describes the case, as in `plug 3, on at the start; fault drop@status; method=cycle; in 3 of 3 runs`.
+/// Describes the case, as in `plug 3, on at the start; fault drop@status; method=cycle; confirmed in real time`.
 fn case(finding: &Finding) -> String {
     let plugs = if finding.plugs.len() > 1 { "plugs" } else { "plug" };
     let mut parts = vec![format!("{plugs} {}, {} at the start", finding.plugs.join(", "), finding.power)];
@@ -71,8 +71,18 @@ fn case(finding: &Finding) -> String {
         format!("fault {}", finding.fault)
     });
     parts.extend(circumstances(finding));
-    parts.push(format!("in {} of {}", finding.rate.0, counted(finding.rate.1 as usize, "run")));
+    parts.extend(describe_repetition(finding));
     harmless(&parts.join("; "))
+}
+
+/// Says how a finding was confirmed, or how often it showed if its case has had several runs.
+pub(crate) fn describe_repetition(finding: &Finding) -> Option<String> {
+    let (shown, runs) = finding.rate;
+    match finding.confirmed {
+        Some(Confirmation::RealTime) => Some("confirmed in real time".to_owned()),
+        Some(Confirmation::SameCause) => Some("its cause was confirmed in real time".to_owned()),
+        None => (runs > 1).then(|| format!("in {shown} of {}", counted(runs as usize, "run"))),
+    }
 }
 
 /// Returns the agent's command line, with its options on standard input as a shell would pass them.

@@ -78,7 +78,7 @@ pub(crate) fn render(
 fn search_end(report: &Report) -> Option<String> {
     let cases = counted_cases(report.case_limit.filter(|limit| *limit > 0)?);
     Some(match report.ended_by? {
-        SearchEnd::Cases => format!("The search ended at its limit of {cases}.\n"),
+        SearchEnd::Cases | SearchEnd::Complete => format!("The search ended at its limit of {cases}.\n"),
         SearchEnd::FirstFinding => {
             format!("The search ended at its first finding, within its limit of {cases}.\n")
         }

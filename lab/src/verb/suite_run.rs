@@ -168,7 +168,7 @@ impl RunWatcher for ProgressWatcher {
             ),
         };
         let cases = cases.map(|cases| format!("; the search has {}", crate::wording::counted_cases(cases)));
-        let takes = takes.map(|takes| format!("; takes up to about {}", format_duration(takes)));
+        let takes = takes.map(|takes| format!("; the search takes up to {}", format_duration(takes)));
         let cases = cases.unwrap_or_default();
         let takes = takes.unwrap_or_default();
         self.bar.print(&format!("Testing {what}{cases}{takes}. Ctrl-C ends it and reports what was found."));

@@ -45,9 +45,9 @@ pub(crate) struct TestArgs {
     /// Use this plug, or several in one call: NAME[,NAME...]. Without it the suites choose.
     #[arg(long, value_name = "PLUG", value_delimiter = ',')]
     plug: Vec<String>,
-    /// How long to search for findings. `fencelab hunt` is for longer searches.
+    /// Go on searching after the complete set of cases, until this time has passed since the search began.
     ///
-    /// Without it and without --cases: 30s. The healthy runs and the plainest single faults are completed even after that time.
+    /// The complete set is played to its end, however long that takes. `fencelab hunt` is for longer searches.
     #[arg(long, value_name = "DURATION", value_parser = fencelab_devices::duration::parse)]
     budget: Option<Duration>,
     /// Run the agent once for each action under this fault, and show the dialogue. '' is a healthy device.
@@ -87,8 +87,6 @@ pub(crate) struct TestArgs {
     #[command(flatten)]
     pub(super) hardware: lab::suites::HardwareArgs,
 }
-
-const DEFAULT_BUDGET: Duration = Duration::from_secs(30);
 
 const EXAMPLES: &str = "\
 Examples:
@@ -159,7 +157,7 @@ pub(super) fn plan(args: &TestArgs) -> Result<Plan, VerbError> {
     }
     let mode = if args.argv { OptionMode::Argv } else { OptionMode::Stdin };
     plan.call = (mode, args.login.unwrap_or_default(), args.service);
-    plan.budget = args.budget.or(plan.cases.is_none().then_some(DEFAULT_BUDGET));
+    plan.budget = args.budget.or(plan.cases.is_none().then_some(Duration::ZERO));
     if let Some(file) = &args.expected {
         plan.expected = KnownFindings::load(file).or_exit(ExitKind::Input)?;
     }

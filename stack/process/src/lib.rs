@@ -6,11 +6,9 @@
 //! - [`orphans`] ends what even that cannot find, at the end of the program.
 //! - [`tree`] keeps a command and all its descendants, in a process of its own.
 //! - [`trace`] notes the arguments of every program that a process starts.
-//! - [`load`] measures how much our own descendants wait for a processor.
 
 mod group;
 pub mod leftovers;
-pub mod load;
 pub mod orphans;
 mod procfs;
 pub mod trace;

@@ -2,7 +2,6 @@
 
 use std::fs;
 use std::path::PathBuf;
-use std::time::Duration;
 
 /// Returns the ids of all processes in ascending order; `None` without `/proc`.
 pub(crate) fn pids() -> Option<Vec<u32>> {
@@ -21,8 +20,6 @@ pub(crate) fn last_pid() -> Option<u32> {
 /// The first fields of `/proc/PID/stat`.
 #[derive(Debug, Eq, PartialEq)]
 pub(crate) struct ProcessStat {
-    /// Whether it runs or waits for a processor.
-    pub(crate) is_runnable: bool,
     pub(crate) parent: u32,
     pub(crate) group: u32,
 }
@@ -34,13 +31,8 @@ impl ProcessStat {
 
     fn parse(text: &str) -> Option<Self> {
         // The name before these fields may contain blanks and brackets.
-        let mut fields = text.rsplit_once(')')?.1.split_whitespace();
-        let is_runnable = fields.next()? == "R";
-        Some(ProcessStat {
-            is_runnable,
-            parent: fields.next()?.parse().ok()?,
-            group: fields.next()?.parse().ok()?,
-        })
+        let mut fields = text.rsplit_once(')')?.1.split_whitespace().skip(1);
+        Some(ProcessStat { parent: fields.next()?.parse().ok()?, group: fields.next()?.parse().ok()? })
     }
 }
 
@@ -50,13 +42,6 @@ pub(crate) fn namespace_ids(process: &str) -> Option<Vec<u32>> {
     let status = String::from_utf8_lossy(&status);
     let line = |name: &str| status.lines().find_map(|line| line.strip_prefix(name));
     line("NSpid:").or_else(|| line("Pid:"))?.split_whitespace().map(|id| id.parse().ok()).collect()
-}
-
-/// Returns how long a process has run, and how long it has waited for a processor.
-pub(crate) fn scheduler_times(pid: u32) -> Option<(Duration, Duration)> {
-    let text = fs::read_to_string(format!("/proc/{pid}/schedstat")).ok()?;
-    let mut times = text.split_whitespace().map(|field| field.parse().ok().map(Duration::from_nanos));
-    Some((times.next()??, times.next()??))
 }
 
 /// Returns the words of `cmdline` or `environ`.
@@ -77,6 +62,6 @@ mod tests {
     #[test]
     fn a_name_cannot_pose_as_fields() {
         let stat = ProcessStat::parse("70 (a) R 1 1 (b) S 12 34 34 0 -1");
-        assert_eq!(stat, Some(ProcessStat { is_runnable: false, parent: 12, group: 34 }));
+        assert_eq!(stat, Some(ProcessStat { parent: 12, group: 34 }));
     }
 }

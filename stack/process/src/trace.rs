@@ -29,6 +29,8 @@ const SIZE_LIMIT: usize = 16 << 20;
 /// A traced program that has started.
 #[derive(Debug)]
 pub struct TracedProcess {
+    /// Its process id.
+    pub id: u32,
     /// Its standard input.
     pub stdin: OwnedFd,
     /// Its standard output.
@@ -94,7 +96,8 @@ fn start(mut command: Command) -> io::Result<(TracedProcess, ProcessTracer)> {
         | Options::PTRACE_O_EXITKILL;
     let programs = ptrace::seize(leader, options).ok().map(|()| Vec::new());
     stdin.write_all(b"\n")?;
-    let traced = TracedProcess { stdin: stdin.into(), stdout: stdout.into(), stderr: stderr.into(), group };
+    let traced =
+        TracedProcess { id, stdin: stdin.into(), stdout: stdout.into(), stderr: stderr.into(), group };
     Ok((
         traced,
         ProcessTracer { leader, alive: BTreeSet::from([leader]), programs, size: 0, has_begun: false },

@@ -1,4 +1,4 @@
-//! Calls agents in real time, at any address: programs as processes, and the built-in agents in this process.
+//! Calls agents at any address: programs as processes, on a real or a virtual clock, and the built-in agents in this process.
 
 mod files;
 mod watched;
@@ -11,6 +11,7 @@ use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::{Duration, Instant};
 
 use fencelab_agents::Invocation;
+use fencelab_clock::{Clock, VirtualTime};
 use fencelab_devices::DeviceSpec;
 use fencelab_serve::DeviceHandle;
 
@@ -40,7 +41,7 @@ const PASSWORD_VARIABLE: &str = "FENCELAB_PASSWORD";
 /// The variables that name trusted certificate authorities for OpenSSL, Python's requests, and curl.
 const CA_VARIABLES: [&str; 3] = ["SSL_CERT_FILE", "REQUESTS_CA_BUNDLE", "CURL_CA_BUNDLE"];
 
-/// A runner of agents in real time. It holds what all calls share: a runtime for sockets and processes, and a
+/// A runner of agents. It holds what all calls share: a runtime for sockets and processes, and a
 /// folder for scripts.
 pub struct AgentRunner {
     /// The runtime for the agents' processes. Devices and guards may be served on it, too.
@@ -83,14 +84,35 @@ pub struct AgentJob<'a> {
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 pub(crate) enum StartMode {
     /// As a fork of an interpreter that has imported its libraries, if the agent is a script that allows
-    /// this. It is killed early if it waits this long for one answer without a timeout.
-    Warm(Option<Duration>),
+    /// this.
+    Warm,
     /// As a new process, the way a cluster starts it.
     Cold,
     /// Cold, and with a tracer that notes the programs that it starts.
     Traced,
     /// Cold, and with a look at the programs that it leaves running.
     Watched,
+}
+
+/// The clock of a case, with the runtime for its sockets and processes.
+pub(crate) enum CaseClock {
+    Real(Clock, tokio::runtime::Handle),
+    Virtual(VirtualTime),
+}
+
+impl CaseClock {
+    pub(crate) fn clock(&self) -> &Clock {
+        match self {
+            CaseClock::Real(clock, _) | CaseClock::Virtual(VirtualTime { clock, .. }) => clock,
+        }
+    }
+
+    pub(crate) fn block_on<T>(&self, work: impl Future<Output = T>) -> T {
+        match self {
+            CaseClock::Real(_, runtime) => runtime.block_on(work),
+            CaseClock::Virtual(time) => time.runtime.block_on(work),
+        }
+    }
 }
 
 impl AgentRunner {
@@ -149,32 +171,40 @@ impl AgentRunner {
 
     /// Runs an agent, and returns how and when it ended, or `None` if it was stopped.
     pub fn call(&self, job: &AgentJob<'_>, stop: &StopHandle) -> Option<(AgentResult, Instant)> {
-        self.call_with(job, StartMode::Cold, &CaseCutoff::new(None, stop))
+        let (time, start) = (self.real_clock(), Instant::now());
+        let (result, ended) = self.call_with(job, StartMode::Cold, &time, &CaseCutoff::new(None, stop))?;
+        Some((result, start + ended))
     }
 
-    /// Runs an agent in a private folder that is removed afterwards. Returns `None` if `cut` came first or
+    /// Starts a real clock.
+    pub(crate) fn real_clock(&self) -> CaseClock {
+        CaseClock::Real(Clock::real(), self.runtime.handle().clone())
+    }
+
+    /// Runs an agent in a private folder that is removed afterwards. Returns `None` if `cutoff` came first or
     /// files could not be made.
     pub(crate) fn call_with(
         &self,
         job: &AgentJob<'_>,
         start_mode: StartMode,
+        time: &CaseClock,
         cutoff: &CaseCutoff,
-    ) -> Option<(AgentResult, Instant)> {
+    ) -> Option<(AgentResult, Duration)> {
         let folder = self.folder.join(format!("run-{}", self.next_run.fetch_add(1, Ordering::Relaxed)));
         // The folder may hold a real key, and files that the agent writes for its tools.
         let private = || std::fs::Permissions::from_mode(0o700);
         // Real power is restored by these calls, so they must work on a full disk. A built-in agent needs no files at all.
         let ended = if matches!(job.subject.agent, Agent::Builtin(_)) {
-            self.call_in(&folder, job, start_mode, cutoff)
+            self.call_in(&folder, job, start_mode, time, cutoff)
         } else if std::fs::create_dir(&folder).is_ok() {
             let ended = std::fs::set_permissions(&folder, private())
-                .and_then(|()| self.call_in(&folder, job, start_mode, cutoff));
+                .and_then(|()| self.call_in(&folder, job, start_mode, time, cutoff));
             let _ = std::fs::remove_dir_all(&folder);
             ended
         } else {
             let in_memory =
                 tempfile::Builder::new().prefix("fencelab-").permissions(private()).tempdir_in("/dev/shm");
-            in_memory.and_then(|folder| self.call_in(folder.path(), job, StartMode::Cold, cutoff))
+            in_memory.and_then(|folder| self.call_in(folder.path(), job, StartMode::Cold, time, cutoff))
         };
         ended.inspect_err(|error| tracing::warn!(%error, "no files for a run")).ok()?
     }
@@ -184,8 +214,9 @@ impl AgentRunner {
         folder: &Path,
         job: &AgentJob<'_>,
         start_mode: StartMode,
+        time: &CaseClock,
         cutoff: &CaseCutoff,
-    ) -> io::Result<Option<(AgentResult, Instant)>> {
+    ) -> io::Result<Option<(AgentResult, Duration)>> {
         let AgentJob { subject, spec, .. } = *job;
         let mut case = emulation::with_plug_names(spec, job.case);
         let mut env = subject.environment.values();
@@ -268,12 +299,14 @@ impl AgentRunner {
                 if let Some(authority) = job.authority {
                     env.extend(CA_VARIABLES.map(|name| (name.to_owned(), authority.display().to_string())));
                 }
+                time.clock().set_variables(&mut env);
                 let program = ProgramCall {
                     path: path.clone(),
                     args: call.args,
                     env,
                     folder: folder.to_owned(),
                     sandbox: job.sandbox.map(|it| it.id),
+                    clock: time.clock().clone(),
                 };
                 let start_mode = if job.watches_tools { StartMode::Traced } else { start_mode };
                 let files = RunFolder::new(folder, &case);
@@ -282,9 +315,10 @@ impl AgentRunner {
                     {
                         return watched::run(job, &program, &files, &call.stdin, bound).await;
                     }
-                    self.run(&program, &call.stdin, bound, start_mode).await.into()
+                    let output = self.run(&program, &call.stdin, bound, start_mode).await;
+                    EndedProcess { output, notes: ProcessNotes::default(), at: time.clock().now() }
                 };
-                let ended = self.runtime.block_on(async {
+                let ended = time.block_on(async {
                     tokio::select! {
                         ended = run => Some(ended),
                         () = cutoff.wait() => None,
@@ -297,7 +331,7 @@ impl AgentRunner {
                 })
             }
         };
-        let at = ended_at.unwrap_or_else(Instant::now);
+        let at = ended_at.unwrap_or_else(|| time.clock().now());
         let log = std::fs::read_to_string(folder.join(DEBUG_FILE)).unwrap_or_default();
         Ok(finished.map(|ProcessOutput { exit, stdout, stderr, children }| {
             let stderr = subject.agent.with_source_paths(stderr + &log);
@@ -312,8 +346,8 @@ impl AgentRunner {
         bound: Duration,
         start_mode: StartMode,
     ) -> ProcessOutput {
-        if let (StartMode::Warm(silence), Some(warm)) = (start_mode, &self.warm)
-            && let Some(finished) = warm.run(program, stdin, bound, silence, &self.folder).await
+        if let (StartMode::Warm, Some(warm)) = (start_mode, &self.warm)
+            && let Some(finished) = warm.run(program, stdin, bound, &self.folder).await
         {
             return finished;
         }

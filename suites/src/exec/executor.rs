@@ -18,8 +18,8 @@ pub(crate) trait CaseExecutor {
     /// case proves nothing.
     fn play(&self, case: &Case, needs: RequiredRuns, record: bool) -> Option<PlayedCase>;
 
-    /// Plays and records a case without shortcuts such as a warm start, to confirm a finding.
-    fn play_to_confirm(&self, case: &Case, needs: RequiredRuns) -> Option<PlayedCase> {
+    /// Plays and records a case as a cluster would run the agent: a program starts as a new process, and in real time.
+    fn play_ordinarily(&self, case: &Case, needs: RequiredRuns) -> Option<PlayedCase> {
         self.play(case, needs, true)
     }
 
@@ -31,14 +31,14 @@ pub(crate) trait CaseExecutor {
 }
 
 /// Adds the runs of the agent's earlier version to a played case, if it has one. `play` plays the same case with another agent.
-pub(crate) fn with_earlier_runs(
+pub(crate) fn with_earlier_runs<E>(
     played: PlayedCase,
     subject: &AgentUnderTest,
-    play: impl FnOnce(Arc<AgentUnderTest>) -> Option<PlayedCase>,
-) -> Option<PlayedCase> {
-    let Some(earlier) = &subject.earlier else { return Some(played) };
+    play: impl FnOnce(Arc<AgentUnderTest>) -> Result<PlayedCase, E>,
+) -> Result<PlayedCase, E> {
+    let Some(earlier) = &subject.earlier else { return Ok(played) };
     let runs = EarlierRuns { played: play(Arc::clone(earlier))?, metadata: earlier.metadata.clone() };
-    Some(PlayedCase { earlier: Some(Box::new(runs)), ..played })
+    Ok(PlayedCase { earlier: Some(Box::new(runs)), ..played })
 }
 
 /// The tests that tell an executor when to stop repeating a case. They are passed in, because this layer judges nothing.
@@ -51,13 +51,13 @@ pub(crate) struct RepeatRules {
 }
 
 impl RepeatRules {
-    /// Runs a case up to `times` times, until a run fails, and returns the last run. Returns `None` if the time ran out.
-    pub(crate) fn repeat(
+    /// Runs a case up to `times` times, until a run fails, and returns the last run.
+    pub(crate) fn repeat<E>(
         self,
         times: u32,
         case: &Case,
-        mut run: impl FnMut() -> Option<AgentRun>,
-    ) -> Option<AgentRun> {
+        mut run: impl FnMut() -> Result<AgentRun, E>,
+    ) -> Result<AgentRun, E> {
         let mut last = run()?;
         for _ in 1..times {
             if !(self.has_worked)(case, &last) {
@@ -65,22 +65,22 @@ impl RepeatRules {
             }
             last = run()?;
         }
-        Some(last)
+        Ok(last)
     }
 }
 
-/// Adds the run of the plain form to a played case, if it needs one and has such a form. Returns `None` if `play` does.
-pub(crate) fn add_plain_run(
+/// Adds the run of the plain form to a played case, if it needs one and has such a form.
+pub(crate) fn add_plain_run<E>(
     executor: &dyn CaseExecutor,
     case: &Case,
     needs: RequiredRuns,
     mut played: PlayedCase,
-    play: impl FnOnce(&Case) -> Option<PlayedCase>,
-) -> Option<PlayedCase> {
+    play: impl FnOnce(&Case) -> Result<PlayedCase, E>,
+) -> Result<PlayedCase, E> {
     if needs == RequiredRuns::AlsoInPlainForm
         && let Some(form) = PlainCase::of(case, &executor.subject().metadata, executor.spec())
     {
         played.plain = Some(Box::new(PlainRun { played: play(&form.case)?, form }));
     }
-    Some(played)
+    Ok(played)
 }

@@ -8,7 +8,7 @@ use fencelab_devices::DeviceSpec;
 use crate::exec::discovery::AgentUnderTest;
 use crate::exec::executor::CaseExecutor;
 use crate::model::case::Case;
-use crate::model::case_runs::{PlayedCase, RequiredRuns};
+use crate::model::case_runs::{PlayedCase, RequiredRuns, RunClock};
 use crate::model::run::AgentRun;
 
 /// A real node behind a real device, on which cases can be played.
@@ -66,7 +66,16 @@ impl CaseExecutor for HardwareExecutor<'_> {
         let run = play(case)?;
         let other =
             (needs == RequiredRuns::AlsoWithArguments).then(|| play(&case.with_arguments())).flatten();
-        Some(PlayedCase { run, retry: None, other, plain: None, spec: Arc::clone(self.spec), earlier: None })
+        let clock = RunClock::Real("the device is real".to_owned());
+        Some(PlayedCase {
+            run,
+            retry: None,
+            other,
+            plain: None,
+            spec: Arc::clone(self.spec),
+            earlier: None,
+            clock,
+        })
     }
 
     fn subject(&self) -> &Arc<AgentUnderTest> {

@@ -21,7 +21,7 @@ use crate::exec::substitutes::DeviceSubstitutes;
 use crate::model::account::Account;
 use crate::model::call_detail::{AddressForm, CallDetail, IpFamily};
 use crate::model::case::Case;
-use crate::model::case_runs::{PlayedCase, RequiredRuns};
+use crate::model::case_runs::{PlayedCase, RequiredRuns, RunClock};
 use crate::model::connection::{ConnectionDetails, playable};
 use crate::model::protocol;
 use crate::model::run::{AgentExit, AgentResult, AgentRun};
@@ -67,7 +67,7 @@ impl CaseExecutor for MemoryExecutor {
                 Some(devices.run(&self.subject, case))
             }
             RequiredRuns::Repeated => {
-                self.rules.repeat(REPETITIONS, case, || Some(devices.run(&self.subject, case)))
+                self.rules.repeat(REPETITIONS, case, || Ok::<_, ()>(devices.run(&self.subject, case))).ok()
             }
             RequiredRuns::Once
             | RequiredRuns::AlsoWithArguments
@@ -81,12 +81,18 @@ impl CaseExecutor for MemoryExecutor {
             let argv = case.with_arguments();
             MemoryDevices::new(&spec, &argv, record).run(&self.subject, &argv)
         });
-        let played = PlayedCase { run, retry, other, plain: None, spec, earlier: None };
         let played =
-            add_plain_run(self, case, needs, played, |plain| self.play(plain, RequiredRuns::Once, true))?;
-        with_earlier_runs(played, &self.subject, |subject| {
-            MemoryExecutor::new(subject, Arc::clone(&self.substitutes), self.rules).play(case, needs, record)
+            PlayedCase { run, retry, other, plain: None, spec, earlier: None, clock: RunClock::Virtual };
+        let played = add_plain_run(self, case, needs, played, |plain| {
+            self.play(plain, RequiredRuns::Once, true).ok_or(())
         })
+        .ok()?;
+        with_earlier_runs(played, &self.subject, |subject| {
+            MemoryExecutor::new(subject, Arc::clone(&self.substitutes), self.rules)
+                .play(case, needs, record)
+                .ok_or(())
+        })
+        .ok()
     }
 
     fn subject(&self) -> &Arc<AgentUnderTest> {

@@ -10,6 +10,7 @@ use std::process::{ExitStatus, Stdio};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
+use fencelab_clock::Clock;
 use fencelab_process::leftovers::{self, LeftoverGuard};
 use fencelab_process::{KillOnDrop, trace};
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
@@ -44,6 +45,8 @@ pub struct ProgramCall {
     pub folder: PathBuf,
     /// The sandbox that it runs in, if any.
     pub sandbox: Option<SandboxId>,
+    /// The clock that it follows. `env` has the variables of a virtual one.
+    pub clock: Clock,
 }
 
 /// The exit and the output of a program that has ended.
@@ -76,7 +79,7 @@ impl ProcessOutput {
 pub async fn run(program: &ProgramCall, stdin: &str, bound: Duration) -> ProcessOutput {
     let leftovers = LeftoverGuard::for_run(&program.folder);
     match start(program).await {
-        Ok(child) => wait_for_child(child, leftovers, stdin, bound).await,
+        Ok(child) => wait_for_child(child, &program.clock, leftovers, stdin, bound).await,
         Err(error) => ProcessOutput::not_started(format!("{}: {error}", program.path.display())),
     }
 }
@@ -102,7 +105,7 @@ async fn wait_traced(program: &ProgramCall, stdin: &str, bound: Duration) -> io:
         Some(pipe::Receiver::from_owned_fd(traced.stdout)?),
         Some(pipe::Receiver::from_owned_fd(traced.stderr)?),
     );
-    let in_time = timeout(bound, &mut ended).await.ok();
+    let in_time = wait_for_end(&program.clock, Some(traced.id), bound, &mut ended).await;
     drop((traced.group, leftovers));
     let is_killed = in_time.is_none();
     let trace = match in_time {
@@ -175,18 +178,33 @@ pub(crate) async fn start(program: &ProgramCall) -> io::Result<Child> {
     }
 }
 
+/// Waits until `end` says that the process `leader` has ended, or for `bound`. A virtual clock keeps the error if it cannot govern the
+/// programs, and the caller then discards the run.
+pub(crate) async fn wait_for_end<T>(
+    clock: &Clock,
+    leader: Option<u32>,
+    bound: Duration,
+    end: impl Future<Output = T>,
+) -> Option<T> {
+    let ended = clock.govern(leader, clock.timeout(bound, end)).await.ok()?;
+    // What the program has left running gets as far on every machine before it is killed.
+    clock.settle().await.ok()?;
+    ended
+}
+
 async fn wait_for_child(
     mut child: Child,
+    clock: &Clock,
     leftovers: LeftoverGuard,
     stdin: &str,
     bound: Duration,
 ) -> ProcessOutput {
     let group = KillOnDrop::new(child.id());
     let attended = ProcessStreams::new(child.stdin.take(), stdin, child.stdout.take(), child.stderr.take());
-    let exit = match timeout(bound, child.wait()).await {
-        Ok(Ok(status)) => exit_from_status(status),
-        Ok(Err(error)) => AgentExit::NotStarted(error.to_string()),
-        Err(_) => AgentExit::Killed,
+    let exit = match wait_for_end(clock, child.id(), bound, child.wait()).await {
+        Some(Ok(status)) => exit_from_status(status),
+        Some(Err(error)) => AgentExit::NotStarted(error.to_string()),
+        None => AgentExit::Killed,
     };
     drop((group, leftovers));
     if exit == AgentExit::Killed {
@@ -287,6 +305,7 @@ pub(crate) fn query_metadata_with(
         env: environment.values(),
         folder: folder.path().to_owned(),
         sandbox,
+        clock: Clock::real(),
     };
     let bound = if sandbox.is_some() { SANDBOXED_METADATA_BOUND } else { METADATA_BOUND };
     let ask = || {
@@ -309,6 +328,7 @@ mod tests {
             env: BTreeMap::from([("GIVEN".to_owned(), "yes".to_owned())]),
             folder: folder.path().to_owned(),
             sandbox: None,
+            clock: Clock::real(),
         };
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
         runtime.block_on(run(&program, stdin, bound))

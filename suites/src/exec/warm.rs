@@ -19,10 +19,8 @@
 //!   others finds them already imported, whatever the order in the script.
 //! - Work whose result the agent cannot use is left out: see `shortcuts.py` and `tables.rs`.
 //! - In a sandbox, the libraries of clouds are shared whatever they do when they are imported: see `sdk.py`.
-//! - A run that waits for an answer that cannot come is killed before its time: see `endless.rs`.
 
 mod agents;
-mod endless;
 mod ledger;
 pub(crate) mod shebang;
 mod tables;
@@ -38,14 +36,14 @@ use std::sync::mpsc::{Receiver, RecvTimeoutError, Sender, channel};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
-use fencelab_process::GroupId;
+use fencelab_clock::Clock;
 use fencelab_process::leftovers::LeftoverGuard;
+use fencelab_process::{GroupId, KillOnDrop};
 use tokio::net::unix::pipe;
 use tokio::sync::oneshot;
 use tokio::time::timeout;
 
 pub(crate) use self::agents::WarmAgents;
-pub(crate) use self::endless::longest_silence;
 use self::ledger::{RunEvent, RunTable};
 use self::wire::{InterpreterAnswer, InterpreterRequest};
 use crate::exec::process::{self, ProcessOutput, ProcessStreams, ProgramCall};
@@ -95,6 +93,8 @@ const EARLY_PREFIXES: &[&str] = &[
 /// Returns the variables of a run that can be those of an interpreter. It needs no programs from the folder of the run.
 fn shared_variables(program: &ProgramCall) -> BTreeMap<String, String> {
     let mut env = program.env.clone();
+    // The interpreter follows no clock. Each fork joins that of its case.
+    env.remove(fencelab_clock::CLOCK_VARIABLE);
     if let Some(path) = env.get_mut("PATH") {
         *path = Vec::from_iter(path.split(':').filter(|it| !Path::new(it).starts_with(&program.folder)))
             .join(":");
@@ -199,6 +199,7 @@ impl WarmInterpreter {
             env: env.clone(),
             folder: folder.to_owned(),
             sandbox,
+            clock: Clock::real(),
         };
         let libraries = |_| format!("sandboxed {}", testability::needed_modules(path).join(" "));
         let mode = sandbox.map_or_else(|| "free".to_owned(), libraries);
@@ -251,18 +252,6 @@ impl WarmInterpreter {
     ///
     /// Returns `None` if the script was not started, because the interpreter is gone or cannot do this run.
     pub async fn run(&self, program: &ProgramCall, stdin: &str, bound: Duration) -> Option<ProcessOutput> {
-        self.run_until_stuck(program, stdin, bound, None).await
-    }
-
-    /// Does the same as [`run`](Self::run), but also kills the script when it has waited for a socket for `silence`, and has
-    /// no timeout that could end the wait.
-    pub async fn run_until_stuck(
-        &self,
-        program: &ProgramCall,
-        stdin: &str,
-        bound: Duration,
-        silence: Option<Duration>,
-    ) -> Option<ProcessOutput> {
         if program.path != self.path
             || early_variables(&shared_variables(program)) != self.early
             || program.sandbox.is_some() != self.is_sandboxed
@@ -297,10 +286,8 @@ impl WarmInterpreter {
             }
         };
         let attended = ProcessStreams::new(Some(input), stdin, Some(output), Some(error));
-        let event = tokio::select! {
-            event = timeout(bound, events.recv()) => event.ok(),
-            () = endless::wait_until_stuck(pid, silence) => None,
-        };
+        let group = KillOnDrop::new(Some(pid));
+        let event = process::wait_for_end(&program.clock, Some(pid), bound, events.recv()).await;
         let exit = match event {
             Some(Some(RunEvent::Ended(status))) => {
                 stop.number = None;
@@ -318,7 +305,7 @@ impl WarmInterpreter {
                 AgentExit::Killed
             }
         };
-        drop(leftovers);
+        drop((group, leftovers));
         Some(attended.finish(exit).await)
     }
 

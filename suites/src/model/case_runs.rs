@@ -65,6 +65,18 @@ pub(crate) struct PlayedCase {
     pub(crate) spec: Arc<DeviceSpec>,
     /// The same case with the earlier version of the agent, if it is tested against one.
     pub(crate) earlier: Option<Box<EarlierRuns>>,
+    pub(crate) clock: RunClock,
+}
+
+/// The way in which the runs of a case came about.
+#[derive(Clone, Debug, Eq, PartialEq)]
+pub(crate) enum RunClock {
+    /// The agent ran in virtual time.
+    Virtual,
+    /// The agent did not run, because it would have got the same answers as in known runs.
+    Derived,
+    /// The agent ran in real time, for this reason.
+    Real(String),
 }
 
 /// The runs of an agent's earlier version in one case.

@@ -1,4 +1,4 @@
-//! What a run has played: how much of the planned search, and which cases with which result. Comparisons of
+//! What a run has played: how much of the complete set, and which cases with which result. Comparisons of
 //! runs are based on this.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -7,7 +7,7 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 
 use crate::model::case::Case;
-use crate::model::case_runs::RequiredRuns;
+use crate::model::case_runs::{RequiredRuns, RunClock};
 use crate::model::suite::Suite;
 use crate::model::verdict::BreachClass;
 use crate::model::{fnv, seconds};
@@ -83,6 +83,65 @@ impl TryFrom<String> for CaseKey {
 /// The checks that a case broke, each with the class of the breach.
 pub type BrokenChecks = BTreeSet<(String, BreachClass)>;
 
+/// A part of the complete set of cases.
+#[derive(Clone, Copy, Debug, Deserialize, Eq, Ord, PartialEq, PartialOrd, Serialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum SetPart {
+    /// Each action on the healthy device.
+    Healthy,
+    /// Each option, and each way to call the agent and to reach the device.
+    Options,
+    /// Each kind of fault with each action.
+    Faults,
+    /// Each documented state.
+    States,
+    /// Other plugs, and each shape of names and plugs.
+    Shapes,
+    /// Each variant and quirk.
+    Variants,
+    /// A silence at each exchange.
+    Silences,
+}
+
+impl SetPart {
+    /// Returns its name in a sentence.
+    pub fn name(self) -> &'static str {
+        match self {
+            SetPart::Healthy => "healthy runs",
+            SetPart::Options => "options",
+            SetPart::Faults => "faults",
+            SetPart::States => "states",
+            SetPart::Shapes => "shapes",
+            SetPart::Variants => "variants",
+            SetPart::Silences => "silences",
+        }
+    }
+}
+
+/// The numbers of the cases of an external agent, by the way in which their runs came about.
+#[derive(Clone, Debug, Default, Deserialize, Serialize)]
+#[serde(default, rename_all = "kebab-case")]
+pub struct ClockCounts {
+    /// Those that were played in virtual time.
+    pub virtual_time: u64,
+    /// Those whose runs were known from other cases.
+    pub derived: u64,
+    /// Those that were played in real time, by the reason.
+    pub real_time: BTreeMap<String, u64>,
+}
+
+impl ClockCounts {
+    /// Adds other counts.
+    pub fn add(&mut self, other: &ClockCounts) {
+        self.virtual_time = self.virtual_time.saturating_add(other.virtual_time);
+        self.derived = self.derived.saturating_add(other.derived);
+        for (why, count) in &other.real_time {
+            let sum = self.real_time.entry(why.clone()).or_default();
+            *sum = sum.saturating_add(*count);
+        }
+    }
+}
+
 /// The record of the cases that were played with one agent on one device.
 #[derive(Clone, Debug, Default, Deserialize, Serialize)]
 #[serde(rename_all = "kebab-case")]
@@ -91,12 +150,24 @@ pub struct CaseCoverage {
     pub agent: String,
     /// `vendor/model`.
     pub device: String,
-    /// The number of cases in the systematic part of the search, in which one thing at a time is unusual.
+    /// The number of cases in the complete set. Before format 1.7, in the systematic part of the search.
     pub planned: u64,
     /// How many of those were played.
     pub played: u64,
-    /// How many of the healthy runs and the simplest single faults were not played.
+    /// How many of those were not played. Before format 1.7, only of the healthy runs and the simplest faults.
     pub basics_left: u64,
+    /// The parts of the set that these belong to.
+    #[serde(default)]
+    pub missing: BTreeSet<SetPart>,
+    /// The number of further cases that the agent played on its other devices instead.
+    #[serde(default)]
+    pub shared: u64,
+    /// Whether the set had only the cases of one action, property, plug or the like.
+    #[serde(default)]
+    pub narrowed: bool,
+    /// How the cases of an external agent were played, in all suites.
+    #[serde(default)]
+    pub clock: ClockCounts,
     /// The search time that the remaining planned cases would need, at the pace of this run.
     #[serde(rename = "seconds-left", with = "seconds")]
     pub time_left: Duration,
@@ -127,6 +198,15 @@ impl CaseCoverage {
         }
     }
 
+    /// Counts a case of an external agent.
+    pub(crate) fn count_clock(&mut self, clock: &RunClock) {
+        *match clock {
+            RunClock::Virtual => &mut self.clock.virtual_time,
+            RunClock::Derived => &mut self.clock.derived,
+            RunClock::Real(why) => self.clock.real_time.entry(why.clone()).or_default(),
+        } += 1;
+    }
+
     /// Forgets a case whose result was not confirmed.
     pub(crate) fn forget(&mut self, key: CaseKey) {
         self.passed.remove(&key);
@@ -153,7 +233,10 @@ impl CaseCoverage {
         if (other.played, other.planned) > (self.played, self.planned) {
             (self.planned, self.played) = (other.planned, other.played);
             (self.basics_left, self.time_left) = (other.basics_left, other.time_left);
+            (self.shared, self.narrowed) = (other.shared, other.narrowed);
+            self.missing = std::mem::take(&mut other.missing);
         }
+        self.clock.add(&other.clock);
         self.made_contact |= other.made_contact;
         self.unknown_call = self.unknown_call.take().or_else(|| other.unknown_call.clone());
         self.passed.append(&mut other.passed);
@@ -204,6 +287,8 @@ mod one_line {
 pub enum SearchEnd {
     /// All cases were played.
     Cases,
+    /// The complete set was played, and no more was asked for.
+    Complete,
     /// It was to stop at the first finding, and found one.
     FirstFinding,
     /// The time ran out.

@@ -1,14 +1,15 @@
 //! A finding as reports show and store it. Fields that older reports lack have a default.
 
+use std::sync::Arc;
 use std::time::Duration;
 
-use fencelab_devices::Fault;
+use fencelab_devices::{DeviceSpec, Fault};
 use fencelab_transcript::Transcript;
 use serde::{Deserialize, Serialize};
 
 use crate::model::call_detail::CallDetails;
 use crate::model::case::{Action, Case, LoginKind, OptionMode};
-use crate::model::case_runs::RequiredRuns;
+use crate::model::case_runs::{PlayedCase, RequiredRuns, RunClock};
 use crate::model::coverage::CaseKey;
 use crate::model::crash;
 use crate::model::run::AgentCall;
@@ -123,6 +124,61 @@ pub struct Finding {
     pub transcript: Option<Transcript>,
     /// The reason given for expecting it.
     pub expected: Option<String>,
+    /// How an ordinary start has confirmed it, if one has.
+    #[serde(default)]
+    pub confirmed: Option<Confirmation>,
+    /// How to confirm it, for an external agent on an emulated device.
+    #[serde(skip)]
+    pub repetition: Option<Repetition>,
+}
+
+/// The way in which a finding was confirmed.
+#[derive(Clone, Copy, Debug, Deserialize, Eq, PartialEq, Serialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Confirmation {
+    /// It showed with an ordinary start in real time.
+    RealTime,
+    /// Another finding of its cause did.
+    SameCause,
+}
+
+/// A case to play again, with the test of whether its finding shows.
+#[derive(Clone)]
+pub struct Repetition {
+    /// The device that the agent is set up for.
+    pub(crate) spec: Arc<DeviceSpec>,
+    pub(crate) case: Case,
+    pub(crate) needs: RequiredRuns,
+    /// How long its runs took.
+    pub(crate) took: Duration,
+    pub(crate) was_virtual: bool,
+    pub(crate) shows: Arc<dyn Fn(&PlayedCase) -> bool + Send + Sync>,
+}
+
+impl Repetition {
+    pub(crate) fn new(
+        spec: &Arc<DeviceSpec>,
+        case: &Case,
+        needs: RequiredRuns,
+        played: &PlayedCase,
+        shows: impl Fn(&Case, &PlayedCase) -> bool + Send + Sync + 'static,
+    ) -> Self {
+        let own = case.clone();
+        Repetition {
+            spec: Arc::clone(spec),
+            case: case.clone(),
+            needs,
+            took: played.retry.as_ref().unwrap_or(&played.run).ended,
+            was_virtual: !matches!(played.clock, RunClock::Real(_)),
+            shows: Arc::new(move |played| shows(&own, played)),
+        }
+    }
+}
+
+impl std::fmt::Debug for Repetition {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("Repetition").field("case", &self.case).finish_non_exhaustive()
+    }
 }
 
 /// The power state that a device reported for a plug, as the agent received it.

@@ -182,12 +182,6 @@ pub(crate) trait DeviceProtocol: Debug + Send + Sync {
         (address.to_owned(), address.to_owned())
     }
 
-    /// Returns the protocol's own timeouts, shortened for an agent in real time. They come on top of those of
-    /// the contract.
-    fn short_timeouts(&self) -> &'static [(&'static str, &'static str)] {
-        &[]
-    }
-
     /// Returns the names of the usual options that only save time, and that an operator may not know of.
     fn shortcuts(&self) -> &'static [&'static str] {
         &[]

@@ -59,6 +59,7 @@ pub struct AgentCall {
 }
 
 /// The agent's side of a run: its call, exit and output.
+#[derive(Clone)]
 pub struct AgentResult {
     /// How it was called.
     pub call: AgentCall,

@@ -84,6 +84,7 @@ impl<'a> ReportBuilder<'a> {
             budget: self.budget,
             case_limit: self.case_limit,
             ended_by: self.ended_by,
+            fixed_set: true,
             took: self.start.elapsed(),
             devices: self.plan.devices.iter().map(note).collect(),
             mended: Vec::new(),

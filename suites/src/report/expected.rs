@@ -25,8 +25,10 @@ pub(super) fn apply(plan: &Plan, pairs: &[TestPair], report: &mut Report) {
     report.mark_expected(&|finding| expected.reason(finding).filter(|_| excused.contains(&finding.agent)));
     // A finding that a partial search has not met may still be there.
     let is_narrowed = plan.action.is_some() || plan.power.is_some() || !plan.plugs.is_empty();
-    let complete =
-        report.coverage.iter().filter(|it| !is_narrowed && it.is_complete() && excused.contains(&it.agent));
+    let complete = report
+        .coverage
+        .iter()
+        .filter(|it| !is_narrowed && it.is_complete() && it.shared == 0 && excused.contains(&it.agent));
     let complete: BTreeSet<_> = complete.map(|it| (&it.agent, &it.device)).collect();
     let cells: Vec<&ReportCell> =
         report.cells.iter().filter(|cell| complete.contains(&(&cell.agent, &cell.device))).collect();

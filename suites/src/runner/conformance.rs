@@ -16,22 +16,20 @@ use crate::check::{
 use crate::exec::executor::CaseExecutor;
 use crate::exec::loopback::ProcessEnvironment;
 use crate::exec::parallel::{lock, run_queues};
-use crate::exec::throttle::StartThrottle;
 use crate::model::case::{Case, LoginKind, OptionMode, SWITCH};
-use crate::model::case_runs::{PlayedCase, RequiredRuns};
-use crate::model::cell::{ReportCell, totals};
+use crate::model::case_runs::{PlayedCase, RequiredRuns, RunClock};
+use crate::model::cell::ReportCell;
 use crate::model::coverage::{BrokenChecks, CaseCoverage, CaseKey};
-use crate::model::finding::Finding;
+use crate::model::finding::{Finding, Repetition};
 use crate::model::metadata::AgentMetadata;
 use crate::model::protocol;
 use crate::model::suite::{CREDENTIALS, Suite};
 use crate::model::time_limits::TimeLimits;
-use crate::model::verdict::{BreachClass, CheckResult, Property};
+use crate::model::verdict::{CheckResult, Property};
 use crate::search::evidence::FindingFacts;
 use crate::search::executors;
 use crate::search::pair::{TestExtent, TestPair};
 use crate::search::plan::{Plan, RunProgress};
-use crate::search::shrink::difference_runs;
 
 pub(crate) use tasks::{ConformanceTask, tasks};
 
@@ -52,6 +50,8 @@ pub(crate) struct TaskResult {
     key: Option<CaseKey>,
     made_contact: bool,
     unknown_call: Option<String>,
+    /// `None` for a built-in agent.
+    clock: Option<RunClock>,
 }
 
 /// Plays the conformance suite. Built-in and external agents run in parallel, as far as the plan allows.
@@ -62,38 +62,27 @@ pub(crate) fn run(
     on_progress: &mut dyn FnMut(&RunProgress),
     done: (u64, u64),
 ) -> (Vec<ReportCell>, Vec<CaseCoverage>) {
-    let mut results_by_pair: Vec<Mutex<ConformanceResults>> = Vec::new();
+    // The results are kept in the order of their tasks, so that it does not matter which one ends first.
+    let played: Mutex<BTreeMap<(usize, usize), TaskResult>> = Mutex::default();
     let mut builtin = Vec::new();
     let mut external = Vec::new();
     for (at, pair) in pairs.iter().enumerate() {
-        let tasks = tasks(plan, pair).into_iter().map(|task| (at, task));
-        if pair.subject.agent.is_builtin() {
-            builtin.extend(tasks)
-        } else {
-            external.extend(tasks)
-        }
-        results_by_pair.push(Mutex::new(ConformanceResults::new(pair)));
+        let tasks = tasks(plan, pair).into_iter().enumerate().map(|(number, task)| (at, number, task));
+        if pair.subject.agent.is_builtin() { builtin.extend(tasks) } else { external.extend(tasks) }
     }
     let doing = Mutex::new(String::new());
-    let throttle = StartThrottle::new();
-    let work = |(at, task): (usize, ConformanceTask)| {
-        let (Some(TestPair { spec, subject, .. }), Some(pair_results)) =
-            (pairs.get(at), results_by_pair.get(at))
-        else {
-            return;
-        };
-        let _running = (!subject.agent.is_builtin()).then(|| throttle.wait(&|| plan.stop.is_requested()));
+    let work = |(at, number, task): (usize, usize, ConformanceTask)| {
+        let Some(TestPair { spec, subject, .. }) = pairs.get(at) else { return };
         *lock(&doing) = format!("{} on {}", subject.agent, spec.id);
         let executor = executors::for_agent(processes, Arc::clone(spec), Arc::clone(subject), &plan.stop);
         if let Some(tried) = executor.and_then(|executor| play_task(executor.as_ref(), &task)) {
-            lock(pair_results).add(tried);
+            lock(&played).insert((at, number), tried);
         }
     };
-    run_queues(builtin, external, plan.suite_concurrency(), &plan.stop, &work, &mut |share| {
-        let (cases, findings) = results_by_pair
-            .iter()
-            .map(|pair_results| totals(&lock(pair_results).cells))
-            .fold(done, |a, b| (a.0 + b.0, a.1 + b.1));
+    run_queues(builtin, external, plan.concurrency, &plan.stop, &work, &mut |share| {
+        let has_finding = |task: &TaskResult| task.results.iter().any(|(_, _, finding)| finding.is_some());
+        let (cases, findings) =
+            lock(&played).values().fold(done, |sum, task| (sum.0 + 1, sum.1 + u64::from(has_finding(task))));
         let doing = lock(&doing).clone();
         on_progress(&RunProgress {
             suite: Suite::Conformance,
@@ -107,8 +96,12 @@ pub(crate) fn run(
     });
     let mut cells = Vec::new();
     let mut coverage = Vec::new();
-    for (pair, pair_results) in pairs.iter().zip(results_by_pair) {
-        let mut results = pair_results.into_inner().unwrap_or_else(PoisonError::into_inner);
+    let mut played = played.into_inner().unwrap_or_else(PoisonError::into_inner).into_iter().peekable();
+    for (at, pair) in pairs.iter().enumerate() {
+        let mut results = ConformanceResults::new(pair);
+        while let Some((_, task)) = played.next_if(|((of, _), _)| *of == at) {
+            results.add(task);
+        }
         results.explain(&pair.extent, plan.stop.is_requested());
         cells.extend(results.cells);
         coverage.push(results.coverage);
@@ -118,52 +111,24 @@ pub(crate) fn run(
 
 /// Plays a task and runs the checks on it. Returns `None` if it could not be played.
 pub(crate) fn play_task(executor: &dyn CaseExecutor, task: &ConformanceTask) -> Option<TaskResult> {
-    let mut first = play_once(executor, task)?;
-    let subject = executor.subject();
-    if subject.earlier.is_none() || subject.agent.is_builtin() {
-        return Some(first);
-    }
-    // Two runs of one process may differ by chance, so a difference between versions must repeat.
-    let classes = |task: &TaskResult| -> Vec<(&'static str, BreachClass)> {
-        task.results
-            .iter()
-            .filter_map(|(check, _, finding)| Some((*check, finding.as_ref()?.class)))
-            .collect()
-    };
-    let mut runs = 1;
-    while classes(&first).iter().any(|(_, class)| runs < difference_runs(*class)) {
-        let again = classes(&play_once(executor, task)?);
-        runs += 1;
-        for (check, result, finding) in &mut first.results {
-            if finding.take_if(|finding| !again.contains(&(*check, finding.class))).is_some() {
-                *result = CheckResult::not_exercised("a difference did not show again");
-            }
-            finding.iter_mut().for_each(|finding| finding.rate = (runs, runs));
-        }
-    }
-    Some(first)
-}
-
-fn play_once(executor: &dyn CaseExecutor, task: &ConformanceTask) -> Option<TaskResult> {
     let begun = Instant::now();
     let case = &task.case;
     let played = executor.play(case, task.needs, true)?;
-    let mut results = check_runs(case, &played, &executor.subject().metadata);
-    if let Some(earlier) = &played.earlier {
-        let before = check_runs(case, &earlier.played, &earlier.metadata);
-        let behaviour = versions::keep_differences(case, &played, earlier, &mut results, before);
-        results.push(((Property::SameBehaviour.name(), OptionMode::Stdin), behaviour));
-    } else if let Some((_, result)) = results.iter_mut().find(|((check, _), _)| *check == "bounded") {
-        *result = confirm_lateness(executor, case, result.clone())?;
-    }
+    let subject = executor.subject();
+    let results = judge(case, &played, &subject.metadata);
     let unusual = replay_options(executor, case);
     let key = CaseKey::new(Suite::Conformance, case, &unusual, task.needs);
     let results = results.into_iter().map(|((check, mode), mut result)| {
         let run = played.other.as_ref().filter(|_| mode == OptionMode::Argv).unwrap_or(&played.run);
         note_undescribed_request(case, executor.spec(), run, &mut result);
         let finding = result.clone().into_breach().map(|breach| {
-            let spec = executor.spec();
-            FindingFacts {
+            let (spec, class, own) = (executor.spec(), breach.class, Arc::clone(subject));
+            let repetition = Repetition::new(spec, case, task.needs, &played, move |case, played| {
+                let mut results =
+                    judge(case, played, &own.metadata).into_iter().filter(|(run, _)| *run == (check, mode));
+                results.any(|(_, result)| result.into_breach().is_some_and(|breach| breach.class == class))
+            });
+            let facts = FindingFacts {
                 suite: Suite::Conformance,
                 check: Some(check),
                 spec,
@@ -175,8 +140,11 @@ fn play_once(executor: &dyn CaseExecutor, task: &ConformanceTask) -> Option<Task
                 rate: (1, 1),
                 unusual: unusual.clone(),
                 cases: vec![key],
+            };
+            Finding {
+                repetition: (!subject.agent.is_builtin()).then_some(repetition),
+                ..facts.into_finding()
             }
-            .into_finding()
         });
         let is_offline_comparison = check == Property::SameBehaviour.name() && case.action.is_offline();
         (check, if is_offline_comparison { result } else { require_contact(run, result) }, finding)
@@ -188,11 +156,23 @@ fn play_once(executor: &dyn CaseExecutor, task: &ConformanceTask) -> Option<Task
         key,
         made_contact: played.run.made_contact,
         unknown_call: unknown_call(case, executor.spec(), &played.run),
+        clock: (!subject.agent.is_builtin()).then_some(played.clock),
     })
 }
 
 /// The name of a check, and the way in which the run that it judged got its options.
 type CheckedRun = (&'static str, OptionMode);
+
+/// Runs the checks of this suite. With an earlier version of the agent, only the differences remain.
+fn judge(case: &Case, played: &PlayedCase, metadata: &AgentMetadata) -> Vec<(CheckedRun, CheckResult)> {
+    let mut results = check_runs(case, played, metadata);
+    if let Some(earlier) = &played.earlier {
+        let before = check_runs(case, &earlier.played, &earlier.metadata);
+        let behaviour = versions::keep_differences(case, played, earlier, &mut results, before);
+        results.push(((Property::SameBehaviour.name(), OptionMode::Stdin), behaviour));
+    }
+    results
+}
 
 /// Runs the checks of this suite on the runs of one version of an agent.
 fn check_runs(case: &Case, played: &PlayedCase, metadata: &AgentMetadata) -> Vec<(CheckedRun, CheckResult)> {
@@ -227,25 +207,6 @@ fn time_limits(spec: &DeviceSpec, case: &Case, metadata: &AgentMetadata) -> Time
     TimeLimits::new(case, &metadata.defaults(), protocol::for_device(spec).exchange_counts(spec, false))
 }
 
-/// Returns the final result of `bounded`. A busy machine can make any process late, so lateness counts only if it repeats.
-fn confirm_lateness(
-    executor: &dyn CaseExecutor,
-    case: &Case,
-    mut result: CheckResult,
-) -> Option<CheckResult> {
-    const AGAIN: usize = 2;
-    let timing = time_limits(executor.spec(), case, &executor.subject().metadata);
-    for _ in 0..AGAIN {
-        let late = matches!(&result, CheckResult::Broken(breach) if breach.class == BreachClass::Hang);
-        if !late || executor.subject().agent.is_builtin() {
-            break;
-        }
-        let again = executor.play(case, RequiredRuns::Once, false)?;
-        result = bounded::check(case, &timing, &again.run);
-    }
-    Some(result)
-}
-
 /// Returns the options that a replay must give: those that differ from the usual ones.
 fn replay_options(executor: &dyn CaseExecutor, case: &Case) -> BTreeMap<String, String> {
     let usual = protocol::for_device(executor.spec()).options(&executor.subject().metadata);
@@ -268,7 +229,11 @@ impl ConformanceResults {
     }
 
     /// Adds the result of a task.
-    pub(crate) fn add(&mut self, TaskResult { results, took, key, made_contact, unknown_call }: TaskResult) {
+    pub(crate) fn add(
+        &mut self,
+        TaskResult { results, took, key, made_contact, unknown_call, clock }: TaskResult,
+    ) {
+        clock.iter().for_each(|clock| self.coverage.count_clock(clock));
         let findings = results.iter().filter_map(|(_, _, finding)| finding.as_ref());
         let breaches: BrokenChecks = findings.map(|finding| (finding.check.clone(), finding.class)).collect();
         let is_observed = results.iter().any(|(_, result, _)| !matches!(result, CheckResult::NotObserved(_)));

@@ -22,10 +22,10 @@ use crate::exec::loopback::ProcessEnvironment;
 use crate::exec::parallel::{lock, run_queues};
 use crate::model::agent::Agent;
 use crate::model::case::{Action, Case, SWITCH};
-use crate::model::case_runs::RequiredRuns;
+use crate::model::case_runs::{RequiredRuns, RunClock};
 use crate::model::cell::{ReportCell, Verdict};
 use crate::model::coverage::{CaseCoverage, CaseKey};
-use crate::model::finding::Finding;
+use crate::model::finding::{Finding, Repetition};
 use crate::model::protocol::{self, DeviceProtocol};
 use crate::model::run::AgentExit;
 use crate::model::suite::{RECORDING, REGRESSION, Suite};
@@ -79,6 +79,7 @@ struct RepetitionResult {
     result: CheckResult,
     finding: Option<Finding>,
     made_contact: bool,
+    clock: RunClock,
 }
 
 /// Plays the suite.
@@ -134,29 +135,35 @@ pub(crate) fn run(
         };
         *lock(&doing) = format!("{} on {}", pair.subject.agent, pair.spec.id);
         let begun = Instant::now();
-        let RepetitionResult { result, finding, made_contact } = match repeat(plan, pair, processes, &task) {
-            Ok(repeated) => repeated,
-            // An interrupted run already reports that it is incomplete.
-            Err(_) if plan.stop.is_requested() => return,
-            Err(why) => {
-                let label = &task.episode.label;
-                let text =
-                    format!("{} on {}: {label} was not repeated: {why}", pair.subject.agent, pair.spec.id);
-                lock(&failed).insert(text);
-                return;
-            }
-        };
+        let RepetitionResult { result, finding, made_contact, clock } =
+            match repeat(plan, pair, processes, &task) {
+                Ok(repeated) => repeated,
+                // An interrupted run already reports that it is incomplete.
+                Err(_) if plan.stop.is_requested() => return,
+                Err(why) => {
+                    let label = &task.episode.label;
+                    let text = format!(
+                        "{} on {}: {label} was not repeated: {why}",
+                        pair.subject.agent, pair.spec.id
+                    );
+                    lock(&failed).insert(text);
+                    return;
+                }
+            };
         let (cell, coverage) = &mut *lock(pair_results);
         if !matches!(result, CheckResult::NotObserved(_)) {
             coverage.record(task.key(), finding.iter().map(|it| (it.check.clone(), it.class)).collect());
         }
         coverage.made_contact |= made_contact;
+        if !pair.subject.agent.is_builtin() {
+            coverage.count_clock(&clock);
+        }
         cell.cases += 1;
         cell.record(&result);
         cell.took += begun.elapsed();
         cell.findings.extend(finding);
     };
-    run_queues(builtin, external, plan.suite_concurrency(), &plan.stop, &work, &mut |share| {
+    run_queues(builtin, external, plan.concurrency, &plan.stop, &work, &mut |share| {
         let (cases, findings) = results_by_pair.iter().map(lock).fold(done, |sum, pair_results| {
             (sum.0 + pair_results.0.cases, sum.1 + pair_results.0.findings.len() as u64)
         });
@@ -177,6 +184,7 @@ pub(crate) fn run(
         .map(|pair_results| pair_results.into_inner().unwrap_or_else(PoisonError::into_inner))
         .unzip();
     for cell in &mut cells {
+        cell.findings.sort_by(|one, other| one.evidence.cmp(&other.evidence));
         cell.explain(if plan.stop.is_requested() {
             "interrupted"
         } else {
@@ -343,9 +351,10 @@ fn repeat(
     }
     let executor = executors::for_agent(processes, stage_spec, Arc::clone(subject), &plan.stop)
         .ok_or("external agents cannot be run here")?;
-    let run = executor.play(&case, RequiredRuns::Once, true).ok_or("the agent could not be run")?.run;
+    let played = executor.play(&case, RequiredRuns::Once, true).ok_or("the agent could not be run")?;
+    let run = &played.run;
     let wrong = if run.exit != AgentExit::Code(episode.exit) {
-        let words = crate::check::every_action::quote_last_message(&run);
+        let words = crate::check::every_action::quote_last_message(run);
         format!("{} instead of the recorded exit {}{words}", run.exit, episode.exit)
     } else if task.described
         && episode.after.is_some()
@@ -359,8 +368,13 @@ fn repeat(
         } else {
             PassEvidence::AsRecorded
         };
-        let result = require_contact(&run, CheckResult::Held(evidence));
-        return Ok(RepetitionResult { result, finding: None, made_contact: run.made_contact });
+        let result = require_contact(run, CheckResult::Held(evidence));
+        return Ok(RepetitionResult {
+            result,
+            finding: None,
+            made_contact: run.made_contact,
+            clock: played.clock,
+        });
     };
     let class = match run.exit {
         AgentExit::Code(0) => BreachClass::Lie,
@@ -370,8 +384,23 @@ fn repeat(
     };
     let evidence = format!("{} against {what}: {wrong}", episode.label);
     let breach = Breach { property: Property::EveryAction, class, evidence };
-    let finding = Some(finding(&subject.agent, spec, &case, &run, breach.clone(), task.key()));
-    Ok(RepetitionResult { result: CheckResult::Broken(breach), finding, made_contact: run.made_contact })
+    let end = |case: &Case, run: &crate::model::run::AgentRun| {
+        (run.exit.clone(), run.target.state_at(&case.plug, run.ended))
+    };
+    let first = end(&case, run);
+    let repetition =
+        Repetition::new(executor.spec(), &case, RequiredRuns::Once, &played, move |case, again| {
+            end(case, &again.run) == first
+        });
+    let repetition = (!subject.agent.is_builtin()).then_some(repetition);
+    let finding =
+        Some(Finding { repetition, ..finding(&subject.agent, spec, &case, run, breach.clone(), task.key()) });
+    Ok(RepetitionResult {
+        result: CheckResult::Broken(breach),
+        finding,
+        made_contact: run.made_contact,
+        clock: played.clock,
+    })
 }
 
 /// Returns the device with the transcript's protocol as its first endpoint, so that a console that was

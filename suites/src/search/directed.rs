@@ -21,6 +21,7 @@ use super::plan::Plan;
 use super::space::{SearchSpace, can_exercise};
 use crate::exec::discovery::AgentUnderTest;
 use crate::model::case::Action;
+use crate::model::coverage::SetPart;
 use crate::model::verdict::Property;
 
 /// The number of the first of these cases. They have numbers of their own, so that they do not move those of other cases.
@@ -37,9 +38,22 @@ pub(crate) struct DirectedCase {
     pub(crate) start: (Action, Power),
     /// How the case differs from the healthy one.
     pub(crate) changes: Vec<CaseChange>,
-    /// Whether `fencelab test` plays it even after its time is over. That holds only for the first such case of each kind that the
-    /// plan wants, so a kind may offer one for each action.
-    pub(crate) is_basic: bool,
+    /// The part of the complete set that it belongs to.
+    pub(crate) part: SetPart,
+    /// Whether one of an agent's devices can play its kind for all of them.
+    pub(crate) is_shared: bool,
+}
+
+impl DirectedCase {
+    /// Creates a case about how the agent is called, which hardly depends on the device.
+    fn new(kind: &'static str, property: Property, start: (Action, Power), changes: Vec<CaseChange>) -> Self {
+        DirectedCase { kind, property, start, changes, part: SetPart::Options, is_shared: true }
+    }
+
+    /// Makes it a case that each device plays.
+    fn of_device(self, part: SetPart) -> Self {
+        DirectedCase { part, is_shared: false, ..self }
+    }
 }
 
 /// A function that lists the directed cases of one subject, the most revealing first.
@@ -58,7 +72,7 @@ const LISTERS: &[CaseLister] = &[
     unfencing::list,
 ];
 
-/// Returns the directed cases that the plan wants and the agent has the action for, the basic ones first.
+/// Returns the directed cases that the plan wants and the agent has the action for.
 pub(super) fn list(
     space: &SearchSpace,
     spec: &DeviceSpec,
@@ -77,14 +91,5 @@ pub(super) fn list(
             && plan.power.is_none_or(|only| only == power)
             && plan.property.is_none_or(|only| only == case.property || is_at_risk(only))
     };
-    let mut ranked: Vec<(usize, DirectedCase)> = Vec::new();
-    for mut case in LISTERS.iter().flat_map(|list| list(space, spec, subject)).filter(is_wanted) {
-        let earlier = || ranked.iter().filter(|(_, other)| other.kind == case.kind);
-        let rank = earlier().count();
-        let has_basic = earlier().any(|(_, other)| other.is_basic);
-        case.is_basic &= !has_basic;
-        ranked.push((rank, case));
-    }
-    ranked.sort_by_key(|(rank, case)| (!case.is_basic, *rank));
-    ranked.into_iter().map(|(_, case)| case).collect()
+    LISTERS.iter().flat_map(|list| list(space, spec, subject)).filter(is_wanted).collect()
 }

@@ -133,6 +133,8 @@ impl FindingFacts<'_> {
             dialogue: dialogue.unwrap_or_default(),
             transcript,
             expected: (!self.breach.class.is_failure()).then(|| NOT_WORSE.to_owned()),
+            confirmed: None,
+            repetition: None,
         }
     }
 

@@ -1,8 +1,8 @@
-//! The main loop of the search. It plays cases until their number is reached or the time runs out, gives each
-//! agent on each device a fair share, and examines whatever breaks a property.
+//! The main loop of the search. It plays the complete set of each agent on each device, goes on until the number of cases is reached or
+//! the time runs out, and examines whatever breaks a property.
 //!
-//! Two kinds of workers run in parallel. Those for built-in agents play thousands of cases a second in
-//! virtual time. Those for external agents are many, because their processes mostly sleep.
+//! Two kinds of workers run in parallel. Those for built-in agents play thousands of cases a second. Those for external agents are
+//! many, because an agent that has to run in real time mostly sleeps.
 
 use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
 use std::sync::{Condvar, Mutex};
@@ -16,7 +16,6 @@ use crate::exec::loopback::{ProcessEnvironment, ProcessExecutor};
 use crate::exec::memory::MemoryExecutor;
 use crate::exec::parallel::lock;
 use crate::exec::stop::CaseCutoff;
-use crate::exec::throttle::{RunPermit, StartThrottle};
 use crate::model::cell::ReportCell;
 use crate::model::coverage::{CaseCoverage, SearchEnd};
 use crate::model::fault_run::FaultRun;
@@ -29,7 +28,7 @@ use crate::search::pair::TestPair;
 use crate::search::plan::{Plan, RunProgress};
 use crate::search::queue::HuntTask;
 use crate::search::sequence::{CaseTier, NextCase};
-use crate::search::shares::saturating_u32;
+use crate::search::shares::{self, saturating_u32};
 use crate::search::shrink::{self, BrokenCase, ShrinkExecutors, ShrinkLimits, TryOutcome};
 use crate::search::spread;
 use crate::search::target::HuntTarget;
@@ -38,15 +37,17 @@ use crate::search::target::HuntTarget;
 const SLICE: Duration = Duration::from_millis(20);
 
 /// The progress text of a search whose time has run out.
-const FINISHING: &str = "finishing the basic cases and confirming findings";
+const FINISHING: &str = "examining the findings";
 
 /// The state that all workers of a hunt share.
 struct HuntState<'a> {
     plan: &'a Plan,
     targets: &'a [HuntTarget],
     deadline: Option<Instant>,
-    /// Whether the search is limited by cases. Then neither time nor the order in which cases end may decide anything.
+    /// Whether the search is limited by cases. Then time may decide nothing.
     is_counted: bool,
+    /// Whether the time does not cut the complete set short.
+    completes_set: bool,
     /// With `--first` in such a search: the position of the earliest finding so far. Later cases do not matter.
     last_position: AtomicU64,
     /// The number of cases that could not be played although there was time.
@@ -60,7 +61,6 @@ struct HuntState<'a> {
     journal: Option<Journal>,
     doing: Mutex<String>,
     next: AtomicUsize,
-    throttle: StartThrottle,
     /// Held by the one worker for external agents that looks for a case. The others sleep meanwhile.
     searching: Mutex<()>,
     signal: CaseSignal,
@@ -82,6 +82,8 @@ pub(crate) struct HuntResults {
     pub(crate) coverage: Vec<CaseCoverage>,
     pub(crate) troubles: Vec<String>,
     pub(crate) trials: Vec<FaultRun>,
+    /// The time that the search was given.
+    pub(crate) budget: Duration,
     pub(crate) case_limit: Option<u64>,
     pub(crate) ended_by: Option<SearchEnd>,
 }
@@ -133,6 +135,9 @@ pub(crate) fn run(
     let budget = plan.budget.filter(|_| is_search);
     let case_limit =
         plan.cases.filter(|_| is_search).map(|_| targets.iter().map(HuntTarget::case_limit).sum());
+    // Without any limit, the time begins when the complete set has been played.
+    let further =
+        (is_search && budget.is_none() && case_limit.is_none()).then(|| shares::default_budget(plan, pairs));
     let start = Instant::now();
     let deadline = budget.and_then(|budget| start.checked_add(budget));
     let hunt = HuntState {
@@ -140,6 +145,7 @@ pub(crate) fn run(
         targets: &targets,
         deadline,
         is_counted: case_limit.is_some(),
+        completes_set: case_limit.is_none() && (plan.completes_basics || further.is_some()),
         last_position: AtomicU64::new(u64::MAX),
         unplayed: AtomicU64::new(0),
         cutoff: CaseCutoff::new(deadline, &plan.stop),
@@ -148,24 +154,42 @@ pub(crate) fn run(
         journal,
         doing: Mutex::default(),
         next: AtomicUsize::new(0),
-        throttle: StartThrottle::new(),
         searching: Mutex::default(),
         signal: CaseSignal::default(),
         trials: Mutex::default(),
     };
+    let mut further_since = None;
     run_with_progress(create_workers(&hunt, processes), &mut || {
         let (cases, findings) = hunt.totals();
-        let elapsed = start.elapsed();
-        let of_time = budget.map_or(0.0, |budget| elapsed.as_secs_f64() / budget.as_secs_f64().max(0.001));
-        let of_cases = case_limit.map_or(0.0, |limit: u64| cases as f64 / limit.max(1) as f64);
+        let is_in_set = hunt.completes_set && targets.iter().any(|target| target.has_required(true));
+        let time = match further {
+            Some(further) => {
+                (!is_in_set).then(|| (further_since.get_or_insert_with(Instant::now).elapsed(), further))
+            }
+            None => budget.filter(|budget| !budget.is_zero()).map(|budget| (start.elapsed(), budget)),
+        };
+        let left = time.map(|(elapsed, all)| all.saturating_sub(elapsed));
+        if further.is_some() && left == Some(Duration::ZERO) {
+            hunt.cutoff.end();
+            hunt.last.end();
+        }
+        let of_time = time.map_or(0.0, |(elapsed, all)| elapsed.as_secs_f64() / all.as_secs_f64());
+        let (judged, planned) = case_limit.map_or_else(|| hunt.set_progress(), |limit| (cases, limit));
+        let of_cases = judged as f64 / planned.max(1) as f64;
+        let is_by_time =
+            time.is_some() && if case_limit.is_some() { of_time >= of_cases } else { !is_in_set };
         notify(HuntEvent::Progressed(&RunProgress {
             suite: Suite::Properties,
-            doing: if of_time < 1.0 { lock(&hunt.doing).clone() } else { FINISHING.to_owned() },
+            doing: if is_by_time && of_time >= 1.0 {
+                FINISHING.to_owned()
+            } else {
+                lock(&hunt.doing).clone()
+            },
             cases: before.0 + cases,
-            planned: case_limit.map(|limit| limit.max(cases).saturating_add(before.0)),
+            planned: case_limit.map(|limit: u64| limit.max(cases).saturating_add(before.0)),
             findings: before.1 + findings,
-            done: of_time.max(of_cases).min(1.0),
-            left: budget.filter(|_| of_time >= of_cases).map(|budget| budget.saturating_sub(elapsed)),
+            done: if is_by_time { of_time } else { of_cases }.min(1.0),
+            left: left.filter(|_| is_by_time),
         }));
     });
     let ended_by = is_search.then(|| hunt.ended_by());
@@ -178,11 +202,12 @@ pub(crate) fn run(
         Some(SearchEnd::Budget) => Some("out of time"),
         Some(SearchEnd::Cases) => Some("the search reached its limit of cases first"),
         Some(SearchEnd::FirstFinding) => Some("the search ended at its first finding"),
-        Some(SearchEnd::Interrupt) | None => None,
+        Some(SearchEnd::Interrupt | SearchEnd::Complete) | None => None,
     };
     let time = start.elapsed()
         / saturating_u32(targets.iter().filter(|target| target.totals().0 > 0).count().max(1));
-    let mut search = HuntResults { troubles, trials, case_limit, ended_by, ..HuntResults::default() };
+    let budget = budget.or(further).unwrap_or_default();
+    let mut search = HuntResults { troubles, trials, budget, case_limit, ended_by, ..HuntResults::default() };
     for target in targets {
         let (cells, coverage) = target.finish(last_position, cut_short, time);
         search.cells.extend(cells);
@@ -202,11 +227,11 @@ impl HuntState<'_> {
     }
 
     fn next_task(&self, target: &HuntTarget) -> NextCase<HuntTask> {
-        if self.may_continue(target) { target.next(self.last_position()) } else { NextCase::Done }
-    }
-
-    fn completes_basics(&self) -> bool {
-        self.plan.completes_basics && !self.is_counted
+        if self.may_continue(target) {
+            target.next(self.last_position(), self.cutoff.is_over())
+        } else {
+            NextCase::Done
+        }
     }
 
     /// Returns whether a target has cases left that may start now. After the budget, only the required ones
@@ -216,16 +241,26 @@ impl HuntState<'_> {
             return target.has_more(self.last_position());
         }
         let has_first_finding = self.plan.first && self.totals().1 > 0;
-        !self.required.is_over() && !has_first_finding && target.has_required(self.completes_basics())
+        !self.required.is_over() && !has_first_finding && target.has_required(self.completes_set)
     }
 
     /// Returns the cutoff that applies to a case.
     fn cutoff_for(&self, task: &HuntTask) -> &CaseCutoff {
         match task.planned.tier {
             CaseTier::Baseline => &self.required,
-            CaseTier::Basic if self.completes_basics() => &self.required,
+            CaseTier::Set(_) if self.completes_set => &self.required,
             _ => &self.cutoff,
         }
+    }
+
+    /// Returns whether the time may cut the examination of this case short.
+    fn is_timed(&self, task: &HuntTask) -> bool {
+        !(self.completes_set && matches!(task.planned.tier, CaseTier::Set(_)))
+    }
+
+    /// Returns how many cases of the complete sets have been judged, and their size.
+    fn set_progress(&self) -> (u64, u64) {
+        self.targets.iter().map(HuntTarget::set_progress).fold((0, 0), |a, b| (a.0 + b.0, a.1 + b.1))
     }
 
     fn ended_by(&self) -> SearchEnd {
@@ -233,6 +268,8 @@ impl HuntState<'_> {
             SearchEnd::Interrupt
         } else if self.plan.first && self.totals().1 > 0 {
             SearchEnd::FirstFinding
+        } else if self.completes_set && self.plan.budget == Some(Duration::ZERO) {
+            SearchEnd::Complete
         } else if !self.is_counted || self.cutoff.is_over() {
             SearchEnd::Budget
         } else {
@@ -243,7 +280,7 @@ impl HuntState<'_> {
     fn troubles(&self) -> Vec<String> {
         let mut troubles = Vec::new();
         let unplayed = self.unplayed.load(Ordering::SeqCst);
-        if (self.is_counted || self.plan.completes_basics) && unplayed > 0 {
+        if (self.is_counted || self.completes_set) && unplayed > 0 {
             troubles.push(format!(
                 "{unplayed} of the cases could not be started; if the machine ran out of sockets or processes, give fewer --jobs"
             ));
@@ -305,15 +342,8 @@ fn builtin_worker(hunt: &HuntState<'_>, targets: &[&HuntTarget]) {
     // The findings of a journal take milliseconds here, so the budget does not cut them short.
     for (target, executor) in &executors {
         while !hunt.is_counted && target.may_lack_findings() && !hunt.plan.stop.is_requested() {
-            let NextCase::Case(task) = target.next(hunt.last_position()) else { break };
-            play(
-                hunt,
-                target,
-                executor,
-                ShrinkExecutors { optional: executor, required: executor },
-                &task,
-                None,
-            );
+            let NextCase::Case(task) = target.next(hunt.last_position(), false) else { break };
+            play(hunt, target, executor, ShrinkExecutors { optional: executor, required: executor }, &task);
             hunt.end(target, &task);
         }
     }
@@ -330,7 +360,6 @@ fn builtin_worker(hunt: &HuntState<'_>, targets: &[&HuntTarget]) {
                     executor,
                     ShrinkExecutors { optional: executor, required: executor },
                     &task,
-                    None,
                 );
                 hunt.end(target, &task);
                 open = true;
@@ -350,7 +379,6 @@ fn external_worker(hunt: &HuntState<'_>, targets: &[&HuntTarget], processes: &Pr
         if is_over() {
             return;
         }
-        let running = hunt.throttle.wait(&is_over);
         // Read before looking for a case, so that a case that ends meanwhile is not missed.
         let count = *lock(&hunt.signal.count);
         let in_turn = |_| targets.get(hunt.next.fetch_add(1, Ordering::SeqCst) % targets.len());
@@ -359,49 +387,39 @@ fn external_worker(hunt: &HuntState<'_>, targets: &[&HuntTarget], processes: &Pr
             NextCase::Wait | NextCase::Done => None,
         });
         let Some((target, task)) = next else {
-            drop(running);
             hunt.signal.wait(count);
             continue;
         };
         drop(searching);
         lock(&hunt.doing).clone_from(&target.name);
-        let [executor, optional, required] =
-            [hunt.cutoff_for(&task), &hunt.last, &hunt.required].map(|cutoff| {
-                ProcessExecutor::new(
-                    processes,
-                    target.subject.clone(),
-                    target.substitutes.clone(),
-                    cutoff.clone(),
-                    REPEAT_RULES,
-                )
-            });
-        play(
-            hunt,
-            target,
-            &executor,
-            ShrinkExecutors { optional: &optional, required: &required },
-            &task,
-            Some(running),
-        );
+        let last = if hunt.is_timed(&task) { &hunt.last } else { &hunt.required };
+        let [executor, optional, required] = [hunt.cutoff_for(&task), last, &hunt.required].map(|cutoff| {
+            ProcessExecutor::new(
+                processes,
+                target.subject.clone(),
+                target.substitutes.clone(),
+                cutoff.clone(),
+                REPEAT_RULES,
+            )
+        });
+        play(hunt, target, &executor, ShrinkExecutors { optional: &optional, required: &required }, &task);
         hunt.end(target, &task);
     }
 }
 
-/// Plays a case on `executor`, and examines what it breaks on `executors`. `running` is its permit from the
-/// throttle.
+/// Plays a case on `executor`, and examines what it breaks on `executors`.
 fn play(
     hunt: &HuntState<'_>,
     target: &HuntTarget,
     executor: &dyn CaseExecutor,
     executors: ShrinkExecutors<'_>,
     task: &HuntTask,
-    mut running: Option<RunPermit<'_>>,
 ) {
     let begun = Instant::now();
     let case = &task.planned.case;
     let is_builtin = target.subject.agent.is_builtin();
     let is_replay = hunt.plan.faults.is_some();
-    // A process is always recorded, because what it did may not happen a second time.
+    // A process is always recorded, because that takes little of its time.
     let Some(played) = executor.play(case, task.planned.needs, !is_builtin || is_replay) else {
         hunt.unplayed.fetch_add(u64::from(!hunt.cutoff_for(task).is_over()), Ordering::SeqCst);
         target.forget(task);
@@ -420,14 +438,12 @@ fn play(
     }
     let breaches = target.record(task, &played, &results, begun.elapsed(), hunt.journal.as_ref());
     hunt.signal.notify();
-    // In a search that is limited by cases, the findings must not depend on which case ends first.
+    // The findings must not depend on which case ends first.
     loop {
         let count = *lock(&hunt.signal.count);
-        if !hunt.is_counted || target.has_turn(task) || hunt.cutoff.is_over() {
+        if target.has_turn(task) || hunt.cutoff_for(task).is_over() {
             break;
         }
-        // No agent runs here meanwhile, so another one may start.
-        drop(running.take());
         hunt.signal.wait(count);
     }
     // With `--first`, an earlier case has a finding by now.
@@ -454,7 +470,7 @@ fn play(
     }
 }
 
-/// Shrinks and confirms a breach, and records its finding.
+/// Shrinks a breach, and records its finding.
 fn examine(
     hunt: &HuntState<'_>,
     target: &HuntTarget,
@@ -464,14 +480,8 @@ fn examine(
 ) {
     let base = target.base_case().unwrap_or_else(|| first.case.clone());
     let base = crate::model::case::Case { action: first.case.action, power: first.case.power, ..base };
-    let case = first.case.clone();
     let breach = first.breach.clone();
-    let Some(reduced) =
-        shrink::shrink(executors, &base, first, shrink_limits(hunt, task, executors.required))
-    else {
-        target.withdraw(task, &case, &breach, &CheckResult::not_exercised("a failure did not show again"));
-        return;
-    };
+    let reduced = shrink::shrink(executors, &base, first, shrink_limits(hunt, task, executors.required));
     let least = reduced.broken.case.clone();
     let finding = reduced.into_finding(
         executors.required,
@@ -482,7 +492,7 @@ fn examine(
     if !breach.class.is_failure() {
         return;
     }
-    if hunt.plan.first && hunt.is_counted {
+    if hunt.plan.first && (hunt.is_counted || !hunt.is_timed(task)) {
         hunt.last_position.fetch_min(task.position, Ordering::SeqCst);
     } else if hunt.plan.first {
         hunt.cutoff.end();
@@ -493,13 +503,13 @@ fn examine(
 fn shrink_limits(hunt: &HuntState<'_>, task: &HuntTask, executor: &dyn CaseExecutor) -> ShrinkLimits {
     if hunt.plan.faults.is_some() || task.planned.tier == CaseTier::Baseline {
         // A replay or a baseline must show exactly its own case.
-        return ShrinkLimits { plays: 0, until: None, confirmations: 2, doubtful: 3 };
+        return ShrinkLimits { plays: 0, until: None };
     }
     if executor.subject().agent.is_builtin() {
-        // Shrinking takes milliseconds here, so even a finding at the deadline is shrunk. Runs in virtual
-        // time are deterministic.
-        let until = (!hunt.is_counted).then(|| Instant::now() + Duration::from_secs(2));
-        return ShrinkLimits { plays: 1000, until, confirmations: 2, doubtful: 3 };
+        // Shrinking takes milliseconds here, so even a finding at the deadline is shrunk.
+        let until =
+            (!hunt.is_counted && hunt.is_timed(task)).then(|| Instant::now() + Duration::from_secs(2));
+        return ShrinkLimits { plays: 1000, until };
     }
-    ShrinkLimits { plays: 12, until: hunt.deadline, confirmations: 2, doubtful: 20 }
+    ShrinkLimits { plays: 12, until: hunt.deadline.filter(|_| hunt.is_timed(task)) }
 }

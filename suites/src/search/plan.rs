@@ -64,8 +64,8 @@ pub struct Plan {
     pub environment: AgentVariables,
     /// The seed of all random choices. With `faults`, it is the seed of the one case.
     pub seed: u64,
-    /// How long the property suite may take, in real time. `None`: no time limit if [`cases`](Self::cases) is set; otherwise 40 s
-    /// for each external agent on each device, 2 s for each built-in one, and at least 40 s in all.
+    /// How long the property suite may take, in real time. `None`: no time limit if [`cases`](Self::cases) is set. Otherwise it plays
+    /// the complete set, and goes on for 10 s for each external agent on each device, 2 s for each built-in one, and at least 40 s.
     pub budget: Option<Duration>,
     /// How many cases the property suite plays, divided equally among the agents on the devices of all shards. The same seed and
     /// number play the same cases on any machine. With a budget as well, the limit that is reached first ends the search.
@@ -74,10 +74,12 @@ pub struct Plan {
     pub concurrency: usize,
     /// Whether agents that are Python scripts may start warm. Findings are still confirmed with a cold start.
     pub warm: bool,
+    /// Whether external agents run in real time, although a virtual clock could govern them.
+    pub real_time: bool,
     /// Whether the property suite ends with its first finding.
     pub first: bool,
-    /// Whether a search that is limited only by time continues until it has played the healthy runs and the
-    /// simplest single faults.
+    /// Whether a search that is limited only by time continues until it has played the complete set. With a budget of zero, it plays
+    /// exactly that set.
     pub completes_basics: bool,
     /// Findings of an earlier run. The search plays their cases first, beyond its limits.
     pub baseline: Vec<Finding>,
@@ -120,9 +122,10 @@ impl Plan {
             seed: 1,
             budget: None,
             cases: None,
-            // External agents mostly sleep, and the throttle decides when the next one starts.
-            concurrency: cores * 48,
+            // Only in real time do that many run at once, because they mostly sleep.
+            concurrency: cores * 16,
             warm: true,
+            real_time: false,
             first: false,
             completes_basics: false,
             baseline: Vec::new(),
@@ -133,12 +136,14 @@ impl Plan {
         }
     }
 
-    /// Returns how many external agents the regression and conformance suites run at once: at most a few for
-    /// each processor, to keep a busy machine from making them late.
-    pub(crate) fn suite_concurrency(&self) -> usize {
-        const EACH: usize = 16;
-        let cores = std::thread::available_parallelism().map_or(2, std::num::NonZero::get);
-        self.concurrency.min(cores * EACH)
+    /// Returns whether it leaves out some cases of the complete set, or gives all of them something unusual.
+    pub(crate) fn is_narrowed(&self) -> bool {
+        self.property.is_some()
+            || self.action.is_some()
+            || self.power.is_some()
+            || !self.plugs.is_empty()
+            || !self.shape.is_empty()
+            || self.impostor.is_some()
     }
 }
 

@@ -1,11 +1,14 @@
-//! Hands out the cases of one agent on one device: those of a baseline, those of its sequence up to the
-//! limit, and those that a journal wants played again.
+//! Hands out the cases of one agent on one device: those of a baseline, the complete set and then the further search up to the limit,
+//! and those that a journal wants played again.
 
-use std::collections::VecDeque;
+use std::collections::{HashMap, VecDeque};
 
+use super::case_set::CaseSet;
 use super::journal::{CaseHistory, CaseResult, HistoryMatch, RecheckReason, StoredCase};
 use super::sequence::{CaseFeedback, CaseSequence, CaseTier, NextCase, PlannedCase};
 use crate::exec::substitutes::DeviceSubstitutes;
+use crate::model::coverage::SetPart;
+use crate::model::fnv;
 use crate::model::protocol::AgentOptions;
 
 /// A case that was handed to a worker.
@@ -21,7 +24,7 @@ pub(crate) struct HuntTask {
 pub(super) enum CaseSource {
     /// There is nothing to play.
     Nothing,
-    Sequence(Box<CaseSequence>),
+    Search(Box<CaseSet>, Box<CaseSequence>),
     /// The cases under the one fault that was asked for.
     Fixed(std::vec::IntoIter<PlannedCase>),
 }
@@ -39,8 +42,10 @@ pub(super) struct CaseQueue {
     history: CaseHistory,
     /// The cases of a baseline's findings. They come first, and do not count towards the limit.
     baseline: VecDeque<PlannedCase>,
-    /// The numbers of the basic and of all planned cases that the device cannot take, or that repeat another one.
-    impossible: (u64, u64),
+    /// What each case of the set has shown, by its checksum. The search takes that instead of playing the case again.
+    of_set: HashMap<u64, Option<CaseFeedback>>,
+    /// The number of cases of the set that have been handed out and have not ended.
+    running: usize,
 }
 
 impl CaseQueue {
@@ -59,34 +64,43 @@ impl CaseQueue {
             position: 0,
             history: CaseHistory::default(),
             baseline,
-            impossible: (0, 0),
+            of_set: HashMap::new(),
+            running: 0,
         }
     }
 
-    pub(super) fn sequence_mut(&mut self) -> Option<&mut CaseSequence> {
+    pub(super) fn set_mut(&mut self) -> Option<&mut CaseSet> {
         match &mut self.source {
-            CaseSource::Sequence(sequence) => Some(sequence),
+            CaseSource::Search(set, _) => Some(set),
             CaseSource::Nothing | CaseSource::Fixed(_) => None,
         }
+    }
+
+    fn search(&self) -> Option<(&CaseSet, &CaseSequence)> {
+        match &self.source {
+            CaseSource::Search(set, sequence) => Some((set, sequence)),
+            CaseSource::Nothing | CaseSource::Fixed(_) => None,
+        }
+    }
+
+    pub(super) fn set(&self) -> Option<&CaseSet> {
+        self.search().map(|(set, _)| set)
     }
 
     pub(super) fn sequence(&self) -> Option<&CaseSequence> {
-        match &self.source {
-            CaseSource::Sequence(sequence) => Some(sequence),
-            CaseSource::Nothing | CaseSource::Fixed(_) => None,
-        }
+        self.search().map(|(_, sequence)| sequence)
     }
 
-    /// Returns the numbers of the basic and of all planned cases.
-    pub(super) fn sizes(&self) -> (u64, u64) {
-        let (basic, planned) = self.sequence().map(CaseSequence::sizes).unwrap_or_default();
-        (basic.saturating_sub(self.impossible.0), planned.saturating_sub(self.impossible.1))
+    /// Returns whether later cases depend on the exchanges of this one.
+    pub(super) fn wants_exchanges(&self, planned: &PlannedCase) -> bool {
+        planned.tier == CaseTier::Set(SetPart::Healthy)
+            || self.sequence().is_some_and(|it| it.is_start(planned))
     }
 
     /// Returns whether the next case must be played even if the time is over.
-    pub(super) fn has_required(&self, with_basics: bool) -> bool {
+    pub(super) fn has_required(&self, with_set: bool) -> bool {
         !self.baseline.is_empty()
-            || (with_basics && self.sequence().is_some_and(CaseSequence::has_basics_first))
+            || (with_set && self.left != Some(0) && self.set().is_some_and(CaseSet::has_more))
     }
 
     pub(super) fn history(&self) -> &CaseHistory {
@@ -112,10 +126,12 @@ impl CaseQueue {
             && (self.left != Some(0) || !self.baseline.is_empty() || self.history.has_waiting())
     }
 
-    /// Returns the next case up to position `last`. Cases that passed in an earlier session go to `recall` instead.
+    /// Returns the next case up to position `last`, which is of the complete set if `is_set_only` is set. Cases that passed in an
+    /// earlier session go to `recall` instead.
     pub(super) fn next(
         &mut self,
         last: u64,
+        is_set_only: bool,
         substitutes: &DeviceSubstitutes,
         recall: &mut dyn FnMut(&PlannedCase, &CaseResult),
     ) -> NextCase<HuntTask> {
@@ -135,7 +151,10 @@ impl CaseQueue {
             if self.history.is_unconfirmed() {
                 return NextCase::Wait;
             }
-            let planned = match self.next_from_source() {
+            if is_set_only && !self.has_required(true) {
+                return NextCase::Done;
+            }
+            let planned = match self.next_from_source(substitutes) {
                 NextCase::Case(planned) => *planned,
                 NextCase::Wait => return NextCase::Wait,
                 NextCase::Done => {
@@ -144,13 +163,17 @@ impl CaseQueue {
                 }
             };
             // Not every device can take every shape. Such a case does not count, and neither does a repetition.
-            if self.sequence_mut().is_some_and(|sequence| sequence.is_repetition(&planned))
-                || substitutes.for_case(&planned.case).is_none()
-            {
-                self.impossible.0 += u64::from(planned.tier == CaseTier::Basic);
-                self.impossible.1 += u64::from(planned.tier != CaseTier::Extra);
-                self.learn(&planned, None);
+            let earlier = self.search().and_then(|_| self.of_set.get(&checksum(&planned))).cloned();
+            if earlier.is_some() || substitutes.for_case(&planned.case).is_none() {
+                match (planned.tier, self.set_mut()) {
+                    (CaseTier::Set(part), Some(set)) => set.take_back(part),
+                    _ => self.learn(&planned, earlier.flatten()),
+                }
                 continue;
+            }
+            if matches!(planned.tier, CaseTier::Set(_)) {
+                self.of_set.insert(checksum(&planned), None);
+                self.running += 1;
             }
             self.left = self.left.map(|left| left.saturating_sub(1));
             let known = if self.history.is_empty() {
@@ -181,10 +204,17 @@ impl CaseQueue {
         }
     }
 
-    fn next_from_source(&mut self) -> NextCase {
+    fn next_from_source(&mut self, substitutes: &DeviceSubstitutes) -> NextCase {
         match &mut self.source {
             CaseSource::Nothing => NextCase::Done,
-            CaseSource::Sequence(sequence) => sequence.next(),
+            CaseSource::Search(set, sequence) => {
+                match set.next(sequence.space(), substitutes, self.running > 0) {
+                    // The search builds on what the set has shown.
+                    NextCase::Done if self.running > 0 => NextCase::Wait,
+                    NextCase::Done => sequence.next(),
+                    next => next,
+                }
+            }
             CaseSource::Fixed(cases) => {
                 cases.next().map_or(NextCase::Done, |planned| NextCase::Case(Box::new(planned)))
             }
@@ -198,8 +228,17 @@ impl CaseQueue {
     }
 
     fn learn(&mut self, planned: &PlannedCase, shown: Option<CaseFeedback>) {
-        if let CaseSource::Sequence(sequence) = &mut self.source {
-            sequence.learn(planned.number, shown);
+        let CaseSource::Search(set, sequence) = &mut self.source else { return };
+        let CaseTier::Set(part) = planned.tier else { return sequence.learn(planned.number, shown) };
+        self.running -= 1;
+        if let Some(shown) = &shown {
+            let exchanges = shown.places.iter().map(|place| place.number).max().unwrap_or(0);
+            set.mark_judged(part, &planned.case, (part == SetPart::Healthy).then_some(exchanges));
         }
+        self.of_set.insert(checksum(planned), shown);
     }
+}
+
+fn checksum(planned: &PlannedCase) -> u64 {
+    fnv::hash_words([format!("{:?} {:?}", planned.case, planned.needs).as_str()])
 }

@@ -18,7 +18,6 @@ pub(super) struct Scoreboard {
     pub(super) cells: BTreeMap<Property, ReportCell>,
     pub(super) coverage: CaseCoverage,
     pub(super) cases: u64,
-    pub(super) basics: u64,
     /// A built-in agent plays millions of extra cases, too many to list in a report.
     is_builtin: bool,
 }
@@ -41,7 +40,7 @@ impl Scoreboard {
         coverage: CaseCoverage,
         is_builtin: bool,
     ) -> Self {
-        Scoreboard { cells, coverage, cases: 0, basics: 0, is_builtin }
+        Scoreboard { cells, coverage, cases: 0, is_builtin }
     }
 
     /// Counts a case that was played, and returns its result for the journal and what it broke.
@@ -141,8 +140,7 @@ impl Scoreboard {
     /// Counts a case in its tier, and in the cell that it is mostly about.
     fn count(&mut self, planned: &PlannedCase, took: Duration) {
         self.cases += 1;
-        self.basics += u64::from(planned.tier == CaseTier::Basic);
-        self.coverage.played += u64::from(matches!(planned.tier, CaseTier::Basic | CaseTier::Systematic));
+        self.coverage.played += u64::from(matches!(planned.tier, CaseTier::Set(_)));
         let about = match (planned.needs, planned.case.action) {
             (RequiredRuns::RetryWithoutFaults | RequiredRuns::Repeated, _) => Property::Heals,
             (RequiredRuns::AlsoWithArguments, _) => Property::Parity,

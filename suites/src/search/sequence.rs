@@ -1,9 +1,7 @@
-//! The order in which the cases of one agent on one device are played. A *start* is an action with an initial
-//! state of the plug. An external agent gets the healthy run from each start, then its planned cases in [`rounds`],
-//! and then random cases.
+//! The endless search that follows the [complete set](super::case_set) of one agent on one device. A *start* is an action with an
+//! initial state of the plug. The queue leaves out the cases that the set has had.
 //!
-//! A built-in agent plays its whole plan within seconds. Its parts come in the following order, by which journals of
-//! version 1 have also numbered the cases of external agents:
+//! Its parts come in the following order, by which journals of version 1 have numbered their cases:
 //!
 //! - The healthy run from each start.
 //!
@@ -18,12 +16,9 @@
 //! - Without end, random cases that build on earlier cases with new behaviour.
 //!
 //! Only the seed and the agent's behaviour decide the order. A random case waits until all cases before it
-//! have ended, so it does not matter which of them ended first. The behaviour of an external agent depends on
-//! the speed of the machine, so a sequence can ignore it, too: see [`FeedbackMode`].
+//! have ended, so it does not matter which of them ended first.
 
 mod items;
-mod kinds;
-mod rounds;
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
@@ -36,8 +31,6 @@ use self::items::{
     CompactCase, ItemVariation, change_items, required_runs, single_fault_items, sort_by_priority, to_index,
     two_fault_items,
 };
-pub(crate) use self::kinds::{CaseKind, KindShare, KindShares};
-use self::rounds::RoundPlan;
 use super::change::CaseChange;
 use super::directed;
 use super::exchanges::HealthyExchange;
@@ -47,6 +40,7 @@ use super::space::SearchSpace;
 use super::split_answers;
 use crate::model::case::{Action, Case};
 use crate::model::case_runs::RequiredRuns;
+use crate::model::coverage::SetPart;
 use crate::model::verdict::Property;
 use crate::search::random_faults::RandomFaults;
 
@@ -65,8 +59,8 @@ pub(crate) struct PlannedCase {
 pub(crate) enum CaseTier {
     /// The case of a finding in an earlier report.
     Baseline,
-    /// A healthy run, or one of the simplest single faults.
-    Basic,
+    /// A case of the complete set.
+    Set(SetPart),
     /// Any other case in which one thing is unusual, or two of the simplest faults are combined.
     Systematic,
     /// A combination of several things, or a random case.
@@ -87,18 +81,6 @@ pub(crate) enum NextCase<T = PlannedCase> {
     /// There are no more cases.
     Done,
 }
-
-/// The choice whether an agent's behaviour may influence later cases.
-#[derive(Clone, Copy, Debug, Eq, PartialEq)]
-pub(crate) enum FeedbackMode {
-    /// Faults are aimed at the exchanges of the healthy runs, and draws build on cases that showed something new.
-    Used,
-    /// Faults are aimed at the first [`FIXED_PLACES`] exchanges, and each draw starts from a healthy case.
-    Ignored,
-}
-
-/// The number of exchanges at which faults are tried without feedback. An IPMI session, an order and a poll fit in.
-const FIXED_PLACES: u32 = 12;
 
 /// The step at which the sequence had to wait, and will continue.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
@@ -198,7 +180,6 @@ pub(crate) struct CaseSequence {
     property: Option<Property>,
     /// Whether cases take almost no time, so that each may be played twice.
     is_cheap: bool,
-    feedback: FeedbackMode,
     waiting: Option<WaitingStep>,
     random: ChaCha8Rng,
     healthy: VecDeque<CaseStart>,
@@ -224,51 +205,25 @@ pub(crate) struct CaseSequence {
     guided_from: Option<u64>,
     /// The number of cases with answers in pieces that were handed out.
     pieces: usize,
-    /// The number of directed cases that come in a row after the healthy runs.
-    directed_in_row: usize,
-    /// The number of those that were handed out.
+    /// The number of directed cases that were handed out.
     directed: usize,
-    /// The plan of a sequence that plays its cases in rounds.
-    rounds: Option<RoundPlan>,
     turns: u64,
-    /// The basic cases that come right after the healthy runs, if they were [moved there](Self::put_basics_first).
-    basics: VecDeque<CompactCase>,
-    /// The numbers of the basic cases, and of all planned ones except those at places.
-    sizes: (usize, usize),
 }
 
 impl CaseSequence {
-    pub(crate) fn new(
-        space: SearchSpace,
-        property: Option<Property>,
-        is_cheap: bool,
-        feedback: FeedbackMode,
-        seed: u64,
-    ) -> Self {
+    pub(crate) fn new(space: SearchSpace, property: Option<Property>, is_cheap: bool, seed: u64) -> Self {
         let mut random = ChaCha8Rng::seed_from_u64(seed);
         let unusual = change_items(&space, property, is_cheap, &mut random);
         let single = single_fault_items(&space, property, is_cheap, &mut random);
         let two = if is_cheap { two_fault_items(&space, property, &mut random) } else { VecDeque::new() };
         let draws = RandomFaults::new(space.kinds.clone(), &space.protocol, space.states.clone(), seed);
-        let places = match feedback {
-            FeedbackMode::Used => BTreeMap::new(),
-            FeedbackMode::Ignored => {
-                let place = |number| HealthyExchange { number, kind: String::new(), is_order: false };
-                (0..space.starts.len())
-                    .map(|start| (start, (1..=FIXED_PLACES).map(place).collect()))
-                    .collect()
-            }
-        };
-        let mut sequence = CaseSequence {
-            basics: VecDeque::new(),
-            sizes: (0, 0),
+        CaseSequence {
             healthy: space.starts.iter().copied().collect(),
             property,
             is_cheap,
-            feedback,
             waiting: None,
             random,
-            places,
+            places: BTreeMap::new(),
             unusual,
             single,
             two,
@@ -284,86 +239,19 @@ impl CaseSequence {
             pool: Vec::new(),
             guided_from: None,
             pieces: 0,
-            directed_in_row: space.directed.len(),
             directed: 0,
-            rounds: None,
             turns: 0,
             space,
-        };
-        sequence.sizes = sequence.count_planned();
-        sequence
-    }
-
-    /// Creates the sequence of an external agent, which plays its cases in rounds.
-    pub(crate) fn in_rounds(
-        space: SearchSpace,
-        property: Option<Property>,
-        feedback: FeedbackMode,
-        seed: u64,
-    ) -> Self {
-        let mut sequence = CaseSequence::new(space, property, false, feedback, seed);
-        sequence.rounds = Some(RoundPlan::new(seed));
-        // A search for one property begins with the cases that were made for it.
-        if property.is_none() {
-            sequence.directed_in_row = 0;
-            sequence.unusual.extend(items::further_action_items(&sequence.space));
         }
-        sequence.single.retain(|item| items::may_act(&sequence.space, *item));
-        sequence.sizes = sequence.count_planned();
-        sequence
-    }
-
-    /// Counts the basic cases, and all planned ones except those at places, before any is handed out.
-    fn count_planned(&self) -> (usize, usize) {
-        let space = &self.space;
-        let items = || self.unusual.iter().chain(&self.single).chain(&self.two);
-        let basic = items().filter(|item| item.is_basic).count() + self.basic_directed();
-        let planned = items().count() + space.directed.len() + space.pieces.len();
-        (space.starts.len() + basic, space.starts.len() + planned)
-    }
-
-    /// Returns the number of the basic directed cases, which are the first ones.
-    fn basic_directed(&self) -> usize {
-        self.space.directed.iter().filter(|case| case.is_basic).count()
     }
 
     pub(crate) fn space(&self) -> &SearchSpace {
         &self.space
     }
 
-    /// Returns whether a directed case may come next. Without rounds they alternate with the others, so that a short search has both.
-    fn is_directed_turn(&self) -> bool {
-        let others =
-            usize::try_from(self.given).unwrap_or(usize::MAX).saturating_sub(self.space.starts.len());
-        self.rounds.is_some()
-            || self.property.is_some()
-            || self.directed < self.basic_directed().saturating_add(others)
-    }
-
-    /// Moves the basic cases to the front.
-    pub(crate) fn put_basics_first(&mut self) {
-        self.directed_in_row = self.directed_in_row.max(self.basic_directed());
-        for queue in [&mut self.unusual, &mut self.single] {
-            self.basics.extend(queue.iter().filter(|item| item.is_basic));
-            queue.retain(|item| !item.is_basic);
-        }
-    }
-
-    /// Returns whether the next case is one of the basic cases at the front.
-    pub(crate) fn has_basics_first(&self) -> bool {
-        !self.healthy.is_empty()
-            || !self.basics.is_empty()
-            || self.directed < self.directed_in_row.min(self.basic_directed())
-    }
-
-    /// Returns the numbers of the basic and of all planned cases. The second one grows until all healthy runs have shown their places.
-    pub(crate) fn sizes(&self) -> (u64, u64) {
-        (self.sizes.0 as u64, (self.sizes.1 + self.items_at_places().len()) as u64)
-    }
-
-    /// Returns a new sequence over the same space, in the order by which journals of version 1 number their cases.
-    pub(crate) fn restart(&self, feedback: FeedbackMode, seed: u64) -> Self {
-        CaseSequence::new(self.space.clone(), self.property, self.is_cheap, feedback, seed)
+    /// Returns a new sequence over the same space.
+    pub(crate) fn restart(&self, seed: u64) -> Self {
+        CaseSequence::new(self.space.clone(), self.property, self.is_cheap, seed)
     }
 
     /// Returns whether a case is one of the healthy runs with which the sequence begins.
@@ -378,22 +266,11 @@ impl CaseSequence {
             let needs = self
                 .property
                 .map_or(RequiredRuns::Once, |property| RequiredRuns::for_property(property, &case));
-            return self.give(case, needs, CaseTier::Basic);
+            return self.give(case, needs, CaseTier::Systematic);
         }
-        if let Some((item, case)) =
-            self.basics.pop_front().and_then(|item| Some((item, self.expand_item(item)?)))
-        {
-            return self.give(case, item.needs, CaseTier::Basic);
-        }
-        if self.directed < self.directed_in_row
-            && self.is_directed_turn()
-            && let Some(next) = self.give_directed(self.directed)
-        {
+        if let Some(next) = self.give_directed(self.directed) {
             self.directed += 1;
             return next;
-        }
-        if self.rounds.is_some() {
-            return self.next_in_rounds();
         }
         match self.waiting.take() {
             Some(WaitingStep::Draw) => return self.next_random(),
@@ -423,7 +300,7 @@ impl CaseSequence {
                 QueueKind::Pair => None,
             };
             let planned = match item {
-                Some(item) => self.expand_item(item).map(|case| (case, item.needs, item.tier())),
+                Some(item) => self.expand_item(item).map(|case| (case, item.needs, CaseTier::Systematic)),
                 None if queue == QueueKind::Pair => {
                     self.next_pairwise().map(|(case, needs)| (case, needs, CaseTier::Extra))
                 }
@@ -448,10 +325,9 @@ impl CaseSequence {
         let wanted = self.space.directed.get(at)?;
         let case = self.space.case(wanted.start.0, wanted.start.1, &Vec::from_iter(&wanted.changes));
         let needs = RequiredRuns::for_property(wanted.property, &case);
-        let tier = if wanted.is_basic { CaseTier::Basic } else { CaseTier::Systematic };
         let number = directed::FIRST_NUMBER + u64::try_from(at).unwrap_or_default();
         self.running.insert(number, case.clone());
-        Some(NextCase::Case(Box::new(PlannedCase { number, case, needs, tier })))
+        Some(NextCase::Case(Box::new(PlannedCase { number, case, needs, tier: CaseTier::Systematic })))
     }
 
     /// Returns the next case with an answer in pieces, if it is its turn. All cuts come in a row, and the
@@ -522,7 +398,7 @@ impl CaseSequence {
     pub(crate) fn learn(&mut self, number: u64, shown: Option<CaseFeedback>) {
         let Some(case) = self.running.remove(&number) else { return };
         // Directed cases and those with answers in pieces have numbers of their own, and do not influence the sequence.
-        let steers = self.feedback == FeedbackMode::Used && number < split_answers::FIRST_NUMBER;
+        let steers = number < split_answers::FIRST_NUMBER;
         let Some(shown) = shown.filter(|_| steers) else { return };
         if let Some(start) = usize::try_from(number).ok().filter(|start| *start < self.space.starts.len()) {
             self.places.insert(start, shown.places);
@@ -561,8 +437,7 @@ impl CaseSequence {
                 let has_more_options = changes.iter().any(|change| matches!(change, CaseChange::Options(_)));
                 let needs = match (self.property, self.given % 4) {
                     // Arguments and standard input may agree on a healthy device and differ under a fault,
-                    // especially with extra options. In real time this cannot be compared, because faults do
-                    // not act the same way twice.
+                    // especially with extra options.
                     (None, at) if self.is_cheap && (at == 0 || (has_more_options && at < 3)) => {
                         RequiredRuns::AlsoWithArguments
                     }
@@ -592,17 +467,12 @@ impl CaseSequence {
                     if single_faults::can_act_at(fault, place)
                         && CaseChange::Faults(vec![fault.clone()]).applies_to(action)
                     {
-                        // If the dialogue is unknown, a short one may end before a late place.
-                        let is_late = self.feedback == FeedbackMode::Ignored
-                            && items::is_read_only(action)
-                            && place.number > FIXED_PLACES / 2;
-                        let priority = rank + (*priority).min(1) + 2 * u8::from(is_late);
+                        let priority = rank + (*priority).min(1);
                         placed.push(CompactCase {
                             priority,
                             start: to_index(*start),
                             variation,
                             needs: self.needs(true, false),
-                            is_basic: false,
                         });
                     }
                 }
@@ -616,7 +486,7 @@ impl CaseSequence {
     fn next_random(&mut self) -> NextCase {
         let from = *self.guided_from.get_or_insert(self.given);
         // The pool changes only between generations, while no case runs, so that timing cannot affect it.
-        if self.feedback == FeedbackMode::Used && (self.given - from).is_multiple_of(GENERATION) {
+        if (self.given - from).is_multiple_of(GENERATION) {
             if !self.running.is_empty() {
                 self.waiting = Some(WaitingStep::Draw);
                 return NextCase::Wait;

@@ -6,15 +6,16 @@ use super::space;
 use crate::search::pair::TestPair;
 use crate::search::plan::Plan;
 
-/// Returns the default time of a hunt: 40 s for each external agent on each device, 2 s for each built-in
+/// Returns how long a hunt goes on after the complete set by default: 10 s for each external agent on each device, 2 s for each built-in
 /// one, and at least 40 s in all. Only the plan's shard counts, and a program with several names counts once.
 pub(crate) fn default_budget(plan: &Plan, pairs: &[TestPair]) -> Duration {
-    const EXTERNAL: Duration = Duration::from_secs(40);
+    const LEAST: Duration = Duration::from_secs(40);
+    const EXTERNAL: Duration = Duration::from_secs(10);
     const BUILTIN: Duration = Duration::from_secs(2);
     let tried = in_shard(plan, pairs).map(|(pair, _)| pair).filter(|pair| pair.extent.alias_of().is_none());
     let all: Duration =
         tried.map(|pair| if pair.subject.agent.is_builtin() { BUILTIN } else { EXTERNAL }).sum();
-    all.max(EXTERNAL)
+    all.max(LEAST)
 }
 
 /// Returns part number `at`, from 0, when `cases` are divided into `parts` parts. The first parts get the remainder.
@@ -107,7 +108,7 @@ mod tests {
         }
         assert_eq!(seen, pairs.len());
         plan.shard = (1, 1);
-        assert_eq!(default_budget(&plan, &pairs), Duration::from_secs(90));
+        assert_eq!(default_budget(&plan, &[pairs.clone(), pairs].concat()), Duration::from_secs(60));
     }
 
     #[test]

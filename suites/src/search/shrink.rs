@@ -1,7 +1,7 @@
-//! Reduces a case that broke a property to the smallest case that breaks it in the same way, and confirms the
-//! result.
+//! Reduces a case that broke a property to the smallest case that breaks it in the same way.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use fencelab_devices::fault::{Fault, FaultKind, FaultScope};
@@ -13,10 +13,10 @@ use crate::model::case_runs::{PlayedCase, RequiredRuns};
 use crate::model::connection::{self, ConnectionDemand, ConnectionDetails};
 use crate::model::coverage::CaseKey;
 use crate::model::crash;
-use crate::model::finding::Finding;
-use crate::model::run::AgentExit;
+use crate::model::finding::{Finding, Repetition};
+use crate::model::metadata::AgentMetadata;
 use crate::model::suite::Suite;
-use crate::model::verdict::{Breach, BreachClass, Property};
+use crate::model::verdict::{Breach, Property};
 use crate::search::evidence::FindingFacts;
 
 /// The number of smaller cases that are tried for a difference between versions that is no failure.
@@ -29,10 +29,6 @@ pub(crate) struct ShrinkLimits {
     pub(crate) plays: u32,
     /// The time at which shrinking ends with the best case so far. With `None`, only the numbers limit it.
     pub(crate) until: Option<Instant>,
-    /// The number of repetitions of the smallest case if it fails each time.
-    pub(crate) confirmations: u32,
-    /// The total number of runs if it does not fail each time, which gives its rate.
-    pub(crate) doubtful: u32,
 }
 
 impl ShrinkLimits {
@@ -61,20 +57,20 @@ pub(crate) enum TryOutcome {
 /// Plays a case and returns how it broke `property`, if it did.
 ///
 /// A breach counts only in a recorded run, because the dialogue may show that the device lied to the agent.
-/// In virtual time, a case is first played without recording, which is faster.
+/// For a built-in agent, a case is first played without recording, which is faster.
 pub(crate) fn try_case(executor: &dyn CaseExecutor, case: &Case, property: Property) -> TryOutcome {
     let needs = RequiredRuns::for_property(property, case);
     if executor.subject().agent.is_builtin() {
         match executor.play(case, needs, false) {
             None => return TryOutcome::Cut,
-            Some(played) if find_breach(&played, case, executor, property).is_none() => {
+            Some(played) if find_breach(&played, case, &executor.subject().metadata, property).is_none() => {
                 return TryOutcome::Fine;
             }
             Some(_) => {}
         }
     }
     let Some(played) = executor.play(case, needs, true) else { return TryOutcome::Cut };
-    match find_breach(&played, case, executor, property) {
+    match find_breach(&played, case, &executor.subject().metadata, property) {
         Some(_) if !is_due_to_fault(executor, case, property) => TryOutcome::Fine,
         Some(breach) => TryOutcome::Broken(Box::new(BrokenCase {
             case: played.actual_case(case).into_owned(),
@@ -107,10 +103,10 @@ pub(crate) fn is_due_to_fault(executor: &dyn CaseExecutor, case: &Case, property
 fn find_breach(
     played: &PlayedCase,
     case: &Case,
-    executor: &dyn CaseExecutor,
+    metadata: &AgentMetadata,
     property: Property,
 ) -> Option<Breach> {
-    let results = check::judge(played, case, &executor.subject().metadata);
+    let results = check::judge(played, case, metadata);
     results.into_iter().filter(|(judged, _)| *judged == property).find_map(|(_, result)| result.into_breach())
 }
 
@@ -126,30 +122,18 @@ pub(crate) struct ShrinkExecutors<'a> {
 /// The smallest case that was found for a breach.
 pub(crate) struct ReducedCase {
     pub(crate) broken: BrokenCase,
-    /// The number of runs in which it failed, and the number of all runs.
-    rate: (u32, u32),
     /// Whether an interrupt came before the case was played without each of its faults.
     fault_unverified: bool,
 }
 
-/// Reduces and confirms a breach. `first` is the case as it was played, and `base` the one with nothing
-/// unusual.
-///
-/// Returns `None` for failures that a busy machine causes in any external agent: a hang, a repeated order or a
-/// leftover that does not show each time, or a single refusal.
+/// Reduces a breach. `first` is the case as it was played, and `base` the one with nothing unusual.
 pub(crate) fn shrink(
     executors: ShrinkExecutors<'_>,
     base: &Case,
     first: BrokenCase,
     effort: ShrinkLimits,
-) -> Option<ReducedCase> {
+) -> ReducedCase {
     let class = first.breach.class;
-    let executor = executors.required;
-    // Two runs of one process may differ by chance, so a difference between versions must repeat, before the work of shrinking and after.
-    let is_by_chance = executor.subject().earlier.is_some() && !executor.subject().agent.is_builtin();
-    if is_by_chance && !shows_again(executor, &first) {
-        return None;
-    }
     let effort = if class.is_failure() {
         effort
     } else {
@@ -168,35 +152,7 @@ pub(crate) fn shrink(
     });
     // A finding must not name a fault that it does not need, so this step ignores the limits.
     let fault_unverified = !reduction.run(executors.required, &with_fewer_faults, &mut || true);
-    if is_by_chance {
-        let times = difference_runs(class);
-        let repeats = (1..times).all(|_| shows_again(executor, &reduction.least));
-        return repeats.then_some(ReducedCase {
-            broken: reduction.least,
-            rate: (times, times),
-            fault_unverified,
-        });
-    }
-    let must_repeat = matches!(class, BreachClass::Hang | BreachClass::ExtraOrder | BreachClass::Leftover);
-    let is_timed =
-        !executors.required.subject().agent.is_builtin() && (must_repeat || class == BreachClass::Refusal);
-    let rate = measure_rate(executors, &mut reduction.least, effort, is_timed);
-    let is_noise = is_timed && rate.0 < rate.1 && (must_repeat || rate.0 == 1);
-    (!is_noise).then_some(ReducedCase { broken: reduction.least, rate, fault_unverified })
-}
-
-/// Returns in how many runs in a row a difference between two versions of a process must show. A race that both versions lose half of
-/// the time shows as a difference in one run of four, and in five in a row once in a thousand times.
-pub(crate) fn difference_runs(class: BreachClass) -> u32 {
-    if class.is_failure() { 5 } else { 3 }
-}
-
-/// Plays a case again with an ordinary start, and returns whether it has a breach of the same kind.
-fn shows_again(executor: &dyn CaseExecutor, BrokenCase { case, breach, .. }: &BrokenCase) -> bool {
-    let played = executor.play_to_confirm(case, RequiredRuns::for_property(breach.property, case));
-    played
-        .and_then(|played| find_breach(&played, case, executor, breach.property))
-        .is_some_and(|it| it.class == breach.class)
+    ReducedCase { broken: reduction.least, fault_unverified }
 }
 
 /// The state of shrinking: the smallest failing case so far.
@@ -233,46 +189,6 @@ impl ShrinkState {
     }
 }
 
-/// Repeats the smallest case to measure its rate: a few times, or more if it does not fail each time. If
-/// `is_timed` is set, it is repeated once even after the time has run out.
-fn measure_rate(
-    executors: ShrinkExecutors<'_>,
-    least: &mut BrokenCase,
-    effort: ShrinkLimits,
-    is_timed: bool,
-) -> (u32, u32) {
-    let mut rate = (1, 1);
-    loop {
-        // Each run of an agent that has to be killed takes minutes. One that ends in time settles the matter, too.
-        let is_endless =
-            is_timed && least.played.run.exit == AgentExit::Killed && least.breach.class == BreachClass::Hang;
-        let enough = match (is_endless, rate.0 == rate.1) {
-            (true, _) => 2,
-            (false, true) => effort.confirmations + 1,
-            (false, false) => effort.doubtful,
-        };
-        let is_required = is_timed && rate.1 == 1;
-        if rate.1 >= enough || (effort.is_over() && !is_required) {
-            return rate;
-        }
-        let executor = if is_required { executors.required } else { executors.optional };
-        let property = least.breach.property;
-        let Some(played) =
-            executor.play_to_confirm(&least.case, RequiredRuns::for_property(property, &least.case))
-        else {
-            return rate;
-        };
-        let shown = find_breach(&played, &least.case, executor, property)
-            .filter(|breach| breach.class == least.breach.class);
-        rate = (rate.0 + u32::from(shown.is_some()), rate.1 + 1);
-        // A warm run may have been killed before its time, so the finding shows the one that had all of it.
-        if let Some(breach) = shown.filter(|_| is_endless) {
-            least.breach = breach;
-            least.played = played;
-        }
-    }
-}
-
 impl ReducedCase {
     /// Builds the finding. `unusual` holds the options that a replay must give, and `origin` is the case in
     /// which it was first seen.
@@ -288,11 +204,15 @@ impl ReducedCase {
             Property::Parity => played.other.as_ref().unwrap_or(&played.run),
             _ => &played.run,
         };
+        let (subject, property, class) = (Arc::clone(executor.subject()), breach.property, breach.class);
+        let needs = RequiredRuns::for_property(property, &case);
+        let repetition = (!subject.agent.is_builtin()).then(|| {
+            Repetition::new(executor.spec(), &case, needs, &played, move |case, played| {
+                find_breach(played, case, &subject.metadata, property).is_some_and(|it| it.class == class)
+            })
+        });
         let suite = Suite::Properties;
-        let mut cases = vec![
-            CaseKey::new(suite, &case, &unusual, RequiredRuns::for_property(breach.property, &case)),
-            origin,
-        ];
+        let mut cases = vec![CaseKey::new(suite, &case, &unusual, needs), origin];
         cases.dedup();
         let spec = executor.spec();
         let actual_spec = &played.spec;
@@ -306,11 +226,11 @@ impl ReducedCase {
             case: &case,
             run,
             breach,
-            rate: self.rate,
+            rate: (1, 1),
             unusual,
             cases,
         };
-        Finding { fault_unverified: self.fault_unverified, ..facts.into_finding() }
+        Finding { fault_unverified: self.fault_unverified, repetition, ..facts.into_finding() }
     }
 }
 

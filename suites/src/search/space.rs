@@ -64,6 +64,10 @@ pub(crate) struct SearchSpace {
     metadata: AgentMetadata,
     /// The starts of the cases, the most revealing first.
     pub(crate) starts: Vec<(Action, Power)>,
+    /// The starts that only the complete set has, because they would renumber the cases of old journals.
+    pub(crate) further_starts: Vec<(Action, Power)>,
+    /// Whether the user has chosen the plugs.
+    pub(crate) has_fixed_plugs: bool,
     /// The changes other than faults, as one list for each dimension.
     pub(crate) dimensions: Vec<Vec<CaseChange>>,
     /// The kinds of faults that this protocol has.
@@ -94,6 +98,12 @@ impl SearchSpace {
         let varied = variant_in(&plan.shape, spec);
         let spec = varied.as_deref().unwrap_or(spec);
         let starts = starts(spec, subject, plan)?;
+        let diag = (Action::Diag, plan.power.unwrap_or(Power::On));
+        let has_diag = plan.action.is_none()
+            && subject.metadata.actions.contains(&Action::Diag)
+            && plan.property.is_none_or(|only| can_exercise(only, Action::Diag, spec));
+        let is_online = starts.iter().any(|(action, _)| !action.is_offline());
+        let further_starts = if has_diag && is_online { vec![diag] } else { Vec::new() };
         let is_about_cuts = plan.property == Some(Property::Segmentation);
         let plugs: Vec<String> = spec.plant.plugs.iter().map(|(name, _)| name.clone()).collect();
         let (plug, also) = match plan.plugs.split_first() {
@@ -125,6 +135,8 @@ impl SearchSpace {
             impostor: plan.impostor.clone(),
             by_name: plan.by_name,
             starts,
+            further_starts,
+            has_fixed_plugs: !plan.plugs.is_empty(),
             dimensions: Vec::new(),
             kinds,
             singles: Vec::new(),
@@ -212,6 +224,23 @@ impl SearchSpace {
     /// Returns the options that the user gave.
     pub(crate) fn given_options(&self) -> &AgentOptions {
         &self.given
+    }
+
+    /// Returns the change for each method of `reboot` that the agent does not use by default, unless the user has chosen one.
+    pub(crate) fn other_methods(&self) -> Vec<CaseChange> {
+        const METHOD: &str = "method";
+        let Some(parameter) =
+            self.metadata.parameters.get(METHOD).filter(|_| !self.given.contains_key(METHOD))
+        else {
+            return Vec::new();
+        };
+        let usual = self.base.get(METHOD).or(parameter.default.as_ref()).map_or("onoff", String::as_str);
+        let change = |method: &str| {
+            let mut options = self.base.clone();
+            options.insert(METHOD.to_owned(), method.to_owned());
+            CaseChange::Options(options)
+        };
+        ["onoff", "cycle"].into_iter().filter(|method| *method != usual).map(change).collect()
     }
 
     /// Returns the priority of a start. 0 comes first.

@@ -51,11 +51,16 @@ pub(crate) struct SplitAnswer {
 impl SplitAnswer {
     /// Returns how many cases of the search there are for each one of this kind.
     pub(crate) fn period(&self) -> u64 {
-        match &self.change {
-            CaseChange::Faults(_) => 1,
-            CaseChange::Shape(shape) if shape.starts_with("quirk=") => 2,
+        match (self.is_cut(), self.is_quirk()) {
+            (true, _) => 1,
+            (_, true) => 2,
             _ => LENGTH_PERIOD,
         }
+    }
+
+    /// Returns whether the device has a quirk.
+    pub(crate) fn is_quirk(&self) -> bool {
+        matches!(&self.change, CaseChange::Shape(shape) if shape.parse().is_ok_and(|it: SiteVariation| it.quirk.is_some()))
     }
 
     /// Returns whether the device itself pauses next to the state.

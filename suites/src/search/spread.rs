@@ -1,19 +1,19 @@
-//! Spreads the kinds of cases over the devices of an external agent, so that their first cases are not spent on the same things.
+//! Deals the kinds of cases that an agent's devices have in common among them, so that together they play a covering set.
 //!
 //! Only the descriptions of the devices and the agent's metadata decide this. So every machine, every shard and every version of the
 //! agent gets the same cases.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use super::pair::TestPair;
 use super::plan::Plan;
-use super::sequence::{CaseKind, KindShare, KindShares};
 use super::shares;
 use super::target::HuntTarget;
 use crate::exec::substitutes::ImpostorIndex;
+use crate::model::fnv;
 
-/// Creates the targets of the plan's shard, and tells each which part of each kind it plays first.
+/// Creates the targets of the plan's shard, and tells each which kinds it leaves to other devices.
 pub(super) fn create_targets(plan: &Plan, pairs: &[TestPair]) -> Vec<HuntTarget> {
     let mut others = ImpostorIndex::default();
     let own: Vec<(&TestPair, HuntTarget)> = shares::in_shard(plan, pairs)
@@ -25,27 +25,27 @@ pub(super) fn create_targets(plan: &Plan, pairs: &[TestPair]) -> Vec<HuntTarget>
         if plan.faults.is_some() || group.len() < 2 || group.iter().all(|pair| target_of(pair).is_none()) {
             continue;
         }
-        let mut devices: BTreeMap<CaseKind, Vec<usize>> = BTreeMap::new();
+        let mut devices: BTreeMap<String, Vec<usize>> = BTreeMap::new();
         for (at, pair) in group.iter().enumerate() {
-            let of_other_shard = || HuntTarget::new(plan, pairs, pair, None, &mut others).kinds();
-            for kind in target_of(pair).map_or_else(of_other_shard, HuntTarget::kinds) {
+            let of_other_shard = || HuntTarget::new(plan, pairs, pair, None, &mut others).shared_kinds();
+            for kind in target_of(pair).map_or_else(of_other_shard, HuntTarget::shared_kinds) {
                 devices.entry(kind).or_default().push(at);
             }
         }
         for (at, pair) in group.iter().enumerate() {
             if let Some(target) = target_of(pair) {
-                target.share(shares_of(at, &devices));
+                target.leave_out(&kinds_of_others(at, &devices));
             }
         }
     }
     own.into_iter().map(|(_, target)| target).collect()
 }
 
-/// Groups the pairs that have the same external agent and the same protocol.
+/// Groups the pairs that have the same agent and the same protocol. Each group is sorted by device.
 fn groups(pairs: &[TestPair]) -> Vec<Vec<&TestPair>> {
     let protocol = |pair: &TestPair| pair.spec.faces.first().map(|face| face.protocol().to_owned());
     let mut groups: Vec<Vec<&TestPair>> = Vec::new();
-    for pair in pairs.iter().filter(|pair| !pair.subject.agent.is_builtin()) {
+    for pair in pairs {
         let is_alike = |other: &&TestPair| {
             Arc::ptr_eq(&other.subject, &pair.subject) && protocol(other) == protocol(pair)
         };
@@ -54,14 +54,20 @@ fn groups(pairs: &[TestPair]) -> Vec<Vec<&TestPair>> {
             None => groups.push(vec![pair]),
         }
     }
+    groups.iter_mut().for_each(|group| group.sort_by_key(|pair| &pair.spec.id));
     groups
 }
 
-/// Returns the shares of one device. `devices` lists the devices that have each kind.
-fn shares_of(device: usize, devices: &BTreeMap<CaseKind, Vec<usize>>) -> KindShares {
-    let share = |(kind, all): (&CaseKind, &Vec<usize>)| {
-        let position = all.iter().position(|other| *other == device)?;
-        Some((kind.clone(), KindShare { position, devices: all.len() }))
+/// Returns the kinds that another device than this one plays. `devices` lists the devices that have each kind.
+fn kinds_of_others(device: usize, devices: &BTreeMap<String, Vec<usize>>) -> BTreeSet<String> {
+    let player = |kind: &str, all: &[usize]| {
+        // The low bits of the checksum are the least mixed.
+        let turn = usize::try_from(fnv::hash_words([kind]) >> 32).unwrap_or_default();
+        all.get(turn % all.len().max(1)).copied()
     };
-    devices.iter().filter_map(share).collect()
+    devices
+        .iter()
+        .filter(|(kind, all)| player(kind, all) != Some(device))
+        .map(|(kind, _)| kind.clone())
+        .collect()
 }

@@ -6,13 +6,14 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use super::baseline;
+use super::case_set::CaseSet;
 use super::directed::connections;
 use super::exchanges::{behaviour_mark, fault_places};
 use super::journal::{CaseHistory, Journal, JournalTarget};
 use super::open_cases::{BreachKind, OpenCases};
 use super::queue::{CaseQueue, CaseSource, HuntTask};
 use super::scoreboard::{self, Scoreboard};
-use super::sequence::{CaseKind, CaseSequence, CaseTier, FeedbackMode, KindShares, NextCase, PlannedCase};
+use super::sequence::{CaseSequence, CaseTier, NextCase, PlannedCase};
 use super::space::SearchSpace;
 use crate::check;
 use crate::exec::discovery::AgentUnderTest;
@@ -173,28 +174,20 @@ impl HuntTarget {
                 CaseSource::Fixed(planned.collect::<Vec<_>>().into_iter())
             }
             None => {
-                // How often a process polls or repeats a request depends on the machine, and must not choose counted cases.
-                let feedback =
-                    if is_builtin || limit.is_none() { FeedbackMode::Used } else { FeedbackMode::Ignored };
                 // Two versions of an external agent get the same counted cases, whatever their files are called.
-                let seed = if feedback == FeedbackMode::Used {
+                let seed = if is_builtin || limit.is_none() {
                     seed
                 } else {
                     fnv::extend(plan.seed, spec.id.as_bytes())
                 };
-                let mut sequence = if is_builtin {
-                    CaseSequence::new(space.clone(), plan.property, true, feedback, seed)
-                } else {
-                    CaseSequence::in_rounds(space.clone(), plan.property, feedback, seed)
-                };
-                if plan.completes_basics && limit.is_none() {
-                    sequence.put_basics_first();
-                }
-                CaseSource::Sequence(Box::new(sequence))
+                let sequence = CaseSequence::new(space.clone(), plan.property, is_builtin, seed);
+                CaseSource::Search(Box::new(CaseSet::new(space, plan.property)), Box::new(sequence))
             }
         });
         let limit = limit.filter(|_| plan.faults.is_none());
         let usual = space.as_ref().map(|space| space.base_case().options).unwrap_or_default();
+        let mut coverage = CaseCoverage::new(&label, &spec.id);
+        coverage.narrowed = plan.is_narrowed();
         HuntTarget {
             subject: Arc::clone(subject),
             substitutes,
@@ -203,7 +196,7 @@ impl HuntTarget {
             limit,
             seed,
             state: Mutex::new(TargetState {
-                scores: Scoreboard::new(cells, CaseCoverage::new(&label, &spec.id), is_builtin),
+                scores: Scoreboard::new(cells, coverage, is_builtin),
                 queue: CaseQueue::new(source, usual, limit, baseline),
                 open: OpenCases::default(),
                 findings: Vec::new(),
@@ -214,15 +207,19 @@ impl HuntTarget {
     }
 
     /// Returns the kinds of cases that it may share with other devices of its agent.
-    pub(super) fn kinds(&self) -> BTreeSet<CaseKind> {
-        lock(&self.state).queue.sequence().map(CaseSequence::kinds).unwrap_or_default()
+    pub(super) fn shared_kinds(&self) -> BTreeSet<String> {
+        lock(&self.state).queue.set().map(CaseSet::shared_kinds).unwrap_or_default()
     }
 
-    /// Sets which part of each kind it plays first.
-    pub(super) fn share(&self, shares: KindShares) {
-        if let Some(sequence) = lock(&self.state).queue.sequence_mut() {
-            sequence.share(shares);
-        }
+    /// Leaves these kinds to other devices.
+    pub(super) fn leave_out(&self, kinds: &BTreeSet<String>) {
+        lock(&self.state).queue.set_mut().into_iter().for_each(|set| set.leave_out(kinds));
+    }
+
+    /// Returns how many cases of the complete set have been judged, and its size.
+    pub(super) fn set_progress(&self) -> (u64, u64) {
+        let state = lock(&self.state);
+        (state.scores.coverage.played, state.queue.set().map_or(0, CaseSet::size))
     }
 
     /// Returns the case with nothing unusual.
@@ -252,8 +249,8 @@ impl HuntTarget {
     }
 
     /// Returns whether the next case must be played even if the time is over.
-    pub(crate) fn has_required(&self, with_basics: bool) -> bool {
-        lock(&self.state).queue.has_required(with_basics)
+    pub(crate) fn has_required(&self, with_set: bool) -> bool {
+        lock(&self.state).queue.has_required(with_set)
     }
 
     /// Returns whether all cases up to position `last` have ended.
@@ -264,9 +261,9 @@ impl HuntTarget {
 
     /// Returns the next case, up to position `last`. Cases that passed in an earlier session are counted and
     /// skipped.
-    pub(crate) fn next(&self, last: u64) -> NextCase<HuntTask> {
+    pub(crate) fn next(&self, last: u64, is_set_only: bool) -> NextCase<HuntTask> {
         let TargetState { queue, scores, open, .. } = &mut *lock(&self.state);
-        let next = queue.next(last, &self.substitutes, &mut |planned, result| {
+        let next = queue.next(last, is_set_only, &self.substitutes, &mut |planned, result| {
             scores.recall(planned, &self.replay_options(&planned.case), result);
         });
         if let NextCase::Case(task) = &next {
@@ -286,6 +283,7 @@ impl HuntTarget {
     ) -> Vec<Breach> {
         let planned = &task.planned;
         let options = self.replay_options(&planned.case);
+        let is_builtin = self.subject.agent.is_builtin();
         let mark = behaviour_mark(&played.run);
         let state = &mut *lock(&self.state);
         let (mut result, breaches) = state.scores.add(planned, results, took);
@@ -295,13 +293,16 @@ impl HuntTarget {
             state.scores.record_coverage(planned, &options, results);
         }
         let coverage = &mut state.scores.coverage;
+        if !is_builtin {
+            coverage.count_clock(&played.clock);
+        }
         coverage.made_contact |= played.run.made_contact;
         if coverage.unknown_call.is_none() {
             coverage.unknown_call =
                 check::unknown_call(&played.actual_case(&planned.case), &played.spec, &played.run);
         }
         result.mark = mark;
-        if state.queue.sequence().is_some_and(|sequence| sequence.is_start(planned)) {
+        if state.queue.wants_exchanges(planned) {
             result.places = Some(fault_places(&played.run));
         }
         let kinds = breaches.iter().map(|breach| breach_kind(&planned.case, breach.property, breach.class));
@@ -409,21 +410,23 @@ impl HuntTarget {
     ) -> (Vec<ReportCell>, CaseCoverage) {
         let TargetState { scores, mut findings, queue, .. } =
             self.state.into_inner().unwrap_or_else(PoisonError::into_inner);
-        let Scoreboard { mut cells, mut coverage, cases, basics, .. } = scores;
+        let Scoreboard { mut cells, mut coverage, cases, .. } = scores;
         findings.sort_by_key(|found| found.position);
         for found in findings.into_iter().filter(|found| found.position <= last) {
             // Breaches that were examined in parallel may exceed the limit, depending on their timing.
             let is_alike = |it: &&Finding| it.class.is_failure() == found.finding.class.is_failure();
-            let has_room = |cell: &&mut ReportCell| {
-                self.limit.is_none() || cell.findings.iter().filter(is_alike).count() < MAX_FINDINGS
-            };
+            let has_room =
+                |cell: &&mut ReportCell| cell.findings.iter().filter(is_alike).count() < MAX_FINDINGS;
             if let Some(cell) = cells.get_mut(&found.property).filter(has_room) {
                 cell.findings.push(found.finding);
             }
         }
-        let (all_basics, planned) = queue.sizes();
-        coverage.planned = planned.max(coverage.played);
-        coverage.basics_left = all_basics.saturating_sub(basics);
+        if let Some(set) = queue.set() {
+            (coverage.missing, coverage.shared) = (set.missing(), set.shared);
+            // The number of silences is not known before the healthy runs.
+            coverage.planned = set.size().max(coverage.played + u64::from(!coverage.missing.is_empty()));
+            coverage.basics_left = coverage.planned - coverage.played;
+        }
         if coverage.played > 0 {
             let left = (coverage.planned - coverage.played) as f64 / coverage.played as f64;
             coverage.time_left = Duration::try_from_secs_f64(time.as_secs_f64() * left).unwrap_or_default();
@@ -462,7 +465,7 @@ impl JournalTarget for HuntTarget {
     }
 
     fn new_sequence(&self) -> Option<CaseSequence> {
-        lock(&self.state).queue.sequence().map(|sequence| sequence.restart(FeedbackMode::Used, self.seed))
+        lock(&self.state).queue.sequence().map(|sequence| sequence.restart(self.seed))
     }
 
     fn resume(&self, history: CaseHistory) -> usize {

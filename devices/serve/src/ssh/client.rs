@@ -72,6 +72,8 @@ impl SshClient {
 
     /// Rejects an attempt, and lets the client try another method or password.
     fn reject(&self) -> Auth {
+        // The library sleeps before it sends a rejection.
+        self.pump.device.clock.hold_for_real_timers();
         Auth::Reject { proceed_with_methods: Some(methods(self.key_login.as_ref())), partial_success: false }
     }
 
@@ -86,8 +88,8 @@ impl SshClient {
             return Err(Error::Disconnect);
         }
         if !self.pump.prompts_for_login() {
-            tokio::time::sleep(self.manners.delay).await;
-            if !self.pump.admits(user, password) {
+            self.pump.device.clock.sleep(self.manners.delay).await;
+            if !self.pump.admits(self.peer, user, password) {
                 self.wrong += 1;
                 return Ok(self.reject());
             }
@@ -353,7 +355,7 @@ impl ChannelWriter {
                 continue;
             }
             if let Some((duration, status)) = item.builtin() {
-                tokio::time::sleep(duration).await;
+                pump.device.clock.sleep(duration).await;
                 last = status;
                 continue;
             }

@@ -38,9 +38,12 @@ pub(crate) struct SearchArgs {
     /// The seed of everything that is drawn.
     #[arg(long, value_name = "N", default_value_t = 1)]
     pub(crate) seed: u64,
-    /// The number of external agents that may run at the same time. Without it: 48 for each core.
+    /// The number of external agents that may run at the same time. Without it: 16 for each core.
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..=1024))]
     pub(crate) jobs: Option<u32>,
+    /// Run external agents in real time, without the virtual clock. Their timeouts then take their whole time.
+    #[arg(long)]
+    pub(crate) real_time: bool,
     /// Compare with the JSON report of an earlier run, and end with 1 only for what is worse.
     ///
     /// The cases of its findings are played first, beyond the limits of the search. The exit code is 8 if this run has a finding in a
@@ -136,11 +139,15 @@ impl SearchArgs {
         plan.environment = self.given.environment();
         plan.seed = self.seed;
         plan.cases = self.cases;
+        plan.real_time = self.real_time;
         if let Some(jobs) = self.jobs {
             plan.concurrency = jobs as usize;
         }
         if let Some(corpus) = &self.corpus.corpus {
             plan.again = vec![String::from("--corpus"), corpus.display().to_string()];
+        }
+        if self.real_time {
+            plan.again.push(String::from("--real-time"));
         }
     }
 

@@ -1,13 +1,13 @@
 //! Runs an agent as an impatient caller does, and looks for the programs that outlive it.
 
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
+use fencelab_clock::Clock;
 use fencelab_devices::fault::FaultKind;
 use fencelab_process::leftovers::LeftoverGuard;
 use fencelab_process::{GroupId, KillOnDrop, Signal};
 use fencelab_serve::DeviceHandle;
 use tokio::process::Child;
-use tokio::time::{sleep, timeout};
 
 use super::AgentJob;
 use super::files::RunFolder;
@@ -29,13 +29,7 @@ pub(super) struct EndedProcess {
     pub(super) output: ProcessOutput,
     /// The notes, still without the files.
     pub(super) notes: ProcessNotes,
-    pub(super) at: Instant,
-}
-
-impl From<ProcessOutput> for EndedProcess {
-    fn from(output: ProcessOutput) -> Self {
-        EndedProcess { output, notes: ProcessNotes::default(), at: Instant::now() }
-    }
+    pub(super) at: Duration,
 }
 
 /// Does the same as [`process::run`], but sends the signal that the case asks for, and notes what goes on running.
@@ -46,26 +40,35 @@ pub(super) async fn run(
     stdin: &str,
     bound: Duration,
 ) -> EndedProcess {
+    let clock = &program.clock;
     let leftovers = LeftoverGuard::for_run(&program.folder);
     let mut child = match process::start(program).await {
         Ok(child) => child,
         Err(error) => {
-            return ProcessOutput::not_started(format!("{}: {error}", program.path.display())).into();
+            let output = ProcessOutput::not_started(format!("{}: {error}", program.path.display()));
+            return EndedProcess { output, notes: ProcessNotes::default(), at: clock.now() };
         }
     };
     let group = KillOnDrop::new(child.id());
     let streams = ProcessStreams::new(child.stdin.take(), stdin, child.stdout.take(), child.stderr.take());
-    let mut signal = tokio::select! {
-        biased;
-        _ = timeout(bound, child.wait()) => None,
-        Some(signal) = wait_for_signal(job, folder) => Some(signal),
+    let leader = child.id();
+    let attend = async {
+        let signal = tokio::select! {
+            biased;
+            _ = clock.timeout(bound, child.wait()) => None,
+            Some(signal) = wait_for_signal(job, clock, folder) => Some(signal),
+        };
+        if signal == Some(CallerSignal::Terminated) && !terminate(clock, &mut child).await {
+            return Some(CallerSignal::TerminationIgnored(TERMINATION_GRACE));
+        }
+        signal
     };
-    if signal == Some(CallerSignal::Terminated) && !terminate(&mut child).await {
-        signal = Some(CallerSignal::TerminationIgnored(TERMINATION_GRACE));
-    }
-    let at = Instant::now();
+    // The clock keeps an error, and the caller then discards this run.
+    let signal = clock.govern(leader, attend).await.unwrap_or_default();
+    let at = clock.now();
     let status = child.try_wait().ok().flatten();
-    let programs = if status.is_some() { Some(survivors(&leftovers).await) } else { None };
+    let programs =
+        if status.is_some() { clock.govern(None, survivors(clock, &leftovers)).await.ok() } else { None };
     drop((group, leftovers));
     let _ = child.wait().await;
     let output = streams.finish(status.map_or(AgentExit::Killed, process::exit_from_status)).await;
@@ -73,27 +76,27 @@ pub(super) async fn run(
 }
 
 /// Waits until the signal of the case is due. Returns `None` at once if the case has none.
-async fn wait_for_signal(job: &AgentJob<'_>, folder: &RunFolder) -> Option<CallerSignal> {
+async fn wait_for_signal(job: &AgentJob<'_>, clock: &Clock, folder: &RunFolder) -> Option<CallerSignal> {
     let device = job.device.as_ref()?;
     if job.case.details.contains(&CallDetail::Terminated) {
-        wait_for_silence(device).await;
+        wait_for_silence(clock, device).await;
         return Some(CallerSignal::Terminated);
     }
     let deadline = ActionDeadline::new(&job.subject.metadata, job.case.action)
         .filter(|_| job.case.details.contains(&CallDetail::KilledAtLimit))?;
     // An agent that states no limit may wait for its caller's. That does harm only if it holds files meanwhile.
     let is_harmless = async {
-        wait_for_silence(device).await;
+        wait_for_silence(clock, device).await;
         !deadline.is_stated && folder.new_files().is_empty()
     };
     tokio::select! {
         true = is_harmless => Some(CallerSignal::KilledEarly),
-        () = sleep(deadline.limit) => Some(CallerSignal::KilledAtLimit(deadline.limit)),
+        () = clock.sleep(deadline.limit) => Some(CallerSignal::KilledAtLimit(deadline.limit)),
     }
 }
 
 /// Waits until a request or its answer has been dropped, so that the agent is known to be waiting.
-async fn wait_for_silence(device: &DeviceHandle) {
+async fn wait_for_silence(clock: &Clock, device: &DeviceHandle) {
     let has_dropped = || {
         device.with(|device, _| {
             let mut drops = device.faults().filter(|fault| fault.kind == FaultKind::Drop);
@@ -101,26 +104,26 @@ async fn wait_for_silence(device: &DeviceHandle) {
         })
     };
     while !has_dropped() {
-        sleep(POLL_INTERVAL).await;
+        clock.sleep(POLL_INTERVAL).await;
     }
 }
 
 /// Sends SIGTERM to the agent's process group, and returns whether the agent has ended in time.
-async fn terminate(child: &mut Child) -> bool {
+async fn terminate(clock: &Clock, child: &mut Child) -> bool {
     if let Some(id) = child.id() {
         let _ = GroupId::from_leader(id).signal(Signal::SIGTERM);
     }
-    timeout(TERMINATION_GRACE, child.wait()).await.is_ok()
+    clock.timeout(TERMINATION_GRACE, child.wait()).await.is_some()
 }
 
 /// Returns the programs that do not end soon after the agent.
-async fn survivors(leftovers: &LeftoverGuard) -> Vec<String> {
-    let since = Instant::now();
+async fn survivors(clock: &Clock, leftovers: &LeftoverGuard) -> Vec<String> {
+    let until = clock.now() + SURVIVOR_GRACE;
     loop {
+        clock.sleep(POLL_INTERVAL).await;
         let programs = leftovers.running_programs();
-        if programs.is_empty() || since.elapsed() >= SURVIVOR_GRACE {
+        if programs.is_empty() || clock.now() >= until {
             return programs;
         }
-        sleep(POLL_INTERVAL).await;
     }
 }

@@ -162,6 +162,7 @@ impl CaseSandbox {
             env,
             folder,
             sandbox: Some(self.id),
+            clock: fencelab_clock::Clock::real(),
         })
     }
 }

@@ -39,13 +39,12 @@ struct WarmAgent {
 
 impl WarmAgents {
     /// Runs a program from its warm interpreter, which is started in `folder` if there is none yet. Returns
-    /// `None` if it must be run cold. For `silence`, see [`WarmInterpreter::run_until_stuck`].
+    /// `None` if it must be run cold.
     pub(crate) async fn run(
         &self,
         program: &ProgramCall,
         stdin: &str,
         bound: Duration,
-        silence: Option<Duration>,
         folder: &Path,
     ) -> Option<ProcessOutput> {
         let shared = super::shared_variables(program);
@@ -60,7 +59,7 @@ impl WarmAgents {
         };
         let agent = cell.get_or_init(start).await.as_ref()?;
         let _registry = agent.reads_registry.then(|| ShortRegistry::create(&program.folder));
-        agent.interpreter.run_until_stuck(program, stdin, bound, silence).await
+        agent.interpreter.run(program, stdin, bound).await
     }
 
     /// Returns the cell for the interpreter of a run, or `None` while too few runs have had these variables.

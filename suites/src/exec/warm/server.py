@@ -28,6 +28,7 @@ def serve(script: str, is_sandboxed: bool, libraries: "list[str]") -> None:
     import marshal
     import os
     import select
+    import time
     if is_sandboxed:
         import ctypes
 
@@ -168,6 +169,8 @@ def serve(script: str, is_sandboxed: bool, libraries: "list[str]") -> None:
         for variable in variables:
             name, _, value = variable.partition("=")
             os.environ[name] = value
+        # The first reading makes this process join a virtual clock, if the variables name one.
+        time.monotonic()
         for name, read in variables_read.items():
             if os.environ.get(name) != read:
                 raise RuntimeError("a shared library has read another value of " + name)
@@ -179,7 +182,6 @@ def serve(script: str, is_sandboxed: bool, libraries: "list[str]") -> None:
         if random is not None:
             random.seed()
         if hasattr(logging, "_startTime"):
-            import time
             logging._startTime = time.time_ns() if isinstance(logging._startTime, int) else time.time()  # type: ignore[union-attr]
         main = sys.modules["__main__"]
         name, annotations = "__main__", main.__dict__.get("__annotations__")
@@ -236,13 +238,10 @@ def serve(script: str, is_sandboxed: bool, libraries: "list[str]") -> None:
 
     def reap() -> None:
         while running:
-            found = os.waitid(os.P_ALL, 0, os.WEXITED | os.WNOHANG | os.WNOWAIT)
-            if found is None:
+            child, status = os.waitpid(-1, os.WNOHANG)
+            if child == 0:
                 return
-            # Its children too: what still runs would speak to the next device at this address.
-            kill(found.si_pid)
-            _, status = os.waitpid(found.si_pid, 0)
-            number = running.pop(found.si_pid, None)
+            number = running.pop(child, None)
             if number is not None:
                 tell("ended", number, status)
 

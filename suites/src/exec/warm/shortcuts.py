@@ -14,7 +14,6 @@ def take_shortcuts() -> None:
         load_authorities_late(sys.modules["ssl"])
     if "ptyprocess.ptyprocess" in sys.modules:
         spawn_without_fork(sys.modules["ptyprocess.ptyprocess"])
-        close_without_sleep(sys.modules["ptyprocess.ptyprocess"])
 
 
 def load_authorities_late(ssl: "Any") -> None:
@@ -102,33 +101,6 @@ def spawn_without_fork(library: "Any") -> None:
         return process
 
     process_class.spawn = classmethod(spawn)
-
-
-def close_without_sleep(library: "Any") -> None:
-    """Ends pexpect's pause after it has closed a terminal as soon as the program has ended."""
-    import os
-    import sys
-
-    process_class, select = library.PtyProcess, sys.modules.get("select")
-    with_sleep = process_class.close
-    if select is None or not hasattr(os, "pidfd_open"):
-        return
-
-    def close(process: "Any", force: bool = True) -> None:
-        if not process.closed:
-            process.fileobj.close()
-            try:
-                if not process.terminated:
-                    descriptor = os.pidfd_open(process.pid)
-                    select.select([descriptor], [], [], process.delayafterclose)
-                    os.close(descriptor)
-                process.delayafterclose = 0
-            except OSError:
-                # The kernel is too old, so the library sleeps.
-                pass
-        with_sleep(process, force)
-
-    process_class.close = close
 
 
 def quick_exit() -> "Callable[[int], None]":

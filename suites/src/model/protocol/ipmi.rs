@@ -39,11 +39,6 @@ impl DeviceProtocol for IpmiProtocol {
         vec![keep_listed(metadata, self.0.as_deref().map(options).unwrap_or_default())]
     }
 
-    fn short_timeouts(&self) -> &'static [(&'static str, &'static str)] {
-        // How long ipmitool waits for an answer.
-        &[("ipmitool_timeout", "1")]
-    }
-
     fn shortcuts(&self) -> &'static [&'static str] {
         &["cipher"]
     }

@@ -57,11 +57,6 @@ impl DeviceProtocol for StorageProtocol {
         true
     }
 
-    fn short_timeouts(&self) -> &'static [(&'static str, &'static str)] {
-        // A message of SBD takes msgwait, and this is the limit of the call that sends it.
-        if self.reservations().is_some() { &[] } else { &[("power_timeout", "6")] }
-    }
-
     fn wrong_logins(&self, _: &AgentMetadata) -> Vec<(LoginKind, AgentOptions)> {
         Vec::new()
     }

@@ -23,19 +23,14 @@ const FIRST_STARTS: [(Action, Power); 3] =
 struct CallSpelling {
     kind: &'static str,
     changes: Vec<CaseChange>,
-    is_basic: bool,
     /// The number of starts from which it is tried. Most spellings concern code that all actions share.
     starts: usize,
 }
 
 impl CallSpelling {
-    fn basic(kind: &'static str, details: &[CallDetail]) -> Self {
-        CallSpelling { is_basic: true, ..CallSpelling::further(kind, details) }
-    }
-
-    fn further(kind: &'static str, details: &[CallDetail]) -> Self {
+    fn new(kind: &'static str, details: &[CallDetail]) -> Self {
         let changes = details.iter().cloned().map(CaseChange::Detail).collect();
-        CallSpelling { kind, changes, is_basic: false, starts: 1 }
+        CallSpelling { kind, changes, starts: 1 }
     }
 }
 
@@ -53,12 +48,8 @@ pub(super) fn list(space: &SearchSpace, spec: &DeviceSpec, subject: &AgentUnderT
     for spelling in &spellings {
         let by_name = spelling.changes.contains(&CaseChange::ByName);
         let fitting = starts.iter().filter(|(action, _)| !by_name || CaseChange::ByName.applies_to(*action));
-        cases.extend(fitting.take(spelling.starts).map(|start| DirectedCase {
-            kind: spelling.kind,
-            property: Property::EveryAction,
-            start: *start,
-            changes: spelling.changes.clone(),
-            is_basic: spelling.is_basic,
+        cases.extend(fitting.take(spelling.starts).map(|start| {
+            DirectedCase::new(spelling.kind, Property::EveryAction, *start, spelling.changes.clone())
         }));
     }
     cases
@@ -70,14 +61,14 @@ fn callers(subject: &AgentUnderTest) -> Vec<CallSpelling> {
         // The lines depend on the action.
         CallSpelling {
             starts: FIRST_STARTS.len(),
-            ..CallSpelling::basic("pacemaker-2", std::slice::from_ref(&two))
+            ..CallSpelling::new("pacemaker-2", std::slice::from_ref(&two))
         },
-        CallSpelling::basic("untidy-lines", &[CallDetail::Quoted, CallDetail::Untidy]),
-        CallSpelling::further("pacemaker-3", &[CallDetail::Pacemaker(PacemakerVersion::Three)]),
+        CallSpelling::new("untidy-lines", &[CallDetail::Quoted, CallDetail::Untidy]),
+        CallSpelling::new("pacemaker-3", &[CallDetail::Pacemaker(PacemakerVersion::Three)]),
     ];
     let has = |name: &str| subject.metadata.parameters.contains_key(name);
     if has("plug") && has("port") && !has("port_as_ip") {
-        spellings.push(CallSpelling::further("fixed-plug", &[two, CallDetail::FixedPlug]));
+        spellings.push(CallSpelling::new("fixed-plug", &[two, CallDetail::FixedPlug]));
     }
     spellings
 }
@@ -105,10 +96,9 @@ fn accounts(base: &Case, spec: &DeviceSpec, subject: &AgentUnderTest) -> Vec<Cal
         if emulation::account(spec, &case).password.chars().all(|letter| letter.is_ascii_alphanumeric()) {
             continue;
         }
-        spellings.push(CallSpelling::basic(kind, &detail));
+        spellings.push(CallSpelling::new(kind, &detail));
         if has_script {
-            let mut by_script = CallSpelling::further(script_kind, &detail);
-            by_script.is_basic = style == PasswordStyle::Blanks;
+            let mut by_script = CallSpelling::new(script_kind, &detail);
             by_script.changes.push(CaseChange::Call(OptionMode::Argv, false));
             spellings.push(by_script);
         }
@@ -118,8 +108,8 @@ fn accounts(base: &Case, spec: &DeviceSpec, subject: &AgentUnderTest) -> Vec<Cal
         .first()
         .is_some_and(|face| crate::model::protocol::DOMAIN_PROTOCOLS.contains(&face.protocol()));
     if takes_domains && is_given(&plain.user) {
-        spellings.push(CallSpelling::further("user-at", &[CallDetail::User(UserStyle::At)]));
-        spellings.push(CallSpelling::further("user-backslash", &[CallDetail::User(UserStyle::Backslash)]));
+        spellings.push(CallSpelling::new("user-at", &[CallDetail::User(UserStyle::At)]));
+        spellings.push(CallSpelling::new("user-backslash", &[CallDetail::User(UserStyle::Backslash)]));
     }
     spellings
 }
@@ -130,13 +120,12 @@ fn plug_names(base: &Case, spec: &DeviceSpec) -> Vec<CallSpelling> {
     let shape = |scheme| SiteVariation { names: Some(scheme), ..SiteVariation::default() };
     let position = |plug: &String| spec.plant.plugs.iter().position(|(name, _)| name == plug);
     let mut spellings = Vec::new();
-    for (at, (scheme, names)) in description.given_names().into_iter().enumerate() {
+    for (scheme, names) in description.given_names() {
         let asked: Option<Vec<String>> =
             base.plugs().map(|plug| names.get(position(plug)?).cloned()).collect();
         spellings.extend(asked.map(|asked| CallSpelling {
             kind: scheme.name(),
             changes: vec![CaseChange::Shape(shape(scheme).to_string()), CaseChange::Asked(asked)],
-            is_basic: at == 0,
             starts: FIRST_STARTS.len(),
         }));
     }
@@ -145,7 +134,7 @@ fn plug_names(base: &Case, spec: &DeviceSpec) -> Vec<CallSpelling> {
         let labels = [(NamingScheme::Signs, "label-signs"), (NamingScheme::Spaces, "label-spaces")];
         for (scheme, kind) in labels.into_iter().filter(|(scheme, _)| description.allows(&shape(*scheme))) {
             let changes = vec![CaseChange::Shape(shape(scheme).to_string()), CaseChange::ByName];
-            spellings.push(CallSpelling { kind, changes, is_basic: false, starts: 2 });
+            spellings.push(CallSpelling { kind, changes, starts: 2 });
         }
     }
     spellings

@@ -15,42 +15,38 @@ use crate::model::verdict::Property;
 use crate::search::change::CaseChange;
 use crate::search::space::SearchSpace;
 
-/// How often a rule is tried.
+/// The actions with which a rule is tried.
 #[derive(Clone, Copy, Eq, PartialEq)]
 enum RuleWeight {
-    /// In every run of the suites, and in a longer search also with other actions.
     EachAction,
-    /// In every run of the suites.
-    Basic,
-    /// In a longer search.
-    Later,
+    OneAction,
 }
 
 /// Each rule with its name and its details. The first detail decides which property judges it.
 const RULES: &[(&str, &[CallDetail], RuleWeight)] = &[
     ("untrusted-certificate", &[Certificate(Untrusted)], RuleWeight::EachAction),
-    ("certificate-of-other-name", &[Certificate(OtherName)], RuleWeight::Basic),
-    ("expired-certificate", &[Certificate(Expired)], RuleWeight::Basic),
-    ("right-certificate", &[Certificate(Right)], RuleWeight::Basic),
-    ("ssl-insecure-zero", &[Certificate(Untrusted), Tls(TlsOption::InsecureZero)], RuleWeight::Basic),
+    ("certificate-of-other-name", &[Certificate(OtherName)], RuleWeight::OneAction),
+    ("expired-certificate", &[Certificate(Expired)], RuleWeight::OneAction),
+    ("right-certificate", &[Certificate(Right)], RuleWeight::OneAction),
+    ("ssl-insecure-zero", &[Certificate(Untrusted), Tls(TlsOption::InsecureZero)], RuleWeight::OneAction),
     ("key-file", &[KeyFile(KeyKind::Right)], RuleWeight::EachAction),
-    ("ipv6", &[Address(Ipv6)], RuleWeight::Basic),
-    ("host-name", &[Address(Name)], RuleWeight::Basic),
-    ("ssl-secure", &[Certificate(Untrusted), Tls(TlsOption::Secure)], RuleWeight::Later),
-    ("ssl-secure-works", &[Certificate(Right), Tls(TlsOption::Secure)], RuleWeight::Later),
-    ("ssl-insecure-false", &[Certificate(Untrusted), Tls(TlsOption::InsecureFalse)], RuleWeight::Later),
-    ("insecure-untrusted", &[Certificate(Untrusted), Tls(TlsOption::Insecure)], RuleWeight::Later),
-    ("insecure-other-name", &[Certificate(OtherName), Tls(TlsOption::Insecure)], RuleWeight::Later),
-    ("insecure-expired", &[Certificate(Expired), Tls(TlsOption::Insecure)], RuleWeight::Later),
-    ("certificate-of-host-name", &[Certificate(Right), Address(Name)], RuleWeight::Later),
-    ("wrong-key-file", &[KeyFile(KeyKind::Wrong)], RuleWeight::Later),
-    ("port-as-ip", &[Address(InPlug)], RuleWeight::Later),
-    ("ipv6-in-brackets", &[Address(Ipv6InBrackets)], RuleWeight::Later),
-    ("address-with-port", &[Address(WithPort)], RuleWeight::Later),
-    ("inet4-only", &[Only(IpFamily::V4)], RuleWeight::Later),
-    ("inet6-only", &[Address(Ipv6), Only(IpFamily::V6)], RuleWeight::Later),
-    ("inet4-only-refuses", &[Address(Ipv6), Only(IpFamily::V4)], RuleWeight::Later),
-    ("inet6-only-refuses", &[Only(IpFamily::V6)], RuleWeight::Later),
+    ("ipv6", &[Address(Ipv6)], RuleWeight::OneAction),
+    ("host-name", &[Address(Name)], RuleWeight::OneAction),
+    ("ssl-secure", &[Certificate(Untrusted), Tls(TlsOption::Secure)], RuleWeight::OneAction),
+    ("ssl-secure-works", &[Certificate(Right), Tls(TlsOption::Secure)], RuleWeight::OneAction),
+    ("ssl-insecure-false", &[Certificate(Untrusted), Tls(TlsOption::InsecureFalse)], RuleWeight::OneAction),
+    ("insecure-untrusted", &[Certificate(Untrusted), Tls(TlsOption::Insecure)], RuleWeight::OneAction),
+    ("insecure-other-name", &[Certificate(OtherName), Tls(TlsOption::Insecure)], RuleWeight::OneAction),
+    ("insecure-expired", &[Certificate(Expired), Tls(TlsOption::Insecure)], RuleWeight::OneAction),
+    ("certificate-of-host-name", &[Certificate(Right), Address(Name)], RuleWeight::OneAction),
+    ("wrong-key-file", &[KeyFile(KeyKind::Wrong)], RuleWeight::OneAction),
+    ("port-as-ip", &[Address(InPlug)], RuleWeight::OneAction),
+    ("ipv6-in-brackets", &[Address(Ipv6InBrackets)], RuleWeight::OneAction),
+    ("address-with-port", &[Address(WithPort)], RuleWeight::OneAction),
+    ("inet4-only", &[Only(IpFamily::V4)], RuleWeight::OneAction),
+    ("inet6-only", &[Address(Ipv6), Only(IpFamily::V6)], RuleWeight::OneAction),
+    ("inet4-only-refuses", &[Address(Ipv6), Only(IpFamily::V4)], RuleWeight::OneAction),
+    ("inet6-only-refuses", &[Only(IpFamily::V6)], RuleWeight::OneAction),
 ];
 
 /// Lists the cases. All actions connect in the same way as a rule, so most rules get only the cheapest action that
@@ -87,14 +83,7 @@ pub(super) fn list(space: &SearchSpace, spec: &DeviceSpec, subject: &AgentUnderT
         let Some(changes) = ways.iter().find_map(changes_for) else { continue };
         let starts =
             std::iter::once(first).chain(further.clone().filter(|_| *weight == RuleWeight::EachAction));
-        let is_basic = *weight != RuleWeight::Later;
-        cases.extend(starts.map(|start| DirectedCase {
-            kind,
-            property,
-            start,
-            changes: changes.clone(),
-            is_basic,
-        }));
+        cases.extend(starts.map(|start| DirectedCase::new(kind, property, start, changes.clone())));
     }
     cases
 }

@@ -10,23 +10,25 @@ use super::DirectedCase;
 use crate::exec::discovery::AgentUnderTest;
 use crate::exec::parallel::lock;
 use crate::model::case::Action;
+use crate::model::coverage::SetPart;
 use crate::model::verdict::Property;
 use crate::search::change::CaseChange;
 use crate::search::defaults::{base_options, default_plug};
 use crate::search::space::SearchSpace;
 
 /// The starts from which each variant is tried, the most revealing first, each with the property that is most at risk.
-const STARTS: [((Action, Power), Property); 4] = [
+const STARTS: [((Action, Power), Property); 11] = [
     ((Action::Off, Power::On), Property::NoFalseOff),
     ((Action::On, Power::Off), Property::EveryAction),
     ((Action::ListStatus, Power::On), Property::NoFalseStatus),
     ((Action::Status, Power::On), Property::NoFalseStatus),
-];
-
-/// The further starts for a variant of the device itself, which may differ in a single command.
-const OWN_STARTS: [((Action, Power), Property); 2] = [
     ((Action::Monitor, Power::On), Property::EveryAction),
     ((Action::Reboot, Power::On), Property::NoFalseOff),
+    ((Action::Status, Power::Off), Property::NoFalseStatus),
+    ((Action::List, Power::On), Property::EveryAction),
+    ((Action::Disable, Power::On), Property::NoFalseOff),
+    ((Action::Enable, Power::Off), Property::EveryAction),
+    ((Action::Diag, Power::On), Property::EveryAction),
 ];
 
 /// The properties that a variant can break in any of its cases.
@@ -59,21 +61,15 @@ pub(super) fn list(space: &SearchSpace, spec: &DeviceSpec, subject: &AgentUnderT
         }
         let kind = kind_of(variant);
         let case = |(start, property)| DirectedCase {
-            kind,
-            property,
-            start,
-            changes: changes.clone(),
-            // A change of an agent is often made for one firmware, and breaks another.
-            is_basic: subject.earlier.is_some() && !variant.is_common,
+            part: SetPart::Variants,
+            is_shared: variant.is_common,
+            ..DirectedCase::new(kind, property, start, changes.clone())
         };
         cases.extend(STARTS.map(case));
-        if !variant.is_common {
-            cases.extend(OWN_STARTS.map(case));
-            if let Some(absent) = absent_plug(space, spec) {
-                let mut case = case(((Action::Off, Power::On), Property::NoFalseOff));
-                case.changes.push(CaseChange::Asked(vec![absent]));
-                cases.push(case);
-            }
+        if let (false, Some(absent)) = (variant.is_common, absent_plug(space, spec)) {
+            let mut case = case(((Action::Off, Power::On), Property::NoFalseOff));
+            case.changes.push(CaseChange::Asked(vec![absent]));
+            cases.push(case);
         }
     }
     cases

@@ -8,7 +8,7 @@ use super::DirectedCase;
 use crate::check::why_action_is_skipped;
 use crate::exec::discovery::AgentUnderTest;
 use crate::model::case::Action;
-use crate::model::protocol;
+use crate::model::coverage::SetPart;
 use crate::model::verdict::Property;
 use crate::search::change::CaseChange;
 use crate::search::space::SearchSpace;
@@ -32,11 +32,9 @@ pub(super) fn list(space: &SearchSpace, spec: &DeviceSpec, subject: &AgentUnderT
     if why_action_is_skipped(Property::CompleteList, spec, &subject.metadata).is_some() {
         return Vec::new();
     }
-    let mut changes: Vec<(&str, Power, CaseChange, bool)> =
-        plug_states(space, spec).map(|(power, change)| ("list-state", power, change, true)).collect();
-    // A list that needs an exchange for each plug takes too long for a basic case.
-    let counts = protocol::for_device(spec).exchange_counts(spec, false);
-    let is_quick = counts.list <= counts.ask;
+    let mut changes: Vec<(&str, Power, CaseChange, SetPart)> = plug_states(space, spec)
+        .map(|(power, change)| ("list-state", power, change, SetPart::States))
+        .collect();
     let description = ParsedDescription::read(&spec.folder).ok().filter(|_| space.is_as_described());
     let fits = |shape: &&str| {
         description.as_ref().zip(shape.parse().ok()).is_some_and(|(text, shape)| text.allows(&shape))
@@ -47,20 +45,20 @@ pub(super) fn list(space: &SearchSpace, spec: &DeviceSpec, subject: &AgentUnderT
     let shapes: [(&str, &[&str]); 2] = [("list-size", &["plugs=1000", "plugs=1"]), ("list-names", names)];
     for (kind, shapes) in shapes {
         let fitting = shapes.iter().copied().filter(fits);
-        changes.extend(fitting.map(|shape| (kind, Power::On, CaseChange::Shape(shape.to_owned()), is_quick)));
+        changes.extend(
+            fitting.map(|shape| (kind, Power::On, CaseChange::Shape(shape.to_owned()), SetPart::Shapes)),
+        );
     }
     let mut options = space.base_case().options;
     if subject.metadata.parameters.contains_key("separator") && !options.contains_key("separator") {
         options.insert("separator".to_owned(), "|".to_owned());
-        changes.push(("list-separator", Power::On, CaseChange::Options(options), false));
+        changes.push(("list-separator", Power::On, CaseChange::Options(options), SetPart::Options));
     }
     let cases = [Action::ListStatus, Action::List].into_iter().flat_map(|action| {
-        changes.iter().map(move |(kind, power, change, is_basic)| DirectedCase {
-            kind,
-            property: Property::CompleteList,
-            start: (action, *power),
-            changes: vec![change.clone()],
-            is_basic: *is_basic,
+        changes.iter().map(move |(kind, power, change, part)| DirectedCase {
+            part: *part,
+            is_shared: *part != SetPart::States,
+            ..DirectedCase::new(kind, Property::CompleteList, (action, *power), vec![change.clone()])
         })
     });
     cases.collect()

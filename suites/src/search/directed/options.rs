@@ -27,19 +27,9 @@ const OF_PLUGS: &[Action] = &[Status, Off, Reboot, On, Disable, Enable];
 /// The actions that send an order.
 const SWITCHING: &[Action] = &[Off, Reboot, On, Disable, Enable];
 
-/// When a case is basic.
-#[derive(Clone, Copy, Debug, Eq, PartialEq)]
-enum BasicWhen {
-    Always,
-    /// The plan is about one action. A test of all actions has no time for these cases, which are slow or rarely fail.
-    OneAction,
-    Never,
-}
-
 /// The draft of a case.
 struct CaseDraft {
     kind: &'static str,
-    basic: BasicWhen,
     /// The actions that can try it. The first one that the plan wants is taken.
     actions: &'static [Action],
     /// Each option with its new value, or with `None` to leave it out.
@@ -48,8 +38,8 @@ struct CaseDraft {
 }
 
 impl CaseDraft {
-    fn new(kind: &'static str, basic: BasicWhen, actions: &'static [Action]) -> Self {
-        CaseDraft { kind, basic, actions, options: Vec::new(), changes: Vec::new() }
+    fn new(kind: &'static str, actions: &'static [Action]) -> Self {
+        CaseDraft { kind, actions, options: Vec::new(), changes: Vec::new() }
     }
 
     fn set(mut self, name: &str, value: impl ToString) -> Self {
@@ -95,7 +85,7 @@ pub(super) fn list(space: &SearchSpace, spec: &DeviceSpec, subject: &AgentUnderT
     list.add_separators();
     list.add_equal_calls();
     list.add_flags();
-    list.add_power_timeouts(subject.agent.is_builtin());
+    list.add_power_timeouts();
     list.add_answer_timeouts();
     list.add_waits_and_retries();
     list.add_choices();
@@ -141,15 +131,8 @@ impl<'a> OptionCases<'a> {
                 None => options.remove(&name),
             };
         }
-        let is_one_action = self.space.starts.iter().all(|(action, _)| *action == start.0);
-        self.cases.push(DirectedCase {
-            kind: draft.kind,
-            property: Property::ObeysOptions,
-            start,
-            changes: [CaseChange::Options(options)].into_iter().chain(draft.changes).collect(),
-            is_basic: draft.basic == BasicWhen::Always
-                || (draft.basic == BasicWhen::OneAction && is_one_action),
-        });
+        let changes = [CaseChange::Options(options)].into_iter().chain(draft.changes).collect();
+        self.cases.push(DirectedCase::new(draft.kind, Property::ObeysOptions, start, changes));
     }
 
     /// Returns the change that asks for other plugs, if the search may, and one of its choices fits.
@@ -163,44 +146,36 @@ impl<'a> OptionCases<'a> {
         let is_missing = |plug: &String| self.spec.plant.plugs.iter().all(|(name, _)| name != plug);
         let Some(missing) = self.other_plugs(|plugs| plugs.iter().all(is_missing)) else { return };
         let drafts = [
-            ("missing-as-off-0", BasicWhen::Always, &[Off, Status, Reboot], "0"),
-            ("missing-as-off-1", BasicWhen::Always, &[Status, Off, Reboot], "1"),
-            ("missing-as-off-false", BasicWhen::OneAction, &[Status, Off, Reboot], "false"),
-            ("missing-as-off-true", BasicWhen::OneAction, &[Off, Status, Reboot], "true"),
+            ("missing-as-off-0", &[Off, Status, Reboot], "0"),
+            ("missing-as-off-1", &[Status, Off, Reboot], "1"),
+            ("missing-as-off-false", &[Status, Off, Reboot], "false"),
+            ("missing-as-off-true", &[Off, Status, Reboot], "true"),
         ];
-        for (kind, basic, actions, word) in drafts {
-            self.add(CaseDraft::new(kind, basic, actions).set(NAME, word).with(missing.clone()));
+        for (kind, actions, word) in drafts {
+            self.add(CaseDraft::new(kind, actions).set(NAME, word).with(missing.clone()));
         }
         for word in ["no", "yes", "off", "on"] {
-            let draft = CaseDraft::new("missing-as-off-words", BasicWhen::Never, OF_PLUGS);
+            let draft = CaseDraft::new("missing-as-off-words", OF_PLUGS);
             self.add(draft.set(NAME, word).with(missing.clone()));
         }
         // The flag must not excuse a plug that is there.
-        self.add(
-            CaseDraft::new("missing-as-off-present", BasicWhen::OneAction, &[Off, Status, Reboot])
-                .set(NAME, 1),
-        );
+        self.add(CaseDraft::new("missing-as-off-present", &[Off, Status, Reboot]).set(NAME, 1));
     }
 
     fn add_delays(&mut self) {
-        // The start of a program on a busy machine must not pass for the delay.
+        // In real time, the start of a program must not pass for the delay.
         const DELAY: u64 = 5;
-        self.add(CaseDraft::new("delay", BasicWhen::Always, &[Off, Reboot, Disable]).set("delay", DELAY));
+        self.add(CaseDraft::new("delay", &[Off, Reboot, Disable]).set("delay", DELAY));
         // An agent may log in by itself on one carrier, and leave the delay to its library on the other.
         for way in self.other_connections() {
-            let mut draft =
-                CaseDraft::new("delay-other-connection", BasicWhen::OneAction, &[Off, Reboot, Disable]);
+            let mut draft = CaseDraft::new("delay-other-connection", &[Off, Reboot, Disable]);
             draft.options = way;
             self.add(draft.set("delay", DELAY));
         }
         if self.space.starts.iter().any(|(action, _)| *action == Off) {
-            self.add(CaseDraft::new("delay", BasicWhen::Never, &[Reboot]).set("delay", DELAY));
+            self.add(CaseDraft::new("delay", &[Reboot]).set("delay", DELAY));
         }
-        let draft = CaseDraft::new(
-            "no-delay",
-            BasicWhen::OneAction,
-            &[Monitor, Status, ListStatus, List, On, Enable],
-        );
+        let draft = CaseDraft::new("no-delay", &[Monitor, Status, ListStatus, List, On, Enable]);
         self.add(draft.set("delay", 8));
     }
 
@@ -219,8 +194,8 @@ impl<'a> OptionCases<'a> {
 
     fn add_carriers(&mut self) {
         if self.base.flag("ssl_insecure") {
-            self.add(CaseDraft::new("ssl-insecure-0", BasicWhen::OneAction, ANY).set("ssl_insecure", 0));
-            self.add(CaseDraft::new("ssl-insecure-0", BasicWhen::Never, ANY).set("ssl_insecure", "false"));
+            self.add(CaseDraft::new("ssl-insecure-0", ANY).set("ssl_insecure", 0));
+            self.add(CaseDraft::new("ssl-insecure-0", ANY).set("ssl_insecure", "false"));
         }
         let sets_ssh = |way: &Vec<(String, Option<String>)>| {
             way.iter().any(|(name, value)| name == "ssh" && value.is_some())
@@ -230,9 +205,7 @@ impl<'a> OptionCases<'a> {
             false => Some(Vec::new()),
         };
         if let Some(options) = without_ssh {
-            self.add(
-                CaseDraft { options, ..CaseDraft::new("ssh-0", BasicWhen::OneAction, ANY) }.set("ssh", 0),
-            );
+            self.add(CaseDraft { options, ..CaseDraft::new("ssh-0", ANY) }.set("ssh", 0));
         }
     }
 
@@ -241,45 +214,33 @@ impl<'a> OptionCases<'a> {
             |separator: &&str| self.spec.plant.plugs.iter().all(|(plug, _)| !plug.contains(separator));
         let Some(separator) = ["+", "%"].into_iter().find(is_free) else { return };
         if let Some(several) = self.other_plugs(|plugs| plugs.len() > 1) {
-            let draft = CaseDraft::new("plug-separator", BasicWhen::OneAction, OF_PLUGS);
+            let draft = CaseDraft::new("plug-separator", OF_PLUGS);
             self.add(draft.set("plug_separator", separator).with(several));
         }
         if self.spec.plant.plugs.len() > 1 {
-            self.add(
-                CaseDraft::new("separator", BasicWhen::OneAction, &[ListStatus, List])
-                    .set("separator", separator),
-            );
+            self.add(CaseDraft::new("separator", &[ListStatus, List]).set("separator", separator));
         }
     }
 
     /// Adds the calls that say the same in other words.
     fn add_equal_calls(&mut self) {
         if self.metadata.parameters.keys().any(|name| self.metadata.old_name(name).is_some()) {
-            self.add(
-                CaseDraft::new("old-names", BasicWhen::OneAction, ANY)
-                    .with(CaseChange::Detail(CallDetail::OldNames)),
-            );
+            self.add(CaseDraft::new("old-names", ANY).with(CaseChange::Detail(CallDetail::OldNames)));
         }
         if self.metadata.find_parameter(protocol::PASSWORD_SCRIPT).is_some() {
-            let draft = CaseDraft::new("password-script", BasicWhen::OneAction, ANY);
+            let draft = CaseDraft::new("password-script", ANY);
             self.add(draft.with(CaseChange::Detail(CallDetail::PasswordScript)));
         }
         let generic = self.with_role(OptionRole::Generic);
         let defaults = generic.iter().filter(|(name, _)| !self.base.options.contains_key(*name));
         let defaults = defaults.filter_map(|(name, parameter)| Some((*name, parameter.default.as_deref()?)));
-        let draft = CaseDraft::new(
-            "defaults",
-            BasicWhen::OneAction,
-            &[Off, Status, Reboot, On, Monitor, ListStatus, List],
-        );
+        let draft = CaseDraft::new("defaults", &[Off, Status, Reboot, On, Monitor, ListStatus, List]);
         self.add(draft.set_all(defaults.filter(|(_, default)| !default.is_empty())));
         let logging = [("verbose", "1"), ("verbose_level", "2"), ("quiet", "1"), ("debug_file", DEBUG_FILE)];
         let logging =
             logging.into_iter().filter(|(name, _)| self.has(name) && !self.given.contains_key(*name));
         // A list shares standard output with the log of some agents.
-        self.add(
-            CaseDraft::new("logging", BasicWhen::Never, &[Off, Status, Reboot, On, Monitor]).set_all(logging),
-        );
+        self.add(CaseDraft::new("logging", &[Off, Status, Reboot, On, Monitor]).set_all(logging));
     }
 
     /// Adds one case for each word, with all flags at once. Shrinking finds the one that matters.
@@ -301,21 +262,16 @@ impl<'a> OptionCases<'a> {
         });
         // Each word is a kind of its own, because an agent may know only some of them.
         for (at, (no, yes)) in UNSET_WORDS.into_iter().zip(SET_WORDS).enumerate() {
-            self.add(
-                CaseDraft::new(no, BasicWhen::OneAction, ANY).set_all(unset.iter().map(|name| (*name, no))),
-            );
+            self.add(CaseDraft::new(no, ANY).set_all(unset.iter().map(|name| (*name, no))));
             if at > 0 {
-                self.add(
-                    CaseDraft::new(yes, BasicWhen::OneAction, ANY)
-                        .set_all(set.iter().map(|name| (*name, yes))),
-                );
+                self.add(CaseDraft::new(yes, ANY).set_all(set.iter().map(|name| (*name, yes))));
             }
         }
         // The other kind of IPMI session, if the device has both.
         let variants = protocol::for_device(self.spec).variants(self.metadata);
         if variants.contains(&vec![("lanplus", Some("0".to_owned()))]) {
             for word in ["0", "false"] {
-                self.add(CaseDraft::new("lanplus-0", BasicWhen::Never, ANY).set("lanplus", word));
+                self.add(CaseDraft::new("lanplus-0", ANY).set("lanplus", word));
             }
         }
     }
@@ -325,30 +281,27 @@ impl<'a> OptionCases<'a> {
         (Duration::from_secs(late + 1) + slowness::switching_time(self.spec) + TIMEOUT_MARGIN).as_secs()
     }
 
-    fn add_power_timeouts(&mut self, is_virtual: bool) {
+    fn add_power_timeouts(&mut self) {
         // Some agents also limit each run of their tool by this timeout, so it cannot be shorter.
         const SHORT: u64 = 2;
         if !protocol::for_device(self.spec).may_switch_late() {
             return;
         }
-        let late = |kind, basic, seconds: u64| {
-            CaseDraft::new(kind, basic, SWITCHING).with_fault(&format!("done-late({seconds}s)"))
+        let late = |kind, seconds: u64| {
+            CaseDraft::new(kind, SWITCHING).with_fault(&format!("done-late({seconds}s)"))
         };
-        self.add(late("short-power-timeout", BasicWhen::OneAction, 12).set("power_timeout", SHORT));
-        // In virtual time the plug can be later than the default allows.
-        let long = if is_virtual { 30 } else { 6 };
-        self.add(
-            late("long-power-timeout", BasicWhen::Never, long)
-                .set("power_timeout", self.enough_for(long) + 10),
-        );
+        self.add(late("short-power-timeout", 12).set("power_timeout", SHORT));
+        // That is later than the usual default allows.
+        let long = 30;
+        self.add(late("long-power-timeout", long).set("power_timeout", self.enough_for(long) + 10));
         if !self.has("disable_timeout") {
             return;
         }
-        self.add(late("no-power-timeout", BasicWhen::Never, 3).set("power_timeout", 0));
-        let lifted = late("timeouts-lifted", BasicWhen::Never, 5).set("disable_timeout", "true");
+        self.add(late("no-power-timeout", 3).set("power_timeout", 0));
+        let lifted = late("timeouts-lifted", 5).set("disable_timeout", "true");
         self.add(lifted.set("power_timeout", SHORT));
         for word in ["0", "false"] {
-            let kept = late("timeouts-kept", BasicWhen::Never, 12).set("disable_timeout", word);
+            let kept = late("timeouts-kept", 12).set("disable_timeout", word);
             self.add(kept.set("power_timeout", SHORT).with(CaseChange::Call(self.base.mode, true)));
         }
     }
@@ -359,13 +312,13 @@ impl<'a> OptionCases<'a> {
             return;
         }
         let slow_cases = [
-            ("long-shell-timeout", BasicWhen::OneAction, "shell_timeout", "status", 4, 2),
-            ("long-login-timeout", BasicWhen::Never, "login_timeout", "session", 6, 1),
+            ("long-shell-timeout", "shell_timeout", "status", 4, 2),
+            ("long-login-timeout", "login_timeout", "session", 6, 1),
         ];
-        for (kind, basic, name, scope, late, count) in slow_cases {
+        for (kind, name, scope, late, count) in slow_cases {
             let enough = self.enough_for(late * count);
             let fault = format!("delay({late}s)@from-device,{scope},first={count}");
-            let mut draft = CaseDraft::new(kind, basic, ANY).with_fault(&fault).set(name, enough);
+            let mut draft = CaseDraft::new(kind, ANY).with_fault(&fault).set(name, enough);
             let asks_only = self.space.starts.iter().any(|(action, _)| !SWITCHING.contains(action));
             let others = [Some("shell_timeout"), Some("timeout"), (!asks_only).then_some("power_timeout")];
             for other in others.into_iter().flatten().filter(|other| self.has(other)) {
@@ -374,8 +327,7 @@ impl<'a> OptionCases<'a> {
             self.add(draft);
         }
         if self.has("disable_timeout") {
-            let draft =
-                CaseDraft::new("no-shell-timeout", BasicWhen::Never, &[Status, Monitor, ListStatus, List]);
+            let draft = CaseDraft::new("no-shell-timeout", &[Status, Monitor, ListStatus, List]);
             self.add(draft.with_fault("delay(1s)@from-device,status,first=1").set("shell_timeout", 0));
         }
     }
@@ -383,22 +335,21 @@ impl<'a> OptionCases<'a> {
     fn add_waits_and_retries(&mut self) {
         // An agent that ignores the option ends when the plug has switched, so the wait must be longer than that.
         let wait = slowness::switching_time(self.spec).as_secs() + 4;
-        self.add(CaseDraft::new("power-wait", BasicWhen::OneAction, SWITCHING).set("power_wait", wait));
+        self.add(CaseDraft::new("power-wait", SWITCHING).set("power_wait", wait));
         if protocol::for_device(self.spec).may_switch_late() {
             self.add_polls_and_retries(wait);
         }
-        // The rest of the search draws `cycle`.
-        self.add(CaseDraft::new("method", BasicWhen::Never, &[Reboot]).set("method", "onoff"));
+        // The faults of the complete set come with each method.
+        self.add(CaseDraft::new("method", &[Reboot]).set("method", "onoff"));
     }
 
     /// Adds the cases in which the agent sees that a plug has not switched.
     fn add_polls_and_retries(&mut self, wait: u64) {
-        let draft =
-            CaseDraft::new("status-sleep", BasicWhen::OneAction, SWITCHING).with_fault("done-late(2s)");
+        let draft = CaseDraft::new("status-sleep", SWITCHING).with_fault("done-late(2s)");
         self.add(draft.set("stonith_status_sleep", wait + 2).set("power_timeout", self.enough_for(2 * wait)));
         for retries in [3, 0] {
             if self.space.starts.contains(&(On, Power::Off)) {
-                let draft = CaseDraft::new("retry-on", BasicWhen::OneAction, &[On]).with_fault("not-done");
+                let draft = CaseDraft::new("retry-on", &[On]).with_fault("not-done");
                 self.add(draft.set("retry_on", retries).set("power_timeout", 2));
             }
         }
@@ -408,11 +359,7 @@ impl<'a> OptionCases<'a> {
         for (name, parameter) in self.with_role(OptionRole::Generic) {
             let usual = self.base.options.get(name).or(parameter.default.as_ref()).cloned();
             for choice in parameter.choices.iter().filter(|choice| Some(*choice) != usual.as_ref()) {
-                let draft = CaseDraft::new(
-                    "choice",
-                    BasicWhen::Never,
-                    &[Off, Status, Reboot, On, Monitor, ListStatus],
-                );
+                let draft = CaseDraft::new("choice", &[Off, Status, Reboot, On, Monitor, ListStatus]);
                 self.add(draft.set(name, choice));
             }
         }

@@ -6,6 +6,7 @@ use fencelab_devices::{DeviceSpec, Power, PowerCommand};
 use super::DirectedCase;
 use crate::exec::discovery::AgentUnderTest;
 use crate::model::case::Action;
+use crate::model::coverage::SetPart;
 use crate::model::protocol;
 use crate::model::verdict::Property;
 use crate::search::change::CaseChange;
@@ -18,12 +19,10 @@ const REFUSED: [u32; 4] = [2, 1, 3, 4];
 pub(super) fn list(_: &SearchSpace, spec: &DeviceSpec, _: &AgentUnderTest) -> Vec<DirectedCase> {
     let refusal =
         Fault::new(FaultKind::Error("denied".to_owned())).on(RequestKind::Command(PowerCommand::On));
-    let case = |nth| DirectedCase {
-        kind: "unfencing",
-        property: Property::EveryAction,
-        start: (Action::On, Power::Off),
-        changes: vec![CaseChange::Faults(vec![refusal.clone().nth(nth)])],
-        is_basic: false,
+    let case = |nth| {
+        let changes = vec![CaseChange::Faults(vec![refusal.clone().nth(nth)])];
+        DirectedCase::new("unfencing", Property::EveryAction, (Action::On, Power::Off), changes)
+            .of_device(SetPart::Faults)
     };
     if protocol::for_device(spec).unfences() { REFUSED.map(case).into() } else { Vec::new() }
 }

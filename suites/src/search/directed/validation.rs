@@ -21,14 +21,10 @@ const NO_CHOICE: &str = "no-such-choice";
 pub(super) fn list(space: &SearchSpace, spec: &DeviceSpec, subject: &AgentUnderTest) -> Vec<DirectedCase> {
     let metadata = &subject.metadata;
     let usual = space.base_case();
-    let case = |kind, action: Action, changes, is_basic| DirectedCase {
-        kind,
-        property: Property::Validates,
-        start: (action, Power::On),
-        changes,
-        is_basic,
+    let case = |kind, action: Action, changes| {
+        DirectedCase::new(kind, Property::Validates, (action, Power::On), changes)
     };
-    let mut cases = vec![case("validate-complete", Action::ValidateAll, Vec::new(), true)];
+    let mut cases = vec![case("validate-complete", Action::ValidateAll, Vec::new())];
     let protocol = protocol::for_device(spec);
     let credentials = protocol.credentials(&usual, &Account::from_seed(usual.seed), "");
     let given = |names: &'static [&'static str]| {
@@ -54,7 +50,7 @@ pub(super) fn list(space: &SearchSpace, spec: &DeviceSpec, subject: &AgentUnderT
             // Without an address, a careless agent would send its order to a default one.
             if required::is_required(option, &call, metadata) && (is_offline || !ADDRESS.contains(option)) {
                 let without = CaseChange::Detail(CallDetail::Without((*option).to_owned()));
-                cases.push(case(kind, action, vec![without], is_offline));
+                cases.push(case(kind, action, vec![without]));
             }
         }
     }
@@ -66,16 +62,11 @@ pub(super) fn list(space: &SearchSpace, spec: &DeviceSpec, subject: &AgentUnderT
         {
             let mut options = usual.options.clone();
             options.insert(name.clone(), NO_CHOICE.to_owned());
-            cases.push(case(
-                "validate-choice",
-                Action::ValidateAll,
-                vec![CaseChange::Options(options)],
-                false,
-            ));
+            cases.push(case("validate-choice", Action::ValidateAll, vec![CaseChange::Options(options)]));
         }
     }
     for mode in [OptionMode::Argv, OptionMode::Stdin] {
-        cases.push(case("metadata", Action::Metadata, vec![CaseChange::Call(mode, false)], false));
+        cases.push(case("metadata", Action::Metadata, vec![CaseChange::Call(mode, false)]));
     }
     cases
 }

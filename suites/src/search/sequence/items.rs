@@ -2,11 +2,9 @@
 
 use std::collections::VecDeque;
 
-use fencelab_devices::fault::{Fault, FaultGroup, RequestKind};
 use rand_chacha::ChaCha8Rng;
 
-use super::CaseTier;
-use crate::model::case::{Action, OptionMode};
+use crate::model::case::Action;
 use crate::model::case_runs::RequiredRuns;
 use crate::model::verdict::Property;
 use crate::search::change::CaseChange;
@@ -22,14 +20,6 @@ pub(super) struct CompactCase {
     pub(super) start: u16,
     pub(super) variation: ItemVariation,
     pub(super) needs: RequiredRuns,
-    /// Whether every `fencelab test` plays it.
-    pub(super) is_basic: bool,
-}
-
-impl CompactCase {
-    pub(super) fn tier(self) -> CaseTier {
-        if self.is_basic { CaseTier::Basic } else { CaseTier::Systematic }
-    }
 }
 
 /// The unusual part of an item, as indices into the search space.
@@ -76,47 +66,6 @@ pub(super) fn sort_by_priority(
     items.into()
 }
 
-/// Returns whether an action only asks the device.
-pub(super) fn is_read_only(action: Action) -> bool {
-    matches!(action, Action::Status | Action::Monitor | Action::List | Action::ListStatus)
-}
-
-/// Returns whether a fault acts only on a power command.
-pub(super) fn needs_order(fault: &Fault) -> bool {
-    fault.kind.entry().group == FaultGroup::Control
-        || matches!(fault.scope.on, Some(RequestKind::Control | RequestKind::Command(_)))
-}
-
-/// Returns false for a single fault that waits for a power command in an action that sends none.
-pub(super) fn may_act(space: &SearchSpace, item: CompactCase) -> bool {
-    let ItemVariation::Fault(number) = item.variation else { return true };
-    let asks_only =
-        space.starts.get(usize::from(item.start)).is_some_and(|(action, _)| is_read_only(*action));
-    !(asks_only && space.singles.get(usize::from(number)).is_some_and(|(_, fault)| needs_order(fault)))
-}
-
-/// Lists each change on a healthy device for the actions that [`change_items`] leaves out, from the first start of each.
-pub(super) fn further_action_items(space: &SearchSpace) -> Vec<CompactCase> {
-    let mut items = Vec::new();
-    for (at, (action, power)) in space.starts.iter().copied().enumerate() {
-        let priority = space.rank((action, power));
-        if priority <= 1 || space.starts.iter().take(at).any(|(earlier, _)| *earlier == action) {
-            continue;
-        }
-        for (dimension, changes) in space.dimensions.iter().enumerate() {
-            let fitting = changes.iter().enumerate().filter(|(_, change)| change.applies_to(action));
-            items.extend(fitting.map(|(number, _)| CompactCase {
-                priority,
-                start: to_index(at),
-                variation: ItemVariation::Change(to_index(dimension), to_index(number)),
-                needs: RequiredRuns::Once,
-                is_basic: false,
-            }));
-        }
-    }
-    items
-}
-
 /// Lists each change on a healthy device from the most revealing starts, and the healthy runs with further
 /// checks.
 pub(super) fn change_items(
@@ -138,7 +87,6 @@ pub(super) fn change_items(
                 start,
                 variation: ItemVariation::Nothing,
                 needs,
-                is_basic: at == 0,
             }));
         }
         if rank > 1 && property.is_none() {
@@ -162,9 +110,7 @@ pub(super) fn change_items(
                     (None, _) => RequiredRuns::Once,
                 };
                 let variation = ItemVariation::Change(to_index(dimension), to_index(number));
-                // This is how a cluster calls the agent.
-                let is_basic = rank == 0 && *change == CaseChange::Call(OptionMode::Stdin, true);
-                items.push(CompactCase { priority: rank, start, variation, needs, is_basic });
+                items.push(CompactCase { priority: rank, start, variation, needs });
             }
         }
     }
@@ -185,13 +131,7 @@ pub(super) fn single_fault_items(
             if CaseChange::Faults(vec![fault.clone()]).applies_to(start.0) {
                 let needs = required_runs(property, true, is_cheap || (at == 0 && *priority == 0));
                 let variation = ItemVariation::Fault(to_index(number));
-                items.push(CompactCase {
-                    priority: rank + priority,
-                    start: to_index(at),
-                    variation,
-                    needs,
-                    is_basic: rank + priority == 0,
-                });
+                items.push(CompactCase { priority: rank + priority, start: to_index(at), variation, needs });
             }
         }
     }
@@ -233,7 +173,6 @@ pub(super) fn two_fault_items(
                     start: to_index(at),
                     variation,
                     needs: required_runs(property, true, false),
-                    is_basic: false,
                 });
             }
         }

@@ -1,0 +1,182 @@
+//! Timers. The keeper sends the SIGALRM of the simple ones. All others, and those of TCP, would run in real time.
+
+use core::ffi::{c_int, c_uint, c_void};
+use core::sync::atomic::Ordering::SeqCst;
+
+use crate::c::{self, CTime, Opaque, Timespec, Timeval, original};
+use crate::page::{AlarmSlot, LATENESS, Page};
+use crate::{page, time};
+
+const ITIMER_REAL: c_int = 0;
+
+fn new_slot(page: &Page, is_created: bool) -> Option<&AlarmSlot> {
+    let process = c::process_id();
+    let is_taken = |slot: &&AlarmSlot| slot.process.compare_exchange(0, process, SeqCst, SeqCst).is_ok();
+    let Some(slot) = page.alarms.iter().find(is_taken) else {
+        page.has_overflowed.store(1, SeqCst);
+        return None;
+    };
+    slot.is_created.store(u32::from(is_created), SeqCst);
+    Some(slot)
+}
+
+fn free(slot: &AlarmSlot) {
+    slot.deadline.store(0, SeqCst);
+    slot.process.store(0, SeqCst);
+}
+
+pub(crate) fn forget_created(page: &Page, process: u32) {
+    let is_own =
+        |slot: &&AlarmSlot| slot.process.load(SeqCst) == process && slot.is_created.load(SeqCst) != 0;
+    page.alarms.iter().filter(is_own).for_each(free);
+}
+
+/// Returns the slot of the timer that alarm(2) and setitimer(2) share.
+fn process_timer(page: &Page) -> Option<&AlarmSlot> {
+    let process = c::process_id();
+    page.alarms.iter().find(|slot| slot.process.load(SeqCst) == process && slot.is_created.load(SeqCst) == 0)
+}
+
+/// Returns the slot of a timer that [`timer_create`] has made. Its id is its address.
+fn created_timer(timer: Opaque) -> Option<(&'static Page, &'static AlarmSlot)> {
+    let page = page()?;
+    Some((page, page.alarms.iter().find(|slot| core::ptr::eq(*slot, timer.cast()))?))
+}
+
+/// Returns the interval of a timer, and the time until it expires.
+fn setting<const UNIT: u64>(page: &Page, slot: Option<&AlarmSlot>) -> [CTime<UNIT>; 2] {
+    let Some(slot) = slot.filter(|slot| slot.deadline.load(SeqCst) != 0) else {
+        return [CTime::from_nanos(0); 2];
+    };
+    let left = slot.deadline.load(SeqCst).saturating_sub(page.now.load(SeqCst) + LATENESS);
+    [slot.interval.load(SeqCst), left.max(UNIT)].map(CTime::from_nanos)
+}
+
+/// Sets a timer, or stops it if `delay` is 0.
+fn set(page: &Page, slot: &AlarmSlot, interval: u64, delay: u64) {
+    slot.interval.store(interval, SeqCst);
+    let deadline = if delay == 0 { 0 } else { delay.saturating_add(page.now.load(SeqCst) + LATENESS) };
+    slot.deadline.store(deadline, SeqCst);
+}
+
+fn note_foreign_timer() {
+    if let Some(page) = page() {
+        page.has_foreign_timer.store(1, SeqCst);
+    }
+}
+
+/// Switches Nagle's algorithm off, which would hold bytes back until a timer of the peer's kernel has run out.
+fn send_at_once(socket: c_int) {
+    const IPPROTO_TCP: c_int = 6;
+    const TCP_NODELAY: c_int = 1;
+    let on: c_int = 1;
+    if page().is_some() {
+        // SAFETY: the pointer is that of a local value of this size. Other sockets refuse the option.
+        c::keeping_errno(|| unsafe {
+            original::setsockopt(socket, IPPROTO_TCP, TCP_NODELAY, (&raw const on).cast(), 4)
+        });
+    }
+}
+
+replace! {
+    fn getitimer(which: c_int, value: *mut [Timeval; 2]) -> c_int {
+        let (Some(page), ITIMER_REAL, Some(value)) = (page(), which, value.as_mut()) else {
+            return original::getitimer(which, value);
+        };
+        *value = setting(page, process_timer(page));
+        0
+    }
+
+    fn setitimer(which: c_int, new: *const [Timeval; 2], old: *mut [Timeval; 2]) -> c_int {
+        let times = new.as_ref().and_then(|[interval, delay]| interval.nanos().zip(delay.nanos()));
+        let (Some(page), ITIMER_REAL, Some((interval, delay))) = (page(), which, times) else {
+            return original::setitimer(which, new, old);
+        };
+        let slot = process_timer(page);
+        if let Some(old) = old.as_mut() {
+            *old = setting(page, slot);
+        }
+        if delay == 0 {
+            slot.into_iter().for_each(free);
+        } else if let Some(slot) = slot.or_else(|| new_slot(page, false)) {
+            set(page, slot, interval, delay);
+        }
+        0
+    }
+
+    fn alarm(seconds: c_uint) -> c_uint {
+        let mut old = [Timeval::from_nanos(0); 2];
+        setitimer(ITIMER_REAL, &[0, u64::from(seconds) * c::SECOND].map(Timeval::from_nanos), &raw mut old);
+        old[1].nanos().unwrap_or_default().div_ceil(c::SECOND) as c_uint
+    }
+
+    fn ualarm(micros: c_uint, interval: c_uint) -> c_uint {
+        let mut old = [Timeval::from_nanos(0); 2];
+        let new = [interval, micros].map(|micros| Timeval::from_nanos(u64::from(micros) * 1000));
+        setitimer(ITIMER_REAL, &raw const new, &raw mut old);
+        (old[1].nanos().unwrap_or_default() / 1000) as c_uint
+    }
+
+    /// Without an event, the timer sends SIGALRM. That is how timeout(1) uses it.
+    fn timer_create(clock: c_int, event: Opaque, timer: *mut Opaque) -> c_int {
+        let is_simple = |page: &&Page| event.is_null() && time::start_of(page, clock).is_some();
+        let Some(slot) = page().filter(is_simple).and_then(|page| new_slot(page, true)) else {
+            note_foreign_timer();
+            return original::timer_create(clock, event, timer);
+        };
+        *timer = core::ptr::from_ref(slot).cast_mut().cast();
+        0
+    }
+
+    fn timer_gettime(timer: Opaque, value: *mut [Timespec; 2]) -> c_int {
+        let Some((page, slot)) = created_timer(timer) else { return original::timer_gettime(timer, value) };
+        *value = setting(page, Some(slot));
+        0
+    }
+
+    fn timer_settime(timer: Opaque, flags: c_int, new: *const [Timespec; 2], old: *mut [Timespec; 2]) -> c_int {
+        let Some((page, slot)) = created_timer(timer) else { return original::timer_settime(timer, flags, new, old) };
+        let [interval, delay] = (*new).map(|time| time.nanos().unwrap_or_default());
+        if let Some(old) = old.as_mut() {
+            *old = setting(page, Some(slot));
+        }
+        if flags & c::TIMER_ABSTIME != 0 {
+            note_foreign_timer();
+        }
+        set(page, slot, interval, delay);
+        0
+    }
+
+    fn timer_delete(timer: Opaque) -> c_int {
+        let Some((_, slot)) = created_timer(timer) else { return original::timer_delete(timer) };
+        free(slot);
+        0
+    }
+
+    fn timerfd_settime(file: c_int, flags: c_int, new: Opaque, old: Opaque) -> c_int {
+        note_foreign_timer();
+        original::timerfd_settime(file, flags, new, old)
+    }
+
+    fn setsockopt(socket: c_int, level: c_int, name: c_int, value: *const c_void, size: c_uint) -> c_int {
+        const SOL_SOCKET: c_int = 1;
+        // SO_RCVTIMEO and SO_SNDTIMEO, each with its old and its new number.
+        const TIMEOUTS: [c_int; 4] = [20, 21, 66, 67];
+        let result = original::setsockopt(socket, level, name, value, size);
+        if result == 0 && level == SOL_SOCKET && TIMEOUTS.contains(&name) && value.cast::<[i64; 2]>().read_unaligned() != [0; 2] {
+            note_foreign_timer();
+        }
+        result
+    }
+
+    fn connect(socket: c_int, address: Opaque, size: c_uint) -> c_int {
+        send_at_once(socket);
+        original::connect(socket, address, size)
+    }
+
+    /// Accepted sockets inherit the option.
+    fn listen(socket: c_int, backlog: c_int) -> c_int {
+        send_at_once(socket);
+        original::listen(socket, backlog)
+    }
+}

@@ -1,0 +1,194 @@
+//! The types, numbers and functions of the GNU C library on 64-bit Linux.
+
+use core::ffi::{CStr, c_char, c_int, c_long, c_uint, c_void};
+use core::sync::atomic::AtomicPtr;
+use core::sync::atomic::Ordering::Relaxed;
+
+pub(crate) const EINTR: c_int = 4;
+pub(crate) const EAGAIN: c_int = 11;
+pub(crate) const ETIMEDOUT: c_int = 110;
+pub(crate) const O_RDWR: c_int = 2;
+pub(crate) const O_NONBLOCK: c_int = 0o4000;
+pub(crate) const O_CLOEXEC: c_int = 0o2_000_000;
+pub(crate) const PROT_READ_WRITE: c_int = 3;
+pub(crate) const MAP_SHARED: c_int = 1;
+pub(crate) const SIG_BLOCK: c_int = 0;
+pub(crate) const SIG_UNBLOCK: c_int = 1;
+pub(crate) const CLOCK_REALTIME: c_int = 0;
+pub(crate) const CLOCK_MONOTONIC: c_int = 1;
+pub(crate) const TIMER_ABSTIME: c_int = 1;
+const SYS_GETTID: c_long = if cfg!(target_arch = "x86_64") { 186 } else { 178 };
+pub(crate) const SYS_FUTEX: c_long = if cfg!(target_arch = "x86_64") { 202 } else { 98 };
+
+pub(crate) const SECOND: u64 = 1_000_000_000;
+
+/// A `timespec` or a `timeval`: seconds, and a fraction in units of `UNIT` nanoseconds.
+#[repr(C)]
+#[derive(Clone, Copy)]
+pub(crate) struct CTime<const UNIT: u64>(i64, i64);
+pub(crate) type Timespec = CTime<1>;
+pub(crate) type Timeval = CTime<1000>;
+
+impl<const UNIT: u64> CTime<UNIT> {
+    pub(crate) fn from_nanos(nanos: u64) -> Self {
+        Self((nanos / SECOND) as i64, (nanos % SECOND / UNIT) as i64)
+    }
+
+    /// Returns `None` for a value that the kernel refuses. The original function then reports the error.
+    pub(crate) fn nanos(&self) -> Option<u64> {
+        let fraction = u64::try_from(self.1).ok()?.checked_mul(UNIT).filter(|it| UNIT > 1 || *it < SECOND)?;
+        Some(u64::try_from(self.0).ok()?.saturating_mul(SECOND).saturating_add(fraction))
+    }
+}
+
+/// A `sigset_t`. The kernel knows only the first word.
+#[repr(C)]
+#[derive(Clone, Copy, Default)]
+pub(crate) struct SignalSet(pub(crate) [u64; 16]);
+
+/// A `struct sigaction`.
+#[repr(C)]
+pub(crate) struct SignalAction {
+    pub(crate) handler: extern "C" fn(c_int),
+    pub(crate) mask: SignalSet,
+    pub(crate) flags: c_int,
+    pub(crate) restorer: usize,
+}
+
+/// A list of C strings that ends with a null pointer.
+pub(crate) type Strings = *const *const c_char;
+/// A pointer that is only passed on.
+pub(crate) type Opaque = *mut c_void;
+
+#[link(name = "c")]
+unsafe extern "C" {
+    pub(crate) static environ: Strings;
+    #[cfg(standalone)]
+    pub(crate) safe fn abort() -> !;
+    safe fn getpid() -> c_int;
+    safe fn __errno_location() -> *mut c_int;
+    fn dlsym(handle: isize, name: *const c_char) -> Opaque;
+    pub(crate) fn getenv(name: *const c_char) -> *mut c_char;
+    pub(crate) fn open(path: *const c_char, flags: c_int, ...) -> c_int;
+    pub(crate) fn write(file: c_int, bytes: *const u8, length: usize) -> isize;
+    pub(crate) fn close(file: c_int) -> c_int;
+    pub(crate) fn mmap(
+        at: Opaque,
+        size: usize,
+        rights: c_int,
+        flags: c_int,
+        file: c_int,
+        from: i64,
+    ) -> Opaque;
+    pub(crate) fn sigaction(signal: c_int, action: *const SignalAction, old: *mut SignalAction) -> c_int;
+    pub(crate) fn pthread_sigmask(how: c_int, set: *const SignalSet, old: *mut SignalSet) -> c_int;
+}
+
+pub(crate) fn process_id() -> u32 {
+    getpid() as u32
+}
+
+pub(crate) fn thread_id() -> u32 {
+    // SAFETY: gettid(2) has no arguments.
+    unsafe { original::syscall(SYS_GETTID, 0, 0, 0, 0, 0, 0) as u32 }
+}
+
+pub(crate) fn errno() -> c_int {
+    // SAFETY: each thread has its own errno.
+    unsafe { *__errno_location() }
+}
+
+/// Sets errno, and returns -1.
+pub(crate) fn fail(error: c_int) -> c_int {
+    // SAFETY: each thread has its own errno.
+    unsafe { *__errno_location() = error };
+    -1
+}
+
+/// Does our own work without changing what the program finds in errno.
+pub(crate) fn keeping_errno<T>(work: impl FnOnce() -> T) -> T {
+    let before = errno();
+    let result = work();
+    fail(before);
+    result
+}
+
+/// Returns the address of the next function of this name, which may be that of another preloaded library.
+fn find(cache: &AtomicPtr<c_void>, name: &str) -> Opaque {
+    const RTLD_NEXT: isize = -1;
+    if let (true, Ok(name)) = (cache.load(Relaxed).is_null(), CStr::from_bytes_with_nul(name.as_bytes())) {
+        // SAFETY: the name is a C string.
+        cache.store(unsafe { dlsym(RTLD_NEXT, name.as_ptr()) }, Relaxed);
+    }
+    cache.load(Relaxed)
+}
+
+/// Declares the replaced functions whose originals are needed.
+macro_rules! originals {
+    ($(fn $name:ident($($argument:ident: $kind:ty),*) -> $result:ty;)*) => {
+        #[allow(non_upper_case_globals)]
+        mod address {
+            $(pub(super) static $name: super::AtomicPtr<super::c_void> = super::AtomicPtr::new(core::ptr::null_mut());)*
+        }
+
+        /// The functions of the C library under their own names.
+        pub(crate) mod original {
+            use super::*;
+            $(pub(crate) unsafe fn $name($($argument: $kind),*) -> $result {
+                let address = find(&address::$name, concat!(stringify!($name), "\0"));
+                // SAFETY: the function has this signature, and the caller keeps its contract.
+                unsafe { core::mem::transmute::<Opaque, unsafe extern "C" fn($($kind),*) -> $result>(address)($($argument),*) }
+            })*
+        }
+
+        /// Looks all of them up now, because dlsym(3) may not be called in a signal handler.
+        pub(crate) fn find_originals() {
+            $(find(&address::$name, concat!(stringify!($name), "\0"));)*
+        }
+    };
+}
+
+originals! {
+    fn syscall(number: c_long, a: usize, b: usize, c: usize, d: usize, e: usize, f: usize) -> c_long;
+    fn clock_gettime(clock: c_int, time: *mut Timespec) -> c_int;
+    fn clock_nanosleep(clock: c_int, flags: c_int, time: *const Timespec, left: *mut Timespec) -> c_int;
+    fn ppoll(files: Opaque, count: usize, time: *const Timespec, mask: *const SignalSet) -> c_int;
+    fn select(count: c_int, read: Opaque, write: Opaque, other: Opaque, time: *mut Timeval) -> c_int;
+    fn pselect(count: c_int, read: Opaque, write: Opaque, other: Opaque, time: *const Timespec, mask: *const SignalSet) -> c_int;
+    fn epoll_pwait(file: c_int, events: Opaque, count: c_int, millis: c_int, mask: *const SignalSet) -> c_int;
+    fn sigtimedwait(set: *const SignalSet, info: Opaque, time: *const Timespec) -> c_int;
+    fn sem_timedwait(semaphore: Opaque, time: *const Timespec) -> c_int;
+    fn sem_clockwait(semaphore: Opaque, clock: c_int, time: *const Timespec) -> c_int;
+    fn pthread_cond_timedwait(condition: Opaque, mutex: Opaque, time: *const Timespec) -> c_int;
+    fn pthread_cond_clockwait(condition: Opaque, mutex: Opaque, clock: c_int, time: *const Timespec) -> c_int;
+    fn setitimer(which: c_int, new: *const [Timeval; 2], old: *mut [Timeval; 2]) -> c_int;
+    fn getitimer(which: c_int, value: *mut [Timeval; 2]) -> c_int;
+    fn timer_create(clock: c_int, event: Opaque, timer: *mut Opaque) -> c_int;
+    fn timer_settime(timer: Opaque, flags: c_int, new: *const [Timespec; 2], old: *mut [Timespec; 2]) -> c_int;
+    fn timer_gettime(timer: Opaque, value: *mut [Timespec; 2]) -> c_int;
+    fn timer_delete(timer: Opaque) -> c_int;
+    fn timerfd_settime(file: c_int, flags: c_int, new: Opaque, old: Opaque) -> c_int;
+    fn setsockopt(socket: c_int, level: c_int, name: c_int, value: *const c_void, size: c_uint) -> c_int;
+    fn connect(socket: c_int, address: Opaque, size: c_uint) -> c_int;
+    fn listen(socket: c_int, backlog: c_int) -> c_int;
+    fn fork() -> c_int;
+    fn execve(path: *const c_char, arguments: Strings, variables: Strings) -> c_int;
+    fn execvpe(name: *const c_char, arguments: Strings, variables: Strings) -> c_int;
+    fn posix_spawn(child: *mut c_int, path: *const c_char, actions: Opaque, settings: Opaque, arguments: Strings, variables: Strings) -> c_int;
+    fn posix_spawnp(child: *mut c_int, name: *const c_char, actions: Opaque, settings: Opaque, arguments: Strings, variables: Strings) -> c_int;
+    fn unlockpt(master: c_int) -> c_int;
+    fn openpty(master: *mut c_int, slave: Opaque, name: Opaque, modes: Opaque, size: Opaque) -> c_int;
+    fn forkpty(master: *mut c_int, name: Opaque, modes: Opaque, size: Opaque) -> c_int;
+}
+
+/// Defines functions that replace those of the C library. Their bodies rely on the contracts of these, such as valid pointers.
+macro_rules! replace {
+    ($($(#[$note:meta])* fn $name:ident($($argument:ident: $kind:ty),*) -> $result:ty $body:block)*) => {$(
+        $(#[$note])*
+        #[unsafe(no_mangle)]
+        unsafe extern "C" fn $name($($argument: $kind),*) -> $result {
+            // SAFETY: the caller keeps the contract of the C function, and its arguments are used only as that function does.
+            unsafe { $body }
+        }
+    )*};
+}

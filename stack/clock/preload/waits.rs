@@ -1,0 +1,301 @@
+//! Waiting. Each function notes its deadline in the page, and calls the original without a timeout.
+
+use core::ffi::{c_int, c_long, c_uint};
+use core::ptr::{null, null_mut};
+use core::sync::atomic::Ordering::SeqCst;
+
+use crate::c::{self, Opaque, SignalAction, SignalSet, Timespec, Timeval, original};
+use crate::page::{LATENESS, NEVER, Page, WAKE_SIGNAL, WaitSlot, Work};
+use crate::{page, time};
+
+const WAKE_BIT: u64 = 1 << (WAKE_SIGNAL - 1);
+/// Seconds that no clock reaches, and that the kernel can still count in nanoseconds.
+const FAR_FUTURE: i64 = 1 << 33;
+
+/// What else can end a wait.
+#[derive(Clone, Copy, Eq, PartialEq)]
+enum WaitKind {
+    Sleep,
+    Poll,
+    Lock,
+}
+
+/// A wait that the keeper knows of, until this is dropped.
+struct Wait {
+    page: &'static Page,
+    slot: &'static WaitSlot,
+    /// The end that the program has asked for.
+    end: u64,
+    was_blocked: bool,
+}
+
+extern "C" fn on_wake(_: c_int) {}
+
+impl Wait {
+    /// Returns `None` if the original function is to do the whole job: there is no page, or no valid duration, or no time to wait.
+    fn begin(duration: Option<u64>, kind: WaitKind) -> Option<Wait> {
+        let page = page()?;
+        let now = page.charge(Work::ReadClock);
+        let end = now.saturating_add(duration.filter(|duration| *duration > 0)?);
+        let thread = c::thread_id();
+        let is_taken = |slot: &&WaitSlot| slot.thread.compare_exchange(0, thread, SeqCst, SeqCst).is_ok();
+        let Some(slot) = page.waits.iter().find(is_taken) else {
+            page.has_overflowed.store(1, SeqCst);
+            return None;
+        };
+        slot.process.store(c::process_id(), SeqCst);
+        slot.deadline.store(end.saturating_add(LATENESS), SeqCst);
+        slot.is_poll.store(u32::from(kind == WaitKind::Poll), SeqCst);
+        slot.is_expired.store(0, SeqCst);
+        slot.is_poked.store(0, SeqCst);
+        slot.limit[0].store(FAR_FUTURE, SeqCst);
+        page.progress.fetch_add(1, SeqCst);
+        // The program may have reset or blocked all signals since its last wait.
+        let action = SignalAction { handler: on_wake, mask: SignalSet::default(), flags: 0, restorer: 0 };
+        let mut before = SignalSet::default();
+        // SAFETY: all pointers are those of local values, or of a text in the page that ends with a zero.
+        c::keeping_errno(|| unsafe {
+            c::sigaction(WAKE_SIGNAL, &raw const action, null_mut());
+            c::pthread_sigmask(c::SIG_UNBLOCK, &wake_signal(), &raw mut before);
+            // Most other waits end by themselves. The keeper finds the rest when it looks next.
+            if kind == WaitKind::Sleep {
+                let bell = c::open(page.bell_path.as_ptr().cast(), c::O_RDWR | c::O_NONBLOCK | c::O_CLOEXEC);
+                c::write(bell, &0, 1);
+                c::close(bell);
+            }
+        });
+        Some(Wait { page, slot, end, was_blocked: before.0[0] & WAKE_BIT != 0 })
+    }
+
+    /// Repeats a call that the keeper interrupts, and returns its result, or `None` when the deadline has come.
+    fn run(&self, mut call: impl FnMut() -> c_int) -> Option<c_int> {
+        let errno = c::errno();
+        loop {
+            let result = call();
+            if result != -1 || !matches!(c::errno(), c::EINTR | c::ETIMEDOUT) {
+                return Some(result);
+            }
+            let is_expired = self.slot.is_expired.load(SeqCst) != 0;
+            if !is_expired && self.slot.is_poked.swap(0, SeqCst) == 0 {
+                return Some(result);
+            }
+            c::fail(errno);
+            if is_expired {
+                return None;
+            }
+        }
+    }
+
+    fn left(&self) -> u64 {
+        self.end.saturating_sub(self.page.now.load(SeqCst))
+    }
+
+    fn limit(&self) -> *const Timespec {
+        self.slot.limit.as_ptr().cast()
+    }
+}
+
+impl Drop for Wait {
+    fn drop(&mut self) {
+        self.page.progress.fetch_add(1, SeqCst);
+        self.slot.thread.store(0, SeqCst);
+        if self.was_blocked {
+            // SAFETY: the pointer is that of a local value.
+            unsafe { c::pthread_sigmask(c::SIG_BLOCK, &wake_signal(), null_mut()) };
+        }
+    }
+}
+
+pub(crate) fn forget_all(page: &Page, process: u32) {
+    for slot in &page.waits {
+        if slot.thread.load(SeqCst) == process {
+            slot.thread.store(0, SeqCst);
+        }
+    }
+}
+
+fn wake_signal() -> SignalSet {
+    let mut set = SignalSet::default();
+    set.0[0] = WAKE_BIT;
+    set
+}
+
+/// Returns the program's mask for a wait, without our signal.
+fn without_wake(mask: Option<&SignalSet>) -> Option<SignalSet> {
+    let mut mask = *mask?;
+    mask.0[0] &= !WAKE_BIT;
+    Some(mask)
+}
+
+fn pointer<T>(value: &Option<T>) -> *const T {
+    value.as_ref().map_or(null(), core::ptr::from_ref)
+}
+
+/// Returns the duration of a timeout, where none means no limit.
+fn timeout<const UNIT: u64>(time: Option<&c::CTime<UNIT>>) -> Option<u64> {
+    time.map_or(Some(NEVER), c::CTime::nanos)
+}
+
+fn from_millis(millis: c_int) -> Option<Timespec> {
+    Some(Timespec::from_nanos(u64::try_from(millis).ok()? * 1_000_000))
+}
+
+/// Returns a time in the past if there is a page. A program's deadline that has come may be far ahead on the real clock.
+fn past_or(time: *const Timespec, duration: Option<u64>) -> *const Timespec {
+    static PAST: [i64; 2] = [0; 2];
+    if duration == Some(0) { PAST.as_ptr().cast() } else { time }
+}
+
+replace! {
+    fn clock_nanosleep(clock: c_int, flags: c_int, time: *const Timespec, left: *mut Timespec) -> c_int {
+        let is_absolute = flags & c::TIMER_ABSTIME != 0;
+        let duration = page().and_then(|page| {
+            time::start_of(page, clock)?;
+            if is_absolute { time::until(page, clock, time.as_ref()) } else { time.as_ref()?.nanos() }
+        });
+        let Some(wait) = Wait::begin(duration, WaitKind::Sleep) else {
+            return original::clock_nanosleep(clock, flags, past_or(time, duration), left);
+        };
+        if c::keeping_errno(|| wait.run(|| original::ppoll(null_mut(), 0, null(), null()))).is_none() {
+            return 0;
+        }
+        if let (false, Some(left)) = (is_absolute, left.as_mut()) {
+            *left = Timespec::from_nanos(wait.left());
+        }
+        c::EINTR
+    }
+
+    fn nanosleep(time: *const Timespec, left: *mut Timespec) -> c_int {
+        match clock_nanosleep(c::CLOCK_MONOTONIC, 0, time, left) {
+            0 => 0,
+            error => c::fail(error),
+        }
+    }
+
+    fn usleep(micros: c_uint) -> c_int {
+        nanosleep(&Timespec::from_nanos(u64::from(micros) * 1000), null_mut())
+    }
+
+    fn sleep(seconds: c_uint) -> c_uint {
+        let mut left = Timespec::from_nanos(0);
+        nanosleep(&Timespec::from_nanos(u64::from(seconds) * c::SECOND), &raw mut left);
+        (left.nanos().unwrap_or_default() / c::SECOND) as c_uint
+    }
+
+    fn ppoll(files: Opaque, count: usize, time: *const Timespec, mask: *const SignalSet) -> c_int {
+        let kind = if count == 0 { WaitKind::Sleep } else { WaitKind::Poll };
+        let Some(wait) = Wait::begin(timeout(time.as_ref()), kind) else {
+            return original::ppoll(files, count, time, mask);
+        };
+        let mask = without_wake(mask.as_ref());
+        wait.run(|| original::ppoll(files, count, null(), pointer(&mask)))
+            .unwrap_or_else(|| original::ppoll(files, count, &Timespec::from_nanos(0), null()))
+    }
+
+    fn poll(files: Opaque, count: usize, millis: c_int) -> c_int {
+        ppoll(files, count, pointer(&from_millis(millis)), null())
+    }
+
+    fn __poll_chk(files: Opaque, count: usize, millis: c_int, _size: usize) -> c_int {
+        poll(files, count, millis)
+    }
+
+    fn __ppoll_chk(files: Opaque, count: usize, time: *const Timespec, mask: *const SignalSet, _size: usize) -> c_int {
+        ppoll(files, count, time, mask)
+    }
+
+    fn pselect(count: c_int, read: Opaque, write: Opaque, other: Opaque, time: *const Timespec, mask: *const SignalSet) -> c_int {
+        let kind = if count == 0 { WaitKind::Sleep } else { WaitKind::Poll };
+        let Some(wait) = Wait::begin(timeout(time.as_ref()), kind) else {
+            return original::pselect(count, read, write, other, time, mask);
+        };
+        let mask = without_wake(mask.as_ref());
+        // An interrupted call leaves the sets as they were. The last one clears them.
+        wait.run(|| original::pselect(count, read, write, other, null(), pointer(&mask)))
+            .unwrap_or_else(|| original::pselect(count, read, write, other, &Timespec::from_nanos(0), null()))
+    }
+
+    fn select(count: c_int, read: Opaque, write: Opaque, other: Opaque, time: *mut Timeval) -> c_int {
+        let (Some(page), Some(duration)) = (page(), timeout(time.as_ref())) else {
+            return original::select(count, read, write, other, time);
+        };
+        let end = page.now.load(SeqCst).saturating_add(duration);
+        let limit = (!time.is_null()).then(|| Timespec::from_nanos(duration));
+        let result = pselect(count, read, write, other, pointer(&limit), null());
+        // Linux leaves the remaining time there.
+        if let Some(time) = time.as_mut() {
+            *time = Timeval::from_nanos(end.saturating_sub(page.now.load(SeqCst)));
+        }
+        result
+    }
+
+    fn epoll_pwait(file: c_int, events: Opaque, count: c_int, millis: c_int, mask: *const SignalSet) -> c_int {
+        let Some(wait) = Wait::begin(timeout(from_millis(millis).as_ref()), WaitKind::Poll) else {
+            return original::epoll_pwait(file, events, count, millis, mask);
+        };
+        let mask = without_wake(mask.as_ref());
+        wait.run(|| original::epoll_pwait(file, events, count, -1, pointer(&mask))).unwrap_or(0)
+    }
+
+    fn epoll_wait(file: c_int, events: Opaque, count: c_int, millis: c_int) -> c_int {
+        epoll_pwait(file, events, count, millis, null())
+    }
+
+    fn sigtimedwait(set: *const SignalSet, info: Opaque, time: *const Timespec) -> c_int {
+        let Some(wait) = Wait::begin(time.as_ref().and_then(Timespec::nanos), WaitKind::Lock) else {
+            return original::sigtimedwait(set, info, time);
+        };
+        let set = without_wake(set.as_ref());
+        wait.run(|| original::sigtimedwait(pointer(&set), info, null())).unwrap_or_else(|| c::fail(c::EAGAIN))
+    }
+
+    fn sem_clockwait(semaphore: Opaque, clock: c_int, time: *const Timespec) -> c_int {
+        let duration = page().and_then(|page| time::until(page, clock, time.as_ref()));
+        let Some(wait) = Wait::begin(duration, WaitKind::Lock) else {
+            return original::sem_clockwait(semaphore, clock, past_or(time, duration));
+        };
+        wait.run(|| original::sem_timedwait(semaphore, wait.limit())).unwrap_or_else(|| c::fail(c::ETIMEDOUT))
+    }
+
+    fn sem_timedwait(semaphore: Opaque, time: *const Timespec) -> c_int {
+        let duration = page().and_then(|page| time::until(page, c::CLOCK_REALTIME, time.as_ref()));
+        let Some(wait) = Wait::begin(duration, WaitKind::Lock) else {
+            return original::sem_timedwait(semaphore, past_or(time, duration));
+        };
+        wait.run(|| original::sem_timedwait(semaphore, wait.limit())).unwrap_or_else(|| c::fail(c::ETIMEDOUT))
+    }
+
+    fn pthread_cond_clockwait(condition: Opaque, mutex: Opaque, clock: c_int, time: *const Timespec) -> c_int {
+        let duration = page().and_then(|page| time::until(page, clock, time.as_ref()));
+        let wait = Wait::begin(duration, WaitKind::Lock);
+        let limit = wait.as_ref().map_or(past_or(time, duration), Wait::limit);
+        original::pthread_cond_clockwait(condition, mutex, clock, limit)
+    }
+
+    fn pthread_cond_timedwait(condition: Opaque, mutex: Opaque, time: *const Timespec) -> c_int {
+        // The condition's clock is private. But the date is decades ahead of the uptime, so the value shows which one it is.
+        let duration = page().and_then(|page| {
+            let is_date = time.as_ref()?.nanos()? > page.start_date.load(SeqCst) / 2;
+            time::until(page, if is_date { c::CLOCK_REALTIME } else { c::CLOCK_MONOTONIC }, time.as_ref())
+        });
+        let wait = Wait::begin(duration, WaitKind::Lock);
+        original::pthread_cond_timedwait(condition, mutex, wait.as_ref().map_or(past_or(time, duration), Wait::limit))
+    }
+
+    /// Rust's standard library and GLib wait for a futex with this function.
+    fn syscall(number: c_long, a: usize, operation: usize, c: usize, time: usize, e: usize, f: usize) -> c_long {
+        const WAIT: usize = 0;
+        const WAIT_BITSET: usize = 9;
+        const ON_REALTIME: usize = 256;
+        let call = |time: usize| original::syscall(number, a, operation, c, time, e, f);
+        let limit = time as *const Timespec;
+        let clock = if operation & ON_REALTIME == 0 { c::CLOCK_MONOTONIC } else { c::CLOCK_REALTIME };
+        let duration = match (number, operation & 0x7f) {
+            (c::SYS_FUTEX, WAIT) => page().and_then(|_| limit.as_ref()?.nanos()),
+            (c::SYS_FUTEX, WAIT_BITSET) => page().and_then(|page| time::until(page, clock, limit.as_ref())),
+            _ => return call(time),
+        };
+        let Some(wait) = Wait::begin(duration, WaitKind::Lock) else { return call(past_or(limit, duration) as usize) };
+        wait.run(|| call(0) as c_int).unwrap_or_else(|| c::fail(c::ETIMEDOUT)).into()
+    }
+}

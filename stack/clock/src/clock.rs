@@ -1,0 +1,260 @@
+//! The clock of our own code, which is real or virtual.
+
+use std::collections::BTreeMap;
+use std::io;
+use std::pin::Pin;
+use std::sync::atomic::Ordering::SeqCst;
+use std::sync::atomic::{AtomicU64, AtomicUsize};
+use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
+use std::task::{Context, Poll, Waker};
+use std::time::{Duration, Instant};
+
+use tokio::net::unix::pipe;
+use tokio::runtime::Runtime;
+use tokio::sync::Notify;
+
+use crate::files::SharedPage;
+use crate::keeper::{ClockKeeper, KnownProcesses};
+use crate::page::Work;
+use crate::{ClockLibrary, Ungoverned};
+
+/// The longest real sleep. A later deadline could overflow an `Instant`.
+const LONGEST_SLEEP: Duration = Duration::from_secs(1 << 30);
+
+/// A clock that counts from its start. All clones show the same time.
+#[derive(Clone, Debug)]
+pub struct Clock(ClockKind);
+
+#[derive(Clone, Debug)]
+enum ClockKind {
+    Real(Instant),
+    Virtual(Arc<ClockState>),
+}
+
+/// A virtual clock with its runtime. Every task that talks to the programs must run there, or the clock would jump while it works.
+#[derive(Debug)]
+pub struct VirtualTime {
+    /// The clock.
+    pub clock: Clock,
+    /// The runtime, which runs its tasks on the thread that blocks on it.
+    pub runtime: Runtime,
+}
+
+/// What the clones of a virtual clock share.
+#[derive(Debug)]
+pub(crate) struct ClockState {
+    pub(crate) page: SharedPage,
+    pub(crate) bell: pipe::Receiver,
+    /// Signals that the runtime has no task to run.
+    pub(crate) idle: Arc<Notify>,
+    /// The number of tasks that wait for a real timer, during which the clock must not jump.
+    pub(crate) holds: AtomicUsize,
+    /// The first thing that could not be governed. Nothing that happens afterwards can be relied on.
+    failure: OnceLock<Ungoverned>,
+    processes: Mutex<KnownProcesses>,
+    timers: Mutex<BTreeMap<TimerKey, Waker>>,
+    next_timer: AtomicU64,
+}
+
+/// The deadline of a timer in nanoseconds, and its number.
+type TimerKey = (u64, u64);
+
+impl VirtualTime {
+    /// Starts a clock that shows `now`.
+    ///
+    /// # Errors
+    /// Its files cannot be made.
+    pub fn start(library: &ClockLibrary, now: Duration) -> io::Result<Self> {
+        let idle = Arc::new(Notify::new());
+        let on_park = Arc::clone(&idle);
+        let mut builder = tokio::runtime::Builder::new_current_thread();
+        let runtime = builder.enable_all().on_thread_park(move || on_park.notify_waiters()).build()?;
+        let (page, bell) = SharedPage::create(library)?;
+        page.now.store(now.as_nanos() as u64, SeqCst);
+        let bell = {
+            let _inside = runtime.enter();
+            pipe::Receiver::from_file_unchecked(bell)?
+        };
+        let state = ClockState {
+            page,
+            bell,
+            idle,
+            holds: AtomicUsize::new(0),
+            failure: OnceLock::new(),
+            processes: Mutex::default(),
+            timers: Mutex::default(),
+            next_timer: AtomicU64::new(0),
+        };
+        Ok(VirtualTime { clock: Clock(ClockKind::Virtual(Arc::new(state))), runtime })
+    }
+}
+
+impl Clock {
+    /// Starts a real clock.
+    #[must_use]
+    pub fn real() -> Self {
+        Clock(ClockKind::Real(Instant::now()))
+    }
+
+    fn state(&self) -> Option<&ClockState> {
+        match &self.0 {
+            ClockKind::Real(_) => None,
+            ClockKind::Virtual(state) => Some(state),
+        }
+    }
+
+    /// Returns whether it is virtual.
+    #[must_use]
+    pub fn is_virtual(&self) -> bool {
+        self.state().is_some()
+    }
+
+    /// Returns the time since its start.
+    #[must_use]
+    pub fn now(&self) -> Duration {
+        match &self.0 {
+            ClockKind::Real(start) => start.elapsed(),
+            ClockKind::Virtual(state) => Duration::from_nanos(state.page.now.load(SeqCst)),
+        }
+    }
+
+    /// Counts a request of a program, so that time passes for one that polls without a pause.
+    pub fn count_request(&self) {
+        if let Some(state) = self.state() {
+            state.page.charge(Work::Request);
+        }
+    }
+
+    /// Waits until the clock shows this time.
+    pub async fn sleep_until(&self, at: Duration) {
+        let at = at.min(LONGEST_SLEEP);
+        match &self.0 {
+            ClockKind::Real(start) => tokio::time::sleep_until((*start + at).into()).await,
+            ClockKind::Virtual(state) => {
+                VirtualSleep { state, key: (at.as_nanos() as u64, state.next_timer.fetch_add(1, SeqCst)) }
+                    .await;
+            }
+        }
+    }
+
+    /// Waits for a while.
+    pub async fn sleep(&self, duration: Duration) {
+        self.sleep_until(self.now().saturating_add(duration)).await;
+    }
+
+    /// Returns the result of `work`, or `None` if it takes longer than `limit`.
+    pub async fn timeout<T>(&self, limit: Duration, work: impl Future<Output = T>) -> Option<T> {
+        tokio::select! {
+            biased;
+            result = work => Some(result),
+            () = self.sleep(limit) => None,
+        }
+    }
+
+    /// Keeps a virtual clock still until the real timers that are due now have fired. Call it where a library is about to sleep for
+    /// no time, which tokio rounds up to a millisecond.
+    pub fn hold_for_real_timers(&self) {
+        let ClockKind::Virtual(state) = &self.0 else { return };
+        state.holds.fetch_add(1, SeqCst);
+        let state = Arc::clone(state);
+        tokio::spawn(async move {
+            tokio::time::sleep(Duration::from_millis(1)).await;
+            state.holds.fetch_sub(1, SeqCst);
+        });
+    }
+
+    /// Adds the variables that make a program follow this clock.
+    pub fn set_variables(&self, variables: &mut BTreeMap<String, String>) {
+        if let Some(state) = self.state() {
+            state.page.set_variables(variables);
+        }
+    }
+
+    /// Waits for `work`. A virtual clock moves only meanwhile, whenever all programs that follow it wait.
+    ///
+    /// `leader` is a process that was started with the [variables](Self::set_variables), and whose end `work` is waiting for. Once
+    /// it has ended, the clock stands still, however long that news takes.
+    ///
+    /// # Errors
+    /// A program does something that the clock cannot govern.
+    pub async fn govern<T>(
+        &self,
+        leader: Option<u32>,
+        work: impl Future<Output = T>,
+    ) -> Result<T, Ungoverned> {
+        let Some(state) = self.state() else { return Ok(work.await) };
+        state.check()?;
+        let mut keeper = ClockKeeper::new(state, leader);
+        tokio::select! {
+            biased;
+            result = work => Ok(result),
+            Err(error) = keeper.keep_time() => Err(state.fail(error)),
+        }
+    }
+
+    /// Waits until the programs and our own tasks have done all that they can do without any time passing, and checks that all
+    /// programs have followed the clock. Call it before you rely on a run.
+    ///
+    /// # Errors
+    /// A program has done something that the clock cannot govern.
+    pub async fn settle(&self) -> Result<(), Ungoverned> {
+        let Some(state) = self.state() else { return Ok(()) };
+        state.check()?;
+        ClockKeeper::new(state, None).wait_for_rest().await.map(drop).map_err(|error| state.fail(error))
+    }
+}
+
+impl ClockState {
+    fn check(&self) -> Result<(), Ungoverned> {
+        self.failure.get().cloned().map_or(Ok(()), Err)
+    }
+
+    fn fail(&self, error: Ungoverned) -> Ungoverned {
+        self.failure.get_or_init(|| error).clone()
+    }
+
+    pub(crate) fn processes(&self) -> MutexGuard<'_, KnownProcesses> {
+        self.processes.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    fn timers(&self) -> MutexGuard<'_, BTreeMap<TimerKey, Waker>> {
+        self.timers.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Returns the earliest deadline of our own tasks.
+    pub(crate) fn next_timer(&self) -> Option<u64> {
+        self.timers().keys().next().map(|(deadline, _)| *deadline)
+    }
+
+    /// Wakes the task with the earliest deadline.
+    pub(crate) fn fire_timer(&self) {
+        let first = self.timers().pop_first();
+        if let Some((_, waker)) = first {
+            waker.wake();
+        }
+    }
+}
+
+/// A timer of a virtual clock.
+struct VirtualSleep<'a> {
+    state: &'a ClockState,
+    key: TimerKey,
+}
+
+impl Future for VirtualSleep<'_> {
+    type Output = ();
+
+    fn poll(self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<()> {
+        if self.state.page.now.load(SeqCst) >= self.key.0 {
+            return Poll::Ready(());
+        }
+        self.state.timers().insert(self.key, context.waker().clone());
+        Poll::Pending
+    }
+}
+
+impl Drop for VirtualSleep<'_> {
+    fn drop(&mut self) {
+        self.state.timers().remove(&self.key);
+    }
+}

@@ -1,0 +1,139 @@
+//! The files through which programs find a clock: the library, the page and the bell.
+
+use std::collections::BTreeMap;
+use std::fs::{self, File};
+use std::io;
+use std::ops::Deref;
+use std::os::unix::ffi::OsStrExt;
+use std::os::unix::fs::OpenOptionsExt;
+use std::path::{Path, PathBuf};
+use std::sync::atomic::AtomicU64;
+use std::sync::atomic::Ordering::SeqCst;
+use std::time::{Duration, SystemTime};
+
+use memmap2::MmapRaw;
+use nix::libc;
+use nix::sys::stat::Mode;
+use nix::sys::statvfs::{FsFlags, statvfs};
+use tempfile::TempDir;
+
+use crate::page::{Page, SharedText};
+use crate::{CLOCK_VARIABLE, Ungoverned};
+
+/// The compiled library. It is empty on a system for which there is none.
+const LIBRARY: &[u8] = include_bytes!(concat!(env!("OUT_DIR"), "/preload.so"));
+const PRELOAD_VARIABLE: &str = "LD_PRELOAD";
+/// What the steady clocks show at the start. It is the same in every run, and larger than any timeout that is subtracted from it.
+const START_UPTIME: Duration = Duration::from_secs(1_000_000);
+
+/// The preloaded library in a temporary folder, which also holds the files of each clock.
+#[derive(Debug)]
+pub struct ClockLibrary {
+    folder: TempDir,
+    path: String,
+    next_clock: AtomicU64,
+}
+
+impl ClockLibrary {
+    /// Writes the library.
+    ///
+    /// # Errors
+    /// This machine cannot run programs in virtual time.
+    pub fn install() -> Result<Self, Ungoverned> {
+        let unavailable = |why: &str| Ungoverned::Unavailable(why.to_owned());
+        if LIBRARY.is_empty() {
+            return Err(unavailable("it needs x86-64 or AArch64, and the GNU C library"));
+        }
+        let own = std::process::id().to_string();
+        let has_own_proc = fs::read_link("/proc/self").is_ok_and(|link| link == Path::new(&own));
+        let shows = |name: &&str| Path::new("/proc/thread-self").join(name).exists();
+        if !has_own_proc || !["children", "syscall"].iter().all(shows) {
+            return Err(unavailable(
+                "/proc does not show the children and the system calls of our processes",
+            ));
+        }
+        // The loader splits its variable at these characters.
+        let is_fit = |folder: &PathBuf| {
+            folder.to_str().is_some_and(|text| text.len() < 400 && !text.contains([' ', ':', '$']))
+                && statvfs(folder).is_ok_and(|it| !it.flags().contains(FsFlags::ST_NOEXEC))
+        };
+        let places = [
+            std::path::absolute(tempfile::env::temp_dir()).unwrap_or_default(),
+            "/tmp".into(),
+            "/var/tmp".into(),
+        ];
+        let place = places.into_iter().find(is_fit);
+        let place =
+            place.ok_or_else(|| unavailable("no temporary folder may hold programs; set TMPDIR to one"))?;
+        Self::write(&place).map_err(|error| unavailable(&format!("{}: {error}", place.display())))
+    }
+
+    fn write(place: &Path) -> io::Result<Self> {
+        let folder = tempfile::Builder::new().prefix("fencelab-clock-").tempdir_in(place)?;
+        let path = folder.path().join("preload.so");
+        fs::write(&path, LIBRARY)?;
+        Ok(Self { path: path.display().to_string(), folder, next_clock: AtomicU64::new(0) })
+    }
+}
+
+/// The page and the bell of one clock. Their files are removed when it is dropped.
+#[derive(Debug)]
+pub(crate) struct SharedPage {
+    map: MmapRaw,
+    path: PathBuf,
+    bell_path: PathBuf,
+    library_path: String,
+}
+
+impl SharedPage {
+    /// Creates the files, and returns the page and the reading end of the bell.
+    pub(crate) fn create(library: &ClockLibrary) -> io::Result<(Self, File)> {
+        let number = library.next_clock.fetch_add(1, SeqCst);
+        let [path, bell_path] =
+            ["page", "bell"].map(|name| library.folder.path().join(format!("{name}-{number}")));
+        let file = File::options().read(true).write(true).create_new(true).open(&path)?;
+        // A write into a hole would end a program with SIGBUS if the disk is full.
+        nix::fcntl::posix_fallocate(&file, 0, size_of::<Page>() as i64)?;
+        let page =
+            SharedPage { map: MmapRaw::map_raw(&file)?, path, bell_path, library_path: library.path.clone() };
+        nix::unistd::mkfifo(&page.bell_path, Mode::S_IRUSR | Mode::S_IWUSR)?;
+        let bell =
+            File::options().read(true).write(true).custom_flags(libc::O_NONBLOCK).open(&page.bell_path)?;
+        let store = |text: &SharedText, path: &Path| {
+            text.iter().zip(path.as_os_str().as_bytes()).for_each(|(place, byte)| place.store(*byte, SeqCst));
+        };
+        store(&page.own_path, &page.path);
+        store(&page.deref().bell_path, &page.bell_path);
+        store(&page.deref().library_path, Path::new(&library.path));
+        // Certificates and tokens are checked against the real date. A whole second makes programs that count seconds repeatable.
+        let date = SystemTime::UNIX_EPOCH.elapsed().unwrap_or_default().as_secs() + 1;
+        page.start_date.store(Duration::from_secs(date).as_nanos() as u64, SeqCst);
+        page.start_uptime.store(START_UPTIME.as_nanos() as u64, SeqCst);
+        Ok((page, bell))
+    }
+
+    /// Adds the variables that make a program follow this clock.
+    pub(crate) fn set_variables(&self, variables: &mut BTreeMap<String, String>) {
+        let others = variables.get(PRELOAD_VARIABLE).map(|others| format!(":{others}")).unwrap_or_default();
+        variables.insert(PRELOAD_VARIABLE.to_owned(), format!("{}{others}", self.library_path));
+        variables.insert(CLOCK_VARIABLE.to_owned(), self.path.display().to_string());
+    }
+}
+
+impl Deref for SharedPage {
+    type Target = Page;
+
+    fn deref(&self) -> &Page {
+        // SAFETY: the mapping is aligned, has the size of a page and lives as long as `self`. A page has only atomic integers, so
+        // any bytes are valid, and other processes may write them.
+        unsafe { &*self.map.as_ptr().cast::<Page>() }
+    }
+}
+
+impl Drop for SharedPage {
+    fn drop(&mut self) {
+        // What is left goes with the library's folder.
+        let _ = fs::remove_file(&self.path);
+        let _ = fs::remove_file(&self.bell_path);
+    }
+}

@@ -1,0 +1,375 @@
+//! Moves a virtual clock. It waits until everything is at rest, jumps to the earliest deadline, and ends that one wait.
+//!
+//! Rest is proved, not estimated: two looks show each thread asleep with the same number of context switches, and between them our
+//! own tasks and the kernel have finished their work. How long that takes changes nothing that a program can see.
+
+use std::collections::btree_map::Entry;
+use std::collections::{BTreeMap, BTreeSet};
+use std::convert::Infallible;
+use std::sync::atomic::Ordering::SeqCst;
+use std::time::{Duration, Instant};
+
+use nix::sys::signal::{Signal, kill};
+use nix::unistd::Pid;
+
+use crate::Ungoverned;
+use crate::clock::ClockState;
+use crate::page::{AlarmSlot, NEVER, Page, ProcessEvent, WAKE_SIGNAL, WaitSlot};
+use crate::terminals::TerminalMaster;
+use crate::threads::{self, KernelWait, Thread, ThreadState};
+
+/// The pause between two looks while a program is about to sleep, and the number of such pauses.
+const SHORT_PAUSE: Duration = Duration::from_micros(20);
+const SHORT_PAUSES: u32 = 2;
+/// The pause between two looks otherwise.
+const LONG_PAUSE: Duration = Duration::from_millis(1);
+/// The processor time that a program may use while the clock waits for it. The library of a cloud takes several seconds to load.
+const COMPUTING_LIMIT: Duration = Duration::from_secs(30);
+/// The real time after which a program counts as stuck, as on a dead disk.
+const STUCK_LIMIT: Duration = Duration::from_secs(900);
+
+/// What the events of a page have said about the processes.
+#[derive(Debug, Default)]
+pub(crate) struct KnownProcesses {
+    /// The number of events that have been read.
+    read: usize,
+    /// Whether each process has joined the clock since its last exec.
+    has_joined: BTreeMap<u32, bool>,
+    /// The processes that may still exist.
+    living: BTreeSet<u32>,
+    terminals: BTreeSet<TerminalMaster>,
+}
+
+impl KnownProcesses {
+    fn apply(&mut self, process: u32, event: ProcessEvent) {
+        self.living.insert(process);
+        match event {
+            ProcessEvent::Joined => drop(self.has_joined.insert(process, true)),
+            ProcessEvent::Executes => drop(self.has_joined.insert(process, false)),
+            ProcessEvent::Spawned => drop(self.has_joined.entry(process).or_insert(false)),
+            ProcessEvent::Forked => {}
+            ProcessEvent::OpenedTerminal(descriptor) => {
+                drop(self.terminals.insert(TerminalMaster { process, descriptor }))
+            }
+        }
+    }
+
+    /// Reads the new events, and returns whether there were any. An empty place is being written, unless all programs are at rest:
+    /// then its writer was killed.
+    fn read_events(&mut self, page: &Page, is_at_rest: bool) -> bool {
+        let before = self.read;
+        for place in page.events.iter().take(page.event_count.load(SeqCst) as usize).skip(before) {
+            match ProcessEvent::decode(place.load(SeqCst)) {
+                Some((process, event)) => self.apply(process, event),
+                None if is_at_rest => {}
+                None => break,
+            }
+            self.read += 1;
+        }
+        self.read > before
+    }
+}
+
+/// The state of all threads at one look, by their ids.
+type ThreadStates = BTreeMap<u32, ThreadState>;
+
+/// Something that has a deadline. At the same instant they come in this order, so a device answers just before a timeout.
+#[derive(Clone, Copy, Debug, Eq, Ord, PartialEq, PartialOrd)]
+enum Due {
+    OwnTimer,
+    Alarm { process: u32, slot: usize },
+    Wait { thread: u32, slot: usize },
+}
+
+/// The keeper of a clock while it governs programs.
+pub(crate) struct ClockKeeper<'a> {
+    state: &'a ClockState,
+    leader: Option<u32>,
+    threads: BTreeMap<u32, Thread>,
+    /// The thread that was busy at the last look. It usually still is.
+    last_busy: Option<u32>,
+    short_pauses: u32,
+}
+
+impl<'a> ClockKeeper<'a> {
+    pub(crate) fn new(state: &'a ClockState, leader: Option<u32>) -> Self {
+        if let Some(leader) = leader {
+            state.processes().apply(leader, ProcessEvent::Spawned);
+        }
+        ClockKeeper { state, leader, threads: BTreeMap::new(), last_busy: None, short_pauses: 0 }
+    }
+
+    pub(crate) async fn keep_time(&mut self) -> Result<Infallible, Ungoverned> {
+        let page = &self.state.page;
+        let mut polled_at = None;
+        loop {
+            let states = self.wait_for_rest().await?;
+            let is_alive = |it: &Thread| {
+                Some(it.process) == self.leader && states.get(&it.id) != Some(&ThreadState::Ended)
+            };
+            if self.leader.is_some() && !self.threads.values().any(is_alive) {
+                return std::future::pending().await;
+            }
+            let progress = page.progress.load(SeqCst);
+            if polled_at.replace(progress) != Some(progress) && self.poll_terminals() {
+                self.short_pauses = SHORT_PAUSES;
+                continue;
+            }
+            let Some((deadline, due)) = self.next_due() else { return std::future::pending().await };
+            page.now.fetch_max(deadline, SeqCst);
+            page.work.store(0, SeqCst);
+            self.fire(due);
+            polled_at = None;
+            if due != Due::OwnTimer {
+                self.pause().await;
+            }
+        }
+    }
+
+    /// Returns when no thread and no task can go on before time passes.
+    pub(crate) async fn wait_for_rest(&mut self) -> Result<ThreadStates, Ungoverned> {
+        let page = &self.state.page;
+        let since = Instant::now();
+        loop {
+            let rest = self.look_for_rest().await?;
+            if page.has_overflowed.load(SeqCst) != 0 {
+                return Err(Ungoverned::Overflow);
+            }
+            if page.has_foreign_timer.load(SeqCst) != 0 {
+                return Err(Ungoverned::ForeignTimer);
+            }
+            if let Some(states) = rest {
+                let have_joined = self.state.processes().has_joined.values().all(|has_joined| *has_joined);
+                return if have_joined { Ok(states) } else { Err(Ungoverned::IgnoresClock) };
+            }
+            if since.elapsed() > COMPUTING_LIMIT {
+                let used: Duration =
+                    self.state.processes().living.iter().map(|it| threads::processor_time(*it)).sum();
+                if used > COMPUTING_LIMIT || since.elapsed() > STUCK_LIMIT {
+                    return Err(Ungoverned::NeverWaits);
+                }
+            }
+            if page.is_busy_loop() {
+                self.fire_overdue();
+            }
+            self.pause().await;
+        }
+    }
+
+    async fn pause(&mut self) {
+        if self.short_pauses > 0 {
+            self.short_pauses -= 1;
+            // The timers of tokio count whole milliseconds.
+            std::thread::sleep(SHORT_PAUSE);
+            return;
+        }
+        let bell = &self.state.bell;
+        if tokio::time::timeout(LONG_PAUSE, bell.readable()).await.is_ok() {
+            while matches!(bell.try_read(&mut [0; 64]), Ok(1..)) {}
+            self.short_pauses = SHORT_PAUSES;
+        }
+    }
+
+    async fn look_for_rest(&mut self) -> Result<Option<ThreadStates>, Ungoverned> {
+        let last_busy = self.last_busy.and_then(|id| self.threads.get(&id)?.state());
+        if matches!(last_busy, Some((ThreadState::Busy, _))) {
+            return Ok(None);
+        }
+        let Some(states) = self.find_threads() else { return Ok(None) };
+        let are_known = self.check_waits(&states);
+        if are_known == Ok(false) {
+            return Ok(None);
+        }
+        // The kernel may not have delivered a request yet. An answer that is under way is seen below.
+        if threads::has_queued_packets() {
+            return Ok(None);
+        }
+        self.state.processes().terminals.retain(|master| master.flush_to_slave());
+        // The runtime polls the sockets after each of these signals. The tasks then read, and may connect to a program.
+        for _ in 0..3 {
+            self.state.idle.notified().await;
+        }
+        let is_unchanged = |(id, before): (&u32, &ThreadState)| {
+            self.threads.get(id).and_then(Thread::state).is_some_and(|(now, _)| now == *before)
+        };
+        let is_at_rest = self.state.holds.load(SeqCst) == 0
+            && !threads::has_queued_packets()
+            && states.iter().all(is_unchanged)
+            && !self.state.processes().read_events(&self.state.page, true);
+        // An unknown wait matters only if the clock would jump past it.
+        if is_at_rest { are_known.map(|_| Some(states)) } else { Ok(None) }
+    }
+
+    /// Finds the threads of the known processes and of their descendants. Returns `None` if one of them is busy.
+    fn find_threads(&mut self) -> Option<ThreadStates> {
+        let mut known = self.state.processes();
+        known.read_events(&self.state.page, false);
+        let mut states = ThreadStates::new();
+        let mut waiting = Vec::from_iter(known.living.iter().copied());
+        while let Some(process) = waiting.pop() {
+            if states.contains_key(&process) {
+                continue;
+            }
+            let Some((main_state, count)) = self.thread(process, process).and_then(|it| it.state()) else {
+                self.threads.remove(&process);
+                // Whatever it did last may have woken a thread that has been looked at. The second look shows that.
+                known.living.remove(&process);
+                continue;
+            };
+            let ids = if count > 1 { threads::thread_ids(process) } else { vec![process] };
+            for id in ids {
+                self.last_busy = Some(id);
+                let thread = self.thread(process, id)?;
+                let state = if id == process { main_state } else { thread.state()?.0 };
+                if state == ThreadState::Busy {
+                    return None;
+                }
+                states.insert(id, state);
+                waiting.extend(thread.children()?);
+            }
+            // A thread has come or gone meanwhile.
+            if states.keys().filter(|id| self.threads.get(id).is_some_and(|it| it.process == process)).count()
+                != count
+            {
+                return None;
+            }
+        }
+        self.last_busy = None;
+        self.threads.retain(|id, _| states.contains_key(id));
+        Some(states)
+    }
+
+    fn thread(&mut self, process: u32, id: u32) -> Option<&mut Thread> {
+        match self.threads.entry(id) {
+            Entry::Occupied(entry) => Some(entry.into_mut()),
+            Entry::Vacant(entry) => Some(entry.insert(Thread::open(process, id)?)),
+        }
+    }
+
+    /// Checks that no thread waits for a real timer. Returns false if one is not asleep after all.
+    fn check_waits(&mut self, states: &ThreadStates) -> Result<bool, Ungoverned> {
+        let terminals = self.state.processes().terminals.clone();
+        for thread in self.threads.values_mut() {
+            let Some(ThreadState::Asleep { switches }) = states.get(&thread.id).copied() else { continue };
+            if thread.checked_at == Some(switches) {
+                continue;
+            }
+            let is_master = |descriptor: u64| {
+                terminals
+                    .iter()
+                    .any(|it| it.process == thread.process && u64::from(it.descriptor) == descriptor)
+            };
+            let has_slot = self.state.page.waits.iter().any(|slot| slot.thread.load(SeqCst) == thread.id);
+            let call = match thread.kernel_wait() {
+                None => return Ok(false),
+                Some(KernelWait::Read(descriptor)) if is_master(descriptor) => {
+                    "read of a terminal's master".to_owned()
+                }
+                Some(KernelWait::TimedFutex) if !has_slot => "futex".to_owned(),
+                Some(KernelWait::Unknown(number)) => number.map_or("unknown".to_owned(), |it| it.to_string()),
+                Some(KernelWait::Untimed | KernelWait::Read(_) | KernelWait::TimedFutex) => {
+                    thread.checked_at = Some(switches);
+                    continue;
+                }
+            };
+            return Err(Ungoverned::UnknownWait { program: thread.name(), call });
+        }
+        Ok(true)
+    }
+
+    /// Returns the waits that have not expired, with their threads.
+    fn waits(&self) -> impl Iterator<Item = (usize, &WaitSlot, &Thread)> {
+        let slots =
+            self.state.page.waits.iter().enumerate().filter(|(_, slot)| slot.is_expired.load(SeqCst) == 0);
+        slots.filter_map(|(at, slot)| Some((at, slot, self.threads.get(&slot.thread.load(SeqCst))?)))
+    }
+
+    /// Makes the programs that wait for the master of a terminal poll it again. Returns whether there are any.
+    fn poll_terminals(&self) -> bool {
+        let known = self.state.processes();
+        let mut has_poked = false;
+        for (_, slot, thread) in self.waits() {
+            if slot.is_poll.load(SeqCst) != 0 && known.terminals.iter().any(|it| it.process == thread.process)
+            {
+                slot.is_poked.store(1, SeqCst);
+                thread.signal(WAKE_SIGNAL);
+                has_poked = true;
+            }
+        }
+        has_poked
+    }
+
+    fn deadlines(&self) -> impl Iterator<Item = (u64, Due)> {
+        let own = self.state.next_timer().map(|deadline| (deadline, Due::OwnTimer));
+        let alarms = self.state.page.alarms.iter().enumerate().filter_map(|(slot, alarm)| {
+            let (process, deadline) = (alarm.process.load(SeqCst), alarm.deadline.load(SeqCst));
+            (deadline != 0 && self.threads.contains_key(&process))
+                .then_some((deadline, Due::Alarm { process, slot }))
+        });
+        let waits = self
+            .waits()
+            .map(|(slot, wait, it)| (wait.deadline.load(SeqCst), Due::Wait { thread: it.id, slot }));
+        own.into_iter().chain(alarms).chain(waits).filter(|(deadline, _)| *deadline != NEVER)
+    }
+
+    /// Frees the slots of programs that were killed, and returns the earliest deadline.
+    fn next_due(&self) -> Option<(u64, Due)> {
+        let page = &self.state.page;
+        let is_gone = |id: u32| id != 0 && !self.threads.contains_key(&id);
+        page.waits
+            .iter()
+            .filter(|slot| is_gone(slot.thread.load(SeqCst)))
+            .for_each(|slot| slot.thread.store(0, SeqCst));
+        for slot in page.alarms.iter().filter(|slot| is_gone(slot.process.load(SeqCst))) {
+            slot.deadline.store(0, SeqCst);
+            slot.process.store(0, SeqCst);
+        }
+        self.deadlines().min()
+    }
+
+    /// Ends the waits that a busy loop has carried the clock past.
+    fn fire_overdue(&mut self) {
+        let page = &self.state.page;
+        let waiting = page.waits.iter().map(|slot| (slot.process.load(SeqCst), slot.thread.load(SeqCst)));
+        let alarmed =
+            page.alarms.iter().map(|slot| slot.process.load(SeqCst)).map(|process| (process, process));
+        for (process, id) in waiting.chain(alarmed).filter(|(_, id)| *id != 0) {
+            self.thread(process, id);
+        }
+        let now = page.now.load(SeqCst);
+        let mut overdue = Vec::from_iter(self.deadlines().filter(|(deadline, _)| *deadline <= now));
+        overdue.sort_unstable();
+        for (_, due) in overdue {
+            // A signal that came just before the thread sleeps would be lost.
+            let is_ready = match due {
+                Due::Wait { thread, .. } => self.threads.get(&thread).and_then(Thread::kernel_wait).is_some(),
+                Due::OwnTimer | Due::Alarm { .. } => true,
+            };
+            if is_ready {
+                self.fire(due);
+            }
+        }
+    }
+
+    fn fire(&self, due: Due) {
+        let page = &self.state.page;
+        match due {
+            Due::OwnTimer => self.state.fire_timer(),
+            Due::Alarm { process, slot } => {
+                let AlarmSlot { deadline, interval, .. } = &page.alarms[slot];
+                let interval = interval.load(SeqCst);
+                deadline.store(
+                    if interval == 0 { 0 } else { page.now.load(SeqCst).saturating_add(interval) },
+                    SeqCst,
+                );
+                // It fails for a process that has just ended.
+                let _ = kill(Pid::from_raw(process.cast_signed()), Signal::SIGALRM);
+            }
+            Due::Wait { thread, slot } => {
+                page.waits[slot].limit[0].store(0, SeqCst);
+                page.waits[slot].is_expired.store(1, SeqCst);
+                self.threads.get(&thread).into_iter().for_each(|thread| thread.signal(WAKE_SIGNAL));
+            }
+        }
+    }
+}

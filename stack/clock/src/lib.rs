@@ -1,0 +1,49 @@
+//! One clock for this process and for other people's programs, which jumps to the next deadline when all of them wait.
+//!
+//! Our own code reads and waits with a [`Clock`]. The programs get a preloaded library, whose source is in `preload`. It takes the
+//! time from a shared page, and notes each deadline there. [`Clock::govern`] watches the programs in `/proc`, and moves the time.
+//! What it cannot account for is an [`Ungoverned`] error, and never a guess.
+
+mod clock;
+mod files;
+mod keeper;
+mod page;
+mod terminals;
+mod threads;
+
+pub use clock::{Clock, VirtualTime};
+pub use files::ClockLibrary;
+
+/// The variable that tells a program which clock to follow.
+pub const CLOCK_VARIABLE: &str = match page::PAGE_VARIABLE.to_str() {
+    Ok(name) => name,
+    Err(_) => unreachable!(),
+};
+
+/// The reason why programs have to run in real time.
+#[derive(Clone, Debug, Eq, Ord, PartialEq, PartialOrd, thiserror::Error)]
+pub enum Ungoverned {
+    /// This machine or this build has no virtual clock.
+    #[error("this machine has no virtual clock: {0}")]
+    Unavailable(String),
+    /// A program has not loaded the library.
+    #[error("a program ignores the virtual clock, as static and set-user-ID programs do")]
+    IgnoresClock,
+    /// A thread waits in the kernel, perhaps with a timeout of its own.
+    #[error("`{program}` waits in a way that the virtual clock does not know (system call {call})")]
+    UnknownWait {
+        /// The name of the program.
+        program: String,
+        /// The number of the system call.
+        call: String,
+    },
+    /// A program has set a timer of the kernel.
+    #[error("a program sets a timer that the virtual clock does not have, such as the timeout of a socket")]
+    ForeignTimer,
+    /// The programs have more threads, timers, variables or children than the page can hold.
+    #[error("the programs are too many or too large for the virtual clock")]
+    Overflow,
+    /// A program keeps a processor busy.
+    #[error("a program computes for a long time without waiting")]
+    NeverWaits,
+}

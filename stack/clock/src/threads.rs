@@ -1,0 +1,172 @@
+//! Reads from proc(5) whether threads sleep, and in which system call.
+
+use std::fs::{self, File};
+use std::os::unix::fs::FileExt;
+use std::time::Duration;
+
+use nix::libc;
+
+/// A thread, with its files in `/proc` kept open, because they are read at every jump.
+#[derive(Debug)]
+pub(crate) struct Thread {
+    pub(crate) process: u32,
+    pub(crate) id: u32,
+    status: File,
+    children: Option<File>,
+    /// The number of switches at which it was last seen in a known wait.
+    pub(crate) checked_at: Option<u64>,
+}
+
+/// What a thread is doing.
+#[derive(Clone, Copy, Debug, Eq, PartialEq)]
+pub(crate) enum ThreadState {
+    /// It runs, or goes on by itself: it waits for a processor, a disk or a tracer.
+    Busy,
+    /// It sleeps or is stopped. It has not run between two looks that show the same number of switches.
+    Asleep { switches: u64 },
+    /// It has ended, and has not been reaped.
+    Ended,
+}
+
+/// The system call in which a thread sleeps.
+#[derive(Clone, Copy, Debug, Eq, PartialEq)]
+pub(crate) enum KernelWait {
+    /// Only another thread or a signal can end it.
+    Untimed,
+    /// The same, in a read of this descriptor.
+    Read(u64),
+    /// A futex with a timeout.
+    TimedFutex,
+    /// Any other call, with its number if the system shows it.
+    Unknown(Option<i64>),
+}
+
+fn read(file: &File) -> Option<String> {
+    let mut bytes = vec![0; 4096];
+    loop {
+        let length = file.read_at(&mut bytes, 0).ok()?;
+        if length < bytes.len() {
+            return Some(String::from_utf8_lossy(&bytes[..length]).into_owned());
+        }
+        bytes.resize(2 * length, 0);
+    }
+}
+
+/// Returns the ids of the threads of a process.
+pub(crate) fn thread_ids(process: u32) -> Vec<u32> {
+    let entries = fs::read_dir(format!("/proc/{process}/task")).into_iter().flatten().flatten();
+    entries.filter_map(|entry| entry.file_name().to_str()?.parse().ok()).collect()
+}
+
+impl Thread {
+    /// Returns `None` if it is gone.
+    pub(crate) fn open(process: u32, id: u32) -> Option<Self> {
+        let status = File::open(format!("/proc/{process}/task/{id}/status")).ok()?;
+        Some(Thread { process, id, status, children: None, checked_at: None })
+    }
+
+    fn path(&self, name: &str) -> String {
+        format!("/proc/{}/task/{}/{name}", self.process, self.id)
+    }
+
+    /// Returns its state and the number of threads of its process, or `None` if it is gone.
+    pub(crate) fn state(&self) -> Option<(ThreadState, usize)> {
+        let status = read(&self.status)?;
+        let field = |name: &str| status.split_once(name)?.1.split_whitespace().next();
+        let number = |name: &str| field(name)?.parse::<u64>().ok();
+        let state = match field("\nState:")? {
+            "S" | "T" => ThreadState::Asleep {
+                switches: number("\nvoluntary_ctxt_switches:")? + number("\nnonvoluntary_ctxt_switches:")?,
+            },
+            "Z" => ThreadState::Ended,
+            _ => ThreadState::Busy,
+        };
+        Some((state, number("\nThreads:")? as usize))
+    }
+
+    pub(crate) fn children(&mut self) -> Option<Vec<u32>> {
+        if self.children.is_none() {
+            self.children = File::open(self.path("children")).ok();
+        }
+        read(self.children.as_ref()?)?.split_whitespace().map(|id| id.parse().ok()).collect()
+    }
+
+    /// Returns `None` if it is not asleep. A thread's state says that it sleeps a moment before it does, but this file does not.
+    pub(crate) fn kernel_wait(&self) -> Option<KernelWait> {
+        match File::open(self.path("syscall")).ok().and_then(|file| read(&file)) {
+            Some(text) if text.starts_with("running") => None,
+            Some(text) => Some(classify(&text)),
+            // It has ended, or its program has forbidden the look.
+            None => matches!(self.state(), Some((ThreadState::Asleep { .. }, _)))
+                .then_some(KernelWait::Unknown(None)),
+        }
+    }
+
+    pub(crate) fn name(&self) -> String {
+        fs::read_to_string(format!("/proc/{}/comm", self.process))
+            .unwrap_or_default()
+            .trim()
+            .escape_debug()
+            .collect()
+    }
+
+    pub(crate) fn signal(&self, signal: i32) {
+        // SAFETY: tgkill(2) takes only numbers. It fails for a thread that has ended, which needs no signal.
+        unsafe { libc::syscall(libc::SYS_tgkill, self.process, self.id, signal) };
+    }
+}
+
+/// Returns the processor time of a process and of the children that it has reaped.
+pub(crate) fn processor_time(process: u32) -> Duration {
+    // Linux shows a hundred ticks a second to programs.
+    const TICK: Duration = Duration::from_millis(10);
+    let stat = fs::read_to_string(format!("/proc/{process}/stat")).unwrap_or_default();
+    let fields = stat.rsplit_once(')').unwrap_or_default().1.split_whitespace();
+    TICK * fields.skip(11).take(4).filter_map(|ticks| ticks.parse::<u32>().ok()).sum::<u32>()
+}
+
+/// Returns whether packets of the loopback interface wait for a thread of the kernel, as they may on a busy machine.
+pub(crate) fn has_queued_packets() -> bool {
+    const BACKLOG_COLUMN: usize = 11;
+    let table = File::open("/proc/net/softnet_stat").ok().and_then(|file| read(&file)).unwrap_or_default();
+    table.lines().filter_map(|row| row.split(' ').nth(BACKLOG_COLUMN)).any(|length| length != "00000000")
+}
+
+/// Reads a line of `/proc/PID/syscall`: the number of the call, and its arguments.
+fn classify(line: &str) -> KernelWait {
+    let mut words = line.split_whitespace();
+    let Some(call) = words.next().and_then(|word| word.parse::<i64>().ok()) else {
+        return KernelWait::Unknown(None);
+    };
+    let arguments =
+        Vec::from_iter(words.filter_map(|word| u64::from_str_radix(word.strip_prefix("0x")?, 16).ok()));
+    let is_null = |at: usize| arguments.get(at) == Some(&0);
+    let is_negative = |at: usize| arguments.get(at).is_some_and(|millis| (*millis as i32) < 0);
+    let is_untimed = match call {
+        libc::SYS_read | libc::SYS_readv => return KernelWait::Read(arguments.first().copied().unwrap_or_default()),
+        libc::SYS_futex if !is_null(3) => return KernelWait::TimedFutex,
+        libc::SYS_futex
+        | libc::SYS_recvfrom
+        | libc::SYS_recvmsg
+        | libc::SYS_accept
+        | libc::SYS_accept4
+        | libc::SYS_write
+        | libc::SYS_writev
+        | libc::SYS_splice
+        | libc::SYS_openat
+        | libc::SYS_wait4
+        | libc::SYS_waitid
+        | libc::SYS_rt_sigsuspend
+        // A process that has stopped itself.
+        | libc::SYS_kill => true,
+        libc::SYS_ppoll | libc::SYS_rt_sigtimedwait => is_null(2),
+        libc::SYS_pselect6 => is_null(4),
+        libc::SYS_epoll_pwait => is_negative(3),
+        #[cfg(target_arch = "x86_64")]
+        libc::SYS_pause => true,
+        #[cfg(target_arch = "x86_64")]
+        libc::SYS_poll => is_negative(2),
+        _ => false,
+    };
+    if is_untimed { KernelWait::Untimed } else { KernelWait::Unknown(Some(call)) }
+}

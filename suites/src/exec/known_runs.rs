@@ -1,0 +1,98 @@
+//! Derives the run of a case from a run that was played already.
+//!
+//! In virtual time, an agent is a function of its call and of the answers that it gets. So if a device gives the same bytes at the
+//! same times to the requests of a known run with the same call, the agent would do exactly what it did then. Only the device has
+//! to run, and its plugs show what really happens in the new case.
+
+use std::collections::HashMap;
+use std::sync::{Arc, Mutex};
+use std::time::Duration;
+
+use fencelab_devices::{Device, Power};
+use fencelab_serve::{DeviceTape, StepDigest};
+
+use crate::exec::agent_runner::StartMode;
+use crate::exec::parallel::lock;
+use crate::model::case::Case;
+use crate::model::connection::ConnectionFacts;
+use crate::model::run::AgentResult;
+
+/// The memory that all runs may take. A long search then begins anew.
+const SIZE_LIMIT: usize = 256 << 20;
+/// The number of runs that are kept for one call, because each new case is compared with all of them.
+const RUNS_PER_CALL: usize = 2048;
+
+/// Everything about a run that the agent can see without asking the device.
+#[derive(Clone, Debug, Eq, Hash, PartialEq)]
+pub(crate) struct CallKey(String);
+
+impl CallKey {
+    /// `agent` and `device` tell the programs and the descriptions of one run of the lab apart.
+    pub(crate) fn new(agent: usize, device: usize, case: &Case, start_mode: StartMode) -> Self {
+        let call = Case { faults: Vec::new(), power: Power::On, ..case.clone() };
+        CallKey(format!("{agent} {device} {start_mode:?} {call:?}"))
+    }
+}
+
+/// The agent's side of a run, and what it got from the device.
+pub(crate) struct KnownRun {
+    pub(crate) result: AgentResult,
+    pub(crate) connection: ConnectionFacts,
+    /// Whether it has begun a handshake, which the device does not see.
+    pub(crate) tried_handshake: bool,
+    pub(crate) tape: Arc<DeviceTape>,
+    pub(crate) answers: Vec<StepDigest>,
+}
+
+/// The runs that have been played in virtual time.
+#[derive(Default)]
+pub(crate) struct KnownRuns(Mutex<RunsByCall>);
+
+#[derive(Default)]
+struct RunsByCall {
+    runs: HashMap<CallKey, Vec<Arc<KnownRun>>>,
+    size: usize,
+}
+
+impl KnownRuns {
+    pub(crate) fn add(&self, key: CallKey, run: KnownRun) {
+        let mut known = lock(&self.0);
+        known.size += key.0.len() + run.tape.size() + run.result.stdout.len() + run.result.stderr.len();
+        if known.size > SIZE_LIMIT {
+            *known = RunsByCall::default();
+        }
+        let runs = known.runs.entry(key).or_default();
+        if runs.len() < RUNS_PER_CALL {
+            runs.push(Arc::new(run));
+        }
+    }
+
+    /// Returns the known run that the devices of `create` would lead to from the time `start` on. `number` counts the runs that
+    /// they have had.
+    pub(crate) fn find(
+        &self,
+        key: &CallKey,
+        start: Duration,
+        number: u8,
+        create: impl Fn() -> Device,
+    ) -> Option<Arc<KnownRun>> {
+        let mut candidates = lock(&self.0).runs.get(key)?.clone();
+        candidates.reverse();
+        while let Some(run) = candidates.pop() {
+            let mut seen = Vec::new();
+            let is_same = run.tape.play(&mut create(), start, number, &mut |digest| {
+                seen.push(digest.rough);
+                run.answers.get(seen.len() - 1).is_some_and(|known| known.exact == digest.exact)
+            });
+            if is_same {
+                return Some(run);
+            }
+            // Up to the first other answer, the agent would have sent what it sent in that run. So the device's answers so far are
+            // the true ones, and only runs that have got them are worth trying.
+            candidates.retain(|other| {
+                other.answers.iter().map(|it| it.rough).take(seen.len()).eq(seen.iter().copied())
+            });
+        }
+        None
+    }
+}

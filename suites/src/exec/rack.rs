@@ -1,0 +1,319 @@
+//! The two devices of one case of an external agent, over all its runs. A run is derived from a known one if it can be. Otherwise
+//! the devices are served on sockets, and the agent is started.
+
+use std::io;
+use std::net::{IpAddr, SocketAddr};
+use std::sync::Arc;
+use std::time::Duration;
+
+use fencelab_clock::Ungoverned;
+use fencelab_devices::{Device, DeviceSpec};
+use fencelab_serve::{BoundEndpoint, DeviceHandle, DeviceTape, EndpointSecurity};
+use tokio::net::TcpSocket;
+
+use crate::exec::agent_runner::{AgentJob, CaseClock, StartMode};
+use crate::exec::arguments::TargetAddress;
+use crate::exec::connection::{self, AuthorityFile};
+use crate::exec::emulation::{self, DeviceSnapshot};
+use crate::exec::executor::CaseExecutor;
+use crate::exec::known_runs::{CallKey, KnownRun};
+use crate::exec::local_address::LOCAL_NAME;
+use crate::exec::loopback::ProcessExecutor;
+use crate::exec::sandbox::CaseSandbox;
+use crate::model::account::Account;
+use crate::model::call_detail::CallDetail;
+use crate::model::case::Case;
+use crate::model::connection::{ConnectionDetails, ConnectionFacts};
+use crate::model::protocol;
+use crate::model::run::{AgentExit, AgentRun};
+
+/// The reason why a run has no result.
+#[derive(Debug)]
+pub(super) enum NotPlayed {
+    /// The time of the search has run out, or the machine has refused sockets or files.
+    Cut,
+    /// It has to be played in real time.
+    Ungoverned(Ungoverned),
+}
+
+impl From<io::Error> for NotPlayed {
+    fn from(error: io::Error) -> Self {
+        tracing::warn!(%error, "no sockets or files for a case");
+        NotPlayed::Cut
+    }
+}
+
+/// How the runs of a case are played.
+#[derive(Clone, Copy)]
+pub(super) struct RackSettings {
+    pub(super) is_virtual: bool,
+    /// Whether a run may be derived from a known one.
+    pub(super) may_derive: bool,
+    pub(super) record: bool,
+    /// The reason why the devices are not at the address that the case asks for.
+    pub(super) address_left_out: Option<&'static str>,
+}
+
+/// Something that has happened to the devices.
+enum PastEvent {
+    Run { tape: Arc<DeviceTape>, start: Duration },
+    FaultsCleared,
+}
+
+/// The target device of a case and its neighbour.
+pub(super) struct CaseRack<'a> {
+    executor: &'a ProcessExecutor<'a>,
+    spec: &'a Arc<DeviceSpec>,
+    case: &'a Case,
+    account: Account,
+    settings: RackSettings,
+    /// All that has happened, from which the devices can be made again. `None` if they cannot.
+    past: Option<Vec<PastEvent>>,
+    /// The time of the devices while they are not served.
+    now: Duration,
+    served: Option<ServedDevices>,
+    has_started_agent: bool,
+}
+
+/// The devices on their sockets.
+struct ServedDevices {
+    target: BoundEndpoint,
+    neighbour: BoundEndpoint,
+    security: EndpointSecurity,
+    _reserved: Option<TcpSocket>,
+    /// It is dropped before the sandbox, whose next case may need the same ports.
+    time: CaseClock,
+    sandbox: Option<CaseSandbox>,
+}
+
+impl<'a> CaseRack<'a> {
+    pub(super) fn new(
+        executor: &'a ProcessExecutor<'a>,
+        spec: &'a Arc<DeviceSpec>,
+        case: &'a Case,
+        settings: RackSettings,
+    ) -> Self {
+        // When a caller ends the agent depends on the faults, and not only on the answers.
+        let is_derivable = settings.is_virtual
+            && settings.may_derive
+            && !case.details.iter().any(CallDetail::ends_the_agent);
+        let account = emulation::account(spec, case);
+        let past = is_derivable.then(Vec::new);
+        CaseRack {
+            executor,
+            spec,
+            case,
+            account,
+            settings,
+            past,
+            now: Duration::ZERO,
+            served: None,
+            has_started_agent: false,
+        }
+    }
+
+    /// Returns whether any of its runs was played, and not derived.
+    pub(super) fn has_started_agent(&self) -> bool {
+        self.has_started_agent
+    }
+
+    /// Creates the devices, and repeats their past.
+    fn create_devices(&self, record: bool) -> (Device, Device) {
+        let (mut target, mut neighbour) =
+            emulation::create_devices(self.spec, self.case, &self.account, record);
+        for (number, event) in (0..).zip(self.past.iter().flatten()) {
+            match event {
+                PastEvent::Run { tape, start } => drop(tape.play(&mut target, *start, number, &mut |_| true)),
+                PastEvent::FaultsCleared => target.clear_faults(),
+            }
+            forward_commands(&mut target, &mut neighbour);
+            target.take_events();
+        }
+        target.advance(self.now);
+        neighbour.advance(self.now);
+        (target, neighbour)
+    }
+
+    fn event_number(&self) -> u8 {
+        self.past.as_ref().map_or(0, |past| u8::try_from(past.len()).unwrap_or(u8::MAX))
+    }
+
+    pub(super) fn run(&mut self, start_mode: StartMode) -> Result<AgentRun, NotPlayed> {
+        let [agent, device] = [Arc::as_ptr(self.executor.subject()).addr(), Arc::as_ptr(self.spec).addr()];
+        let key = CallKey::new(agent, device, self.case, start_mode);
+        if let Some(run) = self.derive(&key) {
+            return Ok(run);
+        }
+        self.has_started_agent = true;
+        let served = match self.served.take() {
+            Some(served) => served,
+            None => self.serve()?,
+        };
+        let (run, known) = self.start_agent(&served, start_mode)?;
+        self.remember(key, &run, known);
+        self.now = served.time.clock().now();
+        self.served = Some(served);
+        Ok(run)
+    }
+
+    /// Removes the faults of the case.
+    pub(super) fn clear_faults(&mut self) {
+        self.past.iter_mut().for_each(|past| past.push(PastEvent::FaultsCleared));
+        self.served.iter().for_each(|served| served.target.with(|target, _| target.clear_faults()));
+    }
+
+    /// Lets time pass while no agent runs.
+    pub(super) fn pause(&mut self, duration: Duration) -> Result<(), NotPlayed> {
+        self.now += duration;
+        let Some(ServedDevices { time, .. }) = &self.served else { return Ok(()) };
+        let paused = time.block_on(async {
+            tokio::select! {
+                paused = time.clock().govern(None, time.clock().sleep(duration)) => Some(paused),
+                () = self.executor.cutoff.wait() => None,
+            }
+        });
+        paused.ok_or(NotPlayed::Cut)?.map_err(NotPlayed::Ungoverned)
+    }
+
+    fn derive(&mut self, key: &CallKey) -> Option<AgentRun> {
+        self.past.as_ref()?;
+        let (start, number) = (self.now, self.event_number());
+        let known =
+            self.executor.processes.known.find(key, start, number, || self.create_devices(false).0)?;
+        let (mut target, mut neighbour) = self.create_devices(self.settings.record);
+        let before = DeviceSnapshot::new(&target, &neighbour, start);
+        known.tape.play(&mut target, start, number, &mut |_| true);
+        self.now = start + known.tape.took();
+        forward_commands(&mut target, &mut neighbour);
+        neighbour.advance(self.now);
+        let after = before.observe_since(self.case, &mut target, &neighbour);
+        let mut run =
+            after.into_run(self.spec, known.result.clone(), (start, self.now), self.settings.record);
+        run.made_contact |= known.tried_handshake;
+        run.connection = known.connection.clone();
+        self.served = None;
+        self.past.as_mut()?.push(PastEvent::Run { tape: Arc::clone(&known.tape), start });
+        Some(run)
+    }
+
+    /// Keeps a run for other cases, if its tape repeats it.
+    fn remember(&mut self, key: CallKey, run: &AgentRun, known: Option<KnownRun>) {
+        let repeated = known.filter(|_| self.past.is_some()).and_then(|mut known| {
+            let (mut target, _) = self.create_devices(false);
+            let is_played = known.tape.play(&mut target, run.started, self.event_number(), &mut |digest| {
+                known.answers.push(digest);
+                true
+            });
+            (is_played && emulation::requests_since(&target, run.started) == run.requests).then_some(known)
+        });
+        let (Some(known), Some(past)) = (repeated, &mut self.past) else {
+            self.past = None;
+            return;
+        };
+        past.push(PastEvent::Run { tape: Arc::clone(&known.tape), start: run.started });
+        self.executor.processes.known.add(key, known);
+    }
+
+    fn serve(&self) -> io::Result<ServedDevices> {
+        let ProcessExecutor { processes, .. } = self.executor;
+        let time = processes.start_clock(self.settings.is_virtual, self.now)?;
+        let (target, neighbour) = self.create_devices(self.settings.record);
+        let devices = [target, neighbour].map(|device| DeviceHandle::on_clock(device, time.clock().clone()));
+        let details = ConnectionDetails::from_case(self.case);
+        let security = connection::endpoint_security(details, &self.account);
+        let face = protocol::for_device(self.spec).face(self.spec, &self.case.options);
+        // The agent is set up for the intended device, also where an impostor answers.
+        let intended = self.executor.spec();
+        let usual = intended.faces.get(protocol::for_device(intended).face(intended, &self.case.options));
+        let port = usual.map_or(0, |face| face.default_port());
+        let mut sandbox = processes.caller.lease_sandbox(self.executor.subject(), intended)?;
+        let (target, neighbour, _reserved) = time.block_on(async {
+            processes.serve(face, &devices, details.address, &security, sandbox.as_mut().map(|it| (it, port)))
+        })?;
+        Ok(ServedDevices { target, neighbour, security, _reserved, time, sandbox })
+    }
+
+    /// Runs the agent. Returns the run, and in virtual time what other cases can use of it.
+    fn start_agent(
+        &self,
+        served: &ServedDevices,
+        start_mode: StartMode,
+    ) -> Result<(AgentRun, Option<KnownRun>), NotPlayed> {
+        let ServedDevices { target, neighbour, security, time, .. } = served;
+        let (case, caller) = (self.case, &self.executor.processes.caller);
+        let details = ConnectionDetails::from_case(case);
+        let (host, port) = connection::spell_address(details.address, target.address, LOCAL_NAME);
+        // A device that calls back is asked at its multicast group.
+        let group = self.spec.faces.get(target.face).and_then(|face| face.call_back()).map(|how| how.group);
+        let mut place = TargetAddress { host: group.map_or(host, |group| group.to_string()), port };
+        let authority = details.verifies().then(|| caller.copy_authority()).transpose()?;
+        let mut _closed = None;
+        match (case.details.contains(&CallDetail::ClosedPort), &served.sandbox) {
+            (false, _) => {}
+            // The port may be fixed, and the proxy must be closed, too.
+            (true, Some(_)) => place.host = CaseSandbox::CLOSED_ADDRESS.to_string(),
+            (true, None) => place.port = _closed.insert(closed_port(target.address.ip())?).1,
+        }
+        let job = AgentJob {
+            subject: self.executor.subject(),
+            spec: self.spec,
+            case,
+            place,
+            account: self.account.clone(),
+            secret_options: Vec::new(),
+            watches_tools: start_mode == StartMode::Traced,
+            authority: authority.as_ref().map(AuthorityFile::path),
+            device: Some(target.device.clone()),
+            sandbox: served.sandbox.as_ref(),
+        };
+        // `with` advances each device first, so the snapshot shows both at the instant `now`.
+        let (started, before) = target.with(|target, now| {
+            (now, neighbour.with(|neighbour, _| DeviceSnapshot::new(target, neighbour, now)))
+        });
+        let (result, ended) =
+            caller.call_with(&job, start_mode, time, &self.executor.cutoff).ok_or(NotPlayed::Cut)?;
+        // The devices hear that the connections of the killed programs are closed.
+        time.block_on(time.clock().settle()).map_err(NotPlayed::Ungoverned)?;
+        let (after, has_strayed) = target.with(|target, _| {
+            neighbour.with(|neighbour, _| {
+                forward_commands(target, neighbour);
+                (before.observe_since(case, target, neighbour), neighbour.contacts() > 0)
+            })
+        });
+        // A handshake that fails counts as a contact only where the case is about that handshake.
+        let tried_handshake = security.handshakes.take_attempt() && !details.is_plain();
+        let connection = ConnectionFacts {
+            address_left_out: self.settings.address_left_out,
+            knows_authority: authority.as_ref().is_some_and(AuthorityFile::was_read),
+            sent_plain_text: security.handshakes.take_plain_text(),
+        };
+        let is_whole =
+            !has_strayed && ended == time.clock().now() && !matches!(result.exit, AgentExit::NotStarted(_));
+        let known = target.device.take_tape().filter(|_| is_whole).map(|tape| KnownRun {
+            result: result.clone(),
+            connection: connection.clone(),
+            tried_handshake,
+            tape: Arc::new(tape.spanning(started, ended)),
+            answers: Vec::new(),
+        });
+        let mut run = after.into_run(self.spec, result, (started, ended), self.settings.record);
+        run.made_contact |= tried_handshake;
+        run.connection = connection;
+        Ok((run, known))
+    }
+}
+
+/// Delivers the commands that a fault has redirected to the neighbour.
+fn forward_commands(target: &mut Device, neighbour: &mut Device) {
+    for command in &target.take_neighbour_commands() {
+        neighbour.apply_neighbour_command(command);
+    }
+}
+
+/// Returns a port that refuses connections, and the socket that keeps other programs from using it.
+fn closed_port(address: IpAddr) -> io::Result<(TcpSocket, u16)> {
+    let socket = if address.is_ipv4() { TcpSocket::new_v4() } else { TcpSocket::new_v6() }?;
+    socket.bind(SocketAddr::new(address, 0))?;
+    let port = socket.local_addr()?.port();
+    Ok((socket, port))
+}

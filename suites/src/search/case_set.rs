@@ -1,0 +1,430 @@
+//! The complete set: the cases that every run of an agent on a device plays first. docs/hunting.md defines it.
+//!
+//! It depends only on the agent's metadata, the device's description, and the number of exchanges in the healthy runs. The cases come
+//! in rounds, the first of each kind before the second of any, so that `--cases N` meets every kind early.
+
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
+
+use fencelab_devices::fault::{Fault, FaultArgument, FaultGroup, FaultKind, RequestKind};
+use fencelab_devices::{DeviceSpec, Power};
+
+use super::change::CaseChange;
+use super::defaults::default_plug;
+use super::sequence::{CaseTier, NextCase, PlannedCase};
+use super::single_faults;
+use super::space::SearchSpace;
+use crate::exec::substitutes::DeviceSubstitutes;
+use crate::model::case::{Action, Case};
+use crate::model::case_runs::RequiredRuns;
+use crate::model::coverage::SetPart;
+use crate::model::verdict::Property;
+
+/// The number of starts, from the most revealing one, that get every value of each fault.
+const THOROUGH_STARTS: usize = 2;
+
+/// A case of the set.
+#[derive(Clone, Debug)]
+struct SetEntry {
+    part: SetPart,
+    /// What it tries, in words that do not depend on the device, such as the name of a fault.
+    kind: String,
+    /// Whether one of an agent's devices can play this kind for all of them.
+    is_shared: bool,
+    case: Case,
+    /// It is chosen when the case is handed out, because loading all shapes of a device takes long.
+    plug: Option<PlugChoice>,
+    needs: RequiredRuns,
+}
+
+/// The plug to ask for on a device of another shape.
+#[derive(Clone, Copy, Debug)]
+enum PlugChoice {
+    /// The usual one, or the one in its place.
+    Usual,
+    /// The last one, whose name is the longest.
+    Last,
+}
+
+/// An action from an initial state, with the options that choose how the agent carries it out.
+struct SetStart {
+    action: Action,
+    power: Power,
+    method: Option<CaseChange>,
+}
+
+/// The cases of the set that have not been handed out.
+pub(super) struct CaseSet {
+    entries: VecDeque<SetEntry>,
+    /// The healthy cases whose exchanges get a silence each, with the number of these once it is known.
+    dialogues: Vec<(Case, Option<u32>)>,
+    property: Option<Property>,
+    /// The number of cases of each part that have not been judged.
+    left: BTreeMap<SetPart, u64>,
+    size: u64,
+    /// The number of cases that other devices play.
+    pub(super) shared: u64,
+}
+
+impl CaseSet {
+    pub(super) fn new(space: &SearchSpace, property: Option<Property>) -> Self {
+        let mut builder = SetBuilder { space, property, starts: set_starts(space), entries: Vec::new() };
+        builder.add_healthy();
+        let healthy = std::mem::take(&mut builder.entries);
+        builder.add_directed();
+        builder.add_further_runs();
+        builder.add_changes();
+        builder.add_faults();
+        builder.add_pieces();
+        let has_silences = space.singles.iter().any(|(_, fault)| fault.kind == FaultKind::Drop);
+        let dialogues =
+            builder.starts.iter().filter(|_| has_silences).map(|start| (builder.case(start, &[]), None));
+        let dialogues = dialogues.collect();
+        let entries = healthy.into_iter().chain(in_rounds(builder.entries, property, space)).collect();
+        let mut set = CaseSet { entries, dialogues, property, left: BTreeMap::new(), size: 0, shared: 0 };
+        set.count();
+        set
+    }
+
+    fn count(&mut self) {
+        self.left.clear();
+        self.entries.iter().for_each(|entry| *self.left.entry(entry.part).or_default() += 1);
+        self.size = self.entries.len() as u64;
+    }
+
+    /// Returns the kinds that it can share with other devices of its agent.
+    pub(super) fn shared_kinds(&self) -> BTreeSet<String> {
+        self.entries.iter().filter(|entry| entry.is_shared).map(|entry| entry.kind.clone()).collect()
+    }
+
+    /// Leaves these kinds to other devices.
+    pub(super) fn leave_out(&mut self, kinds: &BTreeSet<String>) {
+        let before = self.size;
+        self.entries.retain(|entry| !(entry.is_shared && kinds.contains(&entry.kind)));
+        self.count();
+        self.shared += before - self.size;
+    }
+
+    /// Returns its size. It grows when the healthy runs have shown their exchanges, and shrinks by the cases that turn out impossible.
+    pub(super) fn size(&self) -> u64 {
+        self.size
+    }
+
+    /// Returns whether cases are still to be handed out.
+    pub(super) fn has_more(&self) -> bool {
+        !self.entries.is_empty() || !self.dialogues.is_empty()
+    }
+
+    /// Returns the parts of which cases have not been judged.
+    pub(super) fn missing(&self) -> BTreeSet<SetPart> {
+        let parts = self.left.iter().filter(|(_, left)| **left > 0).map(|(part, _)| *part);
+        parts.chain((!self.dialogues.is_empty()).then_some(SetPart::Silences)).collect()
+    }
+
+    /// Returns the next case. `is_running` says whether earlier ones have not ended.
+    pub(super) fn next(
+        &mut self,
+        space: &SearchSpace,
+        substitutes: &DeviceSubstitutes,
+        is_running: bool,
+    ) -> NextCase {
+        if self.entries.is_empty() && !self.dialogues.is_empty() {
+            if is_running && self.dialogues.iter().any(|(_, exchanges)| exchanges.is_none()) {
+                return NextCase::Wait;
+            }
+            self.add_silences();
+        }
+        let Some(SetEntry { part, mut case, plug, needs, .. }) = self.entries.pop_front() else {
+            return NextCase::Done;
+        };
+        if let Some((choice, spec)) = plug.and_then(|choice| Some((choice, substitutes.for_case(&case)?))) {
+            choose_plug(&mut case, choice, &spec);
+            space.normalize(&mut case);
+        }
+        NextCase::Case(Box::new(PlannedCase {
+            number: PlannedCase::OUTSIDE,
+            case,
+            needs,
+            tier: CaseTier::Set(part),
+        }))
+    }
+
+    /// Notes that a case has been judged. `exchanges` is their number, if it was a healthy run.
+    pub(super) fn mark_judged(&mut self, part: SetPart, case: &Case, exchanges: Option<u32>) {
+        self.left.entry(part).and_modify(|left| *left = left.saturating_sub(1));
+        for (_, known) in self.dialogues.iter_mut().filter(|(healthy, _)| healthy == case) {
+            *known = known.or(exchanges);
+        }
+    }
+
+    /// Takes back a case that the device cannot take, or that equals an earlier one.
+    pub(super) fn take_back(&mut self, part: SetPart) {
+        self.left.entry(part).and_modify(|left| *left = left.saturating_sub(1));
+        self.size = self.size.saturating_sub(1);
+    }
+
+    fn add_silences(&mut self) {
+        for (healthy, exchanges) in std::mem::take(&mut self.dialogues) {
+            // Without its healthy run, this part stays incomplete.
+            let count = exchanges.map_or(1, u64::from);
+            *self.left.entry(SetPart::Silences).or_default() += count;
+            self.size += count;
+            for exchange in 1..=exchanges.unwrap_or(0) {
+                let faults = vec![single_faults::at_exchange(&Fault::new(FaultKind::Drop), exchange)];
+                let case = Case { faults, ..healthy.clone() };
+                let needs =
+                    self.property.map_or(RequiredRuns::Once, |it| RequiredRuns::for_property(it, &case));
+                let (part, kind) = (SetPart::Silences, String::new());
+                self.entries.push_back(SetEntry { part, kind, is_shared: false, case, plug: None, needs });
+            }
+        }
+    }
+}
+
+fn choose_plug(case: &mut Case, choice: PlugChoice, spec: &DeviceSpec) {
+    let plugs = &spec.plant.plugs;
+    let plug = match choice {
+        PlugChoice::Usual if spec.plant.index(&case.plug).is_some() => None,
+        PlugChoice::Usual => default_plug(plugs),
+        PlugChoice::Last => plugs.last(),
+    };
+    if let Some((name, _)) = plug {
+        case.plug.clone_from(name);
+    }
+}
+
+/// Returns each action from the state in which it has work to do, `status` from both, and `reboot` by each method.
+fn set_starts(space: &SearchSpace) -> Vec<SetStart> {
+    let mut starts: Vec<SetStart> = Vec::new();
+    for (action, power) in space.starts.iter().chain(&space.further_starts).copied() {
+        if action != Action::Status && starts.iter().any(|other| other.action == action) {
+            continue;
+        }
+        starts.push(SetStart { action, power, method: None });
+        if action == Action::Reboot {
+            let methods = space.other_methods().into_iter();
+            starts.extend(methods.map(|method| SetStart { action, power, method: Some(method) }));
+        }
+    }
+    starts
+}
+
+/// Sorts entries into rounds. Within a round the parts take turns. A search for one property begins with the cases made for it.
+fn in_rounds(entries: Vec<SetEntry>, property: Option<Property>, space: &SearchSpace) -> Vec<SetEntry> {
+    let directed = if property.is_some() { space.directed.len() } else { 0 };
+    let mut rounds: BTreeMap<String, usize> = BTreeMap::new();
+    let mut turns: BTreeMap<(usize, SetPart), usize> = BTreeMap::new();
+    let mut keyed = Vec::new();
+    for (at, entry) in entries.into_iter().enumerate() {
+        let round = rounds.entry(entry.kind.clone()).or_default();
+        *round += 1;
+        let turn = turns.entry((*round, entry.part)).or_default();
+        *turn += 1;
+        keyed.push(((at >= directed, *round, *turn, entry.part), entry));
+    }
+    keyed.sort_by_key(|(key, _)| *key);
+    keyed.into_iter().map(|(_, entry)| entry).collect()
+}
+
+/// The set while it is listed.
+struct SetBuilder<'a> {
+    space: &'a SearchSpace,
+    property: Option<Property>,
+    starts: Vec<SetStart>,
+    entries: Vec<SetEntry>,
+}
+
+impl SetBuilder<'_> {
+    fn case(&self, start: &SetStart, changes: &[&CaseChange]) -> Case {
+        self.space.case(
+            start.action,
+            start.power,
+            &Vec::from_iter(start.method.iter().chain(changes.iter().copied())),
+        )
+    }
+
+    /// Returns an entry that is played on each device. `needs` holds unless the search is about one property.
+    fn entry(&self, part: SetPart, kind: impl Into<String>, case: Case, needs: RequiredRuns) -> SetEntry {
+        let needs = self.property.map_or(needs, |property| RequiredRuns::for_property(property, &case));
+        SetEntry { part, kind: kind.into(), is_shared: false, case, plug: None, needs }
+    }
+
+    fn add_healthy(&mut self) {
+        let plain = self.space.starts.iter().map(|(action, power)| self.space.case(*action, *power, &[]));
+        let mut cases: Vec<Case> = plain.collect();
+        for case in self.starts.iter().map(|start| self.case(start, &[])) {
+            if !cases.contains(&case) {
+                cases.push(case);
+            }
+        }
+        self.entries = cases
+            .into_iter()
+            .map(|case| self.entry(SetPart::Healthy, "", case, RequiredRuns::Once))
+            .collect();
+    }
+
+    fn add_directed(&mut self) {
+        for directed in &self.space.directed {
+            let case =
+                self.space.case(directed.start.0, directed.start.1, &Vec::from_iter(&directed.changes));
+            let needs = RequiredRuns::for_property(directed.property, &case);
+            let (part, kind) = (directed.part, directed.kind.to_owned());
+            self.entries.push(SetEntry {
+                part,
+                kind,
+                is_shared: directed.is_shared,
+                case,
+                plug: None,
+                needs,
+            });
+        }
+    }
+
+    /// Adds the healthy cases with the runs that `parity`, `no-leak` and `heals` need.
+    fn add_further_runs(&mut self) {
+        if self.property.is_some() || self.space.base_case().action.is_offline() {
+            return;
+        }
+        for (at, start) in self.starts.iter().enumerate() {
+            let thorough = [RequiredRuns::WithToolsWatched, RequiredRuns::Repeated]
+                .into_iter()
+                .filter(|_| at < THOROUGH_STARTS);
+            for needs in [RequiredRuns::AlsoWithArguments].into_iter().chain(thorough) {
+                let entry = self.entry(SetPart::Options, format!("{needs:?}"), self.case(start, &[]), needs);
+                self.entries.push(SetEntry { is_shared: at > 0, ..entry });
+            }
+        }
+    }
+
+    /// Adds each other way to call the agent, each other plug and each other shape, with each action.
+    fn add_changes(&mut self) {
+        let space = self.space;
+        for (number, change) in space.dimensions.iter().flat_map(|changes| changes.iter().enumerate()) {
+            for (at, start) in
+                self.starts.iter().enumerate().filter(|(_, start)| change.applies_to(start.action))
+            {
+                // These replace all options, including the method.
+                let has_options = matches!(change, CaseChange::Options(_) | CaseChange::Login(..));
+                let needs = match (change, at) {
+                    _ if has_options && start.method.is_some() => continue,
+                    // Verbose options and refused logins produce the most output, so they are the most likely to leak.
+                    (_, 0) if has_options => RequiredRuns::WithToolsWatched,
+                    (CaseChange::Options(_) | CaseChange::Asked(_), 1) => RequiredRuns::AlsoWithArguments,
+                    _ => RequiredRuns::Once,
+                };
+                let case = self.case(start, &[change]);
+                let (part, kind) = match change {
+                    CaseChange::Shape(shape) => (SetPart::Shapes, shape.clone()),
+                    CaseChange::Asked(_) => (SetPart::Shapes, format!("plugs {number}")),
+                    CaseChange::ByName => (SetPart::Shapes, "by name".to_owned()),
+                    CaseChange::Options(_) | CaseChange::Login(..) => {
+                        (SetPart::Options, format!("{:?} {:?}", case.login, space.replay_options(&case)))
+                    }
+                    CaseChange::Impostor(_) => (SetPart::Faults, "impostor".to_owned()),
+                    CaseChange::Call(..) | CaseChange::Detail(_) | CaseChange::Faults(_) => {
+                        (SetPart::Options, format!("{change:?}"))
+                    }
+                };
+                // How a plug is addressed differs between devices.
+                let is_shared = !(at == 0 && matches!(change, CaseChange::Asked(_) | CaseChange::ByName));
+                let entry = SetEntry { is_shared, ..self.entry(part, kind, case, needs) };
+                if matches!(change, CaseChange::Shape(_)) {
+                    self.entries.extend(self.plugs_of_shape(entry, at));
+                } else {
+                    self.entries.push(entry);
+                }
+            }
+        }
+    }
+
+    /// Returns the cases of one action on a device of another shape: by number and by name, and for two plugs.
+    fn plugs_of_shape(&self, entry: SetEntry, start: usize) -> Vec<SetEntry> {
+        if !CaseChange::ByName.applies_to(entry.case.action) {
+            return vec![entry];
+        }
+        let choices: &[Option<PlugChoice>] = match (self.space.has_fixed_plugs, start < THOROUGH_STARTS) {
+            (true, _) => &[None],
+            (false, true) => &[Some(PlugChoice::Usual), Some(PlugChoice::Last)],
+            (false, false) => &[Some(PlugChoice::Usual)],
+        };
+        let has_names = self.space.dimensions.iter().flatten().any(|change| *change == CaseChange::ByName);
+        let mut entries = Vec::new();
+        for plug in choices.iter().copied() {
+            entries.push(SetEntry { plug, ..entry.clone() });
+            if has_names {
+                entries.push(SetEntry {
+                    plug,
+                    case: Case { by_name: true, ..entry.case.clone() },
+                    ..entry.clone()
+                });
+            }
+        }
+        entries
+    }
+
+    /// Adds each kind of fault in each scope with each action. The most revealing starts get all its values, and the others the
+    /// first, the last and each documented state.
+    fn add_faults(&mut self) {
+        let singles = &self.space.singles;
+        let name = |fault: &Fault| fault.kind.entry().name;
+        let mut planned = Vec::new();
+        for (at, start) in self.starts.iter().enumerate() {
+            for (priority, fault) in singles {
+                let mut values =
+                    singles.iter().map(|(_, other)| other).filter(|other| name(other) == name(fault));
+                let ends = [values.next(), values.next_back()];
+                let is_state = matches!(fault.kind.entry().argument, FaultArgument::State);
+                let is_wanted =
+                    at < THOROUGH_STARTS || is_state || ends.iter().flatten().any(|it| it.kind == fault.kind);
+                if !is_wanted || (is_read_only(start.action) && needs_order(fault)) {
+                    continue;
+                }
+                let is_plainest = *priority == 0 && at < THOROUGH_STARTS;
+                let needs = if *priority == 0 && at == 0 {
+                    RequiredRuns::RetryWithoutFaults
+                } else {
+                    RequiredRuns::Once
+                };
+                let case = self.case(start, &[&CaseChange::Faults(vec![fault.clone()])]);
+                let entry = if is_state {
+                    // Each device has states of its own.
+                    self.entry(SetPart::States, fault.kind.to_string(), case, needs)
+                } else {
+                    SetEntry {
+                        is_shared: !is_plainest,
+                        ..self.entry(SetPart::Faults, name(fault), case, needs)
+                    }
+                };
+                planned.push((usize::from(*priority) * 2 + at.min(3), entry));
+            }
+        }
+        planned.sort_by_key(|(rank, _)| *rank);
+        self.entries.extend(planned.into_iter().map(|(_, entry)| entry));
+    }
+
+    /// Adds the answers that are cut next to the state, and the quirks. Texts of every length are left to the search for that property.
+    fn add_pieces(&mut self) {
+        for piece in &self.space.pieces {
+            let case = self.space.case(piece.start.0, piece.start.1, &[&piece.change]);
+            let entry = match (piece.is_cut(), piece.is_quirk()) {
+                (true, _) => self.entry(SetPart::Faults, case.fault_expression(), case, RequiredRuns::Once),
+                (_, true) => self.entry(SetPart::Variants, case.shape.clone(), case, RequiredRuns::Once),
+                _ if self.property == Some(Property::Segmentation) => {
+                    self.entry(SetPart::Shapes, "lengths", case, RequiredRuns::Once)
+                }
+                _ => continue,
+            };
+            self.entries.push(SetEntry { is_shared: piece.is_quirk(), ..entry });
+        }
+    }
+}
+
+/// Returns whether an action only asks the device.
+fn is_read_only(action: Action) -> bool {
+    matches!(action, Action::Status | Action::Monitor | Action::List | Action::ListStatus)
+}
+
+/// Returns whether a fault acts only on a power command.
+fn needs_order(fault: &Fault) -> bool {
+    fault.kind.entry().group == FaultGroup::Control
+        || matches!(fault.scope.on, Some(RequestKind::Control | RequestKind::Command(_)))
+}
