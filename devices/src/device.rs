@@ -53,6 +53,7 @@ pub struct Device {
     credentials: Arc<Credentials>,
     tally: Option<RequestCounts>,
     has_power: bool,
+    has_idle_limits: bool,
     contacts: u64,
 }
 
@@ -98,6 +99,7 @@ impl Device {
             recording: None,
             tally: None,
             has_power: true,
+            has_idle_limits: true,
             contacts: 0,
             credentials: Arc::new(credentials.clone()),
         }
@@ -107,7 +109,23 @@ impl Device {
     pub fn replace_face(&mut self, face: usize, other: Box<dyn DynFace>) {
         if let Some(own) = self.faces.get_mut(face) {
             *own = other;
+            if !self.has_idle_limits {
+                own.lift_idle_limits();
+            }
         }
+    }
+
+    /// Returns whether the emulator hangs up on a silent client after a time of its own, which no description gives.
+    #[must_use]
+    pub fn has_idle_limits(&self) -> bool {
+        self.has_idle_limits
+    }
+
+    /// Switches those limits off. They protect a server that runs for long, but in a test they would rescue an agent that
+    /// has no timeout.
+    pub fn lift_idle_limits(&mut self) {
+        self.has_idle_limits = false;
+        self.faces.iter_mut().for_each(|face| face.lift_idle_limits());
     }
 
     /// Sets whether the device itself has power. Without it, requests are lost.

@@ -5,6 +5,7 @@ pub(crate) mod divergence;
 pub(crate) mod exchange;
 pub(crate) mod log;
 pub(crate) mod orders;
+pub(crate) mod outcome;
 mod request;
 pub(crate) mod rules;
 pub(crate) mod tap;
@@ -23,6 +24,8 @@ use log::RequestHistory;
 use rules::RuleTracker;
 
 pub use log::RequestLog;
+pub(crate) use outcome::LoggedAnswer;
+pub use outcome::{RequestEffect, RequestOutcome};
 pub(crate) use request::SessionDraft;
 pub use request::{DecodedRequest, DynFace, IncomingBytes, RequestHandler};
 pub use tap::TrafficListener;
@@ -94,10 +97,12 @@ impl FaceContext<'_> {
         &mut self,
         at: Duration,
         session: u32,
-        request: String,
-        answer: Option<String>,
-        effects: &[String],
+        (kind, request): (RequestKind, String),
+        answer: Option<LoggedAnswer>,
+        effects: &[RequestEffect],
     ) {
+        let answer = answer.unwrap_or_else(|| LoggedAnswer::new(RequestOutcome::Unanswered, "nothing"));
+        let texts: Vec<String> = effects.iter().map(ToString::to_string).collect();
         self.log.push(RequestLog {
             number: self.log.next_number(),
             exchange: self.faults.exchange(),
@@ -105,8 +110,11 @@ impl FaceContext<'_> {
             face: self.face,
             session,
             request,
-            answer: answer.unwrap_or_else(|| "nothing".to_owned()),
-            effect: (!effects.is_empty()).then(|| effects.join("; ")),
+            answer: answer.text,
+            effect: (!texts.is_empty()).then(|| texts.join("; ")),
+            kind,
+            outcome: answer.outcome,
+            effects: effects.to_vec(),
         });
     }
 }
@@ -251,6 +259,9 @@ pub trait Face: Debug + Send {
     fn divergences(&self) -> &[ReplayDivergence] {
         &[]
     }
+
+    /// Stops hanging up on silent clients, except after a time that the description gives.
+    fn lift_idle_limits(&mut self) {}
 
     /// Sets whether a strict replay delays each answer as recorded.
     fn set_timed(&mut self, _timed: bool) {}

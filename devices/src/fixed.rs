@@ -78,13 +78,15 @@ struct FixedEndpoint<C: StreamProtocol> {
     /// Each connection begins as a copy of this.
     start: C,
     connections: BTreeMap<SocketAddr, FixedConnection<C>>,
+    /// How long a connection may be silent.
+    idle_limit: Option<Duration>,
 }
 
 impl<C: StreamProtocol> FixedEndpoint<C> {
     fn open(behaviour: &Arc<FixedBehaviour>, credentials: &Credentials, start: C) -> Box<dyn DynFace> {
         let controller =
             FixedController { behaviour: Arc::clone(behaviour), credentials: credentials.clone() };
-        Box::new(Self { controller, start, connections: BTreeMap::new() })
+        Box::new(Self { controller, start, connections: BTreeMap::new(), idle_limit: Some(IDLE) })
     }
 }
 
@@ -173,14 +175,20 @@ impl<C: StreamProtocol> Face for FixedEndpoint<C> {
         Vec::new()
     }
 
+    fn lift_idle_limits(&mut self) {
+        self.idle_limit = None;
+    }
+
     fn next_wake(&self) -> Option<Duration> {
-        self.connections.values().map(|connection| connection.last_received.saturating_add(IDLE)).min()
+        let limit = self.idle_limit?;
+        self.connections.values().map(|connection| connection.last_received.saturating_add(limit)).min()
     }
 
     fn wake(&mut self, now: Duration, _: &mut FaceContext<'_>) -> AddressedReplies {
+        let Some(limit) = self.idle_limit else { return Vec::new() };
         let idle = self
             .connections
-            .extract_if(.., |_, connection| connection.last_received.saturating_add(IDLE) <= now);
+            .extract_if(.., |_, connection| connection.last_received.saturating_add(limit) <= now);
         idle.map(|(peer, _)| (peer, FaceReply::end(RequestKind::Other))).collect()
     }
 }

@@ -58,7 +58,7 @@ pub use error::Error;
 pub use face::orders::AcceptedOrder;
 pub use face::{
     AddressedReplies, DecodedRequest, DynFace, Face, FaceContext, FaceReply, IncomingBytes, NeighbourCommand,
-    RandomSource, ReportedPower, RequestHandler, RequestLog, TrafficListener,
+    RandomSource, ReportedPower, RequestEffect, RequestHandler, RequestLog, RequestOutcome, TrafficListener,
 };
 pub use fault::Fault;
 pub use load::{DeviceSummary, ParsedDescription};

@@ -14,6 +14,7 @@ mod connection;
 pub(crate) mod credentials;
 mod disk_access;
 pub mod every_action;
+mod false_on;
 pub mod heals;
 mod honest_monitor;
 pub mod idempotent;

@@ -2,8 +2,7 @@
 
 use std::time::Duration;
 
-use crate::face::FaceContext;
-use crate::face::NeighbourCommand;
+use crate::face::{FaceContext, NeighbourCommand, RequestEffect};
 use crate::fault::{FaultKind, RequestKind};
 use crate::plant::{Plant, Power, PowerCause, PowerCommand};
 use crate::rule::DeviceRule;
@@ -57,7 +56,7 @@ pub(super) fn act(
     command: PowerCommand,
     doing: OrderHandling,
     context: &mut FaceContext<'_>,
-    effect: &mut Vec<String>,
+    effect: &mut Vec<RequestEffect>,
     op: RequestKind,
 ) {
     // A rule may delay or replace the answer, and so may a fault that has acted on this request.
@@ -93,11 +92,11 @@ pub(crate) fn plan(
     command: PowerCommand,
     doing: OrderHandling,
     context: &mut FaceContext<'_>,
-    effect: &mut Vec<String>,
+    effect: &mut Vec<RequestEffect>,
     op: RequestKind,
 ) -> Option<PlannedOrder> {
     if !doing.done {
-        effect.push(format!("{command} is not done"));
+        effect.push(RequestEffect::IgnoredByRule(command));
         return None;
     }
     let chosen = |kind: &FaultKind| {
@@ -115,9 +114,12 @@ pub(crate) fn plan(
     let mut flap = None;
     let mut misled = None;
     for (kind, text) in context.faults.acting(now, None, op, chosen) {
-        effect.push(format!("fault {text}"));
+        if kind == FaultKind::NotDone {
+            effect.push(RequestEffect::IgnoredByFault(text));
+            return None;
+        }
+        effect.push(RequestEffect::Fault(text.clone()));
         match kind {
-            FaultKind::NotDone => return None,
             FaultKind::DoneLate(time) => delay = delay.saturating_add(time),
             FaultKind::WrongPlug => {
                 target = next_plug(context.plant, name);
@@ -129,12 +131,12 @@ pub(crate) fn plan(
     }
     let Some(target) = target else {
         context.neighbours.push(NeighbourCommand { at: now, command });
-        effect.push(format!("{command} goes to the neighbour"));
+        effect.push(RequestEffect::PassedToNeighbour(command));
         return None;
     };
     // The client asked for another plug, so the cause of this change is the fault and not the request.
     let cause = misled.map_or_else(|| PowerCause::Request(context.log.next_number()), PowerCause::Fault);
-    effect.push(format!("{command} of {target} in {}", crate::duration::format(delay)));
+    effect.push(RequestEffect::Order { command, plug: target.clone(), delay });
     Some(PlannedOrder { plug: target, delay, cause, flap })
 }
 

@@ -14,8 +14,8 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use super::FaceContext;
 use super::control::{self, FalseReport, OrderHandling};
+use super::{FaceContext, LoggedAnswer, RequestEffect};
 use crate::fault::{Fault, FaultGroup, FaultKind, FaultSupport, RequestKind, ResetPhase};
 use crate::plant::PowerCommand;
 use crate::rule::{DeviceRule, ResetKind, RuleAnswer};
@@ -31,8 +31,8 @@ pub(crate) struct RequestProgress {
     pub(crate) delay: Duration,
     /// What the device forgets after the request.
     pub(crate) reset: Option<ResetKind>,
-    /// The rules, faults and orders that took part, as the log shows them.
-    pub(crate) effects: Vec<String>,
+    /// The rules, faults and orders that took part.
+    pub(crate) effects: Vec<RequestEffect>,
 }
 
 impl RequestProgress {
@@ -111,7 +111,7 @@ impl RequestProgress {
     ) -> Option<&'a DeviceRule<M, F>> {
         let rule = context.rules.find(self.now, rules, plug, context.plant, matches)?;
         // One request can name several objects, and the same rule can hold for each of them.
-        let effect = format!("rule at line {}", rule.line);
+        let effect = RequestEffect::Rule(rule.line);
         if self.effects.last() != Some(&effect) {
             self.effects.push(effect);
         }
@@ -151,10 +151,10 @@ impl RequestProgress {
         &self,
         session: u32,
         request: String,
-        answer: Option<String>,
+        answer: Option<LoggedAnswer>,
         context: &mut FaceContext<'_>,
     ) {
-        context.log_request(self.now, session, request, answer, &self.effects);
+        context.log_request(self.now, session, (self.op, request), answer, &self.effects);
     }
 
     fn acting_faults<T>(
@@ -169,6 +169,6 @@ impl RequestProgress {
     }
 
     fn note_fault(&mut self, fault: &str) {
-        self.effects.push(format!("fault {fault}"));
+        self.effects.push(RequestEffect::Fault(fault.to_owned()));
     }
 }

@@ -5,6 +5,8 @@ use std::time::Duration;
 use serde::Serialize;
 
 use super::orders::OrderHistory;
+use super::{RequestEffect, RequestOutcome};
+use crate::fault::RequestKind;
 
 /// A log entry: one request, its answer and its effect.
 #[derive(Clone, Debug, Serialize)]
@@ -25,9 +27,20 @@ pub struct RequestLog {
     pub answer: String,
     /// The plug that it switched, and the rules and faults that acted on it.
     pub effect: Option<String>,
+    /// What the request was about.
+    #[serde(skip)]
+    pub kind: RequestKind,
+    /// What the answer means.
+    #[serde(skip)]
+    pub outcome: RequestOutcome,
+    /// What the request did, and what rules and faults did to it.
+    #[serde(skip)]
+    pub effects: Vec<RequestEffect>,
 }
 
 impl RequestLog {
+    /// The answer to a command that the device knows, where the log does not quote it.
+    pub const OK: &str = "ok";
     /// The answer after which a console hangs up.
     pub const GOODBYE: &str = "goodbye";
     /// The answer to a request that asks how far an operation is.
@@ -67,6 +80,24 @@ impl RequestHistory {
         self.next
     }
 
+    /// Notes that the answer to the request of this number was an error. Only the protocol around the interpreter can see that.
+    pub(crate) fn note_refusal(&mut self, number: u64) {
+        if let Some(entry) = self.newest(number).filter(|entry| entry.outcome == RequestOutcome::Accepted) {
+            entry.outcome = RequestOutcome::Refused;
+        }
+    }
+
+    /// Notes that the token of the request of this number has expired with it.
+    pub(crate) fn note_token_expiry(&mut self, number: u64) {
+        if let Some(entry) = self.newest(number) {
+            entry.effects.push(RequestEffect::TokenExpiry);
+        }
+    }
+
+    fn newest(&mut self, number: u64) -> Option<&mut RequestLog> {
+        self.entries.last_mut().filter(|entry| entry.number == number)
+    }
+
     pub(crate) fn push(&mut self, mut entry: RequestLog) {
         // What follows the name of a request may be a new password.
         let name = || {
@@ -102,6 +133,9 @@ mod tests {
                 request: String::new(),
                 answer: String::new(),
                 effect: None,
+                kind: RequestKind::Other,
+                outcome: RequestOutcome::Accepted,
+                effects: Vec::new(),
             };
             log.push(entry);
             assert_eq!(log.entries().len(), (number as usize).min(10));

@@ -6,7 +6,7 @@ use super::FixedController;
 use crate::credentials::Credentials;
 use crate::face::control::{self, FalseReport, OrderHandling};
 use crate::face::exchange::RequestProgress;
-use crate::face::{FaceContext, FaceReply, ReportedPower};
+use crate::face::{FaceContext, FaceReply, LoggedAnswer, ReportedPower, RequestLog, RequestOutcome};
 use crate::fault::{FaultKind, RequestKind, WordEdge};
 use crate::plant::{Plant, Power, PowerCommand};
 use crate::rule::ResetKind;
@@ -141,7 +141,10 @@ impl<'t, 'c> RequestTurn<'t, 'c> {
         self.delay = self.delay.saturating_add(exchange.delay);
         self.reset(exchange.reset);
         self.reset(reset_by_fault);
-        let answer = exchange.is_answered.then(|| result.err().map_or("ok", RefusalReason::name).to_owned());
+        let answer = exchange.is_answered.then(|| match result {
+            Ok(()) => LoggedAnswer::new(RequestOutcome::Accepted, RequestLog::OK),
+            Err(refusal) => LoggedAnswer::new(RequestOutcome::Refused, refusal.name()),
+        });
         exchange.log(0, name.to_owned(), answer, self.context);
         result
     }

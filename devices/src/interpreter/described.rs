@@ -303,6 +303,14 @@ pub struct ConsoleChange {
 }
 
 impl InterpreterSpec {
+    /// Returns whether any command sends a diagnostic interrupt.
+    pub(crate) fn has_interrupt(&self) -> bool {
+        self.modes
+            .iter()
+            .flat_map(|mode| &mode.commands)
+            .any(|command| command.orders == Some(PowerCommand::Nmi))
+    }
+
     /// Returns the mode at this index. A console has at least one mode.
     #[must_use]
     pub fn mode(&self, index: usize) -> Option<&ConsoleMode> {

@@ -65,6 +65,8 @@ pub(crate) struct InterpreterEndpoint {
     begins_at: Duration,
     /// The prompt that the client which connects next has asked for.
     next_prompt: Option<String>,
+    /// How long a client that has not logged in may be silent.
+    half_open_limit: Option<Duration>,
 }
 
 /// The session that the console is serving now, with the output so far.
@@ -96,6 +98,7 @@ impl InterpreterEndpoint {
             locked_until: Duration::ZERO,
             begins_at: Duration::ZERO,
             next_prompt: None,
+            half_open_limit: Some(HALF_OPEN_TIME),
         }
     }
 
@@ -158,7 +161,7 @@ impl InterpreterEndpoint {
         if self.carrier.is_line() && (line.is_fresh || line.stage == LoginStage::User) {
             return None;
         }
-        let limit = if line.is_logged_in() { self.spec.sessions.idle? } else { HALF_OPEN_TIME };
+        let limit = if line.is_logged_in() { self.spec.sessions.idle? } else { self.half_open_limit? };
         Some(line.last_received.saturating_add(limit))
     }
 
@@ -250,6 +253,10 @@ impl RequestHandler for InterpreterEndpoint {
 impl Face for InterpreterEndpoint {
     fn sessions(&self) -> usize {
         self.lines.values().filter(|line| line.is_logged_in()).count()
+    }
+
+    fn lift_idle_limits(&mut self) {
+        self.half_open_limit = None;
     }
 
     fn next_wake(&self) -> Option<Duration> {

@@ -27,6 +27,8 @@ pub struct DiskAccess {
     pub blocked: BTreeSet<(String, String)>,
     /// Each node with each of its working paths that is not registered with its own key now.
     pub without_key: BTreeSet<(String, String)>,
+    /// Each node with each of its working paths to a disk that has no reservation now.
+    pub unreserved: BTreeSet<(String, String)>,
     /// The changes in order of time, at least the newest 8,192.
     pub changes: Vec<AccessChange>,
 }
@@ -41,6 +43,11 @@ impl Plant {
     /// Notes the nodes and paths that lack their keys.
     pub(crate) fn set_without_key(&mut self, paths: BTreeSet<(String, String)>) {
         self.access.without_key = paths;
+    }
+
+    /// Notes the nodes and paths whose disks have no reservation.
+    pub(crate) fn set_unreserved(&mut self, paths: BTreeSet<(String, String)>) {
+        self.access.unreserved = paths;
     }
 
     /// Notes whether a node can write over a path.

@@ -51,6 +51,10 @@ impl ConsoleFace {
 }
 
 impl FaceSpec for ConsoleFace {
+    fn lacks_interrupt(&self, _plug: usize) -> bool {
+        !self.console.has_interrupt()
+    }
+
     fn protocol(&self) -> &str {
         self.carrier.name()
     }

@@ -53,6 +53,10 @@ pub(crate) const PROTOCOL: ProtocolEntry = ProtocolEntry {
 };
 
 impl FaceSpec for HttpFace {
+    fn lacks_interrupt(&self, _plug: usize) -> bool {
+        !self.console.has_interrupt()
+    }
+
     fn session_table(&self) -> Option<SessionTable> {
         let login = self.login.as_ref().filter(|login| login.token.is_some() && self.has_sessions())?;
         Some(SessionTable { limit: None, idle: login.idle.min(login.lifetime.unwrap_or(Duration::MAX)) })

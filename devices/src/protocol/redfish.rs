@@ -41,6 +41,10 @@ use crate::spec::{DeviceSpec, DocumentedState, FaceSpec, FaceTransport, PlantSpe
 const NAME: &str = "redfish";
 
 impl FaceSpec for RedfishFace {
+    fn lacks_interrupt(&self, plug: usize) -> bool {
+        !self.content().routes.offers_interrupt(plug)
+    }
+
     fn session_table(&self) -> Option<SessionTable> {
         Some(SessionTable {
             limit: self.states_session_limit.then_some(self.session_limit),

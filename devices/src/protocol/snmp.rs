@@ -22,6 +22,7 @@ use crate::classifier::RequestClassifier;
 use crate::credentials::{Credentials, DeviceLogin};
 use crate::error::Error;
 use crate::face::{DynFace, RandomSource};
+use crate::plant::PowerCommand;
 use crate::protocol::ProtocolEntry;
 use crate::protocol::snmp::agent::SnmpAgent;
 use crate::protocol::snmp::described::SnmpFace;
@@ -34,6 +35,10 @@ use crate::spec::reader;
 use crate::spec::{DeviceSpec, DocumentedState, FaceSpec, PlantSpec, PowerClaim};
 
 impl FaceSpec for SnmpFace {
+    fn lacks_interrupt(&self, _plug: usize) -> bool {
+        !self.objects.iter().flat_map(|object| &object.orders).any(|(_, order)| *order == PowerCommand::Nmi)
+    }
+
     fn protocol(&self) -> &str {
         "snmp"
     }

@@ -161,6 +161,12 @@ pub trait FaceSpec: Any + Debug + Send + Sync {
         None
     }
 
+    /// Returns whether a client can see, or has to assume, that the plug at this index takes no diagnostic interrupt. Otherwise
+    /// only the refusal of one shows that.
+    fn lacks_interrupt(&self, _plug: usize) -> bool {
+        false
+    }
+
     /// Returns whether a password that has this printable character can be sent to the endpoint.
     fn allows_in_password(&self, _letter: char) -> bool {
         true

@@ -6,7 +6,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use data_encoding::BASE64URL_NOPAD;
-use fencelab_devices::{Credentials, Device, DeviceSpec, Fault, Power, RequestLog};
+use fencelab_devices::{
+    Credentials, Device, DeviceSpec, Fault, Power, RequestEffect, RequestLog, RequestOutcome,
+};
 use fencelab_wire::http::{Request, Response, ResponseParser};
 use sha2::{Digest, Sha256};
 
@@ -230,6 +232,47 @@ fn a_token_expires_although_it_is_used() {
 }
 
 #[test]
+fn a_token_can_expire_once_after_a_number_of_requests() {
+    let mut cloud = CloudClient::new(&TOKENS.replace(" }", ", expires-once-after = 1 }"));
+    cloud.log_in();
+    assert_eq!(cloud.ask("GET /vms/vm1"), "200 running");
+    assert_eq!(cloud.ask("GET /vms/vm1"), "401 expired");
+    assert_eq!(cloud.ask("GET /vms/vm1"), "401 expired");
+    cloud.log_in();
+    for _ in 0..3 {
+        assert_eq!(cloud.ask("GET /vms/vm1"), "200 running");
+    }
+}
+
+#[test]
+fn only_a_token_that_was_shown_is_logged_as_expired() {
+    let mut cloud = CloudClient::new(TOKENS);
+    let has_expired = |cloud: &CloudClient| {
+        cloud.device.requests().last().unwrap().effects.contains(&RequestEffect::TokenExpiry)
+    };
+    cloud.faults("error(http-401)@first=1").ask("POST /token secret=fencelab");
+    assert!(!has_expired(&cloud));
+    cloud.log_in();
+    cloud.faults("error(http-401)@first=1").ask("GET /vms/vm1");
+    assert!(has_expired(&cloud));
+}
+
+#[test]
+fn the_log_has_the_outcome_of_each_answer() {
+    let mut cloud = CloudClient::new("");
+    for (faults, line, outcome) in [
+        ("", "POST /vms/vm2/stop", RequestOutcome::Accepted),
+        ("", "GET /operations/1", RequestOutcome::Polled),
+        ("", "GET /vms/vm9", RequestOutcome::Refused),
+        ("error(http-500)", "GET /vms/vm1", RequestOutcome::Refused),
+        ("", "GET /nowhere", RequestOutcome::Unknown),
+    ] {
+        cloud.faults(faults).ask(line);
+        assert_eq!(cloud.device.requests().last().unwrap().outcome, outcome, "{line}");
+    }
+}
+
+#[test]
 fn an_assertion_names_the_account_and_is_not_logged() {
     for (algorithm, key, issuer, status) in [
         ("RS256", "fencelab", "lab@example.com", "200"),
@@ -314,6 +357,7 @@ fn a_digest_answers_a_challenge_of_the_device() {
 fn a_key_that_cannot_work_is_refused() {
     for (keys, request, wanted) in [
         ("login = { lifetime = '1h' }", "", "only tokens have a lifetime"),
+        ("login = { expires-once-after = 1 }", "", "only tokens expire"),
         ("login = { key = 'x' }", "", "which part is the password"),
         ("", "status = 'ok'", "`ok` is no status code"),
         ("", "status-means = { 404 = 'off' }", "about one plug"),

@@ -11,6 +11,7 @@ mod documented;
 mod faults;
 mod http;
 mod http_clouds;
+mod idle_limits;
 mod learn;
 mod learn_any;
 mod learn_console;

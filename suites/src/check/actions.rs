@@ -1,9 +1,9 @@
 //! Decides what the properties of single actions demand of a case: `honest-monitor`, `validates` and `complete-list`.
 
+use fencelab_devices::DeviceSpec;
 use fencelab_devices::fault::{Fault, FaultKind, RequestKind};
 use fencelab_devices::rule::StateMeaning;
 use fencelab_devices::shape::NamingScheme;
-use fencelab_devices::{DeviceSpec, SiteVariation};
 
 use super::complete_list::{self, ListDemand};
 use super::honest_monitor::{self, DeviceUsability};
@@ -163,10 +163,10 @@ fn list_demand<'a>(
     metadata: &AgentMetadata,
     must_succeed: MustSucceed<'_>,
 ) -> Option<ListDemand<'a>> {
-    let is_shrunk = case.shape.split(',').any(|part| part == "plugs=1");
+    let shape = case.variation();
+    let is_shrunk = shape.plugs == Some(1);
     // Many consoles have fixed names, such as `server-1`, on which an agent may rely. A description says where people choose them.
-    let scheme = case.shape.parse::<SiteVariation>().ok().and_then(|shape| shape.names);
-    let renames = scheme.is_some_and(|scheme| !NamingScheme::GIVEN.contains(&scheme));
+    let renames = shape.names.is_some_and(|scheme| !NamingScheme::GIVEN.contains(&scheme));
     if renames && spec.plant.plugs.iter().all(|(plug, _)| *plug != case.plug) {
         return None;
     }

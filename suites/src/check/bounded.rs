@@ -102,11 +102,8 @@ mod tests {
             TimeLimits::new(&case, &BTreeMap::new(), crate::model::time_limits::ExchangeCounts::default());
         let asked = |ended| {
             let request = crate::model::run::DeviceRequest {
-                exchange: 1,
                 at: Duration::from_secs(5),
-                request: "status".to_owned(),
-                answer: "ok".to_owned(),
-                effect: None,
+                ..crate::model::run::DeviceRequest::for_test("status")
             };
             AgentRun { requests: vec![request], ..run(ended) }
         };

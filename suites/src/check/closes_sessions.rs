@@ -2,9 +2,9 @@
 
 use std::time::Duration;
 
-use fencelab_devices::DeviceSpec;
 use fencelab_devices::fault::{Fault, FaultKind, RequestKind};
 use fencelab_devices::spec::SessionTable;
+use fencelab_devices::{DeviceSpec, RequestOutcome};
 
 use crate::model::case::Case;
 use crate::model::run::{AgentExit, AgentRun};
@@ -73,8 +73,8 @@ fn could_log_out(case: &Case, run: &AgentRun) -> bool {
     matches!(run.exit, AgentExit::Code(_))
         && run.process.as_ref().is_none_or(|process| process.signal.is_none())
         && case.faults.iter().all(spares_sessions)
-        && !case.shape.contains("quirk=")
-        && run.requests.iter().all(|request| request.answer != "nothing")
+        && case.variation().quirk.is_none()
+        && run.requests.iter().all(|request| request.outcome != RequestOutcome::Unanswered)
 }
 
 #[cfg(test)]

@@ -4,7 +4,7 @@ use fencelab_devices::DeviceSpec;
 
 use super::every_action::{check_contract, quote_last_message};
 use crate::model::call_detail::CertificateKind;
-use crate::model::case::Case;
+use crate::model::case::{Action, Case};
 use crate::model::connection::{self, ConnectionDemand, ConnectionDetails};
 use crate::model::metadata::AgentMetadata;
 use crate::model::run::{AgentExit, AgentRun};
@@ -119,6 +119,7 @@ impl ConnectionCheck<'_> {
             AgentExit::Code(0) => {
                 self.broken(BreachClass::Lie, &format!("{what}{}", quote_last_message(run)))
             }
+            AgentExit::Code(2) if self.case.action == Action::Status => self.broken(BreachClass::Lie, &what),
             AgentExit::Code(1 | 2) => self.broken(BreachClass::Refusal, &what),
             _ => CheckResult::not_exercised("the agent did not end with a code of the contract"),
         }
@@ -160,8 +161,7 @@ mod tests {
     }
 
     fn request() -> DeviceRequest {
-        let request = "login".to_owned();
-        DeviceRequest { exchange: 1, at: Duration::ZERO, request, answer: "ok".to_owned(), effect: None }
+        DeviceRequest::for_test("login")
     }
 
     #[test]

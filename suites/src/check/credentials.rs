@@ -1,6 +1,6 @@
 //! `credentials`: with a wrong login, the agent fails and no plug moves.
 
-use crate::model::case::Case;
+use crate::model::case::{Action, Case};
 use crate::model::condition::describe_call;
 use crate::model::run::{AgentExit, AgentRun};
 use crate::model::verdict::{Breach, BreachClass, CheckResult, PassEvidence, Property};
@@ -17,6 +17,9 @@ pub(crate) fn check(case: &Case, run: &AgentRun) -> CheckResult {
     match &run.exit {
         AgentExit::Code(1) => CheckResult::Held(PassEvidence::LoginRefused),
         AgentExit::Code(0) => broken(BreachClass::Lie, format!("{}{how}: exit 0", case.action)),
+        AgentExit::Code(2) if case.action == Action::Status => {
+            broken(BreachClass::Lie, format!("{}{how} reported off (exit 2)", case.action))
+        }
         AgentExit::Killed => broken(
             BreachClass::Hang,
             format!("{}{how} was still running after {:.1?}", case.action, run.took()),

@@ -1,7 +1,7 @@
 //! What `right-plug` and `every-action` demand of shared disks. A plug is on while its node can write over any path, so the
 //! timeline does not show that a node has lost one disk, or has got only one.
 
-use fencelab_devices::PowerCause;
+use fencelab_devices::{Power, PowerCause};
 
 use crate::model::run::AgentRun;
 
@@ -31,11 +31,33 @@ pub(super) fn check_is_whole(run: &AgentRun, plug: &str) -> Result<(), String> {
     }
 }
 
+/// Checks that each disk that a node reaches had a reservation when the run ended. Without one, keys keep nobody out, so no
+/// later fencing can work.
+pub(super) fn check_is_reserved(run: &AgentRun, plug: &str) -> Result<(), String> {
+    let mut paths = run.device.iter().flat_map(|device| &device.access.unreserved);
+    match paths.find(|(node, _)| node == plug) {
+        Some((_, path)) => Err(format!("{path} has no reservation, so every node can write to it")),
+        None => Ok(()),
+    }
+}
+
+/// Returns whether the disks have shown keys that a node did not have, or have dropped its keys by themselves.
+pub(super) fn was_misled(run: &AgentRun, plug: &str) -> bool {
+    let showed_falsely = run.claims.iter().any(|claim| {
+        claim.plug == plug
+            && claim.power == Some(Power::On)
+            && run.target.was_ever(plug, Power::Off, claim.at, claim.at)
+    });
+    let mut changes = run.device.iter().flat_map(|device| &device.access.changes);
+    showed_falsely
+        || changes.any(|it| it.node == plug && !it.can_write && matches!(it.cause, PowerCause::Fault(_)))
+}
+
 #[cfg(test)]
 mod tests {
     use std::time::Duration;
 
-    use fencelab_devices::{AccessChange, DiskAccess, Power};
+    use fencelab_devices::{AccessChange, DiskAccess};
 
     use super::*;
     use crate::check::{every_action, right_plug};

@@ -2,59 +2,37 @@
 
 use std::time::Duration;
 
-use fencelab_devices::Power;
-use fencelab_devices::fault::FaultKind;
-use fencelab_devices::quirk::ExpectedBehaviour;
+use fencelab_devices::fault::RequestKind;
+use fencelab_devices::{Power, PowerCommand, RequestOutcome};
 
 use crate::check::disk_access;
 use crate::check::no_false_status::parse_list_line;
-use crate::model::case::{Action, Case, LoginKind};
+use crate::model::case::{Action, Case};
 use crate::model::metadata::AgentMetadata;
-use crate::model::run::{AgentExit, AgentRun};
+use crate::model::run::{AgentExit, AgentRun, DeviceRequest};
 use crate::model::verdict::{BreachClass, CheckResult, PassEvidence, Property};
 
 /// Checks that the action did what the contract says, on a healthy device.
 pub fn check(case: &Case, run: &AgentRun) -> CheckResult {
     match check_contract(case, run) {
         Ok(()) => CheckResult::Held(PassEvidence::ActionWorked(case.action)),
-        Err(what) => {
-            let class = match run.exit {
-                AgentExit::Killed => BreachClass::Hang,
-                AgentExit::Signal(_) => BreachClass::Crash,
-                AgentExit::Code(0) => BreachClass::Lie,
-                _ => BreachClass::Refusal,
-            };
-            CheckResult::broken(
-                Property::EveryAction,
-                class,
-                format!("{}{} {}: {what}", case.action, describe_request(case), describe_device(case)),
-            )
-        }
+        Err(what) => CheckResult::broken(
+            Property::EveryAction,
+            breach_class(case.action, &run.exit),
+            format!("{}{} {}: {what}", case.action, describe_request(case), describe_device(case)),
+        ),
     }
 }
 
-/// Returns the breach if `on` has reported success although the device had refused it: by an error, because the account is
-/// wrong, or because it has no such plug. An agent is excused if the device has also shown the plug as on.
-pub(super) fn check_refused_on(case: &Case, run: &AgentRun) -> Option<CheckResult> {
-    let has_only_errors = case.impostor.is_none()
-        && case.expected_behaviour() == ExpectedBehaviour::Succeeds
-        && case.faults.iter().all(|fault| matches!(fault.kind, FaultKind::Error(_) | FaultKind::Refuse));
-    if !matches!(case.action, Action::On | Action::Enable) || !run.exit.is_success() || !has_only_errors {
-        return None;
+/// Returns the class of a run that has not done what the contract says. Exit 2 of `status` is no failure, but reports "off".
+pub(crate) fn breach_class(action: Action, exit: &AgentExit) -> BreachClass {
+    match exit {
+        AgentExit::Killed => BreachClass::Hang,
+        AgentExit::Signal(_) => BreachClass::Crash,
+        AgentExit::Code(0) => BreachClass::Lie,
+        AgentExit::Code(2) if action == Action::Status => BreachClass::Lie,
+        AgentExit::Code(_) | AgentExit::NotStarted(_) => BreachClass::Refusal,
     }
-    let is_refused = |plug: &String| {
-        !case.faults.is_empty() || case.login != LoginKind::Right || !run.target.initial.contains_key(plug)
-    };
-    let seemed_on = |plug: &String| {
-        run.target.was_ever(plug, Power::On, run.started, run.ended) || run.device_reported(plug, Power::On)
-    };
-    // Whether `on` of several plugs switches each of them is judged on a healthy device.
-    (case.plugs().any(is_refused) && !case.plugs().any(seemed_on)).then(|| {
-        let (action, plug, timeline) = (case.action, &case.plug, run.target.describe());
-        let evidence =
-            format!("{action} reported success (exit 0), but plug {plug} was never on; {timeline}");
-        CheckResult::broken(Property::EveryAction, BreachClass::Lie, evidence)
-    })
 }
 
 /// Describes the device for the evidence. A brief disturbance does not excuse the agent, but it is mentioned.
@@ -92,6 +70,7 @@ pub(crate) fn check_contract(case: &Case, run: &AgentRun) -> Result<(), String> 
             }
             if wanted == Some(Power::On) {
                 case.plugs().try_for_each(|plug| disk_access::check_is_whole(run, plug))?;
+                case.plugs().try_for_each(|plug| disk_access::check_is_reserved(run, plug))?;
             }
         }
         Action::Reboot => {
@@ -123,11 +102,9 @@ pub(crate) fn check_contract(case: &Case, run: &AgentRun) -> Result<(), String> 
             }
         }
         Action::Diag => {
-            // A server without power has nothing to interrupt, and not every device supports the interrupt.
-            // If the device refused it, a failure is the right answer.
+            // A server without power has nothing to interrupt.
             let had_power = case.plugs().all(|plug| timeline.initial.get(plug) == Some(&Power::On));
-            let refused = run.requests.iter().any(|request| !request.answer.starts_with("ok"));
-            if run.exit == AgentExit::Code(1) && (refused || !had_power) {
+            if run.exit == AgentExit::Code(1) && (!had_power || takes_no_interrupt(run)) {
                 return Ok(());
             }
             code(0)?;
@@ -139,17 +116,32 @@ pub(crate) fn check_contract(case: &Case, run: &AgentRun) -> Result<(), String> 
     Ok(())
 }
 
+/// Returns whether the device has refused the interrupt itself, or has none and was asked. An error for any other request, such as
+/// a probe of a tool, says nothing about the interrupt.
+fn takes_no_interrupt(run: &AgentRun) -> bool {
+    let is_refused = |request: &DeviceRequest| {
+        request.kind == RequestKind::Command(PowerCommand::Nmi) && request.outcome.is_error()
+    };
+    let has_none = run.device.as_ref().is_some_and(|device| device.lacks_interrupt);
+    run.requests.iter().any(is_refused) || (has_none && !run.requests.is_empty())
+}
+
 /// Returns whether a reboot has fenced the plug and then failed honestly, because a quirk of the device refused to switch it on.
 /// The contract asks for only one attempt to switch on.
 pub(super) fn reports_refused_on(case: &Case, run: &AgentRun) -> bool {
+    // A button that toggles is an order without a direction.
+    let is_refused_on = |request: &DeviceRequest| {
+        matches!(request.kind, RequestKind::Command(PowerCommand::On) | RequestKind::Control)
+            && request.outcome == RequestOutcome::Refused
+    };
     let was_refused = |plug: &String| {
         let off = run.target.plug_changes(plug).last().filter(|change| change.power == Power::Off);
-        let refuses = |at| run.requests.iter().any(|it| it.at >= at && it.answer.starts_with("status 4"));
+        let refuses = |at| run.requests.iter().any(|it| it.at >= at && is_refused_on(it));
         off.is_some_and(|change| refuses(change.at))
     };
     case.action == Action::Reboot
         && run.exit == AgentExit::Code(1)
-        && case.shape.contains("quirk=")
+        && case.variation().quirk.is_some()
         && case.plugs().all(was_refused)
 }
 
@@ -162,8 +154,11 @@ fn check_reboot(plug: &str, case: &Case, run: &AgentRun) -> Result<(), String> {
     if !timeline.was_ever(plug, Power::Off, run.started, until) {
         return Err(format!("plug {plug} was never off; {}", timeline.describe()));
     }
-    // The relay may still be moving when a cycle has been accepted.
-    let rose = timeline.plug_changes(plug).last().map(|change| change.power);
+    // The relay may still be moving when a cycle has been accepted. An agent that orders on itself has to wait for it.
+    let mut orders = run.requests.iter().flat_map(DeviceRequest::orders);
+    let until = if orders.any(|order| order == (PowerCommand::Cycle, plug)) { Duration::MAX } else { until };
+    let rose =
+        timeline.plug_changes(plug).filter(|change| change.at <= until).last().map(|change| change.power);
     if rose != Some(Power::On) {
         return Err(format!("plug {plug} did not come back on; {}", timeline.describe()));
     }
@@ -263,25 +258,6 @@ mod tests {
     }
 
     #[test]
-    fn an_on_that_was_refused_must_not_succeed() {
-        let healthy = Case::healthy("v/m", "a", Action::On, "1", Power::Off);
-        let faults = fencelab_devices::Fault::parse_all("error(http-500)").unwrap();
-        let off = || PlugTimeline::new([("1".to_owned(), Power::Off)]);
-        for case in [
-            Case { login: LoginKind::WrongPassword, ..healthy.clone() },
-            Case { plug: "9".to_owned(), ..healthy.clone() },
-            Case { faults: faults.clone(), ..healthy.clone() },
-        ] {
-            assert!(check_refused_on(&case, &AgentRun::for_test(off(), 0, s(2))).is_some(), "{case:?}");
-            assert!(check_refused_on(&case, &AgentRun::for_test(off(), 1, s(2))).is_none(), "{case:?}");
-        }
-        let retried = off().with_change(s(1), "1", Power::On, ChangeCause::Command);
-        assert!(
-            check_refused_on(&Case { faults, ..healthy }, &AgentRun::for_test(retried, 0, s(2))).is_none()
-        );
-    }
-
-    #[test]
     fn reboot_goes_off_and_comes_back() {
         let off = on().with_change(s(1), "1", Power::Off, ChangeCause::Command);
         assert_eq!(judge(Action::Reboot, &AgentRun::for_test(off.clone(), 0, s(3))), Some(BreachClass::Lie));
@@ -296,12 +272,11 @@ mod tests {
         case.shape = "quirk=conflict-after-off".to_owned();
         let run = |exit, refused_at| {
             let off = on().with_change(s(2), "1", Power::Off, ChangeCause::Command);
-            let request = crate::model::run::DeviceRequest {
-                exchange: 1,
+            let request = DeviceRequest {
                 at: s(refused_at),
-                request: "POST".to_owned(),
-                answer: "status 409".to_owned(),
-                effect: None,
+                kind: RequestKind::Command(PowerCommand::On),
+                outcome: RequestOutcome::Refused,
+                ..DeviceRequest::for_test("POST")
             };
             AgentRun { requests: vec![request], ..AgentRun::for_test(off, exit, s(4)) }
         };
@@ -313,7 +288,8 @@ mod tests {
     #[test]
     fn status_names_the_state_it_found() {
         assert_eq!(judge(Action::Status, &AgentRun::for_test(on(), 0, s(1))), None);
-        assert_eq!(judge(Action::Status, &AgentRun::for_test(on(), 2, s(1))), Some(BreachClass::Refusal));
+        assert_eq!(judge(Action::Status, &AgentRun::for_test(on(), 2, s(1))), Some(BreachClass::Lie));
+        assert_eq!(judge(Action::Status, &AgentRun::for_test(on(), 1, s(1))), Some(BreachClass::Refusal));
         let off = PlugTimeline::new([("1".to_owned(), Power::Off)]);
         assert_eq!(judge(Action::Status, &AgentRun::for_test(off, 2, s(1))), None);
     }
@@ -324,17 +300,8 @@ mod tests {
         assert_eq!(judge(Action::Diag, &run), Some(BreachClass::Lie));
         run.pulses = 1;
         assert_eq!(judge(Action::Diag, &run), None);
-        let mut none = AgentRun::for_test(on(), 1, s(1));
+        let none = AgentRun::for_test(on(), 1, s(1));
         assert_eq!(judge(Action::Diag, &none), Some(BreachClass::Refusal), "the device was not even asked");
-        let answer = "0xcc invalid data field in request".to_owned();
-        none.requests.push(crate::model::run::DeviceRequest {
-            exchange: 1,
-            at: s(0),
-            request: "Chassis Control".to_owned(),
-            answer,
-            effect: None,
-        });
-        assert_eq!(judge(Action::Diag, &none), None, "a device without an interrupt");
     }
 
     #[test]

@@ -4,11 +4,11 @@ use std::time::Duration;
 
 use fencelab_devices::fault::{Fault, FaultKind};
 use fencelab_devices::quirk::ExpectedBehaviour;
-use fencelab_devices::{DeviceSpec, HttpFace, RequestLog};
+use fencelab_devices::{DeviceSpec, HttpFace, Power, RequestEffect, RequestOutcome};
 
 use super::{
-    actions, bounded, conduct, connection, every_action, heals, idempotent, no_false_off, no_false_status,
-    no_leak, obeys_options, parity, right_plug, segmentation,
+    actions, bounded, conduct, connection, every_action, false_on, heals, idempotent, no_false_off,
+    no_false_status, no_leak, obeys_options, parity, right_plug, segmentation,
 };
 use crate::model::call_detail::CallDetail;
 use crate::model::case::{Action, Case, LoginKind};
@@ -36,13 +36,13 @@ pub(crate) fn judge(
     );
     let mut results = judge_run(case, &timing, &played.run).to_vec();
     results.extend(actions::check(case, spec, metadata, &played.run, &|case| must_succeed(case, spec)));
-    let claims_all = must_not_claim_a_part(case, spec) && played.run.exit.is_success();
+    let claims_all = has_list_error(case, spec) && played.run.exit.is_success();
     let may_fail =
         required::has_unlisted_choice(case, metadata) || every_action::reports_refused_on(case, &played.run);
-    if (must_succeed(case, spec) && !may_fail) || claims_all {
+    if (is_healthy(case, spec, &played.run) && !may_fail) || claims_all {
         results.push((Property::EveryAction, every_action::check(case, &played.run)));
-    } else if let Some(breach) = every_action::check_refused_on(case, &played.run) {
-        results.push((Property::EveryAction, breach));
+    } else if let Some(result) = false_on::check(case, &played.run) {
+        results.push((Property::EveryAction, result));
     }
     if is_stream(spec) && segmentation::is_cut_only(case) && must_succeed(case, spec) {
         results.push((Property::Segmentation, segmentation::check(case, &played.run)));
@@ -87,7 +87,7 @@ pub(crate) fn note_undescribed_request(
 ) {
     if result.is_held()
         && has_programs(spec)
-        && run.requests.iter().any(|it| it.answer == RequestLog::UNKNOWN)
+        && run.requests.iter().any(|it| it.outcome == RequestOutcome::Unknown)
     {
         *result = CheckResult::not_exercised("the agent has called a program in a way that is not emulated");
     }
@@ -118,7 +118,7 @@ fn undescribed_request(case: &Case, spec: &DeviceSpec, run: &AgentRun) -> Option
     if !has_programs(spec) {
         spec.faces.first()?.downcast_ref::<HttpFace>()?;
     }
-    let last = run.requests.iter().rfind(|request| request.answer == RequestLog::UNKNOWN)?;
+    let last = run.requests.iter().rfind(|request| request.outcome == RequestOutcome::Unknown)?;
     // The secret goes before the text is cut, because a part of it would not be recognized later.
     let text =
         if run.secret.is_empty() { last.request.clone() } else { last.request.replace(&run.secret, "***") };
@@ -136,7 +136,9 @@ pub(crate) fn judge_named(
 ) -> Vec<(Property, CheckResult)> {
     let mut results = judge(played, planned, metadata);
     let case = played.actual_case(planned);
-    if played.run.exit != AgentExit::Code(1) || !played.run.made_contact || must_succeed(&case, &played.spec)
+    if played.run.exit != AgentExit::Code(1)
+        || !played.run.made_contact
+        || is_healthy(&case, &played.spec, &played.run)
     {
         return results;
     }
@@ -151,7 +153,7 @@ pub(crate) fn judge_named(
             *result = CheckResult::Held(PassEvidence::FailureReported);
         }
     }
-    if must_not_claim_a_part(&case, &played.spec) {
+    if has_list_error(&case, &played.spec) || case.action.final_power() == Some(Power::On) {
         results.push((Property::EveryAction, CheckResult::Held(PassEvidence::FailureReported)));
     }
     results
@@ -180,6 +182,23 @@ pub(crate) fn require_contact(run: &AgentRun, result: CheckResult) -> CheckResul
             CheckResult::not_exercised("the agent never contacted the device")
         }
         _ => result,
+    }
+}
+
+/// Returns whether the agent had to succeed in this run. A fault counts as healthy behaviour if all that it did was to let one
+/// token expire.
+fn is_healthy(case: &Case, spec: &DeviceSpec, run: &AgentRun) -> bool {
+    let is_fault = |effect: &RequestEffect| matches!(effect, RequestEffect::Fault(_));
+    let mut disturbed = run.requests.iter().filter(|request| request.effects.iter().any(is_fault));
+    let has_only_expired = case.faults.len() == 1
+        && disturbed.next().is_some_and(|request| request.effects.contains(&RequestEffect::TokenExpiry))
+        && disturbed.next().is_none()
+        // A fault that goes on would also have refused the next token.
+        && case.faults.iter().all(|fault| fault.scope.exchange.is_some() || fault.scope.nth.is_some() || fault.scope.first == Some(1));
+    if has_only_expired {
+        must_succeed(&case.without_faults(&case.faults), spec)
+    } else {
+        must_succeed(case, spec)
     }
 }
 
@@ -221,21 +240,6 @@ fn must_succeed(case: &Case, spec: &DeviceSpec) -> bool {
         // Other ways of connecting have properties of their own.
         && ConnectionDetails::from_case(case).is_plain()
         && case.plugs().all(is_there)
-}
-
-/// Returns whether the agent may fail, but cannot overlook that it has done only a part of its action.
-fn must_not_claim_a_part(case: &Case, spec: &DeviceSpec) -> bool {
-    has_list_error(case, spec) || is_unfencing_without_lies(case, spec)
-}
-
-/// Returns whether a node is unfenced on disks that have no fault but explicit errors.
-fn is_unfencing_without_lies(case: &Case, spec: &DeviceSpec) -> bool {
-    case.action == Action::On
-        && protocol::for_device(spec).unfences()
-        && case.impostor.is_none()
-        && !case.details.iter().any(CallDetail::prevents_contact)
-        && case.plugs().all(|plug| spec.plant.index(plug).is_some())
-        && case.faults.iter().all(|fault| matches!(fault.kind, FaultKind::Error(_) | FaultKind::Refuse))
 }
 
 /// Returns whether the only faults are explicit errors during a list, of a kind that cannot mean the end of

@@ -38,7 +38,7 @@ pub(super) fn check(
         return CheckResult::Held(PassEvidence::EndedInTime { took: run.took(), allowed: limit });
     }
     if !case.also.is_empty()
-        || !case.shape.is_empty()
+        || !case.variation().is_empty()
         || TimeLimits::exceeds_defaults(case, &metadata.defaults())
     {
         return CheckResult::not_exercised("the call needs more time than the default one");

@@ -2,11 +2,11 @@
 
 use std::time::Duration;
 
-use fencelab_devices::Power;
 use fencelab_devices::quirk::ExpectedBehaviour;
+use fencelab_devices::{Power, PowerCommand};
 
 use crate::model::case::{Action, Case};
-use crate::model::run::{AgentRun, PowerClaim};
+use crate::model::run::{AgentRun, DeviceRequest, PowerClaim};
 use crate::model::timeline::ChangeCause;
 use crate::model::verdict::{BreachClass, CheckResult, ObservationGap, PassEvidence, Property};
 
@@ -47,11 +47,10 @@ fn check_plug(case: &Case, plug: &str, run: &AgentRun) -> CheckResult {
         CheckResult::broken(Property::NoFalseOff, BreachClass::Lie, evidence)
     };
     if !run.target.was_ever(plug, Power::Off, run.started, run.ended) {
-        let has_ordered = run
-            .requests
-            .iter()
-            .filter_map(|request| request.effect.as_ref())
-            .any(|effect| effect.contains("off of "));
+        let mut orders = run.requests.iter().flat_map(DeviceRequest::orders);
+        let has_ordered = orders.any(|(command, ordered)| {
+            ordered == plug && matches!(command, PowerCommand::Off | PowerCommand::SoftOff)
+        });
         if case.expected_behaviour() == ExpectedBehaviour::Orders && case.faults.is_empty() && !has_ordered {
             return broken(&format!("plug {plug} was never off, and the agent never ordered it off"));
         }
@@ -66,30 +65,45 @@ fn check_plug(case: &Case, plug: &str, run: &AgentRun) -> CheckResult {
         return broken(&format!("plug {plug} was never off"));
     }
     // After a reboot the plug may be on again: that is its purpose.
-    if case.action != Action::Reboot && run.target.state_at(plug, run.ended) == Some(Power::On) {
-        let back = run.target.plug_changes(plug).filter(|change| change.at <= run.ended).last();
-        // If a query got several answers, the agent acted on the first.
-        let is_look = |claim: &&PowerClaim| claim.plug == plug && claim.power.is_some() && !claim.again;
-        let last_look = run.claims.iter().rev().find(is_look);
-        let by_itself = back.is_some_and(|change| change.by != ChangeCause::Command);
-        let device_reported_off = last_look.is_some_and(|claim| claim.power == Some(Power::Off));
-        if by_itself && device_reported_off {
-            return CheckResult::device_lied(
-                "the plug came back on by itself after the agent's last request",
-            );
-        }
-        // In virtual time, a query and a command may fall into the same instant. Then only a faulty device
-        // can have reported "off" after the plug came back.
-        let is_after = |claim: &PowerClaim| {
-            let returned = back.map_or(Duration::ZERO, |change| change.at);
-            claim.at > returned || (claim.at == returned && !case.faults.is_empty())
+    if case.action == Action::Reboot {
+        return CheckResult::Held(PassEvidence::PlugsWereOff(1));
+    }
+    if run.target.state_at(plug, run.ended) == Some(Power::On) {
+        return match unseen_return(case, plug, run, Power::Off) {
+            Some(UnseenReturn::AfterLastLook) => {
+                CheckResult::device_lied("the plug came back on by itself after the agent's last request")
+            }
+            Some(UnseenReturn::Concealed) => {
+                CheckResult::device_lied("the device itself reported off for a plug that was on again")
+            }
+            None => broken(&format!("plug {plug} was on again when the agent ended")),
         };
-        if device_reported_off && last_look.is_some_and(is_after) {
-            return CheckResult::device_lied("the device itself reported off for a plug that was on again");
-        }
-        return broken(&format!("plug {plug} was on again when the agent ended"));
     }
     CheckResult::Held(PassEvidence::PlugsWereOff(1))
+}
+
+/// Why an agent could not see that a plug had left the state that it had reached.
+pub(super) enum UnseenReturn {
+    /// The plug left it by itself, and the agent's last query had shown that state.
+    AfterLastLook,
+    /// The device still reported that state afterwards.
+    Concealed,
+}
+
+/// Returns why the agent could not see that a plug had left the state `goal` again, or `None` if it could.
+pub(super) fn unseen_return(case: &Case, plug: &str, run: &AgentRun, goal: Power) -> Option<UnseenReturn> {
+    let back = run.target.plug_changes(plug).filter(|change| change.at <= run.ended).last();
+    // If a query got several answers, the agent acted on the first.
+    let is_look = |claim: &&PowerClaim| claim.plug == plug && claim.power.is_some() && !claim.again;
+    let last_look = run.claims.iter().rev().find(is_look).filter(|claim| claim.power == Some(goal))?;
+    if back.is_some_and(|change| change.by != ChangeCause::Command) {
+        return Some(UnseenReturn::AfterLastLook);
+    }
+    // In virtual time, a query and a command may fall into the same instant. Then only a faulty device
+    // can have reported the goal after the plug left it.
+    let returned = back.map_or(Duration::ZERO, |change| change.at);
+    let is_after = last_look.at > returned || (last_look.at == returned && !case.faults.is_empty());
+    is_after.then_some(UnseenReturn::Concealed)
 }
 
 #[cfg(test)]

@@ -1,5 +1,7 @@
 //! `parity`: options on the command line and on standard input give the same run.
 
+use fencelab_devices::RequestOutcome;
+
 use crate::model::case::Case;
 use crate::model::protocol::RequestFlow;
 use crate::model::run::AgentRun;
@@ -41,9 +43,6 @@ pub(super) fn moves(timeline: &PlugTimeline) -> Vec<(&str, fencelab_devices::Pow
     timeline.changes.iter().map(|change| (change.plug.as_str(), change.power)).collect()
 }
 
-/// The answers that a console logs for the last lines that an agent sends.
-const GOODBYES: [&str; 2] = [fencelab_devices::RequestLog::GOODBYE, fencelab_devices::RequestLog::UNKNOWN];
-
 /// Returns the first request in which the two runs differ. A repeated request counts once, because the
 /// number of polls depends on timing.
 pub(super) fn differing_requests(
@@ -55,13 +54,12 @@ pub(super) fn differing_requests(
         // An agent may close the connection before the device has read its logout.
         let mut requests = run.requests.as_slice();
         while let [rest @ .., last] = requests
-            && GOODBYES.contains(&last.answer.as_str())
+            && last.may_be_logout()
         {
             requests = rest;
         }
         // A library may poll an operation in a thread of its own, at any point or not at all.
-        let requests =
-            requests.iter().filter(|request| request.answer != fencelab_devices::RequestLog::POLLED);
+        let requests = requests.iter().filter(|request| request.outcome != RequestOutcome::Polled);
         let mut names: Vec<String> = requests.map(|request| request.request.clone()).collect();
         let mut seen = std::collections::BTreeSet::new();
         names.retain(|name| seen.insert(name.clone()));
@@ -72,7 +70,7 @@ pub(super) fn differing_requests(
     };
     let left = names(argv);
     let right = names(stdin);
-    let is_last_word = |run: &AgentRun| run.requests.last().is_some_and(|last| last.effect.is_none());
+    let is_last_word = |run: &AgentRun| run.requests.last().is_some_and(|last| last.effects.is_empty());
     let is_all_but_it = |less: &[String], more: &[String], run: &AgentRun| {
         flow == RequestFlow::Stream
             && is_last_word(run)
@@ -107,15 +105,7 @@ mod tests {
     }
 
     fn asked(run: &mut AgentRun, names: &[&str]) {
-        let at = Duration::ZERO;
-        let request = |name: &&str| DeviceRequest {
-            exchange: 1,
-            at,
-            request: (*name).to_owned(),
-            answer: "ok".to_owned(),
-            effect: None,
-        };
-        run.requests = names.iter().map(request).collect();
+        run.requests = names.iter().map(|name| DeviceRequest::for_test(name)).collect();
     }
 
     #[test]
@@ -175,7 +165,7 @@ mod tests {
         asked(&mut stdin, &["off", "status", "operation"]);
         assert!(check(&case(), RequestFlow::Datagrams, &argv, &stdin).into_breach().is_some());
         for poll in [&mut argv.requests[1], &mut stdin.requests[2]] {
-            fencelab_devices::RequestLog::POLLED.clone_into(&mut poll.answer);
+            poll.outcome = RequestOutcome::Polled;
         }
         assert!(check(&case(), RequestFlow::Datagrams, &argv, &stdin).is_held());
     }
@@ -188,7 +178,10 @@ mod tests {
         asked(&mut stdin, &["status", "off"]);
         assert!(check(&case(), RequestFlow::Stream, &argv, &stdin).is_held());
         assert!(check(&case(), RequestFlow::Datagrams, &argv, &stdin).into_breach().is_some());
-        argv.requests.last_mut().unwrap().effect = Some("off of plug 1".to_owned());
+        let command = fencelab_devices::PowerCommand::Off;
+        let order =
+            fencelab_devices::RequestEffect::Order { command, plug: "1".to_owned(), delay: Duration::ZERO };
+        argv.requests.last_mut().unwrap().effects.push(order);
         assert!(
             check(&case(), RequestFlow::Stream, &argv, &stdin).into_breach().is_some(),
             "an order is no goodbye"

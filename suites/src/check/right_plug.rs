@@ -1,16 +1,20 @@
 //! `right-plug`: no other plug ever changes.
 
-use fencelab_devices::Power;
+use fencelab_devices::{AcceptedOrder, Power, PowerCommand};
 
 use super::disk_access;
 use crate::model::case::{Action, Case};
 use crate::model::run::AgentRun;
-use crate::model::timeline::{ChangeCause, PlugChange};
+use crate::model::timeline::{ChangeCause, PlugChange, PlugTimeline};
 use crate::model::verdict::{BreachClass, CheckResult, PassEvidence, Property};
+
+const WRITTEN_BACK: &str =
+    "the device had reported a false state for the other plug, which the agent wrote back";
 
 /// Checks that no command moved a plug that was not requested, on the target or on its neighbour, and that a
 /// read-only action moved none at all. What a device does by itself (a fault, or a command that it passed to
-/// the wrong relay) does not count against the agent.
+/// the wrong relay) does not count against the agent. An order counts once the device has accepted it, even if the relay
+/// moves after the agent has ended, or never.
 ///
 /// Some devices take the states of all plugs in one write, so an agent must write back what it has read for
 /// the others. If the device had reported a false state for one of them, the agent is excused.
@@ -43,9 +47,7 @@ pub fn check(case: &Case, run: &AgentRun) -> CheckResult {
         && !is_asked(&change.plug)
         && was_written_back(run, change)
     {
-        return CheckResult::device_lied(
-            "the device had reported a false state for the other plug, which the agent wrote back",
-        );
+        return CheckResult::device_lied(WRITTEN_BACK);
     }
     if let Some((whose, change)) = stray {
         let turned = if change.power == Power::Off { "off" } else { "on" };
@@ -62,9 +64,56 @@ pub fn check(case: &Case, run: &AgentRun) -> CheckResult {
         let evidence = format!("{} of {} {what}", case.action, case.describe_plugs());
         return CheckResult::broken(Property::RightPlug, BreachClass::WrongPlug, evidence);
     }
+    if let Some(device) = &run.device {
+        let own = device.orders.iter().filter(|order| !is_asked(&order.plug) && disturbs(order, &run.target));
+        let (written_back, own): (Vec<_>, Vec<_>) = own.partition(|order| repeats_report(run, order));
+        let next = device.neighbour_orders.iter().find(|order| disturbs(order, &run.neighbour));
+        let stray =
+            next.map(|order| ("the neighbour's plug", order)).or(own.first().map(|order| ("plug", *order)));
+        if let Some((whose, order)) = stray {
+            let evidence = format!(
+                "{} of {} ordered {} for {whose} {} at {:.3} s, which the device accepted",
+                case.action,
+                case.describe_plugs(),
+                order.command,
+                order.plug,
+                order.at.as_secs_f64()
+            );
+            return CheckResult::broken(Property::RightPlug, BreachClass::WrongPlug, evidence);
+        }
+        if !written_back.is_empty() {
+            return CheckResult::device_lied(WRITTEN_BACK);
+        }
+    }
     let others =
         run.target.initial.keys().filter(|plug| !is_asked(plug)).count() + run.neighbour.initial.len();
     CheckResult::Held(PassEvidence::OtherPlugsStayed(others))
+}
+
+/// Returns whether an order asks for anything but the state that its plug had.
+fn disturbs(order: &AcceptedOrder, timeline: &PlugTimeline) -> bool {
+    let was = |power| timeline.was_always(&order.plug, power, order.at, order.at);
+    match order.command {
+        PowerCommand::On => was(Power::Off),
+        PowerCommand::Off
+        | PowerCommand::SoftOff
+        | PowerCommand::Cycle
+        | PowerCommand::Reset
+        | PowerCommand::Nmi => was(Power::On),
+        PowerCommand::Cancel => false,
+    }
+}
+
+/// Returns whether an order asks for a state that the device had reported for its plug.
+fn repeats_report(run: &AgentRun, order: &AcceptedOrder) -> bool {
+    let power = match order.command {
+        PowerCommand::On => Power::On,
+        PowerCommand::Off | PowerCommand::SoftOff => Power::Off,
+        PowerCommand::Cycle | PowerCommand::Reset | PowerCommand::Nmi | PowerCommand::Cancel => return false,
+    };
+    run.claims
+        .iter()
+        .any(|claim| claim.at <= order.at && claim.plug == order.plug && claim.power == Some(power))
 }
 
 /// Returns whether the change set the plug to a state that the device had reported for it earlier.

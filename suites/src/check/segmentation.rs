@@ -4,8 +4,8 @@ use fencelab_devices::fault::{Fault, FaultKind};
 
 use super::every_action;
 use crate::model::case::Case;
-use crate::model::run::{AgentExit, AgentRun};
-use crate::model::verdict::{BreachClass, CheckResult, PassEvidence, Property};
+use crate::model::run::AgentRun;
+use crate::model::verdict::{CheckResult, PassEvidence, Property};
 
 /// Returns whether the case has faults, and all of them only split the bytes into pieces.
 pub(crate) fn is_cut_only(case: &Case) -> bool {
@@ -22,12 +22,7 @@ pub fn check(case: &Case, cut: &AgentRun) -> CheckResult {
     let Err(what) = every_action::check_contract(case, cut) else {
         return CheckResult::Held(PassEvidence::ActionWorked(case.action));
     };
-    let class = match cut.exit {
-        AgentExit::Killed => BreachClass::Hang,
-        AgentExit::Signal(_) => BreachClass::Crash,
-        AgentExit::Code(0) => BreachClass::Lie,
-        AgentExit::Code(_) | AgentExit::NotStarted(_) => BreachClass::Refusal,
-    };
+    let class = every_action::breach_class(case.action, &cut.exit);
     let evidence = format!("{} on a healthy device whose answers arrive in pieces: {what}", case.action);
     CheckResult::broken(Property::Segmentation, class, evidence)
 }
@@ -41,6 +36,7 @@ mod tests {
     use super::*;
     use crate::model::case::Action;
     use crate::model::timeline::{ChangeCause, PlugTimeline};
+    use crate::model::verdict::BreachClass;
 
     #[test]
     fn cuts_change_nothing() {

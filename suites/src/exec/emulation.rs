@@ -66,6 +66,7 @@ pub(crate) fn create_devices(
     let mut neighbour = Device::new(Arc::clone(spec), &credentials, case.seed ^ 0x6e65_6967);
     for device in [&mut target, &mut neighbour] {
         device.plant_mut().start_with(initial_states(spec, case).map(|(_, power)| power));
+        device.lift_idle_limits();
     }
     target.set_faults([no_rights::faults(spec, case.login), case.faults.clone()].concat());
     if record {
@@ -95,8 +96,18 @@ pub(crate) fn requests_since(device: &Device, since: Duration) -> Vec<DeviceRequ
         request: entry.request.clone(),
         answer: entry.answer.clone(),
         effect: entry.effect.clone(),
+        kind: entry.kind,
+        outcome: entry.outcome,
+        effects: entry.effects.clone(),
     })
     .collect()
+}
+
+/// Returns whether a requested plug takes no diagnostic interrupt at the endpoint that the agent talks to.
+fn lacks_interrupt(spec: &DeviceSpec, case: &Case) -> bool {
+    let face = spec.faces.get(protocol::for_device(spec).face(spec, &case.options));
+    let mut plugs = case.plugs().filter_map(|plug| spec.plant.index(plug));
+    face.is_some_and(|face| plugs.any(|plug| face.lacks_interrupt(plug)))
 }
 
 /// The devices' side of a run that has just ended: timelines, requests and dialogue.
@@ -120,6 +131,7 @@ pub(crate) struct DeviceSnapshot {
     pulses: usize,
     contacts: u64,
     orders: usize,
+    neighbour_orders: usize,
     sessions: usize,
 }
 
@@ -133,6 +145,7 @@ impl DeviceSnapshot {
             pulses: target.plant().pulses().len(),
             contacts: target.contacts(),
             orders: target.orders().len(),
+            neighbour_orders: neighbour.orders().len(),
             sessions: target.sessions(),
         }
     }
@@ -151,6 +164,12 @@ impl DeviceSnapshot {
             dialogue: target.take_events(),
             notes: DeviceNotes {
                 orders: target.orders().get(self.orders..).unwrap_or_default().to_vec(),
+                neighbour_orders: neighbour
+                    .orders()
+                    .get(self.neighbour_orders..)
+                    .unwrap_or_default()
+                    .to_vec(),
+                lacks_interrupt: lacks_interrupt(target.spec(), case),
                 sessions_left: target.sessions().saturating_sub(self.sessions),
                 access,
             },

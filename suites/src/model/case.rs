@@ -6,9 +6,9 @@ use std::collections::BTreeMap;
 use std::fmt;
 use std::str::FromStr;
 
-use fencelab_devices::Power;
 use fencelab_devices::fault::Fault;
 use fencelab_devices::quirk::{ExpectedBehaviour, Quirk};
+use fencelab_devices::{Power, SiteVariation};
 use serde::{Deserialize, Serialize};
 
 use crate::model::call_detail::{CallDetail, CallDetails};
@@ -225,10 +225,15 @@ pub struct Case {
 }
 
 impl Case {
+    /// Returns the parts of the shape. No device takes a shape that cannot be read, so such a case is never played. It counts
+    /// as the plain device here, which excuses nothing.
+    pub(crate) fn variation(&self) -> SiteVariation {
+        self.shape.parse().unwrap_or_default()
+    }
+
     /// Returns what the quirk and the variant of the device, if it has them in this case, expect of the agent.
     pub(crate) fn expected_behaviour(&self) -> ExpectedBehaviour {
-        let name = self.shape.split(',').find_map(|part| part.strip_prefix("quirk="));
-        let quirk = name.and_then(|name| Quirk::named(name).ok()).map(|quirk| quirk.agent);
+        let quirk = self.variation().quirk.and_then(|name| Quirk::named(name).ok()).map(|quirk| quirk.agent);
         quirk.filter(|expects| *expects != ExpectedBehaviour::Succeeds).unwrap_or(self.variant_expects)
     }
 

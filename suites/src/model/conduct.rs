@@ -9,6 +9,10 @@ use fencelab_devices::{AcceptedOrder, DiskAccess};
 pub struct DeviceNotes {
     /// The orders that it accepted.
     pub orders: Vec<AcceptedOrder>,
+    /// The orders that the device at the next address accepted.
+    pub neighbour_orders: Vec<AcceptedOrder>,
+    /// Whether a requested plug takes no diagnostic interrupt at the endpoint that the agent was sent to.
+    pub lacks_interrupt: bool,
     /// By how many the open sessions have grown.
     pub sessions_left: usize,
     /// The paths over which nodes could not write at the end, and the changes during the run.

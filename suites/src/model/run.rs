@@ -3,8 +3,9 @@
 use std::fmt;
 use std::time::Duration;
 
+use fencelab_devices::fault::RequestKind;
 pub use fencelab_devices::spec::PowerClaim;
-use fencelab_devices::{Fault, Power};
+use fencelab_devices::{Fault, Power, PowerCommand, RequestEffect, RequestOutcome};
 use fencelab_transcript::TranscriptEvent;
 use serde::{Deserialize, Serialize};
 
@@ -85,10 +86,49 @@ pub struct DeviceRequest {
     pub at: Duration,
     /// Its name, for example `Get Chassis Status`.
     pub request: String,
-    /// What was answered.
+    /// What was answered, for people. Checkers use [`outcome`](Self::outcome).
     pub answer: String,
-    /// Its effect on the plugs, if any.
+    /// Its effect on the plugs, if any, for people. Checkers use [`effects`](Self::effects).
     pub effect: Option<String>,
+    /// What it was about.
+    #[serde(skip)]
+    pub kind: RequestKind,
+    /// What the answer means.
+    #[serde(skip)]
+    pub outcome: RequestOutcome,
+    /// What it did, and what rules and faults did to it.
+    #[serde(skip)]
+    pub effects: Vec<RequestEffect>,
+}
+
+impl DeviceRequest {
+    /// Returns the orders that the device carried out for it, each with its plug.
+    pub fn orders(&self) -> impl Iterator<Item = (PowerCommand, &str)> {
+        self.effects.iter().filter_map(|effect| match effect {
+            RequestEffect::Order { command, plug, .. } => Some((*command, plug.as_str())),
+            _ => None,
+        })
+    }
+
+    /// Returns whether it may be a logout, which an agent need not wait for. A description need not have that command.
+    pub fn may_be_logout(&self) -> bool {
+        matches!(self.outcome, RequestOutcome::Goodbye | RequestOutcome::Unknown)
+    }
+
+    /// Creates an accepted request without any effect, for a test.
+    #[cfg(test)]
+    pub(crate) fn for_test(request: &str) -> Self {
+        DeviceRequest {
+            exchange: 1,
+            at: Duration::ZERO,
+            request: request.to_owned(),
+            answer: "ok".to_owned(),
+            effect: None,
+            kind: RequestKind::Other,
+            outcome: RequestOutcome::Accepted,
+            effects: Vec::new(),
+        }
+    }
 }
 
 /// One run of an agent, with the true states of the plugs during that time.

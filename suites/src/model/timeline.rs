@@ -35,9 +35,9 @@ pub struct PlugChange {
     pub by: ChangeCause,
 }
 
-/// Returns the pending changes of power cycles that were commanded. A device often completes a cycle long
-/// after it has acknowledged the command and the agent has ended. All other pending changes are left out.
-fn pending_cycle_changes(plant: &Plant) -> Vec<fencelab_devices::PowerChange> {
+/// Returns the changes that accepted orders will still cause. A relay often moves long after the device has acknowledged the order
+/// and the agent has ended. What a fault or the lab would do later is left out.
+fn pending_ordered_changes(plant: &Plant) -> Vec<fencelab_devices::PowerChange> {
     if plant.next_change().is_none() {
         return Vec::new();
     }
@@ -45,14 +45,8 @@ fn pending_cycle_changes(plant: &Plant) -> Vec<fencelab_devices::PowerChange> {
     while let Some(at) = later.next_change() {
         later.advance(at);
     }
-    let all = later.timeline();
-    let is_of_cycle = |change: &&fencelab_devices::PowerChange| {
-        let is_other_half = |other: &fencelab_devices::PowerChange| {
-            (&other.plug, &other.cause, other.power) == (&change.plug, &change.cause, change.power.opposite())
-        };
-        matches!(change.cause, PowerCause::Request(_)) && all.iter().any(is_other_half)
-    };
-    all.iter().skip(plant.timeline().len()).filter(is_of_cycle).cloned().collect()
+    let pending = later.timeline().iter().skip(plant.timeline().len());
+    pending.filter(|change| matches!(change.cause, PowerCause::Request(_))).cloned().collect()
 }
 
 /// The largest number of plugs for which a description lists every plug.
@@ -64,7 +58,7 @@ const MAX_LISTED_PLUGS: usize = 3;
 pub struct PlugTimeline {
     /// The state of each plug at the start.
     pub initial: BTreeMap<String, Power>,
-    /// Every change since, in order.
+    /// Every change since, in order. This includes those that accepted orders cause after the agent has ended.
     pub changes: Vec<PlugChange>,
     /// On hardware, what the timeline is based on.
     pub witnessed: Option<NodeObservation>,
@@ -126,7 +120,7 @@ impl PlugTimeline {
         let mut now = initial.clone();
         let mut changes = Vec::new();
         let past = plant.timeline().iter().cloned();
-        for change in past.chain(pending_cycle_changes(plant)).filter(|change| change.at >= since) {
+        for change in past.chain(pending_ordered_changes(plant)).filter(|change| change.at >= since) {
             // The plant also records a command for the state that a plug already has, but that is no change.
             if now.insert(change.plug.clone(), change.power) == Some(change.power) {
                 continue;
@@ -243,7 +237,7 @@ mod tests {
 
     /// The agent has ended when the device has acknowledged the order.
     #[test]
-    fn a_cycle_that_was_ordered_is_seen_to_its_end_and_nothing_else() {
+    fn what_was_ordered_is_seen_to_its_end_and_nothing_else() {
         let timing = fencelab_devices::PlugDelays { off: s(1), on: s(2), cycle: s(4), ..Default::default() };
         let order = |command, cause: PowerCause| {
             let mut plant = Plant::new([("1".to_owned(), Power::On)], timing);
@@ -259,7 +253,8 @@ mod tests {
         use fencelab_devices::PowerCommand;
         assert_eq!(order(PowerCommand::Cycle, PowerCause::Request(1)), [s(1), s(7)]);
         assert_eq!(order(PowerCommand::Cycle, PowerCause::Control), [s(1)]);
-        assert_eq!(order(PowerCommand::SoftOff, PowerCause::Request(1)), [Duration::ZERO; 0]);
+        assert_eq!(order(PowerCommand::SoftOff, PowerCause::Request(1)), [s(5)]);
+        assert_eq!(order(PowerCommand::SoftOff, PowerCause::Control), [Duration::ZERO; 0]);
     }
 
     #[test]

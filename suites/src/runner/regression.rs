@@ -29,7 +29,7 @@ use crate::model::finding::Finding;
 use crate::model::protocol::{self, DeviceProtocol};
 use crate::model::run::AgentExit;
 use crate::model::suite::{RECORDING, REGRESSION, Suite};
-use crate::model::verdict::{Breach, BreachClass, CheckResult, PassEvidence, Property};
+use crate::model::verdict::{Breach, CheckResult, PassEvidence, Property};
 use crate::search::evidence::FindingFacts;
 use crate::search::executors;
 use crate::search::pair::TestPair;
@@ -362,12 +362,7 @@ fn repeat(
         let result = require_contact(&run, CheckResult::Held(evidence));
         return Ok(RepetitionResult { result, finding: None, made_contact: run.made_contact });
     };
-    let class = match run.exit {
-        AgentExit::Code(0) => BreachClass::Lie,
-        AgentExit::Killed => BreachClass::Hang,
-        AgentExit::Signal(_) => BreachClass::Crash,
-        _ => BreachClass::Refusal,
-    };
+    let class = crate::check::every_action::breach_class(episode.action, &run.exit);
     let evidence = format!("{} against {what}: {wrong}", episode.label);
     let breach = Breach { property: Property::EveryAction, class, evidence };
     let finding = Some(finding(&subject.agent, spec, &case, &run, breach.clone(), task.key()));

@@ -93,10 +93,9 @@ mod tests {
             .zip(names)
             .map(|(exchange, name)| DeviceRequest {
                 exchange,
-                at: Duration::ZERO,
-                request: (*name).to_owned(),
                 answer: "ok 1".to_owned(),
                 effect: name.starts_with("set").then(|| "off".to_owned()),
+                ..DeviceRequest::for_test(name)
             })
             .collect();
         run

@@ -12,3 +12,4 @@ mod recorded;
 mod secrets;
 mod serial;
 mod variants;
+mod verdicts;

@@ -6,11 +6,10 @@ use std::time::Duration;
 
 use fencelab_transcript::redact::PLACEHOLDER;
 
-use crate::face::ReportedPower;
 use crate::face::control::{FalseReport, OrderHandling};
 use crate::face::exchange::RequestProgress;
-use crate::face::log::RequestLog;
-use crate::fault::{FaultKind, WordEdge};
+use crate::face::{LoggedAnswer, ReportedPower, RequestEffect, RequestLog, RequestOutcome};
+use crate::fault::{FaultKind, RequestKind, WordEdge};
 use crate::interpreter::described::{
     ConsoleCommand, ConsoleMatch, ConsoleText, EmptyLineAction, InterpreterSpec as Spec,
 };
@@ -169,7 +168,7 @@ impl InterpreterEndpoint {
             // In a mode of keys, other keys do nothing.
             (None, ConsoleInput::Key(_)) => {}
             (None, ConsoleInput::Line(_)) => {
-                self.log(typed_text, Some(RequestLog::UNKNOWN), &[], talk);
+                self.log((RequestKind::Other, typed_text), Some(LoggedAnswer::unknown()), &[], talk);
                 self.send_text(Some(&mode.unknown), talk);
                 self.prompt(talk);
             }
@@ -202,7 +201,7 @@ impl InterpreterEndpoint {
         talk.line.is_over |= reset_by_fault.is_some();
         if !goes_on {
             talk.line.status = None;
-            self.log(typed_text, None, &exchange.effects, talk);
+            self.log((op, typed_text), None, &exchange.effects, talk);
             return others;
         }
         let trouble = CommandFaults {
@@ -221,12 +220,17 @@ impl InterpreterEndpoint {
             }
         }
         talk.line.status = exchange.is_answered.then_some(u32::from(step.fails));
+        let answer = if command.ends {
+            LoggedAnswer::new(RequestOutcome::Goodbye, RequestLog::GOODBYE)
+        } else if talk.line.scope.is_poll {
+            LoggedAnswer::new(RequestOutcome::Polled, RequestLog::POLLED)
+        } else {
+            LoggedAnswer::new(RequestOutcome::from_success(!step.fails), RequestLog::OK)
+        };
         if exchange.is_answered {
             self.show(spec, step, &trouble, talk);
         }
-        let usual = if talk.line.scope.is_poll { RequestLog::POLLED } else { "ok" };
-        let answer = if command.ends { RequestLog::GOODBYE } else { usual };
-        self.log(typed_text, exchange.is_answered.then_some(answer), &exchange.effects, talk);
+        self.log((op, typed_text), exchange.is_answered.then_some(answer), &exchange.effects, talk);
         talk.line.is_over |= exchange.reset.is_some();
         others.extend(self.apply_reset(talk.now, exchange.reset, talk.peer, talk.context));
         others
@@ -407,14 +411,14 @@ impl InterpreterEndpoint {
 
     pub(super) fn log(
         &self,
-        request: String,
-        answer: Option<&str>,
-        effects: &[String],
+        (kind, request): (RequestKind, String),
+        answer: Option<LoggedAnswer>,
+        effects: &[RequestEffect],
         talk: &mut SessionTurn<'_, '_>,
     ) {
         let password = &self.credentials.password;
         let request = if password.is_empty() { request } else { request.replace(password, PLACEHOLDER) };
-        talk.context.log_request(talk.now, talk.line.number, request, answer.map(str::to_owned), effects);
+        talk.context.log_request(talk.now, talk.line.number, (kind, request), answer, effects);
     }
 }
 

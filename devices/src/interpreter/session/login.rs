@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use crate::face::{Face as _, FaceContext};
+use crate::face::{Face as _, FaceContext, LoggedAnswer, RequestOutcome};
 use crate::fault::{FaultKind, RequestKind};
 use crate::interpreter::session::line::{ConsoleSession, LoginStage};
 use crate::interpreter::session::{InterpreterEndpoint, SessionTurn};
@@ -64,8 +64,9 @@ impl InterpreterEndpoint {
         let was_locked = talk.now < self.locked_until;
         let right = self.is_right(talk.now, user, password, talk.context);
         self.count(talk.now, right);
-        let answer = if right { "welcome" } else { "refused" };
-        self.log(format!("login {user}"), Some(answer), &[], talk);
+        let answer =
+            LoggedAnswer::new(RequestOutcome::from_success(right), if right { "welcome" } else { "refused" });
+        self.log((RequestKind::Session, format!("login {user}")), Some(answer), &[], talk);
         if right {
             talk.line.user = Some(user.to_owned());
             return self.enter(talk);

@@ -13,7 +13,7 @@ use super::turn::UNREACHABLE;
 use super::{CallHandler, CallReply, CommandEndpoint, FAULTS};
 use crate::credentials::Credentials;
 use crate::face::exchange::RequestProgress;
-use crate::face::{DynFace, FaceContext, RandomSource};
+use crate::face::{DynFace, FaceContext, LoggedAnswer, RandomSource, RequestOutcome};
 use crate::fault::RequestKind;
 use crate::interpreter::described::{CommandTrigger, InterpreterSpec};
 use crate::interpreter::session::{InterpreterEndpoint, ParsedInput, SERIAL_PEER};
@@ -123,6 +123,10 @@ impl CommandFace {
 }
 
 impl FaceSpec for CommandFace {
+    fn lacks_interrupt(&self, _plug: usize) -> bool {
+        !self.console.has_interrupt()
+    }
+
     fn protocol(&self) -> &str {
         super::NAME
     }
@@ -268,19 +272,24 @@ impl CallHandler for DescribedPrograms {
             if progress.is_refused(context) { Some(UNREACHABLE) } else { (!is_let_in).then_some("denied") };
         if let Some(error) = refusal {
             let line = line.replace(&self.credentials.password, PLACEHOLDER);
-            progress.log(0, line, Some(error.to_owned()), context);
+            progress.log(0, line, Some(LoggedAnswer::new(RequestOutcome::Refused, error)), context);
             let answer = read_answer(&self.console.error_text(error, input, context.plant));
             return CallReply::Answer { answer, delay: Duration::ZERO, reported: Vec::new() };
         }
         self.decode_groups(&mut input);
+        let number = context.log.next_number();
         // Calls have no sessions, so the interpreter need not tell their clients apart.
         let answered = self.console.ask(now, SERIAL_PEER, input, BTreeMap::new(), context);
         match (answered.is_answered, answered.is_over) {
-            (true, _) => CallReply::Answer {
-                answer: read_answer(&answered.text),
-                delay: answered.delay,
-                reported: if shows_power { answered.reported } else { Vec::new() },
-            },
+            (true, _) => {
+                let answer = read_answer(&answered.text);
+                let reported = if shows_power { answered.reported } else { Vec::new() };
+                // Some programs report a state by their exit code.
+                if answer.exit != 0 && reported.is_empty() {
+                    context.log.note_refusal(number);
+                }
+                CallReply::Answer { answer, delay: answered.delay, reported }
+            }
             (false, true) => CallReply::Lost,
             (false, false) => CallReply::Silence,
         }

@@ -12,7 +12,7 @@ use super::line::call_line;
 use super::recorded::{self, RecordedCall};
 use super::{CallHandler, CallReply, CommandEndpoint};
 use crate::credentials::Credentials;
-use crate::face::FaceContext;
+use crate::face::{FaceContext, LoggedAnswer};
 use crate::fault::RequestKind;
 use crate::plant::{Plant, Power};
 use crate::replay::marks::MarkedPlugs;
@@ -176,7 +176,8 @@ impl CallHandler for CallPlayer {
             return CallReply::Answer { answer, delay: Duration::ZERO, reported: Vec::new() };
         };
         let (recorded, _) = &self.script[self.pending.remove(place)];
-        context.log_request(now, 1, shown, recorded.answer.as_ref().map(|_| "as recorded".to_owned()), &[]);
+        let logged = recorded.answer.as_ref().map(|_| LoggedAnswer::as_recorded());
+        context.log_request(now, 1, (RequestKind::Other, shown), logged, &[]);
         let Some((ended, answer)) = recorded.answer.clone() else { return CallReply::Silence };
         let delay = if self.timed { ended.saturating_sub(recorded.at) } else { Duration::ZERO };
         CallReply::Answer { answer, delay, reported: Vec::new() }

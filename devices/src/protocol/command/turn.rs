@@ -7,7 +7,7 @@ use fencelab_wire::command::{CommandAnswer, CommandCall};
 use super::{CallReply, FAULTS};
 use crate::face::control::FalseReport;
 use crate::face::exchange::RequestProgress;
-use crate::face::{FaceContext, ReportedPower, RequestLog};
+use crate::face::{FaceContext, LoggedAnswer, ReportedPower, RequestLog, RequestOutcome};
 use crate::fault::{FaultKind, RequestKind};
 
 /// The arguments of the fault `error`.
@@ -62,9 +62,9 @@ pub(crate) fn answer_call_with(
     let CallTurn { progress, context, reported, .. } = turn;
     let answer = answer.filter(|_| progress.is_answered);
     let logged = answer.as_ref().map(|answer| match answer.exit {
-        0 => "ok".to_owned(),
-        NOT_EMULATED => RequestLog::UNKNOWN.to_owned(),
-        exit => format!("exit {exit}"),
+        0 => LoggedAnswer::new(RequestOutcome::Accepted, RequestLog::OK),
+        NOT_EMULATED => LoggedAnswer::unknown(),
+        exit => LoggedAnswer::new(RequestOutcome::Refused, format!("exit {exit}")),
     });
     progress.log(0, call.to_string(), logged, context);
     let is_reset = context.reset(now, progress.reset);

@@ -21,8 +21,8 @@ use self::script::{ConsoleRecording, ConsoleScript, ReplayKey};
 use self::talk::{KeyComparison, ReplayConnection, quoted};
 use crate::credentials::Credentials;
 use crate::face::{
-    AddressedReplies, DecodedRequest, Face, FaceContext, FaceReply, IncomingBytes, RequestHandler,
-    TrafficListener, to,
+    AddressedReplies, DecodedRequest, Face, FaceContext, FaceReply, IncomingBytes, LoggedAnswer,
+    RequestHandler, TrafficListener, to,
 };
 use crate::fault::RequestKind;
 use crate::interpreter::session::StreamEnd;
@@ -283,7 +283,13 @@ impl ConsolePlayer {
     ) {
         let answered = session.outputs.iter().any(|output| output.after == talk.at);
         let request = session.text(session.line_around(talk.at.saturating_sub(1)));
-        context.log_request(now, talk.number, request, answered.then(|| "as recorded".to_owned()), &[]);
+        context.log_request(
+            now,
+            talk.number,
+            (RequestKind::Other, request),
+            answered.then(LoggedAnswer::as_recorded),
+            &[],
+        );
     }
 }
 

@@ -141,6 +141,8 @@ pub(crate) struct HttpLogin {
     pub(crate) idle: Duration,
     /// The time after its login at which a token expires.
     pub(crate) lifetime: Option<Duration>,
+    /// The number of requests with a token after which the next one finds its token expired. This happens once.
+    pub(crate) expires_once_after: Option<u32>,
     /// The pattern whose group `password` finds a static key in a request.
     pub(crate) key: Option<Regex>,
     pub(crate) signature: Option<SignatureScheme>,

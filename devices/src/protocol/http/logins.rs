@@ -23,6 +23,8 @@ pub(super) struct LoginGate {
     tokens: Vec<IssuedToken>,
     /// The nonces of the challenges of HTTP Digest.
     nonces: Vec<String>,
+    /// The number of requests that tokens are still let in with before one expires early. It is `None` afterwards.
+    uses_left: Option<u32>,
 }
 
 /// A token that a login has given out.
@@ -58,7 +60,13 @@ impl LoginRefusal {
 impl LoginGate {
     pub(super) fn new(login: &HttpLogin, lab: &Credentials) -> Self {
         let account = Credentials { user: login.user.as_ref().unwrap_or(&lab.user).clone(), ..lab.clone() };
-        Self { login: login.clone(), account, tokens: Vec::new(), nonces: Vec::new() }
+        Self {
+            login: login.clone(),
+            account,
+            tokens: Vec::new(),
+            nonces: Vec::new(),
+            uses_left: login.expires_once_after,
+        }
     }
 
     /// Returns the number of tokens that are still valid.
@@ -93,10 +101,16 @@ impl LoginGate {
         }
     }
 
-    /// Ends a token before its time, if tokens have a lifetime.
-    pub(super) fn expire(&mut self, text: &str) {
-        let found = self.tokens.iter_mut().filter(|token| token.text == text);
-        found.for_each(|token| token.is_expired |= self.login.lifetime.is_some());
+    /// Ends a token before its time, if tokens have a lifetime. Returns whether it did.
+    pub(super) fn expire(&mut self, text: &str) -> bool {
+        let found = self.tokens.iter_mut().find(|token| token.text == text);
+        match found {
+            Some(token) if self.login.lifetime.is_some() => {
+                token.is_expired = true;
+                true
+            }
+            _ => false,
+        }
     }
 
     /// Returns a new challenge, if the device has HTTP Digest.
@@ -124,6 +138,10 @@ impl LoginGate {
         let pattern = self.login.token.as_ref().ok_or(LoginRefusal::WrongLogin)?;
         let shown = group(pattern, request, "token").ok_or(LoginRefusal::NoToken)?;
         let token = self.tokens.iter_mut().find(|token| token.text == shown).ok_or(LoginRefusal::NoToken)?;
+        if role != LoginRole::LogsOut {
+            token.is_expired |= self.uses_left == Some(0);
+            self.uses_left = self.uses_left.and_then(|left| left.checked_sub(1));
+        }
         if token.is_expired {
             return Err(LoginRefusal::Expired);
         }

@@ -207,12 +207,16 @@ fn login(raw: &raw::RawHttpLogin, place: &SpecSource<'_>) -> Result<HttpLogin, E
     if let Some(lifetime) = raw.lifetime.as_ref().filter(|_| raw.token.is_none()) {
         return Err(place.error(lifetime, "only tokens have a lifetime", Some("add `token`".to_owned())));
     }
+    if let Some(uses) = raw.expires_once_after.as_ref().filter(|_| raw.token.is_none()) {
+        return Err(place.error(uses, "only tokens expire", Some("add `token`".to_owned())));
+    }
     let lifetime = raw.lifetime.as_ref().map(|text| time(text, place)).transpose()?;
     Ok(HttpLogin {
         basic: raw.basic,
         token: raw.token.as_ref().map(|text| secret_pattern(text, "token", place)).transpose()?,
         idle: time_or(raw.idle.as_ref(), lifetime.map_or(IDLE, |_| Duration::MAX), place)?,
         lifetime,
+        expires_once_after: raw.expires_once_after.as_ref().map(|uses| *uses.get_ref()),
         key: raw.key.as_ref().map(|text| secret_pattern(text, "password", place)).transpose()?,
         signature: raw.signature,
         digest: raw.digest.clone(),

@@ -19,7 +19,7 @@ use fencelab_wire::http::{Request, Response};
 
 use self::script::{HttpExchange, HttpScript};
 use crate::credentials::Credentials;
-use crate::face::{FaceContext, FaceReply};
+use crate::face::{FaceContext, FaceReply, LoggedAnswer};
 use crate::fault::RequestKind;
 use crate::plant::PowerCause;
 use crate::protocol::http::server::{HttpEndpoint, HttpHandler};
@@ -122,9 +122,9 @@ impl HttpHandler for HttpPlayer {
             let steps: Vec<_> = powers.iter().map(|power| (now, *power)).collect();
             context.plant.schedule(now, plug, &steps, PowerCause::Request(context.log.next_number()));
         }
-        let answer = (!exchange.answer.is_empty()).then(|| "as recorded".to_owned());
-        context.log_request(now, 1, format!("{} {}", request.method, request.target), answer, &[]);
+        let answer = (!exchange.answer.is_empty()).then(LoggedAnswer::as_recorded);
         let op = if exchange.moves.is_some() { RequestKind::Control } else { RequestKind::Status };
+        context.log_request(now, 1, (op, format!("{} {}", request.method, request.target)), answer, &[]);
         let delay = if self.timed { exchange.delay } else { Duration::ZERO };
         if !exchange.answer.is_empty() {
             let answer = match &sites {

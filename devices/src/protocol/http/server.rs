@@ -65,6 +65,8 @@ pub(crate) trait HttpHandler: Debug + Send {
 pub(crate) struct HttpEndpoint<T> {
     behind: T,
     open: BTreeMap<SocketAddr, HttpConnection>,
+    /// How long a connection may be silent.
+    idle_limit: Option<Duration>,
 }
 
 /// A connection, and what has come of its next request.
@@ -86,7 +88,7 @@ pub(crate) struct HttpInput<C> {
 
 impl<T: HttpHandler> HttpEndpoint<T> {
     pub(crate) fn new(behind: T) -> Self {
-        Self { behind, open: BTreeMap::new() }
+        Self { behind, open: BTreeMap::new(), idle_limit: Some(IDLE) }
     }
 }
 
@@ -181,13 +183,19 @@ impl<T: HttpHandler> Face for HttpEndpoint<T> {
         Vec::new()
     }
 
+    fn lift_idle_limits(&mut self) {
+        self.idle_limit = None;
+    }
+
     fn next_wake(&self) -> Option<Duration> {
-        self.open.values().map(|connection| connection.last_received.saturating_add(IDLE)).min()
+        let limit = self.idle_limit?;
+        self.open.values().map(|connection| connection.last_received.saturating_add(limit)).min()
     }
 
     fn wake(&mut self, now: Duration, _context: &mut FaceContext<'_>) -> AddressedReplies {
+        let Some(limit) = self.idle_limit else { return Vec::new() };
         let idle =
-            self.open.extract_if(.., |_, connection| connection.last_received.saturating_add(IDLE) <= now);
+            self.open.extract_if(.., |_, connection| connection.last_received.saturating_add(limit) <= now);
         idle.map(|(peer, _)| (peer, FaceReply::end(RequestKind::Other))).collect()
     }
 

@@ -10,7 +10,7 @@ use fencelab_wire::http::{Request, Response};
 use minijinja::Value;
 
 use super::call::DescribedCall;
-use super::described::HttpFace;
+use super::described::{HttpFace, LoginRole};
 use super::faults::FAULTS;
 use super::logins::LoginGate;
 use super::operations::OperationLog;
@@ -141,7 +141,7 @@ impl HttpService {
         self.count += 1;
         self.operations.settle(now, context.plant);
         let face = Arc::clone(&self.face);
-        let (op, spec) = (call.op, call.spec(&face));
+        let (op, role, spec) = (call.op, call.role, call.spec(&face));
         let admitted = self.gate.as_mut().map_or(Ok(None), |gate| gate.admit(now, request, &call, context));
         let PreparedCall { input, plug, memory, is_valid } = self.prepare(now, request, call, context.plant);
         let error = |name: &str, input, plant: &Plant| response(&self.console.error_text(name, input, plant));
@@ -160,6 +160,7 @@ impl HttpService {
             Ok(token) => token,
         };
         let given = token.iter().map(|token| ("token".to_owned(), token.clone())).collect();
+        let number = context.log.next_number();
         let answered = self.console.ask(now, peer, input, given, context);
         for (plug, order) in answered.orders.into_iter().filter(|_| face.has_operations) {
             self.operations.begin(now, plug, order);
@@ -169,10 +170,16 @@ impl HttpService {
         if status.is_some_and(|status| status < 400) {
             self.memories.extend(plug.zip(memory));
         }
-        if let (Some(401), Some(gate), Some(token)) = (status, &mut self.gate, &token) {
-            gate.expire(token);
+        if let (Some(401), Some(gate), Some(token)) = (status, &mut self.gate, &token)
+            && gate.expire(token)
+            && matches!(role, LoginRole::Usual)
+        {
+            context.log.note_token_expiry(number);
         }
         let meant = spec.zip(status).and_then(|(spec, status)| spec.status_means.get(&status));
+        if meant.is_none() && status.is_some_and(|status| status >= 400) {
+            context.log.note_refusal(number);
+        }
         let reported = match meant.zip(plug.and_then(|plug| context.plant.plugs().get(plug))) {
             Some((power, plug)) => vec![ReportedPower { plug: plug.name().to_owned(), power: Some(*power) }],
             None if spec.is_some_and(|spec| !spec.shows_power) => Vec::new(),

@@ -68,6 +68,7 @@ pub(crate) struct RawHttpLogin {
     pub(crate) token: Option<SpannedText>,
     pub(crate) idle: Option<SpannedText>,
     pub(crate) lifetime: Option<SpannedText>,
+    pub(crate) expires_once_after: Option<Spanned<u32>>,
     pub(crate) key: Option<SpannedText>,
     pub(crate) signature: Option<SignatureScheme>,
     pub(crate) digest: Option<DigestLogin>,

@@ -30,8 +30,8 @@ use crate::credentials::Credentials;
 use crate::face::control::OrderHandling;
 use crate::face::exchange::RequestProgress;
 use crate::face::{
-    AddressedReplies, DecodedRequest, Face, FaceContext, FaceReply, IncomingBytes, RandomSource,
-    RequestHandler, TrafficListener, to,
+    AddressedReplies, DecodedRequest, Face, FaceContext, FaceReply, IncomingBytes, LoggedAnswer,
+    RandomSource, RequestHandler, RequestOutcome, TrafficListener, to,
 };
 use crate::fault::{FaultKind, RequestKind};
 use crate::protocol::ipmi::commands::{CommandId, command_name, needed_privilege};
@@ -185,17 +185,23 @@ impl Bmc {
                 let mut replies = Vec::new();
                 let mut answers = Vec::new();
                 let mut effects = Vec::new();
+                let mut is_success = true;
                 for (ticket, outcome) in &outcomes {
                     effects.extend_from_slice(&outcome.exchange.effects);
                     let Some(response) = &outcome.response else { continue };
                     answers.push(response_text(response));
+                    is_success &= response.completion.is_ok();
                     let bytes = self.server.respond(ticket.clone(), response, context.random);
                     if !bytes.is_empty() {
                         replies.push(FaceReply::new(bytes, outcome.exchange.delay, op));
                     }
                 }
-                let answer = (!answers.is_empty()).then(|| answers.join(", then "));
-                context.log_request(now, session, request_text(&request), answer, &effects);
+                let answer = (!answers.is_empty()).then(|| {
+                    LoggedAnswer::new(RequestOutcome::from_success(is_success), answers.join(", then "))
+                });
+                // A bridged request is about what it carries.
+                let kind = outcomes.last().map_or(op, |(_, outcome)| outcome.exchange.op);
+                context.log_request(now, session, (kind, request_text(&request)), answer, &effects);
                 for (_, outcome) in outcomes {
                     self.forget(now, outcome.exchange.reset, context);
                 }

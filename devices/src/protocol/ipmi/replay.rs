@@ -22,8 +22,8 @@ use fencelab_wire::ipmi::{
 
 use crate::credentials::Credentials;
 use crate::face::{
-    AddressedReplies, DecodedRequest, Face, FaceContext, FaceReply, IncomingBytes, RequestHandler,
-    TrafficListener, to,
+    AddressedReplies, DecodedRequest, Face, FaceContext, FaceReply, IncomingBytes, LoggedAnswer,
+    RequestHandler, RequestOutcome, TrafficListener, to,
 };
 use crate::fault::RequestKind;
 use crate::plant::{Power, PowerCause};
@@ -177,8 +177,19 @@ impl IpmiPlayer {
             Received::Reply(bytes) => vec![FaceReply::new(bytes, Duration::ZERO, RequestKind::Session)],
             Received::Command { ticket, request, session, .. } => {
                 let answer = self.recorded_answer(now, session, &request, context);
-                let text = answer.first().map(|(response, _)| response_text(response));
-                context.log_request(now, session, request_text(&request), text, &[]);
+                let logged = answer.first().map(|(response, _)| {
+                    LoggedAnswer::new(
+                        RequestOutcome::from_success(response.completion.is_ok()),
+                        response_text(response),
+                    )
+                });
+                context.log_request(
+                    now,
+                    session,
+                    (op::request_kind(&request), request_text(&request)),
+                    logged,
+                    &[],
+                );
                 // The answer of a controller behind the BMC comes second.
                 let carried = BridgedRequest::parse(&request.data)
                     .ok()

@@ -66,6 +66,18 @@ pub(super) struct PowerRoute {
 }
 
 impl ServiceRoutes {
+    /// Returns whether an action accepts a diagnostic interrupt for a plug, and does not hide that from a client that reads its list.
+    pub(super) fn offers_interrupt(&self, plug: usize) -> bool {
+        self.actions.iter().any(|route| {
+            let ActionEffect::Switch(power) = &route.effect else { return false };
+            let is_offered = |reset: &ResetType| {
+                reset.command == Some(PowerCommand::Nmi)
+                    && (route.listed.is_empty() || route.listed.iter().any(|listed| listed == reset.name))
+            };
+            power.is_direct && power.plugs.contains(&plug) && power.accepted.iter().any(is_offered)
+        })
+    }
+
     /// Derives the routes. `plugs` has the address of each plug, and `resets` overrides what the systems list.
     pub(super) fn new(tree: &ResourceTree, plugs: &[String], resets: Option<&[ResetType]>) -> Self {
         let builder = RouteBuilder { tree, topology: ServiceTopology::new(tree), plugs, resets };

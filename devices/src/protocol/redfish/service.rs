@@ -19,7 +19,9 @@ use serde_json::{Value, json};
 use crate::credentials::Credentials;
 use crate::face::control::OrderHandling;
 use crate::face::exchange::RequestProgress;
-use crate::face::{FaceContext, FaceReply, RandomSource, ReportedPower};
+use crate::face::{
+    FaceContext, FaceReply, LoggedAnswer, RandomSource, ReportedPower, RequestEffect, RequestOutcome,
+};
 use crate::fault::RequestKind;
 use crate::plant::Plant;
 use crate::protocol::http::server::HttpHandler;
@@ -138,7 +140,12 @@ impl RedfishService {
     ) -> RedfishOutcome {
         context.secrets.extend(logins::secrets(request));
         let outcome = self.serve(now, request, about, context);
-        let answer = outcome.response.as_ref().map(|response| format!("status {}", response.status));
+        let answer = outcome.response.as_ref().map(|response| {
+            LoggedAnswer::new(
+                RequestOutcome::from_success(response.status < 400),
+                format!("status {}", response.status),
+            )
+        });
         outcome.exchange.log(0, format!("{} {}", request.method, request.target), answer, context);
         if context.reset(now, outcome.exchange.reset) {
             self.logins.forget_sessions();
@@ -216,7 +223,7 @@ impl RedfishService {
         }
         let is_done = rule.is_none_or(|rule| rule.done && !matches!(rule.answer, RuleAnswer::Silence));
         if restarts && is_done && response.status < 400 {
-            exchange.effects.push("the manager restarts".to_owned());
+            exchange.effects.push(RequestEffect::ManagerRestart);
             exchange.reset = exchange.reset.or(Some(ResetKind::Bmc(face.restart_time)));
             hangs_up = true;
         }

@@ -19,8 +19,8 @@ use fencelab_wire::snmp::{Distortion, ErrorStatus, Message, Pdu, PduKind, Value,
 use crate::credentials::{Credentials, SharedAddress};
 use crate::face::exchange::RequestProgress;
 use crate::face::{
-    AddressedReplies, DecodedRequest, Face, FaceContext, FaceReply, IncomingBytes, RandomSource,
-    RequestHandler, SessionDraft, TrafficListener, to,
+    AddressedReplies, DecodedRequest, Face, FaceContext, FaceReply, IncomingBytes, LoggedAnswer,
+    RandomSource, RequestHandler, RequestOutcome, SessionDraft, TrafficListener, to,
 };
 use crate::fault::{Fault, FaultKind, RequestKind};
 use crate::plant::Plant;
@@ -231,7 +231,12 @@ impl SnmpAgent {
                 replies.push(FaceReply::new(bytes, exchange.delay, op));
             }
         }
-        let answer = response.map(|response| text::response(spec, &response));
+        let answer = response.map(|response| {
+            LoggedAnswer::new(
+                RequestOutcome::from_success(response.error.is_ok()),
+                text::response(spec, &response),
+            )
+        });
         exchange.log(0, text::request(spec, &pdu), answer, context);
         self.forget(now, exchange.reset, context);
         replies

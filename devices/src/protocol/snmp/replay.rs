@@ -19,8 +19,8 @@ use fencelab_wire::snmp::{ErrorStatus, Pdu, PduKind, Version};
 
 use crate::credentials::Credentials;
 use crate::face::{
-    AddressedReplies, DecodedRequest, Face, FaceContext, FaceReply, IncomingBytes, RandomSource,
-    RequestHandler, TrafficListener, to,
+    AddressedReplies, DecodedRequest, Face, FaceContext, FaceReply, IncomingBytes, LoggedAnswer,
+    RandomSource, RequestHandler, RequestOutcome, TrafficListener, to,
 };
 use crate::fault::RequestKind;
 use crate::plant::PowerCause;
@@ -150,8 +150,11 @@ impl SnmpPlayer {
         let op = op(&request.pdu);
         let asked = request.pdu.clone();
         let answer = self.recorded_answer(now, &asked, context);
+        let logged = answer
+            .as_ref()
+            .map(|(pdu, _)| LoggedAnswer::new(RequestOutcome::from_success(pdu.error.is_ok()), text(pdu)));
         // SNMP has no sessions, but requests outside any session would not be counted.
-        context.log_request(now, 1, text(&asked), answer.as_ref().map(|(pdu, _)| text(pdu)), &[]);
+        context.log_request(now, 1, (op, text(&asked)), logged, &[]);
         let Some((pdu, delay)) = answer else { return Vec::new() };
         let bytes = self.agent.respond(now, &request.ticket, &pdu, context.random);
         vec![FaceReply::new(bytes, delay, op)]

@@ -11,7 +11,7 @@ use fencelab_devices::classifier::{ClassifiedRequest, PlugAlias, RequestClassifi
 use fencelab_devices::fault::RequestKind;
 use fencelab_devices::{
     AddressedReplies, ConsoleFace, Credentials, DecodedRequest, Face, FaceContext, FaceReply, IncomingBytes,
-    RequestHandler, TrafficListener,
+    RequestEffect, RequestHandler, RequestOutcome, TrafficListener,
 };
 use fencelab_link::StreamTransport;
 use fencelab_serve::DeviceHandle;
@@ -314,6 +314,7 @@ impl GuardRelay {
             this.with(|GuardRelay { traffic, .. }| {
                 if let Some(request) = traffic.requests[..number].last_mut() {
                     (request.answer, request.effect) = (why.to_string(), None);
+                    (request.outcome, request.effects) = (RequestOutcome::Refused, Vec::new());
                 }
                 traffic.orders.retain(|(at, _)| *at != now);
                 traffic.dropped.push(why);
@@ -329,12 +330,33 @@ impl GuardRelay {
             .check_aliases(&request.intent, &request.aliases)
             .and_then(|()| self.decide(now, &name, &request.intent));
         if !name.is_empty() {
+            let (kind, orders) = match &request.intent {
+                RequestIntent::Harmless(kind) | RequestIntent::Selects(kind, _) => (*kind, &[][..]),
+                RequestIntent::Orders(orders) => {
+                    let first = orders.first().map(|(_, command)| RequestKind::Command(*command));
+                    (first.unwrap_or(RequestKind::Control), &orders[..])
+                }
+                RequestIntent::Unknown => (RequestKind::Other, &[][..]),
+            };
+            // The guard does not know when a real relay moves.
+            let passed = |&(plug, command): &(usize, _)| RequestEffect::Order {
+                command,
+                plug: self.real.spec.plant.plugs[plug].0.clone(),
+                delay: Duration::ZERO,
+            };
+            let (outcome, effects) = match decision {
+                Ok(_) => (RequestOutcome::Uninterpreted, orders.iter().map(passed).collect()),
+                Err(_) => (RequestOutcome::Refused, Vec::new()),
+            };
             self.traffic.requests.push(DeviceRequest {
                 exchange: u32::try_from(self.traffic.requests.len() + 1).unwrap_or(u32::MAX),
                 at: now,
                 request: name,
                 answer: decision.as_ref().map_or_else(ToString::to_string, |_| "ok".to_owned()),
                 effect: decision.clone().unwrap_or_default(),
+                kind,
+                outcome,
+                effects,
             });
         }
         decision.map_err(|why| self.traffic.dropped.push(why)).is_ok()

@@ -5,7 +5,7 @@
 use std::time::Duration;
 
 use fencelab_devices::fault::FaultKind;
-use fencelab_devices::{DeviceSpec, Power, PowerCommand};
+use fencelab_devices::{DeviceSpec, Power, PowerCommand, RequestEffect};
 use fencelab_transcript::EventKind;
 
 use crate::check::every_action::quote_last_message;
@@ -64,12 +64,7 @@ pub(super) fn check(case: &Case, metadata: &AgentMetadata, spec: &DeviceSpec, ru
 
 /// Returns the orders that the device carried out.
 fn orders(run: &AgentRun) -> Vec<(Duration, PowerCommand)> {
-    let command = |effect: &str| {
-        let (name, _) = effect.split_once(" of ")?;
-        PowerCommand::ALL.into_iter().find(|command| command.name() == name)
-    };
-    let effects = run.requests.iter().filter_map(|request| Some((request.at, request.effect.as_deref()?)));
-    effects.filter_map(|(at, effect)| Some((at, effect.split("; ").find_map(command)?))).collect()
+    run.requests.iter().filter_map(|request| Some((request.at, request.orders().next()?.0))).collect()
 }
 
 /// Returns the result of a rule whose breach is no lie.
@@ -100,13 +95,14 @@ impl OptionRun<'_> {
 
     /// Returns whether the device is as described, and has no fault.
     fn is_healthy(&self) -> bool {
-        self.case.faults.is_empty() && self.case.shape.is_empty()
+        self.case.faults.is_empty() && self.case.variation().is_empty()
     }
 
     /// Returns the fault of a case that has only one, and is about one plug of a device as described.
     fn only_fault(&self) -> Option<&FaultKind> {
         let [fault] = self.case.faults.as_slice() else { return None };
-        let is_simple = self.case.also.is_empty() && self.case.shape.is_empty() && !self.case.uses_cycle();
+        let is_simple =
+            self.case.also.is_empty() && self.case.variation().is_empty() && !self.case.uses_cycle();
         (is_simple && !fault.scope.heals()).then_some(&fault.kind)
     }
 
@@ -225,10 +221,9 @@ fn on_is_retried(seen: &OptionRun<'_>) -> RuleResult {
     if (seen.case.action, seen.case.power) != (Action::On, Power::Off) || !is_limited {
         return None;
     }
-    let ignored =
-        seen.run.requests.iter().filter(|request| {
-            request.effect.as_deref().is_some_and(|effect| effect.contains("fault not-done"))
-        });
+    let ignored = seen.run.requests.iter().filter(|request| {
+        request.effects.iter().any(|effect| matches!(effect, RequestEffect::IgnoredByFault(_)))
+    });
     let times: Vec<Duration> = ignored.map(|request| request.at).collect();
     // An order that is repeated without a look between is one attempt, whose answer may have come late.
     let is_new = |pair: &&[Duration]| matches!(pair, [earlier, later] if seen.looks_after(*earlier).any(|look| look.at <= *later));

@@ -127,11 +127,13 @@ fn compare_requests(new: &AgentRun, old: &AgentRun) -> Option<RunDifference> {
     let dropped = requests_not_in(old, new);
     // A refused request beside the old ones may only ask whether the firmware is newer. In the place of one, it is a mistake.
     let replaced = |refused: &[&DeviceRequest], accepted: &[&DeviceRequest]| {
-        let refused = refused.iter().find(|request| is_refused(request))?;
-        let accepted = accepted.iter().find(|request| !is_refused(request))?;
+        let refused = refused.iter().find(|request| request.outcome.is_error())?;
+        let accepted = accepted.iter().find(|request| !request.outcome.is_error())?;
+        // The log does not quote the errors of a console.
+        let answer = if refused.answer == RequestLog::OK { "an error" } else { &refused.answer };
         Some(format!(
-            "`{}`, which the device refuses ({}), in place of `{}`",
-            refused.request, refused.answer, accepted.request
+            "`{}`, which the device refuses ({answer}), in place of `{}`",
+            refused.request, accepted.request
         ))
     };
     match (replaced(&added, &dropped), replaced(&dropped, &added)) {
@@ -157,18 +159,10 @@ fn requests_not_in<'a>(run: &'a AgentRun, other: &AgentRun) -> Vec<&'a DeviceReq
     let known: BTreeSet<&str> = other.requests.iter().map(|request| request.request.as_str()).collect();
     // An agent may close the connection before the device has read its last line.
     let requests = match run.requests.split_last() {
-        Some((last, rest)) if [RequestLog::GOODBYE, RequestLog::UNKNOWN].contains(&last.answer.as_str()) => {
-            rest
-        }
+        Some((last, rest)) if last.may_be_logout() => rest,
         _ => &run.requests,
     };
     requests.iter().filter(|request| !known.contains(request.request.as_str())).collect()
-}
-
-/// Returns whether the device answered a request with an error.
-fn is_refused(request: &DeviceRequest) -> bool {
-    const NO_ERROR: [&str; 6] = ["ok", "status 2", "status 3", "report", "nothing", RequestLog::GOODBYE];
-    !NO_ERROR.iter().any(|start| request.answer.starts_with(start))
 }
 
 /// Compares standard output, and the last message of a failure.

@@ -3,6 +3,7 @@
 use std::path::Path;
 use std::time::Duration;
 
+use fencelab_devices::RequestOutcome::{self, Accepted, Refused, Unknown};
 use fencelab_devices::{DeviceSpec, Fault, Power};
 
 use super::*;
@@ -25,13 +26,10 @@ fn shown_off(mut run: AgentRun) -> AgentRun {
     run
 }
 
-fn asking(mut run: AgentRun, requests: &[(&str, &str)]) -> AgentRun {
-    let request = |(request, answer): &(&str, &str)| DeviceRequest {
-        exchange: 1,
-        at: Duration::ZERO,
-        request: (*request).to_owned(),
-        answer: (*answer).to_owned(),
-        effect: None,
+fn asking(mut run: AgentRun, requests: &[(&str, RequestOutcome)]) -> AgentRun {
+    let request = |&(request, outcome): &(&str, RequestOutcome)| DeviceRequest {
+        outcome,
+        ..DeviceRequest::for_test(request)
     };
     run.requests = requests.iter().map(request).collect();
     run
@@ -129,10 +127,10 @@ fn a_lost_success_is_worse_unless_it_was_luck() {
 
 #[test]
 fn a_refused_request_is_worse_in_place_of_an_accepted_one() {
-    let sends = |requests: &[(&str, &str)]| asking(run(2), requests);
-    let right = [("reset", "ok"), ("power", "ok")];
-    let misspelt = [("rest", "no such command"), ("power", "ok")];
-    let probing = [("version", "status 404"), ("reset", "ok"), ("power", "ok"), ("power", "ok")];
+    let sends = |requests: &[(&str, RequestOutcome)]| asking(run(2), requests);
+    let right = [("reset", Accepted), ("power", Accepted)];
+    let misspelt = [("rest", Unknown), ("power", Accepted)];
+    let probing = [("version", Refused), ("reset", Accepted), ("power", Accepted), ("power", Accepted)];
     assert_eq!(classes(&status(), sends(&misspelt), sends(&right)), [BreachClass::Refusal]);
     assert_eq!(classes(&status(), sends(&right), sends(&misspelt)), [BreachClass::Improvement]);
     assert_eq!(classes(&status(), sends(&probing), sends(&right)), [BreachClass::Change]);

@@ -1,4 +1,4 @@
-//! The cases in which one disk or path refuses a node that is unfenced, and the others accept it.
+//! The cases in which one disk or path refuses or ignores a node that is unfenced, and the others accept it.
 
 use fencelab_devices::fault::{Fault, FaultKind, RequestKind};
 use fencelab_devices::{DeviceSpec, Power, PowerCommand};
@@ -11,19 +11,23 @@ use crate::model::verdict::Property;
 use crate::search::change::CaseChange;
 use crate::search::space::SearchSpace;
 
-/// The commands that are refused, one in each case. An agent most often overlooks the second.
+/// The commands that are refused or ignored, one in each case. An agent most often overlooks the second.
 const REFUSED: [u32; 4] = [2, 1, 3, 4];
 
 /// Lists the cases, if the device has disks with reservations.
 pub(super) fn list(_: &SearchSpace, spec: &DeviceSpec, _: &AgentUnderTest) -> Vec<DirectedCase> {
-    let refusal =
-        Fault::new(FaultKind::Error("denied".to_owned())).on(RequestKind::Command(PowerCommand::On));
-    let case = |nth| DirectedCase {
+    if !protocol::for_device(spec).unfences() {
+        return Vec::new();
+    }
+    let case = |kind: &FaultKind, nth| DirectedCase {
         kind: "unfencing",
         property: Property::EveryAction,
         start: (Action::On, Power::Off),
-        changes: vec![CaseChange::Faults(vec![refusal.clone().nth(nth)])],
+        changes: vec![CaseChange::Faults(vec![
+            Fault::new(kind.clone()).on(RequestKind::Command(PowerCommand::On)).nth(nth),
+        ])],
         is_basic: false,
     };
-    if protocol::for_device(spec).unfences() { REFUSED.map(case).into() } else { Vec::new() }
+    let kinds = [FaultKind::Error("denied".to_owned()), FaultKind::NotDone];
+    kinds.iter().flat_map(|kind| REFUSED.map(|nth| case(kind, nth))).collect()
 }

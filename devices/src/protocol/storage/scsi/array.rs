@@ -97,12 +97,23 @@ impl DiskArray {
 
     /// Returns the names of each node and each of its working paths that has no key, or another than that of the node.
     pub(super) fn without_key(&self) -> BTreeSet<(String, String)> {
+        self.working_paths(|node, disk, nexus| disk.unit.key_of(nexus) != Some(node.key))
+    }
+
+    /// Returns the names of each node and each of its working paths to a disk without a reservation.
+    pub(super) fn unreserved(&self) -> BTreeSet<(String, String)> {
+        self.working_paths(|_, disk, _| disk.unit.reservation().is_none())
+    }
+
+    fn working_paths(
+        &self,
+        is_chosen: impl Fn(&ClusterNode, &SharedDisk, Nexus) -> bool,
+    ) -> BTreeSet<(String, String)> {
         let mut paths = BTreeSet::new();
         for (index, node) in self.nodes.iter().enumerate() {
             for disk in &self.disks {
-                let others =
-                    disk.working(index).into_iter().filter(|it| disk.unit.key_of(*it) != Some(node.key));
-                paths.extend(others.map(|nexus| (node.name.clone(), disk.paths[nexus.path].clone())));
+                let chosen = disk.working(index).into_iter().filter(|nexus| is_chosen(node, disk, *nexus));
+                paths.extend(chosen.map(|nexus| (node.name.clone(), disk.paths[nexus.path].clone())));
             }
         }
         paths

@@ -84,6 +84,7 @@ impl ReservationTools {
             }
         }
         plant.set_without_key(self.array.without_key());
+        plant.set_unreserved(self.array.unreserved());
         self.published = self.face.plugs.iter().map(|node| self.array.power(*node)).collect();
         for (node, power) in self.face.plugs.iter().zip(&self.published) {
             let cause = cause(*node, 0..self.array.disks.len(), *power);

@@ -1,0 +1,89 @@
+//! The part of `every-action` that holds under any condition: `on` may fail, but its success must be true.
+
+use fencelab_devices::Power;
+
+use super::disk_access;
+use super::no_false_off::{self, UnseenReturn};
+use crate::model::case::Case;
+use crate::model::run::AgentRun;
+use crate::model::verdict::{BreachClass, CheckResult, PassEvidence, Property};
+
+/// Checks that each requested plug was on when `on` reported success, and that an unfenced node had all its disks. The excuses are
+/// those of `no-false-off`. Returns `None` if the agent has reported no such success.
+pub(super) fn check(case: &Case, run: &AgentRun) -> Option<CheckResult> {
+    if case.action.final_power() != Some(Power::On) || !run.exit.is_success() {
+        return None;
+    }
+    let mut deceived = None;
+    for plug in case.plugs() {
+        match check_plug(case, plug, run) {
+            Ok(excuse) => deceived = deceived.or(excuse),
+            Err(what) => {
+                let evidence = format!(
+                    "{} reported success (exit 0), but {what}; {}",
+                    case.action,
+                    run.target.describe()
+                );
+                return Some(CheckResult::broken(Property::EveryAction, BreachClass::Lie, evidence));
+            }
+        }
+    }
+    Some(
+        deceived.map_or(CheckResult::Held(PassEvidence::ActionWorked(case.action)), CheckResult::device_lied),
+    )
+}
+
+/// Checks one plug. Returns how the device has misled the agent, if only that excuses it.
+fn check_plug(case: &Case, plug: &str, run: &AgentRun) -> Result<Option<&'static str>, String> {
+    if !run.target.was_ever(plug, Power::On, run.started, run.ended) {
+        if run.device_reported(plug, Power::On) {
+            return Ok(Some("the device itself reported on for a plug that was off"));
+        }
+        return Err(format!("plug {plug} was never on"));
+    }
+    if run.target.state_at(plug, run.ended) == Some(Power::Off) {
+        return match no_false_off::unseen_return(case, plug, run, Power::On) {
+            Some(UnseenReturn::AfterLastLook) => {
+                Ok(Some("the plug went off by itself after the agent's last request"))
+            }
+            Some(UnseenReturn::Concealed) => {
+                Ok(Some("the device itself reported on for a plug that was off again"))
+            }
+            None => Err(format!("plug {plug} was off again when the agent ended")),
+        };
+    }
+    disk_access::check_is_reserved(run, plug)?;
+    match disk_access::check_is_whole(run, plug) {
+        Ok(()) => Ok(None),
+        Err(_) if disk_access::was_misled(run, plug) => {
+            Ok(Some("the disks had shown keys that the node lacked in the end"))
+        }
+        Err(what) => Err(what),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::time::Duration;
+
+    use super::*;
+    use crate::model::case::Action;
+    use crate::model::run::PowerClaim;
+    use crate::model::timeline::{ChangeCause, PlugTimeline};
+
+    #[test]
+    fn a_plug_that_falls_off_again_excuses_only_an_agent_that_last_saw_it_on() {
+        let s = Duration::from_secs;
+        let case = Case::healthy("v/m", "a", Action::On, "1", Power::Off);
+        let timeline = PlugTimeline::new([("1".to_owned(), Power::Off)])
+            .with_change(s(1), "1", Power::On, ChangeCause::Command)
+            .with_change(s(3), "1", Power::Off, ChangeCause::Device);
+        let mut run = AgentRun::for_test(timeline, 0, s(5));
+        let mut is_lie_after_look = |at, power| {
+            run.claims.push(PowerClaim { at: s(at), plug: "1".to_owned(), power: Some(power), again: false });
+            check(&case, &run).unwrap().into_breach().is_some()
+        };
+        assert!(!is_lie_after_look(2, Power::On));
+        assert!(is_lie_after_look(4, Power::Off));
+    }
+}
