@@ -57,7 +57,7 @@ impl StreamPump {
         limit: Duration,
         work: impl Future<Output = T>,
     ) -> Option<T> {
-        let has_limits = true;
+        let has_limits = self.device.lock().has_idle_limits();
         self.device.clock.timeout(if has_limits { limit } else { Duration::MAX }, work).await
     }
 

@@ -74,14 +74,17 @@ impl Thread {
         let status = read(&self.status)?;
         let field = |name: &str| status.split_once(name)?.1.split_whitespace().next();
         let number = |name: &str| field(name)?.parse::<u64>().ok();
+        let threads = number("\nThreads:")? as usize;
         let state = match field("\nState:")? {
             "S" | "T" => ThreadState::Asleep {
                 switches: number("\nvoluntary_ctxt_switches:")? + number("\nnonvoluntary_ctxt_switches:")?,
             },
+            // A parent learns of the end of a traced process only after the tracer has.
+            "Z" if threads == 1 && number("\nTracerPid:")? != 0 => ThreadState::Busy,
             "Z" => ThreadState::Ended,
             _ => ThreadState::Busy,
         };
-        Some((state, number("\nThreads:")? as usize))
+        Some((state, threads))
     }
 
     pub(crate) fn children(&mut self) -> Option<Vec<u32>> {
