@@ -72,7 +72,7 @@ pub(crate) enum Verb {
     Replay(replay::ReplayArgs),
     /// Search for the conditions under which a fence agent reports what is not true.
     Hunt(Box<hunt::HuntArgs>),
-    /// Run all suites for fence agents on emulated devices, with a short search, or on a real node.
+    /// Run all suites for fence agents on emulated devices, with the complete set of cases, or on a real node.
     Test(Box<test::TestArgs>),
     /// Check, plan for, restore and watch a lab of real hardware.
     Lab(lab::LabArgs),

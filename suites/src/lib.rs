@@ -23,6 +23,7 @@ pub use exec::stop::StopHandle;
 pub use model::agent::{Agent, AgentChoice};
 pub use model::call_detail::{CallDetail, CallDetails};
 pub use model::case::{Action, Case, LoginKind, OptionMode};
+pub use model::case_runs::RunClock;
 pub use model::cell::{ReportCell, Verdict};
 pub use model::coverage::{CaseCoverage, ClockCounts, SearchEnd, SetPart};
 pub use model::environment::AgentVariables;
@@ -36,7 +37,7 @@ pub use model::shell::shell_quote;
 pub use model::suite::Suite;
 pub use model::verdict::{Breach, BreachClass, CheckResult, ObservationGap, PassEvidence, Property};
 pub use report::{FindingCause, Report};
-pub use runner::{RunForecast, RunWatcher, hardware, run_plan, stopwatch, watch_plan};
+pub use runner::{RunForecast, RunWatcher, clocks, hardware, run_plan, stopwatch, watch_plan};
 pub use search::plan::{Plan, RunProgress};
 
 /// The earlier name of [`RunProgress`].

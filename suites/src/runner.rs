@@ -1,6 +1,7 @@
 //! The top of the crate, above all layers: loads the agents of a plan, plays its suites one after another,
 //! and builds the report.
 
+pub mod clocks;
 mod confirmation;
 mod conformance;
 mod forecast;

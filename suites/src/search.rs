@@ -5,7 +5,7 @@
 //! lets an interrupted hunt continue.
 
 mod baseline;
-mod case_set;
+pub(crate) mod case_set;
 mod change;
 pub(crate) mod defaults;
 mod directed;
@@ -25,7 +25,7 @@ mod sequence;
 pub(crate) mod shares;
 pub(crate) mod shrink;
 mod single_faults;
-mod space;
+pub(crate) mod space;
 mod split_answers;
 mod spread;
 mod target;

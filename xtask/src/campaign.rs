@@ -45,6 +45,8 @@ enum Campaign {
     Fencing,
     /// Long searches for faults in our agents and daemons, and all suites for ClusterLabs' agents.
     Hunts,
+    /// 3,000 drawn cases of ClusterLabs' agents, each in virtual time and in real time.
+    Clocks,
     /// The source trees of fence-agents that FENCELAB_TREES names, separated by colons: as they are, and with a broken library.
     Checkouts,
     /// The newest fence-agents with the SDKs of the clouds: the conformance suite for each, and docs/findings/newest.
@@ -106,7 +108,7 @@ impl Campaign {
             Self::Cts => stack::cts_needs(),
             Self::Check => stack::check_needs(),
             Self::Fencing => stack::fencing_needs(),
-            Self::Hunts | Self::Checkouts | Self::Variants => {
+            Self::Hunts | Self::Clocks | Self::Checkouts | Self::Variants => {
                 Prerequisites { programs: peers::LAB.to_vec(), ..Prerequisites::default() }
             }
             Self::Agents => newest::needs(),
@@ -133,6 +135,7 @@ impl Campaign {
             Self::Check => all_of([stack::check_fixes(), stack::check_scheduler_inputs()]),
             Self::Fencing => stack::fencing_campaign(),
             Self::Hunts => hunts(),
+            Self::Clocks => both_clocks(),
             Self::Checkouts => checkouts(),
             Self::Agents => {
                 let program = build_for_tests()?;
@@ -242,7 +245,7 @@ fn build_for_tests() -> anyhow::Result<PathBuf> {
 /// The searches. `test` knows the findings in ClusterLabs' agents that docs/findings describes, and fails on any other.
 const HUNTS: &[&str] = &[
     "hunt builtin --cases 2000000",
-    "test --agent external --budget 30m",
+    "test --agent external",
     "stack search --scenarios 200000",
     "stack search quorum --scenarios 200000",
     "stack search tickets --scenarios 200000",
@@ -256,6 +259,12 @@ fn hunts() -> anyhow::Result<()> {
             run(hunt, Command::new(&program).args(hunt.split(' ')).current_dir(workspace_root()))
         }),
     )
+}
+
+fn both_clocks() -> anyhow::Result<()> {
+    let mut test = cargo();
+    test.args(["test", "--locked", "--test=peers", "--", "--nocapture", "under_both_clocks"]);
+    run("clocks", test.env("FENCELAB_TEST_LIMIT", "3h").env("FENCELAB_CAMPAIGN", "1"))
 }
 
 /// The variable that names source trees of fence-agents. Their licence keeps them out of this repository.

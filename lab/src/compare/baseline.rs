@@ -17,7 +17,7 @@ const NEW_PROPERTY: &str = "the baseline lacks this property; renew the baseline
 /// Returns whether a person or a file has given a reason for a finding. Being in another baseline does not
 /// count as a reason.
 pub(super) fn is_excused(finding: &Finding) -> bool {
-    finding.expected.as_deref().is_some_and(|reason| reason != KNOWN && reason != NEW_PROPERTY)
+    finding.expected.as_deref().is_some_and(|reason| ![KNOWN, NEW_CASE, NEW_PROPERTY].contains(&reason))
 }
 
 /// Returns a line for each finding of the baseline that cannot be played again.
@@ -48,7 +48,7 @@ pub(crate) fn excuse_what_is_not_worse(baseline: &RunOutcome, outcome: &mut RunO
             entry if entry.worse => is_worse = true,
             entry if entry.status == FindingChange::NotComparable && baseline.report.fixed_set => open += 1,
             entry if entry.status == FindingChange::NotComparable => {
-                drop(known.insert(key(finding), NEW_CASE))
+                known.insert(key(finding), NEW_CASE);
             }
             _ => drop(known.insert(key(finding), KNOWN)),
         }

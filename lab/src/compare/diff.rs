@@ -90,6 +90,8 @@ pub(crate) struct ReportComparison<'a> {
     pub(crate) new_properties: BTreeSet<&'a str>,
     /// Whether an agent that the old run could test cannot be run any more.
     has_lost_an_agent: bool,
+    /// Whether only the new run had the complete set of cases. The old one then lacks most of them, through nobody's fault.
+    has_more_cases: bool,
 }
 
 impl ReportComparison<'_> {
@@ -102,6 +104,7 @@ impl ReportComparison<'_> {
     pub(crate) fn exit(&self) -> ExitKind {
         let is_open = |entry: &ComparedFinding<'_>| {
             entry.status == FindingChange::NotComparable
+                && !self.has_more_cases
                 && !is_excused(entry.finding)
                 && !self.new_properties.contains(entry.finding.check.as_str())
         };
@@ -231,6 +234,8 @@ pub(super) struct ReportComparer<'a> {
     matching: MatchRules,
     old: ReportIndex<'a>,
     new: ReportIndex<'a>,
+    /// Whether the old report is of a release that called some false answers to `status` refusals.
+    has_old_classes: bool,
 }
 
 impl<'a> ReportComparer<'a> {
@@ -240,6 +245,7 @@ impl<'a> ReportComparer<'a> {
             matching,
             old: ReportIndex::new(&old.report, matching),
             new: ReportIndex::new(&new.report, matching),
+            has_old_classes: new.report.fixed_set && !old.report.fixed_set,
         }
     }
 
@@ -265,7 +271,9 @@ impl<'a> ReportComparer<'a> {
             (Some(classes @ [gravest, ..]), None) if !classes.contains(&finding.class) => entry(
                 FindingChange::Changed,
                 format!("it was a {gravest}"),
-                is_reliable && finding.class < *gravest,
+                is_reliable
+                    && finding.class < *gravest
+                    && !(self.has_old_classes && finding.action == Action::Status),
             ),
             (_, Some(twin)) if twin.is_reliable() != finding.is_reliable() => entry(
                 FindingChange::Changed,
@@ -349,6 +357,7 @@ pub(crate) fn compare<'a>(old: &'a RunOutcome, new: &'a RunOutcome) -> ReportCom
         tested: new.cells.iter().any(ReportCell::is_observed),
         new_properties,
         has_lost_an_agent,
+        has_more_cases: new.fixed_set && !old.fixed_set,
     }
 }
 

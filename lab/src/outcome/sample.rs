@@ -34,6 +34,8 @@ pub(crate) fn finding(plugs: usize) -> Finding {
     let header =
         TranscriptHeader::new(DeviceIdentity::new("ACME", "PDU"), LinkInfo::new("snmp", "udp", Some(161)));
     Finding {
+        confirmed: None,
+        repetition: None,
         id: String::from("0badcafe"),
         cause: String::from("C1"),
         suite: Suite::Properties,

@@ -32,7 +32,7 @@ pub(crate) struct HuntArgs {
     /// How long to search, for example 90s, 5m or 8h.
     ///
     /// Without it and without --cases: the complete set of cases, and then 10 s for each external agent on each device, 2 s for each
-    /// built-in one, and at least 40 s in all.
+    /// built-in one, and at least 40 s in all. A budget may cut the complete set short, unless --baseline is given.
     #[arg(long, value_name = "DURATION", value_parser = fencelab_devices::duration::parse)]
     budget: Option<Duration>,
     /// Do only the K-th of N parts of the work, so that N machines share it.

@@ -21,7 +21,7 @@ use crate::text_table::TextTable;
 #[command(after_help = "Examples:
   fencelab list                 # everything
   fencelab list faults          # one part: devices, agents or faults
-  fencelab list agents          # which agents can be tested here, and what the others lack
+  fencelab list agents          # which agents can be tested here and on which clock, and what the others lack
   fencelab list apc             # what has to do with APC
   fencelab list devices ssh     # the devices that speak SSH
   fencelab list dell/idrac6     # one device, with its plugs and sources
@@ -64,7 +64,12 @@ pub(crate) fn run(args: ListArgs) -> Result<ExitKind, VerbError> {
         );
         return Err(VerbError::new(ExitKind::Input, words));
     }
-    let agents: Vec<AgentRow> = names.into_iter().map(|name| AgentRow::new(name, &all)).collect();
+    let mut agents: Vec<AgentRow> = names.into_iter().map(|name| AgentRow::new(name, &all)).collect();
+    // This starts every agent, so it is done only if the agents were asked for.
+    let shows_clocks = filter.part == Some(ListSection::Agents);
+    if shows_clocks {
+        agents::find_clocks(&mut agents, &args.corpus)?;
+    }
     if args.json {
         let devices: Vec<Value> = devices.into_iter().map(device_json).collect();
         let agents: Vec<Value> = agents.iter().map(AgentRow::to_json).collect();
@@ -73,9 +78,7 @@ pub(crate) fn run(args: ListArgs) -> Result<ExitKind, VerbError> {
         output::line(format_args!("{:#}", json!({"devices": devices, "agents": agents, "faults": faults})))?;
         return Ok(ExitKind::Success);
     }
-    let mut agent_table =
-        TextTable::new(["agent", "built-in", "on this machine", "can be tested"]).may_drop(&["built-in"]);
-    agents.iter().for_each(|agent| agent_table.add_row(agent.cells().map(|text| harmless(&text))));
+    let agent_table = agents::table(&agents, shows_clocks);
     let mut fault_table = TextTable::new(["fault", "what goes wrong"]);
     faults.into_iter().for_each(|entry| fault_table.add_row(fault_row(entry)));
 

@@ -47,7 +47,7 @@ pub(crate) struct TestArgs {
     plug: Vec<String>,
     /// Go on searching after the complete set of cases, until this time has passed since the search began.
     ///
-    /// The complete set is played to its end, however long that takes. `fencelab hunt` is for longer searches.
+    /// Without --cases, the complete set is played to its end, however long that takes. `fencelab hunt` is for longer searches.
     #[arg(long, value_name = "DURATION", value_parser = fencelab_devices::duration::parse)]
     budget: Option<Duration>,
     /// Run the agent once for each action under this fault, and show the dialogue. '' is a healthy device.

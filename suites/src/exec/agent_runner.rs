@@ -88,6 +88,8 @@ pub(crate) enum StartMode {
     Warm,
     /// As a new process, the way a cluster starts it.
     Cold,
+    /// Cold, and killed as soon as it is late. That is all that is needed to confirm a hang.
+    UntilLate,
     /// Cold, and with a tracer that notes the programs that it starts.
     Traced,
     /// Cold, and with a look at the programs that it leaves running.
@@ -255,12 +257,13 @@ impl AgentRunner {
             // A reader may paste the command, which must not start the agent outside a sandbox.
             shown.command.splice(..0, ["fencelab", "emulate", &spec.id, "--run"].map(str::to_owned));
         }
-        let bound = TimeLimits::new(
+        let limits = TimeLimits::new(
             &case,
             &subject.metadata.defaults(),
             protocol.exchange_counts(spec, case.by_name),
-        )
-        .kill_time(case.action);
+        );
+        let late = limits.allowed_time(case.action).filter(|_| start_mode == StartMode::UntilLate);
+        let bound = late.unwrap_or_else(|| limits.kill_time(case.action));
         env.extend(AgentInput::environment(&case));
         env.extend(protocol.variables(&case));
         stand_ins.iter().for_each(|stand_ins| stand_ins.set_path(&mut env));

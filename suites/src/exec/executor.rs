@@ -18,8 +18,9 @@ pub(crate) trait CaseExecutor {
     /// case proves nothing.
     fn play(&self, case: &Case, needs: RequiredRuns, record: bool) -> Option<PlayedCase>;
 
-    /// Plays and records a case as a cluster would run the agent: a program starts as a new process, and in real time.
-    fn play_ordinarily(&self, case: &Case, needs: RequiredRuns) -> Option<PlayedCase> {
+    /// Plays and records a case as a cluster would run the agent: a program starts as a new process, and in real time. With
+    /// `until_late` it is killed as soon as its allowed time is over.
+    fn play_ordinarily(&self, case: &Case, needs: RequiredRuns, _until_late: bool) -> Option<PlayedCase> {
         self.play(case, needs, true)
     }
 

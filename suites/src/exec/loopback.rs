@@ -37,6 +37,8 @@ const REPETITIONS: u32 = 7;
 const BIND_ATTEMPTS: u32 = 50;
 /// How long a run in real time counts as using a processor. After its start it mostly sleeps.
 const START_TIME: Duration = Duration::from_millis(300);
+/// The number of cases in virtual time that share a processor. Each leaves it idle for a moment before a jump of its clock.
+const PLACES_PER_CORE: u32 = 2;
 /// The reason for real time if there is no other.
 const ASKED_FOR: &str = "it was asked for";
 
@@ -62,8 +64,7 @@ impl ProcessEnvironment {
             ClockLibrary::install().map_err(|why| why.to_string())
         };
         let cores = std::thread::available_parallelism().map_or(2, std::num::NonZero::get);
-        // A case leaves its processor idle for a moment before each jump of its clock.
-        let processors = Arc::new(Semaphore::new(2 * cores));
+        let processors = Arc::new(Semaphore::new(PLACES_PER_CORE as usize * cores));
         Ok(ProcessEnvironment {
             caller: AgentRunner::new(warm)?,
             known: KnownRuns::default(),
@@ -81,8 +82,8 @@ impl ProcessEnvironment {
         }
     }
 
-    fn wait_for_processor(&self) -> Option<OwnedSemaphorePermit> {
-        self.caller.runtime.block_on(Arc::clone(&self.processors).acquire_owned()).ok()
+    fn wait_for_places(&self, places: u32) -> Option<OwnedSemaphorePermit> {
+        self.caller.runtime.block_on(Arc::clone(&self.processors).acquire_many_owned(places)).ok()
     }
 
     /// Returns the first of two neighbouring addresses in 127.64.0.0/10 that no other case of this process
@@ -164,7 +165,7 @@ impl CaseExecutor for ProcessExecutor<'_> {
     fn play(&self, case: &Case, needs: RequiredRuns, record: bool) -> Option<PlayedCase> {
         let why = match &self.processes.library {
             Ok(_) => {
-                let _processor = self.processes.wait_for_processor();
+                let _place = self.processes.wait_for_places(1);
                 match self.play_on(&RunClock::Virtual, case, needs, record, StartMode::Warm) {
                     Ok(played) => return Some(played),
                     Err(NotPlayed::Cut) => return None,
@@ -176,8 +177,9 @@ impl CaseExecutor for ProcessExecutor<'_> {
         self.play_in_real_time(why, case, needs, record, StartMode::Warm)
     }
 
-    fn play_ordinarily(&self, case: &Case, needs: RequiredRuns) -> Option<PlayedCase> {
-        self.play_in_real_time(ASKED_FOR.to_owned(), case, needs, true, StartMode::Cold)
+    fn play_ordinarily(&self, case: &Case, needs: RequiredRuns, until_late: bool) -> Option<PlayedCase> {
+        let start_mode = if until_late { StartMode::UntilLate } else { StartMode::Cold };
+        self.play_in_real_time(ASKED_FOR.to_owned(), case, needs, true, start_mode)
     }
 
     fn subject(&self) -> &Arc<AgentUnderTest> {
@@ -198,7 +200,8 @@ impl ProcessExecutor<'_> {
         record: bool,
         start_mode: StartMode,
     ) -> Option<PlayedCase> {
-        let processor = self.processes.wait_for_processor();
+        // In real time, load would change what the agent sees, so each start gets a whole processor.
+        let processor = self.processes.wait_for_places(PLACES_PER_CORE);
         let starting = self.processes.caller.runtime.spawn(async move {
             tokio::time::sleep(START_TIME).await;
             drop(processor);

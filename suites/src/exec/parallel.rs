@@ -1,6 +1,7 @@
 //! Shares out the tasks of built-in and external agents among threads, while the calling thread reports progress.
 
 use std::collections::VecDeque;
+use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use fencelab_base::parallel::run_with_progress;
@@ -11,7 +12,7 @@ use crate::exec::stop::StopHandle;
 ///
 /// The tasks of external agents, which mostly sleep, get `width` threads. Those of built-in agents get one
 /// thread, or all processors if there are no others. `on_progress` receives the share of tasks that have
-/// begun, from 0 to 1.
+/// ended, from 0 to 1.
 pub(crate) fn run_queues<T: Send>(
     builtin: Vec<T>,
     external: Vec<T>,
@@ -23,13 +24,13 @@ pub(crate) fn run_queues<T: Send>(
     let all = (builtin.len() + external.len()).max(1);
     let builtin = Mutex::new(VecDeque::from(builtin));
     let external = Mutex::new(VecDeque::from(external));
+    let ended = AtomicUsize::new(0);
     let drain = |queue: &Mutex<VecDeque<T>>| {
         while !stop.is_requested() {
             let next = lock(queue).pop_front();
-            match next {
-                Some(task) => work(task),
-                None => return,
-            }
+            let Some(task) = next else { return };
+            work(task);
+            ended.fetch_add(1, Ordering::Relaxed);
         }
     };
     let cores = std::thread::available_parallelism().map_or(1, std::num::NonZero::get);
@@ -40,10 +41,7 @@ pub(crate) fn run_queues<T: Send>(
     for _ in 0..width.min(all) {
         jobs.push(Box::new(|| drain(&external)));
     }
-    run_with_progress(jobs, &mut || {
-        let left = lock(&builtin).len() + lock(&external).len();
-        on_progress(1.0 - left as f64 / all as f64);
-    });
+    run_with_progress(jobs, &mut || on_progress(ended.load(Ordering::Relaxed) as f64 / all as f64));
 }
 
 /// Locks a mutex, even if it is poisoned. The data behind this crate's mutexes is consistent after every

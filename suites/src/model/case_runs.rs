@@ -70,7 +70,7 @@ pub(crate) struct PlayedCase {
 
 /// The way in which the runs of a case came about.
 #[derive(Clone, Debug, Eq, PartialEq)]
-pub(crate) enum RunClock {
+pub enum RunClock {
     /// The agent ran in virtual time.
     Virtual,
     /// The agent did not run, because it would have got the same answers as in known runs.

@@ -9,6 +9,7 @@ use crate::exec::parallel::{lock, run_queues};
 use crate::model::cell::totals;
 use crate::model::finding::{Confirmation, Finding};
 use crate::model::suite::Suite;
+use crate::model::verdict::{BreachClass, Property};
 use crate::report::ReportBuilder;
 use crate::search::executors;
 use crate::search::pair::TestPair;
@@ -24,7 +25,7 @@ enum Outcome {
     Absent(String),
 }
 
-/// Confirms the unexpected failures of these agents. One that does not show is replaced by a trouble, so that the run cannot pass.
+/// Confirms the failures of these agents that are neither expected nor in the baseline. One that does not show is replaced by a trouble, so that the run cannot pass.
 pub(super) fn run(
     work: &mut ReportBuilder<'_>,
     plan: &Plan,
@@ -36,12 +37,13 @@ pub(super) fn run(
     let mut causes: BTreeMap<&str, Vec<(FindingPlace, &Finding)>> = BTreeMap::new();
     for (cell, findings) in report.cells.iter().map(|cell| &cell.findings).enumerate() {
         for (at, finding) in findings.iter().enumerate() {
-            if finding.repetition.is_some() && finding.expected.is_none() && finding.class.is_failure() {
+            let is_known = finding.expected.is_some() || plan.baseline.iter().any(|it| it.id == finding.id);
+            if finding.repetition.is_some() && !is_known && finding.class.is_failure() {
                 causes.entry(&finding.cause).or_default().push(((cell, at), finding));
             }
         }
     }
-    let doing = format!("confirming the findings of {} causes in real time", causes.len());
+    let doing = "confirming one finding of each cause in real time".to_owned();
     let outcomes = Mutex::new(BTreeMap::new());
     let confirm = |mut findings: Vec<(FindingPlace, &Finding)>| {
         findings.sort_by_key(|(_, finding)| finding.repetition.as_ref().map(|it| it.took.as_secs()));
@@ -64,7 +66,7 @@ pub(super) fn run(
             plan.concurrency,
             &plan.stop,
             &confirm,
-            &mut |_| {
+            &mut |done| {
                 let doing = doing.clone();
                 on_progress(&RunProgress {
                     suite: Suite::Properties,
@@ -72,7 +74,7 @@ pub(super) fn run(
                     cases,
                     planned: None,
                     findings,
-                    done: 0.0,
+                    done,
                     left: None,
                 });
             },
@@ -118,7 +120,8 @@ fn repeat(
         Arc::clone(&pair.subject),
         &plan.stop,
     )?;
-    let played = executor.play_ordinarily(&repetition.case, repetition.needs)?;
+    let is_hang = finding.class == BreachClass::Hang && finding.check == Property::Bounded.name();
+    let played = executor.play_ordinarily(&repetition.case, repetition.needs, is_hang)?;
     Some(if (repetition.shows)(&played) {
         Outcome::Confirmed(Confirmation::RealTime)
     } else {

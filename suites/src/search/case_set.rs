@@ -4,6 +4,7 @@
 //! in rounds, the first of each kind before the second of any, so that `--cases N` meets every kind early.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::sync::Arc;
 
 use fencelab_devices::fault::{Fault, FaultArgument, FaultGroup, FaultKind, RequestKind};
 use fencelab_devices::{DeviceSpec, Power};
@@ -180,6 +181,19 @@ impl CaseSet {
     }
 }
 
+/// Lists the cases of the set without playing any. So it has silences only at the first exchanges.
+pub(crate) fn list_cases(space: &SearchSpace, spec: &Arc<DeviceSpec>) -> Vec<Case> {
+    const EXCHANGES: u32 = 8;
+    let substitutes = DeviceSubstitutes::new(Arc::clone(spec));
+    let mut set = CaseSet::new(space, None);
+    set.dialogues.iter_mut().for_each(|(_, exchanges)| *exchanges = Some(EXCHANGES));
+    let next = || match set.next(space, &substitutes, false) {
+        NextCase::Case(planned) => Some(planned.case),
+        NextCase::Wait | NextCase::Done => None,
+    };
+    std::iter::from_fn(next).filter(|case| substitutes.for_case(case).is_some()).collect()
+}
+
 fn choose_plug(case: &mut Case, choice: PlugChoice, spec: &DeviceSpec) {
     let plugs = &spec.plant.plugs;
     let plug = match choice {
@@ -264,19 +278,26 @@ impl SetBuilder<'_> {
 
     fn add_directed(&mut self) {
         for directed in &self.space.directed {
-            let case =
-                self.space.case(directed.start.0, directed.start.1, &Vec::from_iter(&directed.changes));
-            let needs = RequiredRuns::for_property(directed.property, &case);
-            let (part, kind) = (directed.part, directed.kind.to_owned());
-            self.entries.push(SetEntry {
-                part,
-                kind,
-                is_shared: directed.is_shared,
-                case,
-                plug: None,
-                needs,
-            });
+            for case in self.by_each_method(directed.part, directed.start, &Vec::from_iter(&directed.changes))
+            {
+                let needs = RequiredRuns::for_property(directed.property, &case);
+                let (part, kind, is_shared) = (directed.part, directed.kind.to_owned(), directed.is_shared);
+                self.entries.push(SetEntry { part, kind, is_shared, case, plug: None, needs });
+            }
         }
+    }
+
+    /// Returns the case with these changes. A `reboot` at a variant is also played by each other method.
+    fn by_each_method(
+        &self,
+        part: SetPart,
+        (action, power): (Action, Power),
+        changes: &[&CaseChange],
+    ) -> Vec<Case> {
+        let has_methods = part == SetPart::Variants && action == Action::Reboot;
+        let others = if has_methods { self.space.other_methods() } else { Vec::new() };
+        let methods = [None].into_iter().chain(others.into_iter().map(Some));
+        methods.map(|method| self.case(&SetStart { action, power, method }, changes)).collect()
     }
 
     /// Adds the healthy cases with the runs that `parity`, `no-leak` and `heals` need.
@@ -405,15 +426,16 @@ impl SetBuilder<'_> {
     fn add_pieces(&mut self) {
         for piece in &self.space.pieces {
             let case = self.space.case(piece.start.0, piece.start.1, &[&piece.change]);
-            let entry = match (piece.is_cut(), piece.is_quirk()) {
-                (true, _) => self.entry(SetPart::Faults, case.fault_expression(), case, RequiredRuns::Once),
-                (_, true) => self.entry(SetPart::Variants, case.shape.clone(), case, RequiredRuns::Once),
-                _ if self.property == Some(Property::Segmentation) => {
-                    self.entry(SetPart::Shapes, "lengths", case, RequiredRuns::Once)
-                }
+            let (part, kind) = match (piece.is_cut(), piece.is_quirk()) {
+                (true, _) => (SetPart::Faults, case.fault_expression()),
+                (_, true) => (SetPart::Variants, case.shape),
+                _ if self.property == Some(Property::Segmentation) => (SetPart::Shapes, "lengths".to_owned()),
                 _ => continue,
             };
-            self.entries.push(SetEntry { is_shared: piece.is_quirk(), ..entry });
+            for case in self.by_each_method(part, piece.start, &[&piece.change]) {
+                let entry = self.entry(part, kind.clone(), case, RequiredRuns::Once);
+                self.entries.push(SetEntry { is_shared: piece.is_quirk(), ..entry });
+            }
         }
     }
 }
@@ -427,4 +449,60 @@ fn is_read_only(action: Action) -> bool {
 fn needs_order(fault: &Fault) -> bool {
     fault.kind.entry().group == FaultGroup::Control
         || matches!(fault.scope.on, Some(RequestKind::Control | RequestKind::Command(_)))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::search::sequence::tests::{console, space};
+
+    fn fault_names<'a>(faults: impl Iterator<Item = &'a Fault>) -> BTreeSet<&'static str> {
+        faults.map(|fault| fault.kind.entry().name).collect()
+    }
+
+    #[test]
+    fn each_action_meets_each_kind_of_fault_that_can_act_on_it() {
+        let (space, spec) = (space(), console());
+        let cases = list_cases(&space, &spec);
+        let played =
+            |action| fault_names(cases.iter().filter(|it| it.action == action).flat_map(|it| &it.faults));
+        let singles = || space.singles.iter().map(|(_, fault)| fault);
+        for action in [Action::Off, Action::On] {
+            assert!(played(action).is_superset(&fault_names(singles())), "{action}");
+        }
+        assert!(played(Action::Status).is_superset(&fault_names(singles().filter(|it| !needs_order(it)))));
+        assert!(
+            cases
+                .iter()
+                .filter(|it| it.action == Action::Status)
+                .all(|it| !it.faults.iter().any(needs_order))
+        );
+    }
+
+    #[test]
+    fn the_first_cases_have_each_kind_of_fault() {
+        let space = space();
+        let set = CaseSet::new(&space, None);
+        let kinds: BTreeSet<&str> = set.entries.iter().map(|entry| entry.kind.as_str()).collect();
+        let first = set.entries.iter().filter(|entry| entry.part != SetPart::Healthy).take(kinds.len());
+        let all = fault_names(space.singles.iter().map(|(_, fault)| fault));
+        assert!(fault_names(first.flat_map(|entry| &entry.case.faults)).is_superset(&all));
+    }
+
+    #[test]
+    fn the_set_is_incomplete_until_each_exchange_has_had_its_silence() {
+        let (space, substitutes) = (space(), DeviceSubstitutes::new(console()));
+        let mut set = CaseSet::new(&space, None);
+        let mut silences = BTreeSet::new();
+        while let NextCase::Case(planned) = set.next(&space, &substitutes, false) {
+            let CaseTier::Set(part) = planned.tier else { panic!("{planned:?} is not of the set") };
+            assert!(set.missing().contains(&SetPart::Silences));
+            if part == SetPart::Silences && planned.case.action == Action::Off {
+                silences.insert(planned.case.fault_expression());
+            }
+            set.mark_judged(part, &planned.case, (part == SetPart::Healthy).then_some(30));
+        }
+        assert_eq!(silences.len(), 30);
+        assert!(set.missing().is_empty());
+    }
 }

@@ -159,6 +159,8 @@ pub(crate) fn run(
         trials: Mutex::default(),
     };
     let mut further_since = None;
+    // The set grows by its silences, and the bar must not move back then.
+    let mut of_cases = 0.0_f64;
     run_with_progress(create_workers(&hunt, processes), &mut || {
         let (cases, findings) = hunt.totals();
         let is_in_set = hunt.completes_set && targets.iter().any(|target| target.has_required(true));
@@ -175,7 +177,7 @@ pub(crate) fn run(
         }
         let of_time = time.map_or(0.0, |(elapsed, all)| elapsed.as_secs_f64() / all.as_secs_f64());
         let (judged, planned) = case_limit.map_or_else(|| hunt.set_progress(), |limit| (cases, limit));
-        let of_cases = judged as f64 / planned.max(1) as f64;
+        of_cases = of_cases.max(judged as f64 / planned.max(1) as f64);
         let is_by_time =
             time.is_some() && if case_limit.is_some() { of_time >= of_cases } else { !is_in_set };
         notify(HuntEvent::Progressed(&RunProgress {

@@ -530,4 +530,4 @@ impl CaseSequence {
 }
 
 #[cfg(test)]
-mod tests;
+pub(super) mod tests;

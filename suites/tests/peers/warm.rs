@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use fencelab_clock::Clock;
 use fencelab_peers::{HANG_LIMIT, SILENCE_LIMIT};
 use fencelab_suites::exec::process::{self, ProcessOutput, ProgramCall};
 use fencelab_suites::exec::warm::{SHUTDOWN_TIMEOUT, WarmInterpreter};
@@ -51,6 +52,7 @@ impl WarmScript {
             env,
             folder: self.folder.path().to_owned(),
             sandbox: None,
+            clock: Clock::real(),
         }
     }
 
@@ -208,7 +210,8 @@ fn runs_go_on_side_by_side() {
             // The end of a run ends everything in its folder.
             let folder = folder.join(number.to_string());
             std::fs::create_dir(&folder).unwrap();
-            let program = ProgramCall { path: path.clone(), args, env, folder, sandbox: None };
+            let program =
+                ProgramCall { path: path.clone(), args, env, folder, sandbox: None, clock: Clock::real() };
             let warm = Arc::clone(&warm);
             runs.spawn(async move {
                 let bound = if number % 8 == 7 { Duration::from_millis(100) } else { HANG_LIMIT };
@@ -241,6 +244,7 @@ fn the_interpreter_and_its_runs_end_together() {
     let warm = bench.warm.unwrap();
     let program = ProgramCall {
         sandbox: None,
+        clock: Clock::real(),
         path: bench.path,
         args: vec!["hang".to_owned()],
         env: BTreeMap::new(),
@@ -422,34 +426,6 @@ for mode in (ssl.CERT_NONE, ssl.CERT_REQUIRED):
 "#,
     );
     assert_eq!(bench.run(&[], "", HANG_LIMIT).stdout, "False True\nTrue True\n");
-}
-
-#[test]
-fn only_a_wait_that_nothing_can_end_is_killed_early() {
-    let bench = WarmScript::new(
-        r#"#!/usr/bin/python3
-import signal, socket, sys, threading
-ours, theirs = socket.socketpair()
-if sys.argv[1] == "timeout": ours.settimeout(0.5)
-if sys.argv[1] == "thread": threading.Timer(0.5, theirs.close).start()
-if sys.argv[1] == "alarm":
-    signal.signal(signal.SIGALRM, lambda *_: theirs.close())
-    signal.setitimer(signal.ITIMER_REAL, 0.5)
-try:
-    ours.recv(1)
-except OSError:
-    pass
-"#,
-    );
-    let exit = |how: &str| {
-        let program = bench.program(&[how]);
-        let run = bench.warm().run_until_stuck(&program, "", Duration::MAX, Some(Duration::from_millis(100)));
-        bench.runtime.block_on(async { timeout(HANG_LIMIT, run).await }).unwrap().unwrap().exit
-    };
-    assert_eq!(exit("endless"), AgentExit::Killed);
-    for how in ["timeout", "thread", "alarm"] {
-        assert_eq!(exit(how), AgentExit::Code(0), "{how}");
-    }
 }
 
 /// Returns the fixture for an installed agent, which this machine must have.

@@ -39,9 +39,13 @@ const ALLOWED: &[(&str, &[&str])] = &[
     ("fencelab-fabric", &["fencelab-process"]),
     ("fencelab-process", &[]),
     ("fencelab-pty", &[]),
+    ("fencelab-clock", &[]),
     ("fencelab-devices", &["fencelab-mibs", "fencelab-secrets", "fencelab-transcript", "fencelab-wire"]),
     ("fencelab-learn", &["fencelab-devices", "fencelab-mibs", "fencelab-transcript", "fencelab-wire"]),
-    ("fencelab-serve", &["fencelab-devices", "fencelab-pty", "fencelab-ssh", "fencelab-wire"]),
+    (
+        "fencelab-serve",
+        &["fencelab-clock", "fencelab-devices", "fencelab-pty", "fencelab-ssh", "fencelab-wire"],
+    ),
     (
         "fencelab-recorder",
         &[
@@ -56,6 +60,7 @@ const ALLOWED: &[(&str, &[&str])] = &[
     (
         "fencelab-suites",
         &[
+            "fencelab-clock",
             "fencelab-process",
             "fencelab-agents",
             "fencelab-devices",

@@ -38,7 +38,7 @@ pub(crate) struct SearchArgs {
     /// The seed of everything that is drawn.
     #[arg(long, value_name = "N", default_value_t = 1)]
     pub(crate) seed: u64,
-    /// The number of external agents that may run at the same time. Without it: 16 for each core.
+    /// The number of external agents that may run at the same time. Without it: 16 for each core, of which 2 in virtual time.
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..=1024))]
     pub(crate) jobs: Option<u32>,
     /// Run external agents in real time, without the virtual clock. Their timeouts then take their whole time.
@@ -47,7 +47,7 @@ pub(crate) struct SearchArgs {
     /// Compare with the JSON report of an earlier run, and end with 1 only for what is worse.
     ///
     /// The cases of its findings are played first, beyond the limits of the search. The exit code is 8 if this run has a finding in a
-    /// case that the baseline did not play.
+    /// case that the baseline did not play, unless the baseline's format is older than 1.7.
     #[arg(long, value_name = "REPORT")]
     pub(crate) baseline: Option<PathBuf>,
     /// Test only the agents of a checkout that the change since this git revision touches (docs/checkout.md).

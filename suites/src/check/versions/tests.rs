@@ -49,8 +49,15 @@ fn compare(
         &Path::new(env!("CARGO_MANIFEST_DIR")).join("../transcripts/corpus/generic/ipmi-2.0"),
     )
     .unwrap();
-    let played =
-        |run| PlayedCase { run, retry: None, other: None, plain: None, spec: spec.clone(), earlier: None };
+    let played = |run| PlayedCase {
+        run,
+        retry: None,
+        other: None,
+        plain: None,
+        spec: spec.clone(),
+        earlier: None,
+        clock: crate::RunClock::Virtual,
+    };
     let property = |class| if class == BreachClass::Leak { Property::NoLeak } else { Property::Bounded };
     let results = |class: Option<BreachClass>| {
         Vec::from_iter(class.map(|class| ("check", CheckResult::broken(property(class), class, "seen"))))
