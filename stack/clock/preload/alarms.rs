@@ -8,6 +8,8 @@ use crate::page::{AlarmSlot, LATENESS, Page};
 use crate::{page, time};
 
 const ITIMER_REAL: c_int = 0;
+const IPPROTO_TCP: c_int = 6;
+const TCP_NODELAY: c_int = 1;
 
 fn new_slot(page: &Page, is_created: bool) -> Option<&AlarmSlot> {
     let process = c::process_id();
@@ -59,7 +61,7 @@ fn set(page: &Page, slot: &AlarmSlot, interval: u64, delay: u64) {
     slot.deadline.store(deadline, SeqCst);
 }
 
-fn note_foreign_timer() {
+pub(crate) fn note_foreign_timer() {
     if let Some(page) = page() {
         page.has_foreign_timer.store(1, SeqCst);
     }
@@ -67,8 +69,6 @@ fn note_foreign_timer() {
 
 /// Switches Nagle's algorithm off, which would hold bytes back until a timer of the peer's kernel has run out.
 fn send_at_once(socket: c_int) {
-    const IPPROTO_TCP: c_int = 6;
-    const TCP_NODELAY: c_int = 1;
     let on: c_int = 1;
     if page().is_some() {
         // SAFETY: the pointer is that of a local value of this size. Other sockets refuse the option.
@@ -107,7 +107,9 @@ replace! {
     fn alarm(seconds: c_uint) -> c_uint {
         let mut old = [Timeval::from_nanos(0); 2];
         setitimer(ITIMER_REAL, &[0, u64::from(seconds) * c::SECOND].map(Timeval::from_nanos), &raw mut old);
-        old[1].nanos().unwrap_or_default().div_ceil(c::SECOND) as c_uint
+        // The kernel rounds to the nearest second, but never says 0 for an alarm that was set.
+        let left = old[1].nanos().unwrap_or_default();
+        (left.saturating_add(c::SECOND / 2) / c::SECOND).max(u64::from(left > 0)) as c_uint
     }
 
     fn ualarm(micros: c_uint, interval: c_uint) -> c_uint {
@@ -162,9 +164,14 @@ replace! {
         const SOL_SOCKET: c_int = 1;
         // SO_RCVTIMEO and SO_SNDTIMEO, each with its old and its new number.
         const TIMEOUTS: [c_int; 4] = [20, 21, 66, 67];
+        // It holds bytes back for a fifth of a real second.
+        const TCP_CORK: c_int = 3;
         let result = original::setsockopt(socket, level, name, value, size);
-        if result == 0 && level == SOL_SOCKET && TIMEOUTS.contains(&name) && value.cast::<[i64; 2]>().read_unaligned() != [0; 2] {
-            note_foreign_timer();
+        match (result, level, name) {
+            (0, SOL_SOCKET, _) if TIMEOUTS.contains(&name) && value.cast::<[i64; 2]>().read_unaligned() != [0; 2] => note_foreign_timer(),
+            (0, IPPROTO_TCP, TCP_CORK) if value.cast::<c_int>().read_unaligned() != 0 => note_foreign_timer(),
+            (0, IPPROTO_TCP, TCP_NODELAY) => send_at_once(socket),
+            _ => {}
         }
         result
     }

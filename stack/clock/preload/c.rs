@@ -17,8 +17,15 @@ pub(crate) const SIG_UNBLOCK: c_int = 1;
 pub(crate) const CLOCK_REALTIME: c_int = 0;
 pub(crate) const CLOCK_MONOTONIC: c_int = 1;
 pub(crate) const TIMER_ABSTIME: c_int = 1;
-const SYS_GETTID: c_long = if cfg!(target_arch = "x86_64") { 186 } else { 178 };
-pub(crate) const SYS_FUTEX: c_long = if cfg!(target_arch = "x86_64") { 202 } else { 98 };
+pub(crate) const SA_RESTART: c_int = 0x1000_0000;
+const SYS_GETTID: c_long = call_number(186, 178);
+pub(crate) const SYS_FUTEX: c_long = call_number(202, 98);
+pub(crate) const SYS_PPOLL: c_long = call_number(271, 73);
+
+/// Returns the number that a system call has on this processor.
+pub(crate) const fn call_number(x86_64: c_long, aarch64: c_long) -> c_long {
+    if cfg!(target_arch = "x86_64") { x86_64 } else { aarch64 }
+}
 
 pub(crate) const SECOND: u64 = 1_000_000_000;
 
@@ -68,6 +75,11 @@ unsafe extern "C" {
     safe fn getpid() -> c_int;
     safe fn __errno_location() -> *mut c_int;
     fn dlsym(handle: isize, name: *const c_char) -> Opaque;
+    fn dlvsym(handle: isize, name: *const c_char, version: *const c_char) -> Opaque;
+    pub(crate) safe fn _exit(status: c_int) -> !;
+    pub(crate) safe fn setsid() -> c_int;
+    pub(crate) fn chdir(path: *const c_char) -> c_int;
+    pub(crate) fn dup2(file: c_int, copy: c_int) -> c_int;
     pub(crate) fn getenv(name: *const c_char) -> *mut c_char;
     pub(crate) fn open(path: *const c_char, flags: c_int, ...) -> c_int;
     pub(crate) fn write(file: c_int, bytes: *const u8, length: usize) -> isize;
@@ -113,12 +125,29 @@ pub(crate) fn keeping_errno<T>(work: impl FnOnce() -> T) -> T {
     result
 }
 
+/// Returns the current version of a function that also has an older one, which dlsym(3) prefers before glibc 2.36.
+fn current_version(name: &CStr) -> Option<&'static CStr> {
+    match name.to_bytes() {
+        _ if !cfg!(target_arch = "x86_64") => None,
+        b"pthread_cond_timedwait" => Some(c"GLIBC_2.3.2"),
+        b"timer_create" | b"timer_settime" | b"timer_gettime" | b"timer_delete" => Some(c"GLIBC_2.3.3"),
+        b"posix_spawn" | b"posix_spawnp" => Some(c"GLIBC_2.15"),
+        _ => None,
+    }
+}
+
 /// Returns the address of the next function of this name, which may be that of another preloaded library.
 fn find(cache: &AtomicPtr<c_void>, name: &str) -> Opaque {
     const RTLD_NEXT: isize = -1;
     if let (true, Ok(name)) = (cache.load(Relaxed).is_null(), CStr::from_bytes_with_nul(name.as_bytes())) {
-        // SAFETY: the name is a C string.
-        cache.store(unsafe { dlsym(RTLD_NEXT, name.as_ptr()) }, Relaxed);
+        // SAFETY: the name and the version are C strings.
+        let address = unsafe {
+            match current_version(name) {
+                Some(version) => dlvsym(RTLD_NEXT, name.as_ptr(), version.as_ptr()),
+                None => dlsym(RTLD_NEXT, name.as_ptr()),
+            }
+        };
+        cache.store(address, Relaxed);
     }
     cache.load(Relaxed)
 }
@@ -161,6 +190,14 @@ originals! {
     fn sem_clockwait(semaphore: Opaque, clock: c_int, time: *const Timespec) -> c_int;
     fn pthread_cond_timedwait(condition: Opaque, mutex: Opaque, time: *const Timespec) -> c_int;
     fn pthread_cond_clockwait(condition: Opaque, mutex: Opaque, clock: c_int, time: *const Timespec) -> c_int;
+    fn pthread_mutex_timedlock(lock: Opaque, time: *const Timespec) -> c_int;
+    fn pthread_mutex_clocklock(lock: Opaque, clock: c_int, time: *const Timespec) -> c_int;
+    fn pthread_rwlock_timedrdlock(lock: Opaque, time: *const Timespec) -> c_int;
+    fn pthread_rwlock_clockrdlock(lock: Opaque, clock: c_int, time: *const Timespec) -> c_int;
+    fn pthread_rwlock_timedwrlock(lock: Opaque, time: *const Timespec) -> c_int;
+    fn pthread_rwlock_clockwrlock(lock: Opaque, clock: c_int, time: *const Timespec) -> c_int;
+    fn pthread_timedjoin_np(thread: usize, result: Opaque, time: *const Timespec) -> c_int;
+    fn pthread_clockjoin_np(thread: usize, result: Opaque, clock: c_int, time: *const Timespec) -> c_int;
     fn setitimer(which: c_int, new: *const [Timeval; 2], old: *mut [Timeval; 2]) -> c_int;
     fn getitimer(which: c_int, value: *mut [Timeval; 2]) -> c_int;
     fn timer_create(clock: c_int, event: Opaque, timer: *mut Opaque) -> c_int;
@@ -174,6 +211,12 @@ originals! {
     fn fork() -> c_int;
     fn execve(path: *const c_char, arguments: Strings, variables: Strings) -> c_int;
     fn execvpe(name: *const c_char, arguments: Strings, variables: Strings) -> c_int;
+    fn fexecve(file: c_int, arguments: Strings, variables: Strings) -> c_int;
+    fn execveat(folder: c_int, path: *const c_char, arguments: Strings, variables: Strings, flags: c_int) -> c_int;
+    fn system(command: *const c_char) -> c_int;
+    fn popen(command: *const c_char, mode: *const c_char) -> Opaque;
+    fn daemon(keeps_folder: c_int, keeps_streams: c_int) -> c_int;
+    fn unshare(flags: c_int) -> c_int;
     fn posix_spawn(child: *mut c_int, path: *const c_char, actions: Opaque, settings: Opaque, arguments: Strings, variables: Strings) -> c_int;
     fn posix_spawnp(child: *mut c_int, name: *const c_char, actions: Opaque, settings: Opaque, arguments: Strings, variables: Strings) -> c_int;
     fn unlockpt(master: c_int) -> c_int;
@@ -186,7 +229,7 @@ macro_rules! replace {
     ($($(#[$note:meta])* fn $name:ident($($argument:ident: $kind:ty),*) -> $result:ty $body:block)*) => {$(
         $(#[$note])*
         #[unsafe(no_mangle)]
-        unsafe extern "C" fn $name($($argument: $kind),*) -> $result {
+        pub(crate) unsafe extern "C" fn $name($($argument: $kind),*) -> $result {
             // SAFETY: the caller keeps the contract of the C function, and its arguments are used only as that function does.
             unsafe { $body }
         }

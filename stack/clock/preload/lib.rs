@@ -12,9 +12,11 @@
 #[macro_use]
 mod c;
 mod alarms;
+mod lists;
 #[path = "../src/page.rs"]
 mod page;
 mod programs;
+mod raw_calls;
 mod time;
 mod waits;
 
@@ -59,8 +61,8 @@ fn join() -> Option<&'static Page> {
     // The program that this process was before may have left these.
     waits::forget_all(page, process);
     alarms::forget_created(page, process);
-    page.charge(Work::StartProgram);
     page.record(process, ProcessEvent::Joined);
+    waits::charge(page, Work::StartProgram);
     Some(page)
 }
 

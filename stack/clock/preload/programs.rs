@@ -76,11 +76,37 @@ fn record(process: u32, event: ProcessEvent) {
 }
 
 /// Calls a function of the exec family, which returns only if it has failed.
-fn execute(call: impl FnOnce() -> c_int) -> c_int {
+///
+/// # Safety
+/// As for [`with_clock`].
+pub(crate) unsafe fn execute(variables: Strings, call: impl Fn(Strings) -> c_int) -> c_int {
     record(c::process_id(), ProcessEvent::Executes);
-    let result = call();
+    // SAFETY: the caller's promise.
+    let result = unsafe { start(variables, call) };
     record(c::process_id(), ProcessEvent::Joined);
     result
+}
+
+/// Notes a shell that will not follow the clock. The C library starts it with the variables of this process, which we cannot
+/// change safely while other threads run.
+fn check_variables() {
+    let Some(page) = page() else { return };
+    let begins_with = |name: &CStr, start: &SharedText| {
+        // SAFETY: the name is a C string, and so is a value that is not null.
+        let value = unsafe { c::getenv(name.as_ptr()).as_ref().map(|value| CStr::from_ptr(value)) };
+        value.is_some_and(|value| value.to_bytes().starts_with(text(start)))
+    };
+    if !begins_with(c"LD_PRELOAD", &page.library_path) || !begins_with(PAGE_VARIABLE, &page.own_path) {
+        page.has_stray_program.store(1, SeqCst);
+    }
+}
+
+/// Notes a new namespace of process ids. To the keeper, the ids that its processes write into the page would mean other processes.
+pub(crate) fn check_namespaces(flags: usize) {
+    const CLONE_NEWPID: usize = 0x2000_0000;
+    if let Some(page) = page().filter(|_| flags & CLONE_NEWPID != 0) {
+        page.has_stray_program.store(1, SeqCst);
+    }
 }
 
 /// Calls a function like posix_spawn(3).
@@ -94,17 +120,25 @@ fn spawn(child: Option<&mut c_int>, call: impl FnOnce(*mut c_int) -> c_int) -> c
     error
 }
 
-fn record_terminal(master: c_int) {
-    record(c::process_id(), ProcessEvent::OpenedTerminal(master as u16));
+fn record_terminal() {
+    record(c::process_id(), ProcessEvent::OpenedTerminal);
 }
 
 replace! {
     fn execve(path: *const c_char, arguments: Strings, variables: Strings) -> c_int {
-        execute(|| start(variables, |variables| original::execve(path, arguments, variables)))
+        execute(variables, |variables| original::execve(path, arguments, variables))
     }
 
     fn execvpe(name: *const c_char, arguments: Strings, variables: Strings) -> c_int {
-        execute(|| start(variables, |variables| original::execvpe(name, arguments, variables)))
+        execute(variables, |variables| original::execvpe(name, arguments, variables))
+    }
+
+    fn fexecve(file: c_int, arguments: Strings, variables: Strings) -> c_int {
+        execute(variables, |variables| original::fexecve(file, arguments, variables))
+    }
+
+    fn execveat(folder: c_int, path: *const c_char, arguments: Strings, variables: Strings, flags: c_int) -> c_int {
+        execute(variables, |variables| original::execveat(folder, path, arguments, variables, flags))
     }
 
     fn execv(path: *const c_char, arguments: Strings) -> c_int {
@@ -132,15 +166,55 @@ replace! {
         child
     }
 
+    /// The original forks without calling [`fork`], and its parent ends at once.
+    fn daemon(keeps_folder: c_int, keeps_streams: c_int) -> c_int {
+        if page().is_none() {
+            return original::daemon(keeps_folder, keeps_streams);
+        }
+        match fork() {
+            -1 => return -1,
+            0 => c::setsid(),
+            _ => c::_exit(0),
+        };
+        if keeps_folder == 0 {
+            c::chdir(c"/".as_ptr());
+        }
+        if keeps_streams == 0 {
+            let nothing = c::open(c"/dev/null".as_ptr(), c::O_RDWR);
+            if (0..=2).any(|stream| c::dup2(nothing, stream) == -1) {
+                return -1;
+            }
+            if nothing > 2 {
+                c::close(nothing);
+            }
+        }
+        0
+    }
+
+    fn system(command: *const c_char) -> c_int {
+        check_variables();
+        original::system(command)
+    }
+
+    fn popen(command: *const c_char, mode: *const c_char) -> Opaque {
+        check_variables();
+        original::popen(command, mode)
+    }
+
+    fn unshare(flags: c_int) -> c_int {
+        check_namespaces(flags as usize);
+        original::unshare(flags)
+    }
+
     fn unlockpt(master: c_int) -> c_int {
-        record_terminal(master);
+        record_terminal();
         original::unlockpt(master)
     }
 
     fn openpty(master: *mut c_int, slave: Opaque, name: Opaque, modes: Opaque, size: Opaque) -> c_int {
         let result = original::openpty(master, slave, name, modes, size);
         if result == 0 {
-            record_terminal(*master);
+            record_terminal();
         }
         result
     }
@@ -149,7 +223,7 @@ replace! {
         let child = original::forkpty(master, name, modes, size);
         if child > 0 {
             record(child as u32, ProcessEvent::Forked);
-            record_terminal(*master);
+            record_terminal();
         }
         child
     }

@@ -4,8 +4,8 @@ use core::ffi::c_int;
 use core::sync::atomic::Ordering::SeqCst;
 
 use crate::c::{self, Opaque, Timespec, Timeval, original};
-use crate::page;
 use crate::page::{Page, Work};
+use crate::{page, waits};
 
 /// Returns what a clock shows at the start, or `None` if it counts processor time (clock_gettime(2)).
 pub(crate) fn start_of(page: &Page, clock: c_int) -> Option<u64> {
@@ -23,9 +23,12 @@ pub(crate) fn until(page: &Page, clock: c_int, time: Option<&Timespec>) -> Optio
     Some(time?.nanos()?.saturating_sub(start_of(page, clock)? + page.now.load(SeqCst)))
 }
 
-fn read(clock: c_int) -> Option<u64> {
+/// Returns what a clock shows, or `None` if it is a real one.
+pub(crate) fn read(clock: c_int) -> Option<u64> {
     let page = page()?;
-    Some(start_of(page, clock)? + page.charge(Work::ReadClock))
+    let start = start_of(page, clock)?;
+    waits::charge(page, Work::ReadClock);
+    Some(start + page.now.load(SeqCst))
 }
 
 fn date() -> u64 {

@@ -5,8 +5,8 @@ use core::ptr::{null, null_mut};
 use core::sync::atomic::Ordering::SeqCst;
 
 use crate::c::{self, Opaque, SignalAction, SignalSet, Timespec, Timeval, original};
-use crate::page::{LATENESS, NEVER, Page, WAKE_SIGNAL, WaitSlot, Work};
-use crate::{page, time};
+use crate::page::{BUSY_PAUSE, LATENESS, NEVER, Page, WAKE_SIGNAL, WaitSlot, Work};
+use crate::{page, raw_calls, time};
 
 const WAKE_BIT: u64 = 1 << (WAKE_SIGNAL - 1);
 /// Seconds that no clock reaches, and that the kernel can still count in nanoseconds.
@@ -29,14 +29,39 @@ struct Wait {
     was_blocked: bool,
 }
 
-extern "C" fn on_wake(_: c_int) {}
+/// Tells the wait that the signal has interrupted that the signal was ours.
+extern "C" fn on_wake(_: c_int) {
+    if let Some(slot) = page().and_then(|page| page.latest_wait(c::thread_id())) {
+        slot.is_poked.store(1, SeqCst);
+    }
+}
+
+/// Counts some work, and makes a busy loop pause. So its time passes by jumps, which keep the order of all deadlines.
+pub(crate) fn charge(page: &Page, work: Work) {
+    if !page.count(work) {
+        return;
+    }
+    if let Some(wait) = Wait::begin(Some(BUSY_PAUSE), WaitKind::Sleep) {
+        // SAFETY: this call has no pointers. Unlike ppoll(3), it is no point at which a thread can be cancelled.
+        c::keeping_errno(|| {
+            wait.run(|| unsafe { original::syscall(c::SYS_PPOLL, 0, 0, 0, 0, 0, 0) } as c_int)
+        });
+        page.end_pause();
+    }
+}
 
 impl Wait {
     /// Returns `None` if the original function is to do the whole job: there is no page, or no valid duration, or no time to wait.
     fn begin(duration: Option<u64>, kind: WaitKind) -> Option<Wait> {
         let page = page()?;
-        let now = page.charge(Work::ReadClock);
-        let end = now.saturating_add(duration.filter(|duration| *duration > 0)?);
+        let duration = duration?;
+        if duration == 0 {
+            charge(page, Work::ReadClock);
+            return None;
+        }
+        // A pause here could take a signal that is meant to interrupt the wait.
+        page.count(Work::ReadClock);
+        let end = page.now.load(SeqCst).saturating_add(duration);
         let thread = c::thread_id();
         let is_taken = |slot: &&WaitSlot| slot.thread.compare_exchange(0, thread, SeqCst, SeqCst).is_ok();
         let Some(slot) = page.waits.iter().find(is_taken) else {
@@ -47,11 +72,12 @@ impl Wait {
         slot.deadline.store(end.saturating_add(LATENESS), SeqCst);
         slot.is_poll.store(u32::from(kind == WaitKind::Poll), SeqCst);
         slot.is_expired.store(0, SeqCst);
-        slot.is_poked.store(0, SeqCst);
         slot.limit[0].store(FAR_FUTURE, SeqCst);
-        page.progress.fetch_add(1, SeqCst);
+        slot.limit_address.store(slot.limit.as_ptr() as u64, SeqCst);
+        slot.serial.store(page.progress.fetch_add(1, SeqCst), SeqCst);
         // The program may have reset or blocked all signals since its last wait.
-        let action = SignalAction { handler: on_wake, mask: SignalSet::default(), flags: 0, restorer: 0 };
+        let action =
+            SignalAction { handler: on_wake, mask: SignalSet::default(), flags: c::SA_RESTART, restorer: 0 };
         let mut before = SignalSet::default();
         // SAFETY: all pointers are those of local values, or of a text in the page that ends with a zero.
         c::keeping_errno(|| unsafe {
@@ -70,20 +96,17 @@ impl Wait {
     /// Repeats a call that the keeper interrupts, and returns its result, or `None` when the deadline has come.
     fn run(&self, mut call: impl FnMut() -> c_int) -> Option<c_int> {
         let errno = c::errno();
-        loop {
+        let is_expired = || self.slot.is_expired.load(SeqCst) != 0;
+        while !is_expired() {
+            self.slot.is_poked.store(0, SeqCst);
             let result = call();
-            if result != -1 || !matches!(c::errno(), c::EINTR | c::ETIMEDOUT) {
-                return Some(result);
-            }
-            let is_expired = self.slot.is_expired.load(SeqCst) != 0;
-            if !is_expired && self.slot.is_poked.swap(0, SeqCst) == 0 {
+            let has_no_result = result == -1 && matches!(c::errno(), c::EINTR | c::ETIMEDOUT);
+            if !has_no_result || !(is_expired() || self.slot.is_poked.load(SeqCst) != 0) {
                 return Some(result);
             }
             c::fail(errno);
-            if is_expired {
-                return None;
-            }
         }
+        None
     }
 
     fn left(&self) -> u64 {
@@ -144,6 +167,13 @@ fn from_millis(millis: c_int) -> Option<Timespec> {
 fn past_or(time: *const Timespec, duration: Option<u64>) -> *const Timespec {
     static PAST: [i64; 2] = [0; 2];
     if duration == Some(0) { PAST.as_ptr().cast() } else { time }
+}
+
+/// Calls a function that goes on waiting after a signal, until this clock shows this time.
+fn with_limit(clock: c_int, time: Option<&Timespec>, call: impl FnOnce(*const Timespec) -> c_int) -> c_int {
+    let duration = page().and_then(|page| time::until(page, clock, time));
+    let wait = Wait::begin(duration, WaitKind::Lock);
+    call(wait.as_ref().map_or(past_or(time.map_or(null(), core::ptr::from_ref), duration), Wait::limit))
 }
 
 replace! {
@@ -266,20 +296,46 @@ replace! {
     }
 
     fn pthread_cond_clockwait(condition: Opaque, mutex: Opaque, clock: c_int, time: *const Timespec) -> c_int {
-        let duration = page().and_then(|page| time::until(page, clock, time.as_ref()));
-        let wait = Wait::begin(duration, WaitKind::Lock);
-        let limit = wait.as_ref().map_or(past_or(time, duration), Wait::limit);
-        original::pthread_cond_clockwait(condition, mutex, clock, limit)
+        with_limit(clock, time.as_ref(), |limit| original::pthread_cond_clockwait(condition, mutex, clock, limit))
     }
 
     fn pthread_cond_timedwait(condition: Opaque, mutex: Opaque, time: *const Timespec) -> c_int {
         // The condition's clock is private. But the date is decades ahead of the uptime, so the value shows which one it is.
-        let duration = page().and_then(|page| {
-            let is_date = time.as_ref()?.nanos()? > page.start_date.load(SeqCst) / 2;
-            time::until(page, if is_date { c::CLOCK_REALTIME } else { c::CLOCK_MONOTONIC }, time.as_ref())
-        });
-        let wait = Wait::begin(duration, WaitKind::Lock);
-        original::pthread_cond_timedwait(condition, mutex, wait.as_ref().map_or(past_or(time, duration), Wait::limit))
+        let is_date = page().zip(time.as_ref().and_then(Timespec::nanos)).is_some_and(|(page, end)| end > page.start_date.load(SeqCst) / 2);
+        let clock = if is_date { c::CLOCK_REALTIME } else { c::CLOCK_MONOTONIC };
+        with_limit(clock, time.as_ref(), |limit| original::pthread_cond_timedwait(condition, mutex, limit))
+    }
+
+    fn pthread_mutex_timedlock(lock: Opaque, time: *const Timespec) -> c_int {
+        with_limit(c::CLOCK_REALTIME, time.as_ref(), |limit| original::pthread_mutex_timedlock(lock, limit))
+    }
+
+    fn pthread_mutex_clocklock(lock: Opaque, clock: c_int, time: *const Timespec) -> c_int {
+        with_limit(clock, time.as_ref(), |limit| original::pthread_mutex_clocklock(lock, clock, limit))
+    }
+
+    fn pthread_rwlock_timedrdlock(lock: Opaque, time: *const Timespec) -> c_int {
+        with_limit(c::CLOCK_REALTIME, time.as_ref(), |limit| original::pthread_rwlock_timedrdlock(lock, limit))
+    }
+
+    fn pthread_rwlock_clockrdlock(lock: Opaque, clock: c_int, time: *const Timespec) -> c_int {
+        with_limit(clock, time.as_ref(), |limit| original::pthread_rwlock_clockrdlock(lock, clock, limit))
+    }
+
+    fn pthread_rwlock_timedwrlock(lock: Opaque, time: *const Timespec) -> c_int {
+        with_limit(c::CLOCK_REALTIME, time.as_ref(), |limit| original::pthread_rwlock_timedwrlock(lock, limit))
+    }
+
+    fn pthread_rwlock_clockwrlock(lock: Opaque, clock: c_int, time: *const Timespec) -> c_int {
+        with_limit(clock, time.as_ref(), |limit| original::pthread_rwlock_clockwrlock(lock, clock, limit))
+    }
+
+    fn pthread_timedjoin_np(thread: usize, result: Opaque, time: *const Timespec) -> c_int {
+        with_limit(c::CLOCK_REALTIME, time.as_ref(), |limit| original::pthread_timedjoin_np(thread, result, limit))
+    }
+
+    fn pthread_clockjoin_np(thread: usize, result: Opaque, clock: c_int, time: *const Timespec) -> c_int {
+        with_limit(clock, time.as_ref(), |limit| original::pthread_clockjoin_np(thread, result, clock, limit))
     }
 
     /// Rust's standard library and GLib wait for a futex with this function.
@@ -293,9 +349,9 @@ replace! {
         let duration = match (number, operation & 0x7f) {
             (c::SYS_FUTEX, WAIT) => page().and_then(|_| limit.as_ref()?.nanos()),
             (c::SYS_FUTEX, WAIT_BITSET) => page().and_then(|page| time::until(page, clock, limit.as_ref())),
-            _ => return call(time),
+            _ => return raw_calls::call(number, [a, operation, c, time, e, f]),
         };
         let Some(wait) = Wait::begin(duration, WaitKind::Lock) else { return call(past_or(limit, duration) as usize) };
-        wait.run(|| call(0) as c_int).unwrap_or_else(|| c::fail(c::ETIMEDOUT)).into()
+        wait.run(|| call(wait.limit() as usize) as c_int).unwrap_or_else(|| c::fail(c::ETIMEDOUT)).into()
     }
 }

@@ -15,7 +15,6 @@ use tokio::sync::Notify;
 
 use crate::files::SharedPage;
 use crate::keeper::{ClockKeeper, KnownProcesses};
-use crate::page::Work;
 use crate::{ClockLibrary, Ungoverned};
 
 /// The longest real sleep. A later deadline could overflow an `Instant`.
@@ -121,7 +120,7 @@ impl Clock {
     /// Counts a request of a program, so that time passes for one that polls without a pause.
     pub fn count_request(&self) {
         if let Some(state) = self.state() {
-            state.page.charge(Work::Request);
+            state.page.count_request();
         }
     }
 

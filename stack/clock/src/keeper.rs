@@ -15,7 +15,7 @@ use nix::unistd::Pid;
 use crate::Ungoverned;
 use crate::clock::ClockState;
 use crate::page::{AlarmSlot, NEVER, Page, ProcessEvent, WAKE_SIGNAL, WaitSlot};
-use crate::terminals::TerminalMaster;
+use crate::terminals::{self, Terminals};
 use crate::threads::{self, KernelWait, Thread, ThreadState};
 
 /// The pause between two looks while a program is about to sleep, and the number of such pauses.
@@ -37,20 +37,21 @@ pub(crate) struct KnownProcesses {
     has_joined: BTreeMap<u32, bool>,
     /// The processes that may still exist.
     living: BTreeSet<u32>,
-    terminals: BTreeSet<TerminalMaster>,
+    terminals: Terminals,
 }
 
 impl KnownProcesses {
     fn apply(&mut self, process: u32, event: ProcessEvent) {
         self.living.insert(process);
+        self.terminals.note(event);
         match event {
-            ProcessEvent::Joined => drop(self.has_joined.insert(process, true)),
-            ProcessEvent::Executes => drop(self.has_joined.insert(process, false)),
-            ProcessEvent::Spawned => drop(self.has_joined.entry(process).or_insert(false)),
-            ProcessEvent::Forked => {}
-            ProcessEvent::OpenedTerminal(descriptor) => {
-                drop(self.terminals.insert(TerminalMaster { process, descriptor }))
+            ProcessEvent::Joined | ProcessEvent::Executes => {
+                self.has_joined.insert(process, event == ProcessEvent::Joined);
             }
+            ProcessEvent::Spawned => {
+                self.has_joined.entry(process).or_insert(false);
+            }
+            ProcessEvent::Forked | ProcessEvent::OpenedTerminal => {}
         }
     }
 
@@ -79,6 +80,17 @@ enum Due {
     OwnTimer,
     Alarm { process: u32, slot: usize },
     Wait { thread: u32, slot: usize },
+}
+
+/// Returns whether a thread was last seen in the very wait that this slot stands for.
+fn sleeps_in(page: &Page, thread: &Thread, slot: &WaitSlot) -> bool {
+    match thread.last_wait {
+        Some(KernelWait::TimedFutex(address)) => {
+            slot.thread.load(SeqCst) == thread.id && slot.limit_address.load(SeqCst) == address
+        }
+        Some(KernelWait::Poll) => page.latest_wait(thread.id).is_some_and(|it| std::ptr::eq(it, slot)),
+        _ => false,
+    }
 }
 
 /// The keeper of a clock while it governs programs.
@@ -115,7 +127,11 @@ impl<'a> ClockKeeper<'a> {
                 self.short_pauses = SHORT_PAUSES;
                 continue;
             }
-            let Some((deadline, due)) = self.next_due() else { return std::future::pending().await };
+            let Some((deadline, due)) = self.next_due() else {
+                // Something from outside may still wake a program or a task, which then sets a deadline.
+                self.pause().await;
+                continue;
+            };
             page.now.fetch_max(deadline, SeqCst);
             page.work.store(0, SeqCst);
             self.fire(due);
@@ -129,7 +145,7 @@ impl<'a> ClockKeeper<'a> {
     /// Returns when no thread and no task can go on before time passes.
     pub(crate) async fn wait_for_rest(&mut self) -> Result<ThreadStates, Ungoverned> {
         let page = &self.state.page;
-        let since = Instant::now();
+        let (since, start) = (Instant::now(), page.now.load(SeqCst));
         loop {
             let rest = self.look_for_rest().await?;
             if page.has_overflowed.load(SeqCst) != 0 {
@@ -137,6 +153,9 @@ impl<'a> ClockKeeper<'a> {
             }
             if page.has_foreign_timer.load(SeqCst) != 0 {
                 return Err(Ungoverned::ForeignTimer);
+            }
+            if page.has_stray_program.load(SeqCst) != 0 {
+                return Err(Ungoverned::IgnoresClock);
             }
             if let Some(states) = rest {
                 let have_joined = self.state.processes().has_joined.values().all(|has_joined| *has_joined);
@@ -149,7 +168,7 @@ impl<'a> ClockKeeper<'a> {
                     return Err(Ungoverned::NeverWaits);
                 }
             }
-            if page.is_busy_loop() {
+            if page.now.load(SeqCst) != start {
                 self.fire_overdue();
             }
             self.pause().await;
@@ -184,7 +203,8 @@ impl<'a> ClockKeeper<'a> {
         if threads::has_queued_packets() {
             return Ok(None);
         }
-        self.state.processes().terminals.retain(|master| master.flush_to_slave());
+        let processes = self.threads.values().filter(|it| it.id == it.process).map(|it| it.process);
+        self.state.processes().terminals.flush_to_slaves(processes);
         // The runtime polls the sockets after each of these signals. The tasks then read, and may connect to a program.
         for _ in 0..3 {
             self.state.idle.notified().await;
@@ -197,7 +217,11 @@ impl<'a> ClockKeeper<'a> {
             && states.iter().all(is_unchanged)
             && !self.state.processes().read_events(&self.state.page, true);
         // An unknown wait matters only if the clock would jump past it.
-        if is_at_rest { are_known.map(|_| Some(states)) } else { Ok(None) }
+        if !is_at_rest {
+            return Ok(None);
+        }
+        self.state.processes().terminals.confirm();
+        are_known.map(|_| Some(states))
     }
 
     /// Finds the threads of the known processes and of their descendants. Returns `None` if one of them is busy.
@@ -242,37 +266,38 @@ impl<'a> ClockKeeper<'a> {
     fn thread(&mut self, process: u32, id: u32) -> Option<&mut Thread> {
         match self.threads.entry(id) {
             Entry::Occupied(entry) => Some(entry.into_mut()),
-            Entry::Vacant(entry) => Some(entry.insert(Thread::open(process, id)?)),
+            Entry::Vacant(entry) => {
+                // The callers take the thread for gone, but the flag is checked before the clock jumps.
+                let opened = Thread::open(process, id)
+                    .inspect_err(|_| self.state.page.has_overflowed.store(1, SeqCst));
+                Some(entry.insert(opened.ok()??))
+            }
         }
     }
 
     /// Checks that no thread waits for a real timer. Returns false if one is not asleep after all.
     fn check_waits(&mut self, states: &ThreadStates) -> Result<bool, Ungoverned> {
-        let terminals = self.state.processes().terminals.clone();
+        let page = &self.state.page;
         for thread in self.threads.values_mut() {
             let Some(ThreadState::Asleep { switches }) = states.get(&thread.id).copied() else { continue };
             if thread.checked_at == Some(switches) {
                 continue;
             }
-            let is_master = |descriptor: u64| {
-                terminals
-                    .iter()
-                    .any(|it| it.process == thread.process && u64::from(it.descriptor) == descriptor)
-            };
-            let has_slot = self.state.page.waits.iter().any(|slot| slot.thread.load(SeqCst) == thread.id);
-            let call = match thread.kernel_wait() {
-                None => return Ok(false),
-                Some(KernelWait::Read(descriptor)) if is_master(descriptor) => {
-                    "read of a terminal's master".to_owned()
+            let Some(wait) = thread.kernel_wait() else { return Ok(false) };
+            let unknown = match wait {
+                KernelWait::Untimed | KernelWait::Poll => None,
+                KernelWait::Read(descriptor) => {
+                    terminals::unknown_read(thread.process, descriptor).map(str::to_owned)
                 }
-                Some(KernelWait::TimedFutex) if !has_slot => "futex".to_owned(),
-                Some(KernelWait::Unknown(number)) => number.map_or("unknown".to_owned(), |it| it.to_string()),
-                Some(KernelWait::Untimed | KernelWait::Read(_) | KernelWait::TimedFutex) => {
-                    thread.checked_at = Some(switches);
-                    continue;
+                KernelWait::TimedFutex(_) => {
+                    (!page.waits.iter().any(|slot| sleeps_in(page, thread, slot))).then(|| "futex".to_owned())
                 }
+                KernelWait::Unknown(number) => Some(number.map_or("unknown".to_owned(), |it| it.to_string())),
             };
-            return Err(Ungoverned::UnknownWait { program: thread.name(), call });
+            if let Some(call) = unknown {
+                return Err(Ungoverned::UnknownWait { program: thread.name(), call });
+            }
+            thread.checked_at = Some(switches);
         }
         Ok(true)
     }
@@ -289,9 +314,10 @@ impl<'a> ClockKeeper<'a> {
         let known = self.state.processes();
         let mut has_poked = false;
         for (_, slot, thread) in self.waits() {
-            if slot.is_poll.load(SeqCst) != 0 && known.terminals.iter().any(|it| it.process == thread.process)
+            if slot.is_poll.load(SeqCst) != 0
+                && known.terminals.has_master(thread.process)
+                && sleeps_in(&self.state.page, thread, slot)
             {
-                slot.is_poked.store(1, SeqCst);
                 thread.signal(WAKE_SIGNAL);
                 has_poked = true;
             }
@@ -327,7 +353,7 @@ impl<'a> ClockKeeper<'a> {
         self.deadlines().min()
     }
 
-    /// Ends the waits that a busy loop has carried the clock past.
+    /// Ends the waits that a loop of requests has carried the clock past.
     fn fire_overdue(&mut self) {
         let page = &self.state.page;
         let waiting = page.waits.iter().map(|slot| (slot.process.load(SeqCst), slot.thread.load(SeqCst)));
@@ -340,9 +366,12 @@ impl<'a> ClockKeeper<'a> {
         let mut overdue = Vec::from_iter(self.deadlines().filter(|(deadline, _)| *deadline <= now));
         overdue.sort_unstable();
         for (_, due) in overdue {
-            // A signal that came just before the thread sleeps would be lost.
             let is_ready = match due {
-                Due::Wait { thread, .. } => self.threads.get(&thread).and_then(Thread::kernel_wait).is_some(),
+                // A signal that came just before the thread sleeps would be lost. And the slot may hold a new wait by now.
+                Due::Wait { thread, slot } => {
+                    self.threads.get_mut(&thread).and_then(Thread::kernel_wait).is_some()
+                        && page.waits[slot].deadline.load(SeqCst) <= now
+                }
                 Due::OwnTimer | Due::Alarm { .. } => true,
             };
             if is_ready {
@@ -368,7 +397,12 @@ impl<'a> ClockKeeper<'a> {
             Due::Wait { thread, slot } => {
                 page.waits[slot].limit[0].store(0, SeqCst);
                 page.waits[slot].is_expired.store(1, SeqCst);
-                self.threads.get(&thread).into_iter().for_each(|thread| thread.signal(WAKE_SIGNAL));
+                // The signal would cut any other call short. A wait that a handler has interrupted finds the flag afterwards.
+                if let Some(thread) =
+                    self.threads.get(&thread).filter(|it| sleeps_in(page, it, &page.waits[slot]))
+                {
+                    thread.signal(WAKE_SIGNAL);
+                }
             }
         }
     }

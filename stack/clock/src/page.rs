@@ -22,6 +22,10 @@ pub(crate) const LATENESS: u64 = 50_000;
 const FREE_WORK: u64 = 20_000;
 /// The time for each unit of work beyond that.
 const WORK_TIME: u64 = 50_000;
+/// The work between two pauses of a busy loop.
+const WORK_PER_PAUSE: u64 = 1000;
+/// The length of such a pause. A program that moved the clock by itself would carry it past the deadlines of others.
+pub(crate) const BUSY_PAUSE: u64 = WORK_PER_PAUSE * WORK_TIME;
 
 /// Something that a busy loop may do, with its number of units of work.
 #[derive(Clone, Copy, Debug)]
@@ -51,6 +55,8 @@ pub(crate) struct Page {
     pub(crate) event_count: AtomicU32,
     /// Set if a program has asked for a timer that this clock does not have.
     pub(crate) has_foreign_timer: AtomicU32,
+    /// Set if a program starts another one that cannot follow this clock.
+    pub(crate) has_stray_program: AtomicU32,
     /// Set if a table was too small.
     pub(crate) has_overflowed: AtomicU32,
     /// The page's own path, for programs that are started with an environment of their own.
@@ -71,11 +77,15 @@ pub(crate) struct WaitSlot {
     pub(crate) thread: AtomicU32,
     pub(crate) process: AtomicU32,
     pub(crate) deadline: AtomicU64,
+    /// It is higher for a later wait. A thread has several slots if a signal handler waits, or has left a wait with longjmp(3).
+    pub(crate) serial: AtomicU64,
+    /// The address of `limit` in the thread's process. The kernel shows it while the thread waits for a futex with this limit.
+    pub(crate) limit_address: AtomicU64,
     /// Whether it also waits for file descriptors.
     pub(crate) is_poll: AtomicU32,
     /// Set by the keeper: the deadline has come.
     pub(crate) is_expired: AtomicU32,
-    /// Set by the keeper: the thread is to poll its descriptors again.
+    /// Set by the handler of the keeper's signal. Unless the deadline has come, the thread is to repeat its call.
     pub(crate) is_poked: AtomicU32,
     /// A `timespec` for the functions of the C library that go on waiting after a signal. They read it again then, so the keeper
     /// ends their wait by moving it from the far future to the past.
@@ -99,37 +109,30 @@ pub(crate) struct AlarmSlot {
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 pub(crate) enum ProcessEvent {
     /// It follows the clock.
-    Joined,
+    Joined = 1,
     /// It is about to become another program, which has to join again.
     Executes,
     /// Its parent has started it as another program. It may have joined already.
     Spawned,
     /// Its parent has forked it.
     Forked,
-    /// It has the master of a new pseudo-terminal at this descriptor.
-    OpenedTerminal(u16),
+    /// It has opened a pseudo-terminal.
+    OpenedTerminal,
 }
 
 impl ProcessEvent {
     fn encode(self, process: u32) -> u64 {
-        let (kind, argument) = match self {
-            ProcessEvent::Joined => (1, 0),
-            ProcessEvent::Executes => (2, 0),
-            ProcessEvent::Spawned => (3, 0),
-            ProcessEvent::Forked => (4, 0),
-            ProcessEvent::OpenedTerminal(descriptor) => (5, u64::from(descriptor)),
-        };
-        kind << 48 | argument << 32 | u64::from(process)
+        (self as u64) << 32 | u64::from(process)
     }
 
     /// Returns the process and its event, or `None` for a place that has not been written yet.
     pub(crate) fn decode(word: u64) -> Option<(u32, Self)> {
-        let event = match word >> 48 {
+        let event = match word >> 32 {
             1 => ProcessEvent::Joined,
             2 => ProcessEvent::Executes,
             3 => ProcessEvent::Spawned,
             4 => ProcessEvent::Forked,
-            5 => ProcessEvent::OpenedTerminal((word >> 32) as u16),
+            5 => ProcessEvent::OpenedTerminal,
             _ => return None,
         };
         Some((word as u32, event))
@@ -137,17 +140,27 @@ impl ProcessEvent {
 }
 
 impl Page {
-    /// Counts some work, and returns the time after it.
-    pub(crate) fn charge(&self, work: Work) -> u64 {
-        if self.work.fetch_add(work as u64, SeqCst) >= FREE_WORK {
-            self.now.fetch_add(work as u64 * WORK_TIME, SeqCst);
-        }
-        self.now.load(SeqCst)
+    /// Counts some work, and returns whether there has been so much that time has to pass.
+    pub(crate) fn count(&self, work: Work) -> bool {
+        self.work.fetch_add(work as u64, SeqCst) >= FREE_WORK
     }
 
-    /// Returns whether time passes without a jump.
-    pub(crate) fn is_busy_loop(&self) -> bool {
-        self.work.load(SeqCst) >= FREE_WORK
+    /// Counts a request. Its program may never call the library, so it cannot be made to pause, and the clock moves at once.
+    pub(crate) fn count_request(&self) {
+        if self.count(Work::Request) {
+            self.now.fetch_add(Work::Request as u64 * WORK_TIME, SeqCst);
+        }
+    }
+
+    /// Takes back most of the free work that the jump at the end of a pause has granted, because the loop will go on.
+    pub(crate) fn end_pause(&self) {
+        self.work.store(FREE_WORK - WORK_PER_PAUSE, SeqCst);
+    }
+
+    /// Returns the wait that a thread has begun last.
+    pub(crate) fn latest_wait(&self, thread: u32) -> Option<&WaitSlot> {
+        let own = self.waits.iter().filter(|slot| slot.thread.load(SeqCst) == thread);
+        own.max_by_key(|slot| slot.serial.load(SeqCst))
     }
 
     pub(crate) fn record(&self, process: u32, event: ProcessEvent) {

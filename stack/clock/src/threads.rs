@@ -1,6 +1,7 @@
 //! Reads from proc(5) whether threads sleep, and in which system call.
 
 use std::fs::{self, File};
+use std::io;
 use std::os::unix::fs::FileExt;
 use std::time::Duration;
 
@@ -15,6 +16,8 @@ pub(crate) struct Thread {
     children: Option<File>,
     /// The number of switches at which it was last seen in a known wait.
     pub(crate) checked_at: Option<u64>,
+    /// What [`Self::kernel_wait`] has found last.
+    pub(crate) last_wait: Option<KernelWait>,
 }
 
 /// What a thread is doing.
@@ -35,8 +38,10 @@ pub(crate) enum KernelWait {
     Untimed,
     /// The same, in a read of this descriptor.
     Read(u64),
-    /// A futex with a timeout.
-    TimedFutex,
+    /// The same, in one of the calls with which the library waits for the keeper's signal.
+    Poll,
+    /// A futex whose timeout is at this address.
+    TimedFutex(u64),
     /// Any other call, with its number if the system shows it.
     Unknown(Option<i64>),
 }
@@ -59,10 +64,15 @@ pub(crate) fn thread_ids(process: u32) -> Vec<u32> {
 }
 
 impl Thread {
-    /// Returns `None` if it is gone.
-    pub(crate) fn open(process: u32, id: u32) -> Option<Self> {
-        let status = File::open(format!("/proc/{process}/task/{id}/status")).ok()?;
-        Some(Thread { process, id, status, children: None, checked_at: None })
+    /// Returns `None` if it is gone. An error, such as a lack of descriptors, says nothing about that.
+    pub(crate) fn open(process: u32, id: u32) -> io::Result<Option<Self>> {
+        match File::open(format!("/proc/{process}/task/{id}/status")) {
+            Ok(status) => {
+                Ok(Some(Thread { process, id, status, children: None, checked_at: None, last_wait: None }))
+            }
+            Err(error) if matches!(error.raw_os_error(), Some(libc::ENOENT | libc::ESRCH)) => Ok(None),
+            Err(error) => Err(error),
+        }
     }
 
     fn path(&self, name: &str) -> String {
@@ -79,8 +89,11 @@ impl Thread {
             "S" | "T" => ThreadState::Asleep {
                 switches: number("\nvoluntary_ctxt_switches:")? + number("\nnonvoluntary_ctxt_switches:")?,
             },
-            // A parent learns of the end of a traced process only after the tracer has.
-            "Z" if threads == 1 && number("\nTracerPid:")? != 0 => ThreadState::Busy,
+            // A parent learns of the end of a traced process only after the tracer has reaped each of its threads. The main
+            // thread comes last.
+            "Z" if (threads == 1 || self.id != self.process) && number("\nTracerPid:")? != 0 => {
+                ThreadState::Busy
+            }
             "Z" => ThreadState::Ended,
             _ => ThreadState::Busy,
         };
@@ -95,14 +108,15 @@ impl Thread {
     }
 
     /// Returns `None` if it is not asleep. A thread's state says that it sleeps a moment before it does, but this file does not.
-    pub(crate) fn kernel_wait(&self) -> Option<KernelWait> {
-        match File::open(self.path("syscall")).ok().and_then(|file| read(&file)) {
+    pub(crate) fn kernel_wait(&mut self) -> Option<KernelWait> {
+        self.last_wait = match File::open(self.path("syscall")).ok().and_then(|file| read(&file)) {
             Some(text) if text.starts_with("running") => None,
             Some(text) => Some(classify(&text)),
             // It has ended, or its program has forbidden the look.
             None => matches!(self.state(), Some((ThreadState::Asleep { .. }, _)))
                 .then_some(KernelWait::Unknown(None)),
-        }
+        };
+        self.last_wait
     }
 
     pub(crate) fn name(&self) -> String {
@@ -145,9 +159,11 @@ fn classify(line: &str) -> KernelWait {
         Vec::from_iter(words.filter_map(|word| u64::from_str_radix(word.strip_prefix("0x")?, 16).ok()));
     let is_null = |at: usize| arguments.get(at) == Some(&0);
     let is_negative = |at: usize| arguments.get(at).is_some_and(|millis| (*millis as i32) < 0);
-    let is_untimed = match call {
-        libc::SYS_read | libc::SYS_readv => return KernelWait::Read(arguments.first().copied().unwrap_or_default()),
-        libc::SYS_futex if !is_null(3) => return KernelWait::TimedFutex,
+    let argument = |at: usize| arguments.get(at).copied().unwrap_or_default();
+    match call {
+        libc::SYS_read | libc::SYS_readv => KernelWait::Read(argument(0)),
+        // A timed wait goes on as restart_syscall(2) after a stop, and after a signal that only a tracer sees. It keeps its arguments.
+        libc::SYS_futex | libc::SYS_restart_syscall if !is_null(3) => KernelWait::TimedFutex(argument(3)),
         libc::SYS_futex
         | libc::SYS_recvfrom
         | libc::SYS_recvmsg
@@ -161,15 +177,14 @@ fn classify(line: &str) -> KernelWait {
         | libc::SYS_waitid
         | libc::SYS_rt_sigsuspend
         // A process that has stopped itself.
-        | libc::SYS_kill => true,
-        libc::SYS_ppoll | libc::SYS_rt_sigtimedwait => is_null(2),
-        libc::SYS_pselect6 => is_null(4),
-        libc::SYS_epoll_pwait => is_negative(3),
+        | libc::SYS_kill => KernelWait::Untimed,
+        libc::SYS_ppoll | libc::SYS_rt_sigtimedwait if is_null(2) => KernelWait::Poll,
+        libc::SYS_pselect6 if is_null(4) => KernelWait::Poll,
+        libc::SYS_epoll_pwait if is_negative(3) => KernelWait::Poll,
         #[cfg(target_arch = "x86_64")]
-        libc::SYS_pause => true,
+        libc::SYS_pause => KernelWait::Untimed,
         #[cfg(target_arch = "x86_64")]
-        libc::SYS_poll => is_negative(2),
-        _ => false,
-    };
-    if is_untimed { KernelWait::Untimed } else { KernelWait::Unknown(Some(call)) }
+        libc::SYS_poll if is_negative(2) => KernelWait::Untimed,
+        _ => KernelWait::Unknown(Some(call)),
+    }
 }

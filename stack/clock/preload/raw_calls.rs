@@ -1,0 +1,47 @@
+//! System calls that a program makes with syscall(2). The keeper sees those that wait, but not those that read the time, set a timer
+//! or start a program.
+
+use core::ffi::{c_int, c_long, c_uint};
+
+use crate::c::{Strings, Timespec, call_number, original};
+use crate::{alarms, programs, time};
+
+const CLOCK_GETTIME: c_long = call_number(228, 113);
+/// AArch64 does not have this call.
+const ALARM: c_long = call_number(37, -1);
+const SETITIMER: c_long = call_number(38, 103);
+const TIMER_SETTIME: c_long = call_number(223, 110);
+const TIMERFD_SETTIME: c_long = call_number(286, 86);
+const SETSOCKOPT: c_long = call_number(54, 208);
+const EXECVE: c_long = call_number(59, 221);
+const EXECVEAT: c_long = call_number(322, 281);
+const CLONE: c_long = call_number(56, 220);
+const UNSHARE: c_long = call_number(272, 97);
+
+/// Makes a system call.
+///
+/// # Safety
+/// The arguments are valid for this call.
+pub(crate) unsafe fn call(number: c_long, [a, b, c, d, e, f]: [usize; 6]) -> c_long {
+    // SAFETY: the caller's promise. Each argument is used only as the kernel would use it.
+    unsafe {
+        let call = |c: usize, d: usize| original::syscall(number, a, b, c, d, e, f);
+        match number {
+            CLOCK_GETTIME => {
+                if let (Some(now), Some(place)) = (time::read(a as c_int), (b as *mut Timespec).as_mut()) {
+                    *place = Timespec::from_nanos(now);
+                    return 0;
+                }
+            }
+            ALARM | SETITIMER | TIMER_SETTIME | TIMERFD_SETTIME => alarms::note_foreign_timer(),
+            SETSOCKOPT => {
+                return alarms::setsockopt(a as c_int, b as c_int, c as c_int, d as _, e as c_uint).into();
+            }
+            EXECVE => return programs::execute(c as Strings, |it| call(it as usize, d) as c_int).into(),
+            EXECVEAT => return programs::execute(d as Strings, |it| call(c, it as usize) as c_int).into(),
+            CLONE | UNSHARE => programs::check_namespaces(a),
+            _ => {}
+        }
+        call(c, d)
+    }
+}
