@@ -1,0 +1,49 @@
+//! Time passes for a program that never waits.
+
+use std::time::Duration;
+
+use fencelab_clock::Ungoverned;
+use tokio::io::{AsyncReadExt, AsyncWriteExt};
+
+use crate::run::{Program, assert_scenes_take, run, scene, with_clock};
+
+#[test]
+fn a_loop_that_reads_the_clock_ends() {
+    assert_eq!(run(&["perl", "-e", "1 while time < $^T + 5"]).unwrap().success(), ("", 5));
+}
+
+#[test]
+fn a_loop_does_not_outrun_an_alarm_or_a_thread_that_sleeps() {
+    assert_scenes_take(1, &["spin alarm", "spin thread", "spin poll"]);
+}
+
+#[test]
+fn a_loop_does_not_carry_the_clock_past_an_unknown_wait() {
+    let run = scene("spin unknown");
+    assert!(matches!(run, Err(Ungoverned::UnknownWait { .. })), "{run:?}");
+}
+
+#[test]
+fn a_loop_of_requests_lets_an_alarm_and_a_sleep_end() {
+    let script = "$SIG{ALRM} = sub { exit }; fork or do { sleep 1; kill ALRM => getppid; exit }; \
+                  syswrite STDOUT, 'x' and sysread STDIN, $_, 1 while 1";
+    for script in [script, &script.replace("fork or", "alarm 1; 1 or")] {
+        with_clock(async |clock| {
+            let mut program = Program::start(clock, &["perl", "-e", script]);
+            let child = &mut program.child;
+            let (mut answers, mut requests) = (child.stdin.take().unwrap(), child.stdout.take().unwrap());
+            let own = clock.clone();
+            tokio::spawn(async move {
+                while requests.read_u8().await.is_ok() && answers.write_u8(0).await.is_ok() {
+                    own.count_request();
+                }
+            });
+            let status = clock.govern(child.id(), child.wait()).await.unwrap().unwrap();
+            assert!(
+                status.success() && clock.now() >= Duration::from_secs(1),
+                "{status} at {:?}",
+                clock.now()
+            );
+        });
+    }
+}

@@ -1,0 +1,10 @@
+//! Runs real programs on a virtual clock. All times are virtual, and most are so long that a real wait would fail the test.
+
+mod busy_loops;
+mod order;
+mod programs;
+mod run;
+mod terminals;
+mod traced;
+mod ungoverned;
+mod waits;
