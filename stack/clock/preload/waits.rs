@@ -43,9 +43,8 @@ pub(crate) fn charge(page: &Page, work: Work) {
     }
     if let Some(wait) = Wait::begin(Some(BUSY_PAUSE), WaitKind::Sleep) {
         // SAFETY: this call has no pointers. Unlike ppoll(3), it is no point at which a thread can be cancelled.
-        c::keeping_errno(|| {
-            wait.run(|| unsafe { original::syscall(c::SYS_PPOLL, 0, 0, 0, 0, 0, 0) } as c_int)
-        });
+        let sleep = || unsafe { original::syscall(c::SYS_PPOLL, 0, 0, 0, 0, 0, 0) as c_int };
+        c::keeping_errno(|| wait.run(sleep));
         page.end_pause();
     }
 }

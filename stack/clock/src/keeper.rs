@@ -147,7 +147,8 @@ impl<'a> ClockKeeper<'a> {
         let page = &self.state.page;
         let (since, start) = (Instant::now(), page.now.load(SeqCst));
         loop {
-            let rest = self.look_for_rest().await?;
+            let rest = self.look_for_rest().await;
+            // The flags come first, because what they report may be the cause of an unknown wait.
             if page.has_overflowed.load(SeqCst) != 0 {
                 return Err(Ungoverned::Overflow);
             }
@@ -157,7 +158,7 @@ impl<'a> ClockKeeper<'a> {
             if page.has_stray_program.load(SeqCst) != 0 {
                 return Err(Ungoverned::IgnoresClock);
             }
-            if let Some(states) = rest {
+            if let Some(states) = rest? {
                 let have_joined = self.state.processes().has_joined.values().all(|has_joined| *has_joined);
                 return if have_joined { Ok(states) } else { Err(Ungoverned::IgnoresClock) };
             }
