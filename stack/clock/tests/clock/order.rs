@@ -1,13 +1,11 @@
 //! The deadlines of programs and of our own tasks come in one order.
 
-use std::future::poll_fn;
-use std::task::Poll;
 use std::time::Duration;
 
 use tokio::io::{AsyncBufReadExt, AsyncReadExt, AsyncWriteExt, BufReader};
 use tokio::net::TcpListener;
 
-use crate::run::{Program, scene, shell, with_clock};
+use crate::run::{Program, let_the_keeper_look, scene, shell, with_clock};
 
 #[test]
 fn processes_wake_in_the_order_of_their_deadlines() {
@@ -76,10 +74,8 @@ fn settling_lets_programs_work_but_no_time_pass() {
 #[test]
 fn a_deadline_that_comes_up_after_a_time_without_any_is_kept() {
     with_clock(async |clock| {
-        // The keeper shares this task, so these polls last until it has looked several times and found no deadline.
-        let mut polls = 0..20;
         let work = async {
-            poll_fn(|_| if polls.next().is_some() { Poll::Pending } else { Poll::Ready(()) }).await;
+            let_the_keeper_look().await;
             clock.sleep(Duration::from_secs(1000)).await;
         };
         clock.govern(None, work).await.unwrap();

@@ -1,10 +1,12 @@
 //! Starts a program on a new virtual clock, in the way in which the suites start an agent.
 
 use std::collections::BTreeMap;
+use std::future::poll_fn;
 use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 use std::sync::LazyLock;
+use std::task::Poll;
 use std::time::Duration;
 
 use fencelab_clock::{Clock, ClockLibrary, Ungoverned, VirtualTime};
@@ -40,6 +42,13 @@ pub(crate) fn with_clock<T>(test: impl AsyncFnOnce(&Clock) -> T) -> T {
     let library = ClockLibrary::install().unwrap();
     let VirtualTime { clock, runtime } = VirtualTime::start(&library, Duration::ZERO).unwrap();
     runtime.block_on(async { tokio::time::timeout(HANG_LIMIT, test(&clock)).await.expect("the test hangs") })
+}
+
+/// Lets the keeper look several times. Call it inside the work that is governed: the two share a task, so each of the keeper's
+/// pauses ends with a poll of the work.
+pub(crate) async fn let_the_keeper_look() {
+    let mut polls = 0..40;
+    poll_fn(|_| if polls.next().is_some() { Poll::Pending } else { Poll::Ready(()) }).await;
 }
 
 /// Returns the whole environment of a program that follows this clock.
