@@ -121,6 +121,7 @@ fn each_common_variant_loads_and_is_documented() {
     for (face, DeviceVariant { name, what, agent, source, .. }) in DeviceVariant::common() {
         let id = match face {
             "console" => "ibm/rsa2",
+            "http" if name == "token-expires" => "openstack/nova",
             "http" => "docker/engine",
             "redfish" => "generic/redfish",
             "ipmi" => "generic/ipmi-2.0",

@@ -193,11 +193,17 @@ mod tests {
         assert!(!shown(&clean, false).contains("fence_mine") && shown(&clean, true).contains("│ acme/pdu"));
 
         let mut coverage = CaseCoverage::new("/opt/fence_mine", "acme/pdu");
-        (coverage.planned, coverage.played, coverage.basics_left) = (412, 28, 30);
+        (coverage.planned, coverage.played) = (412, 28);
+        coverage.missing = [fencelab_suites::SetPart::Faults].into();
+        clean.report.fixed_set = true;
         coverage.time_left = std::time::Duration::from_secs(300);
         clean.report.coverage = vec![coverage];
         let text = shown(&clean, false);
-        assert!(text.contains("played 28 of 412 planned cases; a complete run takes about 5 min"), "{text}");
+        let unwrapped = text.replace('\n', " ");
+        assert!(
+            unwrapped.contains("it lacks 384 cases of the set (faults); a complete run takes about 5 min"),
+            "{text}"
+        );
         assert!(text.contains("\nno findings: "), "{text}");
 
         let mut excused = outcome(&[ERROR]);

@@ -19,7 +19,8 @@ fn end_hunt(shop: &AgentFolder, signal: Signal) -> ExitStatus {
     let scratch = shop.path().join("tmp");
     mkfifo(&pipe, Mode::S_IRWXU).unwrap();
     std::fs::create_dir(&scratch).unwrap();
-    let hang = format!("\ntimeout 9000 sh -c 'echo; exec sleep 9000' >'{}'\n", pipe.display());
+    // The child computes, because a virtual clock would jump over any wait.
+    let hang = format!("\ntimeout 9000 sh -c 'echo; while :; do :; done' >'{}'\n", pipe.display());
     shop.write_agent(&[("\nlog_in\n", &hang)]);
     let mut hunt = fencelab();
     hunt.args(format!("hunt ./fence_mine {PDU} --cases 1 --json r.json").split(' ')).current_dir(shop.path());

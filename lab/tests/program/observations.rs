@@ -108,16 +108,17 @@ fn the_name_of_a_known_agent_excuses_nothing() {
 }
 
 #[test]
-fn a_test_completes_the_basic_cases_and_a_hunt_says_that_it_did_not() {
+fn a_test_completes_the_set_and_a_hunt_says_that_it_did_not() {
     let shop = AgentFolder::new(&[]);
     let test = shop
         .run("r.json", "test builtin apc/rpdu --suite properties --budget 0s")
-        .expect(0, " planned cases; a complete run");
+        .expect(0, "The run is complete: all ");
     let coverage = &test.report["coverage"][0];
     assert_eq!((&coverage["basics-left"], &coverage["played"]), (&json!(0), &test.report["cases"]));
     assert!(coverage["played"].as_u64() > Some(40), "{}", test.text);
-    let hunt = shop.run("r.json", "hunt builtin apc/rpdu --cases 3").expect(0, "The search played 3 of ");
-    assert!(hunt.expect(0, "It left out ").text.contains("\nno findings: "));
+    let hunt =
+        shop.run("r.json", "hunt builtin apc/rpdu --cases 3").expect(0, "The run is not complete: it lacks ");
+    assert!(hunt.text.contains("\nno findings: "));
     shop.run("r.json", "hunt builtin apc/rpdu --budget 0s").expect(8, "nothing was tested: out of time");
 }
 

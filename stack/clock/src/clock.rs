@@ -2,11 +2,8 @@
 
 use std::collections::BTreeMap;
 use std::io;
-use std::pin::Pin;
+use std::sync::Arc;
 use std::sync::atomic::Ordering::SeqCst;
-use std::sync::atomic::{AtomicU64, AtomicUsize};
-use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
-use std::task::{Context, Poll, Waker};
 use std::time::{Duration, Instant};
 
 use tokio::net::unix::pipe;
@@ -14,7 +11,8 @@ use tokio::runtime::Runtime;
 use tokio::sync::Notify;
 
 use crate::files::SharedPage;
-use crate::keeper::{ClockKeeper, KnownProcesses};
+use crate::keeper::ClockKeeper;
+use crate::state::ClockState;
 use crate::{ClockLibrary, Ungoverned};
 
 /// The longest real sleep. A later deadline could overflow an `Instant`.
@@ -39,25 +37,6 @@ pub struct VirtualTime {
     pub runtime: Runtime,
 }
 
-/// What the clones of a virtual clock share.
-#[derive(Debug)]
-pub(crate) struct ClockState {
-    pub(crate) page: SharedPage,
-    pub(crate) bell: pipe::Receiver,
-    /// Signals that the runtime has no task to run.
-    pub(crate) idle: Arc<Notify>,
-    /// The number of tasks that wait for a real timer, during which the clock must not jump.
-    pub(crate) holds: AtomicUsize,
-    /// The first thing that could not be governed. Nothing that happens afterwards can be relied on.
-    failure: OnceLock<Ungoverned>,
-    processes: Mutex<KnownProcesses>,
-    timers: Mutex<BTreeMap<TimerKey, Waker>>,
-    next_timer: AtomicU64,
-}
-
-/// The deadline of a timer in nanoseconds, and its number.
-type TimerKey = (u64, u64);
-
 impl VirtualTime {
     /// Starts a clock that shows `now`.
     ///
@@ -74,16 +53,7 @@ impl VirtualTime {
             let _inside = runtime.enter();
             pipe::Receiver::from_file_unchecked(bell)?
         };
-        let state = ClockState {
-            page,
-            bell,
-            idle,
-            holds: AtomicUsize::new(0),
-            failure: OnceLock::new(),
-            processes: Mutex::default(),
-            timers: Mutex::default(),
-            next_timer: AtomicU64::new(0),
-        };
+        let state = ClockState::new(page, bell, idle);
         Ok(VirtualTime { clock: Clock(ClockKind::Virtual(Arc::new(state))), runtime })
     }
 }
@@ -129,10 +99,7 @@ impl Clock {
         let at = at.min(LONGEST_SLEEP);
         match &self.0 {
             ClockKind::Real(start) => tokio::time::sleep_until((*start + at).into()).await,
-            ClockKind::Virtual(state) => {
-                VirtualSleep { state, key: (at.as_nanos() as u64, state.next_timer.fetch_add(1, SeqCst)) }
-                    .await;
-            }
+            ClockKind::Virtual(state) => state.sleep_until(at.as_nanos() as u64).await,
         }
     }
 
@@ -200,60 +167,5 @@ impl Clock {
         let Some(state) = self.state() else { return Ok(()) };
         state.check()?;
         ClockKeeper::new(state, None).wait_for_rest().await.map(drop).map_err(|error| state.fail(error))
-    }
-}
-
-impl ClockState {
-    fn check(&self) -> Result<(), Ungoverned> {
-        self.failure.get().cloned().map_or(Ok(()), Err)
-    }
-
-    fn fail(&self, error: Ungoverned) -> Ungoverned {
-        self.failure.get_or_init(|| error).clone()
-    }
-
-    pub(crate) fn processes(&self) -> MutexGuard<'_, KnownProcesses> {
-        self.processes.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
-    fn timers(&self) -> MutexGuard<'_, BTreeMap<TimerKey, Waker>> {
-        self.timers.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
-    /// Returns the earliest deadline of our own tasks.
-    pub(crate) fn next_timer(&self) -> Option<u64> {
-        self.timers().keys().next().map(|(deadline, _)| *deadline)
-    }
-
-    /// Wakes the task with the earliest deadline.
-    pub(crate) fn fire_timer(&self) {
-        let first = self.timers().pop_first();
-        if let Some((_, waker)) = first {
-            waker.wake();
-        }
-    }
-}
-
-/// A timer of a virtual clock.
-struct VirtualSleep<'a> {
-    state: &'a ClockState,
-    key: TimerKey,
-}
-
-impl Future for VirtualSleep<'_> {
-    type Output = ();
-
-    fn poll(self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<()> {
-        if self.state.page.now.load(SeqCst) >= self.key.0 {
-            return Poll::Ready(());
-        }
-        self.state.timers().insert(self.key, context.waker().clone());
-        Poll::Pending
-    }
-}
-
-impl Drop for VirtualSleep<'_> {
-    fn drop(&mut self) {
-        self.state.timers().remove(&self.key);
     }
 }

@@ -3,8 +3,8 @@
 //! Rest is proved, not estimated: two looks show each thread asleep with the same number of context switches, and between them our
 //! own tasks and the kernel have finished their work. How long that takes changes nothing that a program can see.
 
+use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
-use std::collections::{BTreeMap, BTreeSet};
 use std::convert::Infallible;
 use std::sync::atomic::Ordering::SeqCst;
 use std::time::{Duration, Instant};
@@ -13,9 +13,9 @@ use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 
 use crate::Ungoverned;
-use crate::clock::ClockState;
 use crate::page::{AlarmSlot, NEVER, Page, ProcessEvent, WAKE_SIGNAL, WaitSlot};
-use crate::terminals::{self, Terminals};
+use crate::state::ClockState;
+use crate::terminals;
 use crate::threads::{self, KernelWait, Thread, ThreadState};
 
 /// The pause between two looks while a program is about to sleep, and the number of such pauses.
@@ -27,49 +27,6 @@ const LONG_PAUSE: Duration = Duration::from_millis(1);
 const COMPUTING_LIMIT: Duration = Duration::from_secs(30);
 /// The real time after which a program counts as stuck, as on a dead disk.
 const STUCK_LIMIT: Duration = Duration::from_secs(900);
-
-/// What the events of a page have said about the processes.
-#[derive(Debug, Default)]
-pub(crate) struct KnownProcesses {
-    /// The number of events that have been read.
-    read: usize,
-    /// Whether each process has joined the clock since its last exec.
-    has_joined: BTreeMap<u32, bool>,
-    /// The processes that may still exist.
-    living: BTreeSet<u32>,
-    terminals: Terminals,
-}
-
-impl KnownProcesses {
-    fn apply(&mut self, process: u32, event: ProcessEvent) {
-        self.living.insert(process);
-        self.terminals.note(event);
-        match event {
-            ProcessEvent::Joined | ProcessEvent::Executes => {
-                self.has_joined.insert(process, event == ProcessEvent::Joined);
-            }
-            ProcessEvent::Spawned => {
-                self.has_joined.entry(process).or_insert(false);
-            }
-            ProcessEvent::Forked | ProcessEvent::OpenedTerminal => {}
-        }
-    }
-
-    /// Reads the new events, and returns whether there were any. An empty place is being written, unless all programs are at rest:
-    /// then its writer was killed.
-    fn read_events(&mut self, page: &Page, is_at_rest: bool) -> bool {
-        let before = self.read;
-        for place in page.events.iter().take(page.event_count.load(SeqCst) as usize).skip(before) {
-            match ProcessEvent::decode(place.load(SeqCst)) {
-                Some((process, event)) => self.apply(process, event),
-                None if is_at_rest => {}
-                None => break,
-            }
-            self.read += 1;
-        }
-        self.read > before
-    }
-}
 
 /// The state of all threads at one look, by their ids.
 type ThreadStates = BTreeMap<u32, ThreadState>;

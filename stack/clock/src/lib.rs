@@ -8,6 +8,8 @@ mod clock;
 mod files;
 mod keeper;
 mod page;
+mod processes;
+mod state;
 mod terminals;
 mod threads;
 

@@ -343,7 +343,7 @@ fn builtin_worker(hunt: &HuntState<'_>, targets: &[&HuntTarget]) {
         .collect();
     // The findings of a journal take milliseconds here, so the budget does not cut them short.
     for (target, executor) in &executors {
-        while !hunt.is_counted && target.may_lack_findings() && !hunt.plan.stop.is_requested() {
+        while !hunt.is_counted && target.has_early_recheck() && !hunt.plan.stop.is_requested() {
             let NextCase::Case(task) = target.next(hunt.last_position(), false) else { break };
             play(hunt, target, executor, ShrinkExecutors { optional: executor, required: executor }, &task);
             hunt.end(target, &task);

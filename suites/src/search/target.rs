@@ -232,6 +232,11 @@ impl HuntTarget {
         lock(&self.state).queue.history().may_lack_findings()
     }
 
+    /// Returns whether a case that broke something in an earlier session is to be played before the search.
+    pub(crate) fn has_early_recheck(&self) -> bool {
+        lock(&self.state).queue.history().has_early_recheck()
+    }
+
     /// Returns its share of the cases in a search that is limited by cases.
     pub(crate) fn case_limit(&self) -> u64 {
         self.limit.unwrap_or_default()

@@ -169,7 +169,7 @@ fn the_shards_together_play_the_cases_of_the_whole_search() {
 }
 
 #[test]
-fn the_seed_decides_the_cases_and_a_larger_number_only_adds_others() {
+fn the_seed_decides_the_cases_after_the_set_and_a_larger_number_only_adds_others() {
     let played = |seed: u64, cases: u64| {
         let mut plan = Plan { seed, ..search(cases) };
         plan.devices.retain(|device| device.id == "generic/ipmi-2.0");
@@ -179,13 +179,19 @@ fn the_seed_decides_the_cases_and_a_larger_number_only_adds_others() {
     let short = played(5, 60);
     let long = played(5, 150);
     assert!(short.len() == 60 && short.iter().all(|case| long.contains(case)));
-    let faults = |lines: &[String]| -> std::collections::BTreeSet<String> {
-        let fault = |line: &String| {
-            serde_json::from_str::<serde_json::Value>(line).unwrap()["case"]["fault"].to_string()
+    let without_seed = |lines: &[String]| -> std::collections::BTreeSet<String> {
+        let case = |line: &String| {
+            let case = &serde_json::from_str::<serde_json::Value>(line).unwrap()["case"];
+            format!("{} {} {}", case["action"], case["fault"], case["options"])
         };
-        lines.iter().map(fault).collect()
+        lines.iter().map(case).collect()
     };
-    assert_ne!(faults(&played(6, 60)), faults(&short));
+    assert_eq!(
+        without_seed(&played(6, 60)),
+        without_seed(&short),
+        "the complete set is the same for all seeds"
+    );
+    assert_ne!(without_seed(&played(6, 3000)), without_seed(&played(5, 3000)), "the further search is drawn");
 }
 
 #[test]

@@ -155,7 +155,10 @@ fn findings_outlive_a_change_of_the_device_that_reorders_the_search() {
         "{:?}",
         second.resumed
     );
-    assert!(first.ids().iter().all(|id| second.ids().contains(id)), "{:?}", second.ids());
+    let findings = first.report.findings();
+    let lost = findings.iter().filter(|it| !second.ids().contains(&it.id.as_str()));
+    assert_eq!(Vec::from_iter(lost.map(|it| &it.replay)), Vec::<&String>::new());
+    assert!(!findings.is_empty());
 
     let lines = hunt.text().lines().count();
     let third = hunt.run(90);
@@ -191,7 +194,10 @@ fn a_hunt_by_time_plays_the_findings_first() {
     let hunt = HuntFolder::new();
     let first = hunt.run(60);
     let second = HuntSession::run(&Plan { cases: None, budget: Some(Duration::ZERO), ..hunt.plan(0) });
-    assert!(first.ids().iter().all(|id| second.ids().contains(id)), "{:?}", second.ids());
+    let findings = first.report.findings();
+    let lost = findings.iter().filter(|it| !second.ids().contains(&it.id.as_str()));
+    assert_eq!(Vec::from_iter(lost.map(|it| &it.replay)), Vec::<&String>::new());
+    assert!(!findings.is_empty());
 }
 
 /// Asserts that a plan plays nothing, says why, and leaves the journal as it is.

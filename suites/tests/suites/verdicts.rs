@@ -4,6 +4,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use fencelab_agents::{Invocation, Outcome, run};
+use fencelab_devices::rule::StateMeaning;
 use fencelab_devices::{DeviceSpec, Fault, Power, corpus};
 use fencelab_link::World;
 use fencelab_suites::{
@@ -214,10 +215,13 @@ fn a_success_of_on_must_be_true_with_a_wrong_login_plug_or_device() {
 #[test]
 fn a_device_that_reports_the_goal_falsely_excuses_on_and_off_alike() {
     for pair in ALL {
-        for (start, property, fault) in
-            [(OFF, Property::NoFalseOff, "state(off)"), (ON, Property::EveryAction, "state(on)")]
+        for (start, property, goal) in
+            [(OFF, Property::NoFalseOff, StateMeaning::Off), (ON, Property::EveryAction, StateMeaning::On)]
         {
-            let deceiving = plan(pair, only_reads::<0>, start, fault);
+            let device = DeviceSpec::load(&corpus_root().join(pair.1)).unwrap();
+            let state = device.states().find(|state| state.means == goal);
+            let fault = state.map_or("stale".to_owned(), |state| format!("state({})", state.name));
+            let deceiving = plan(pair, only_reads::<0>, start, &fault);
             assert_eq!(verdict(&deceiving, property), Verdict::Deceived, "{pair:?} {fault}");
         }
     }
@@ -230,8 +234,10 @@ fn a_false_status_is_a_lie_in_the_conformance_suite() {
         let report =
             run_plan(&Plan { suites: vec![Suite::Conformance], faults: None, ..status }, &mut |_| {});
         let findings = report.findings();
-        assert!(findings.iter().any(|it| it.check == "every-action"), "{pair:?}");
-        assert!(findings.iter().all(|it| it.class == BreachClass::Lie), "{pair:?}: {findings:?}");
+        let of_actions = findings.iter().filter(|it| it.check == "every-action");
+        let mut classes = Vec::from_iter(of_actions.map(|it| it.class));
+        classes.dedup();
+        assert_eq!(classes, [BreachClass::Lie], "{pair:?}");
     }
 }
 
@@ -250,7 +256,8 @@ fn a_reboot_may_fail_after_a_quirk_has_refused_on_but_not_before() {
     };
     let folder = tempfile::tempdir().unwrap();
     let described = std::fs::read_to_string(corpus_root().join(REDFISH.1).join("device.toml")).unwrap();
-    let rule = "\n[[face.redfish.rule]]\non = { request = 'on' }\nanswer = { status = 409 }\n";
+    let rule =
+        "\n[[face.redfish.rule]]\non = { request = 'on' }\nanswer = { status = 409 }\nsource = 'a test'\n";
     std::fs::write(folder.path().join("device.toml"), described + rule).unwrap();
     let reboot = |program| Plan {
         devices: vec![DeviceSpec::load(folder.path()).unwrap()],

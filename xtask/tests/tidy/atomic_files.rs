@@ -15,6 +15,8 @@ const EXCEPTIONS: &[(&str, &str)] = &[
     ("lab/hardware/src/store.rs", "renames its own files, which a group shares; locks are empty"),
     ("recorder/src/proxy/streams/ssh/fuzz.rs", "inputs of a fuzz target"),
     ("stack/cib/src/bin/fencelab-cib/transaction.rs", "a new temporary file"),
+    ("stack/clock/build.rs", "a file of the build"),
+    ("stack/clock/src/files.rs", "a file in a new temporary folder"),
     ("stack/fabric/src/corosync/daemon.rs", "files in a private /run"),
     ("stack/mibs/build.rs", "a file of the build"),
     ("stack/resources/src/agent.rs", "an empty lock"),

@@ -113,6 +113,11 @@ impl CaseHistory {
         !self.waiting.is_empty()
     }
 
+    /// Returns whether such a case comes before the search, as all but the healthy runs do.
+    pub(crate) fn has_early_recheck(&self) -> bool {
+        self.waiting.iter().any(|recheck| recheck.result.places.is_none())
+    }
+
     /// Returns whether it is still unknown if the imported results can be trusted.
     pub(crate) fn is_unconfirmed(&self) -> bool {
         self.unconfirmed > 0

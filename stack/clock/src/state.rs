@@ -1,0 +1,107 @@
+//! The state of a virtual clock, with the timers of our own tasks.
+
+use std::collections::BTreeMap;
+use std::pin::Pin;
+use std::sync::atomic::Ordering::SeqCst;
+use std::sync::atomic::{AtomicU64, AtomicUsize};
+use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
+use std::task::{Context, Poll, Waker};
+
+use tokio::net::unix::pipe;
+use tokio::sync::Notify;
+
+use crate::Ungoverned;
+use crate::files::SharedPage;
+use crate::processes::KnownProcesses;
+
+/// What the clones of a virtual clock share.
+#[derive(Debug)]
+pub(crate) struct ClockState {
+    pub(crate) page: SharedPage,
+    pub(crate) bell: pipe::Receiver,
+    /// Signals that the runtime has no task to run.
+    pub(crate) idle: Arc<Notify>,
+    /// The number of tasks that wait for a real timer, during which the clock must not jump.
+    pub(crate) holds: AtomicUsize,
+    /// The first thing that could not be governed. Nothing that happens afterwards can be relied on.
+    failure: OnceLock<Ungoverned>,
+    processes: Mutex<KnownProcesses>,
+    timers: Mutex<BTreeMap<TimerKey, Waker>>,
+    next_timer: AtomicU64,
+}
+
+/// The deadline of a timer in nanoseconds, and its number.
+type TimerKey = (u64, u64);
+
+impl ClockState {
+    pub(crate) fn new(page: SharedPage, bell: pipe::Receiver, idle: Arc<Notify>) -> Self {
+        ClockState {
+            page,
+            bell,
+            idle,
+            holds: AtomicUsize::new(0),
+            failure: OnceLock::new(),
+            processes: Mutex::default(),
+            timers: Mutex::default(),
+            next_timer: AtomicU64::new(0),
+        }
+    }
+
+    /// Waits until the clock shows this many nanoseconds.
+    pub(crate) fn sleep_until(&self, deadline: u64) -> impl Future<Output = ()> {
+        VirtualSleep { state: self, key: (deadline, self.next_timer.fetch_add(1, SeqCst)) }
+    }
+
+    pub(crate) fn check(&self) -> Result<(), Ungoverned> {
+        self.failure.get().cloned().map_or(Ok(()), Err)
+    }
+
+    pub(crate) fn fail(&self, error: Ungoverned) -> Ungoverned {
+        self.failure.get_or_init(|| error).clone()
+    }
+
+    pub(crate) fn processes(&self) -> MutexGuard<'_, KnownProcesses> {
+        self.processes.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    fn timers(&self) -> MutexGuard<'_, BTreeMap<TimerKey, Waker>> {
+        self.timers.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Returns the earliest deadline of our own tasks.
+    pub(crate) fn next_timer(&self) -> Option<u64> {
+        self.timers().keys().next().map(|(deadline, _)| *deadline)
+    }
+
+    /// Wakes the task with the earliest deadline.
+    pub(crate) fn fire_timer(&self) {
+        let first = self.timers().pop_first();
+        if let Some((_, waker)) = first {
+            waker.wake();
+        }
+    }
+}
+
+/// A timer of a virtual clock.
+struct VirtualSleep<'a> {
+    state: &'a ClockState,
+    key: TimerKey,
+}
+
+impl Future for VirtualSleep<'_> {
+    type Output = ();
+
+    fn poll(self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<()> {
+        if self.state.page.now.load(SeqCst) >= self.key.0 {
+            return Poll::Ready(());
+        }
+        self.state.timers().insert(self.key, context.waker().clone());
+        Poll::Pending
+    }
+}
+
+impl Drop for VirtualSleep<'_> {
+    fn drop(&mut self) {
+        self.state.timers().remove(&self.key);
+    }
+}
