@@ -193,7 +193,7 @@ mod tests {
         assert!(!shown(&clean, false).contains("fence_mine") && shown(&clean, true).contains("│ acme/pdu"));
 
         let mut coverage = CaseCoverage::new("/opt/fence_mine", "acme/pdu");
-        (coverage.planned, coverage.played) = (412, 28);
+        (coverage.planned, coverage.played, coverage.basics_left) = (412, 28, 384);
         coverage.missing = [fencelab_suites::SetPart::Faults].into();
         clean.report.fixed_set = true;
         coverage.time_left = std::time::Duration::from_secs(300);

@@ -427,6 +427,16 @@ fn play(
         target.forget(task);
         return;
     };
+    tracing::debug!(
+        tier = ?task.planned.tier,
+        action = %case.action,
+        power = %case.power,
+        fault = case.fault_expression(),
+        shape = case.shape,
+        clock = ?played.clock,
+        requests = played.run.requests.len(),
+        "played a case"
+    );
     if is_replay {
         lock(&hunt.trials).push(evidence::fault_run(case, &played, &target.subject));
     }
