@@ -43,7 +43,6 @@ const ALL: &[BenchRun] = &[
         command: || program("consoles --rounds 3 --seconds 2 --fakenos-devices 100"),
     },
     BenchRun { name: "cases", packages: &[], downloads: &[], command: || program("cases") },
-    BenchRun { name: "hunting", packages: peers::LAB, downloads: &[], command: || program("hunting") },
     BenchRun { name: "proxy", packages: OPENIPMI, downloads: &[], command: || program("proxy") },
     BenchRun {
         name: "loopback",

@@ -1,63 +1,62 @@
-//! Compares the processor time that a hunt spends on each case of ClusterLabs' agents with that of another build of
-//! fencelab.
+//! Compares the default `fencelab test` of ClusterLabs' agents with that of another build of fencelab, and with ordinary starts.
 
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, ensure};
 use clap::Parser;
 use fencelab_benches::peer;
 use fencelab_benches::table::ResultTable;
 use fencelab_suites::exec::discovery;
+use serde_json::Value;
 
-/// Hunts of ClusterLabs' agents by two builds of fencelab.
+/// Default tests of ClusterLabs' agents by two builds of fencelab.
 #[derive(Parser)]
 struct SearchingArgs {
-    /// The build to compare with. The targets are for that of commit ac7982d.
+    /// The build to compare with. The target is for that of commit 603cfc84.
     #[arg(long, value_name = "PROGRAM")]
     other: PathBuf,
-    /// Seconds for each of the eight hunts.
-    #[arg(long, default_value_t = 60)]
-    seconds: u32,
     /// Put the table into benches/README.md.
     #[arg(long)]
     write: bool,
 }
 
-/// An agent on a device, and the largest part of the other build's time that a case may take.
-struct SearchWorkload {
-    agent: &'static str,
-    device: &'static str,
-    target: Option<f64>,
-}
-
-const WORKLOADS: [SearchWorkload; 4] = [
-    SearchWorkload { agent: "fence_redfish", device: "generic/redfish", target: Some(1.0 / 3.0) },
-    SearchWorkload { agent: "fence_ipmilan", device: "generic/ipmi-2.0", target: None },
-    SearchWorkload { agent: "fence_apc_snmp", device: "apc/rpdu", target: None },
-    SearchWorkload { agent: "fence_wti", device: "wti/nps", target: None },
+/// The agents, each with its device.
+const WORKLOADS: [[&str; 2]; 4] = [
+    ["fence_redfish", "generic/redfish"],
+    ["fence_ipmilan", "generic/ipmi-2.0"],
+    ["fence_apc_snmp", "apc/rpdu"],
+    ["fence_wti", "wti/nps"],
 ];
 
-/// The target for the geometric mean of the ratios.
-const MEAN_TARGET: f64 = 0.5;
+/// The target for the geometric mean of the ratios of cases per second.
+const RATIO_TARGET: f64 = 10.0;
+/// The target for the time of a complete run, in ordinary starts of `status`.
+const STARTS_TARGET: f64 = 400.0;
 
-/// The processor time of one hunt, in milliseconds for each case.
-struct CaseCost {
-    cases: u64,
+/// What one test has judged, and its cost.
+struct TestRun {
+    cases: f64,
+    derived: f64,
+    seconds: f64,
+    /// The processor time of fencelab with the emulated devices, in milliseconds.
+    lab: f64,
     /// That of the agent, with its interpreter and its tools.
     agent: f64,
-    /// That of fencelab, with the emulated devices.
-    lab: f64,
 }
 
-impl CaseCost {
-    fn total(&self) -> f64 {
-        self.agent + self.lab
+impl TestRun {
+    fn per_second(&self) -> f64 {
+        self.cases / self.seconds
     }
 
-    fn describe(&self) -> String {
-        format!("{:.0} ms ({:.0} + {:.0}), {} cases", self.total(), self.agent, self.lab, self.cases)
+    fn describe_cases(&self) -> String {
+        format!("{} + {} in {:.0} s", self.cases - self.derived, self.derived, self.seconds)
+    }
+
+    fn describe_cost(&self) -> String {
+        format!("{:.0} + {:.0} ms", self.agent / self.cases, self.lab / self.cases)
     }
 }
 
@@ -65,51 +64,77 @@ fn main() -> Result<()> {
     let options = SearchingArgs::parse();
     let ours = peer::program("fencelab")?;
     let other = std::path::absolute(&options.other)?;
-    let columns = ["agent", "other build (agent + fencelab)", "this build", "ratio", "target"];
+    let columns =
+        ["agent", "other build", "its cost", "this build", "its cost", "cases a second", "ordinary starts"];
     let mut table = ResultTable::new("searching", columns);
     let mut product = 1.0;
-    for workload in &WORKLOADS {
-        let agent = workload.agent;
+    for workload @ [agent, _] in WORKLOADS {
         ensure!(
             discovery::find_program(agent).is_some(),
             "{agent} is not here: apt-get install fence-agents"
         );
-        let before = hunt(&other, workload, options.seconds)?;
-        let after = hunt(&ours, workload, options.seconds)?;
-        let ratio = after.total() / before.total();
+        let before = run_test(&other, workload)?;
+        let after = run_test(&ours, workload)?;
+        let ratio = after.per_second() / before.per_second();
         product *= ratio;
-        let target = workload.target.map(|most| table.target(&format!("≤ {most:.2}"), ratio <= most));
-        let ratio = format!("{ratio:.2}");
-        table.row([agent.to_owned(), before.describe(), after.describe(), ratio, target.unwrap_or_default()]);
+        let starts = after.seconds / time_of_status(&ours, workload)?;
+        let starts = table.target(&format!("{starts:.0} ≤ {STARTS_TARGET}"), starts <= STARTS_TARGET);
+        table.row([
+            agent.to_owned(),
+            before.describe_cases(),
+            before.describe_cost(),
+            after.describe_cases(),
+            after.describe_cost(),
+            format!("{ratio:.1} ×"),
+            starts,
+        ]);
     }
     let mean = product.powf(1.0 / WORKLOADS.len() as f64);
-    let target = table.target(&format!("≤ {MEAN_TARGET:.2}"), mean <= MEAN_TARGET);
-    table.row(["geometric mean".to_owned(), String::new(), String::new(), format!("{mean:.2}"), target]);
+    let mean = table.target(&format!("{mean:.1} × ≥ {RATIO_TARGET} ×"), mean >= RATIO_TARGET);
+    table.row(["geometric mean", "", "", "", "", &mean, ""].map(str::to_owned));
     table.finish(options.write)
 }
 
-/// Runs one hunt for the property `bounded`, which has few findings to examine, so that the cases themselves are measured.
-/// It is limited by time, because older builds cannot count cases.
-fn hunt(program: &Path, workload: &SearchWorkload, seconds: u32) -> Result<CaseCost> {
-    // In an empty folder, each build takes the devices that it has inside.
+/// Runs fencelab in an empty folder, so that each build takes the devices that it has inside. Returns its JSON, and the processor
+/// times as [`final_times`] does.
+fn run(program: &Path, words: &[&str]) -> Result<(Value, (f64, f64))> {
     let folder = tempfile::tempdir()?;
-    let what = format!("the hunt of {} by {}", workload.agent, program.display());
+    let what = format!("`{} {}`", program.display(), words.join(" "));
     let mut child = Command::new(program)
-        .args(["hunt", workload.agent, "--device", workload.device, "--property", "bounded"])
-        .args(["--budget", &format!("{seconds}s"), "--json", "report.json"])
+        .args(words)
+        .args(["--json", "report.json"])
         .current_dir(folder.path())
         .stdout(Stdio::null())
         .spawn()
         .with_context(|| format!("failed to start {what}"))?;
     let times = final_times(child.id());
     child.wait()?;
-    let (lab, agent) = times?;
     let report =
         std::fs::read(folder.path().join("report.json")).with_context(|| format!("{what} has no report"))?;
-    let report: serde_json::Value = serde_json::from_slice(&report)?;
-    let cases = report.get("cases").and_then(serde_json::Value::as_u64).unwrap_or_default();
-    ensure!(cases > 0, "{what} played no case; give more --seconds");
-    Ok(CaseCost { cases, agent: agent / cases as f64, lab: lab / cases as f64 })
+    Ok((serde_json::from_slice(&report)?, times?))
+}
+
+fn run_test(program: &Path, [agent, device]: [&str; 2]) -> Result<TestRun> {
+    let begun = Instant::now();
+    let (report, (lab, agent)) = run(program, &["test", device, "--agent", agent])?;
+    let number = |path| report.pointer(path).and_then(Value::as_f64);
+    Ok(TestRun {
+        cases: number("/cases").filter(|cases| *cases > 0.0).context("a test has played no case")?,
+        derived: number("/coverage/0/clock/derived").unwrap_or_default(),
+        seconds: begun.elapsed().as_secs_f64(),
+        lab,
+        agent,
+    })
+}
+
+/// Returns the median of the seconds that an ordinary start of `status` takes.
+fn time_of_status(program: &Path, [agent, device]: [&str; 2]) -> Result<f64> {
+    let words = ["bench", "agent", agent, "--device", device, "--action", "status", "--rounds", "21"];
+    let (report, _) = run(program, &words)?;
+    let runs = report.pointer("/rows/0/runs").and_then(Value::as_array).into_iter().flatten();
+    let mut times = Vec::from_iter(runs.filter_map(|run| run.get("said")?.as_f64()));
+    times.sort_by(f64::total_cmp);
+    times.get(times.len() / 2).copied().with_context(|| format!("`status` of {agent} has failed"))
 }
 
 /// Waits until a child has ended, and returns the milliseconds of processor time of the child and of its descendants.

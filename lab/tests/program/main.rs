@@ -7,6 +7,7 @@ mod bench;
 mod captures;
 mod check;
 mod ci;
+mod clock;
 mod command_line;
 mod compare;
 mod consoles;

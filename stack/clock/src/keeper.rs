@@ -15,8 +15,8 @@ use nix::unistd::Pid;
 use crate::Ungoverned;
 use crate::page::{AlarmSlot, NEVER, Page, ProcessEvent, WAKE_SIGNAL, WaitSlot};
 use crate::state::ClockState;
-use crate::terminals;
 use crate::threads::{self, KernelWait, Thread, ThreadState};
+use crate::{starts, terminals};
 
 /// The pause between two looks while a program is about to sleep, and the number of such pauses.
 const SHORT_PAUSE: Duration = Duration::from_micros(20);
@@ -158,7 +158,7 @@ impl<'a> ClockKeeper<'a> {
             return Ok(None);
         }
         // The kernel may not have delivered a request yet. An answer that is under way is seen below.
-        if threads::has_queued_packets() {
+        if starts::is_any_under_way() || threads::has_queued_packets() {
             return Ok(None);
         }
         let processes = self.threads.values().filter(|it| it.id == it.process).map(|it| it.process);
@@ -171,6 +171,7 @@ impl<'a> ClockKeeper<'a> {
             self.threads.get(id).and_then(Thread::state).is_some_and(|(now, _)| now == *before)
         };
         let is_at_rest = self.state.holds.load(SeqCst) == 0
+            && !starts::is_any_under_way()
             && !threads::has_queued_packets()
             && states.iter().all(is_unchanged)
             && !self.state.processes().read_events(&self.state.page, true);

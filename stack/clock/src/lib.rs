@@ -9,12 +9,14 @@ mod files;
 mod keeper;
 mod page;
 mod processes;
+mod starts;
 mod state;
 mod terminals;
 mod threads;
 
 pub use clock::{Clock, VirtualTime};
 pub use files::ClockLibrary;
+pub use starts::start_program;
 
 /// The variable that tells a program which clock to follow.
 pub const CLOCK_VARIABLE: &str = match page::PAGE_VARIABLE.to_str() {

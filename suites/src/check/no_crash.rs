@@ -5,21 +5,16 @@ use crate::model::crash::CrashReport;
 use crate::model::run::{AgentExit, AgentRun};
 use crate::model::verdict::{BreachClass, CheckResult, PassEvidence, Property};
 
-/// The options that ask an agent to log more than its result.
-const VERBOSE: [&str; 4] = ["verbose", "verbose_level", "debug", "debug_file"];
-
 /// Checks that the agent was not ended by a signal of its own making, and that its output has no report of an unhandled error.
 pub(super) fn check(case: &Case, run: &AgentRun) -> CheckResult {
     let was_signalled = run.process.as_ref().is_some_and(|process| process.signal.is_some());
-    let is_set = |value: &String| !["0", "no", "off", "false"].contains(&value.to_lowercase().as_str());
-    let is_verbose = VERBOSE.iter().any(|key| case.options.get(*key).is_some_and(is_set));
     let report = match run.exit {
         AgentExit::Signal(signal) if !was_signalled => Some(CrashReport::from_signal(signal)),
         _ => CrashReport::find(&run.stderr, !run.exit.is_success()),
     };
     match report {
         None => CheckResult::Held(PassEvidence::Absent("it ended without a traceback or a signal")),
-        Some(report) if report.may_be_logged && is_verbose => {
+        Some(report) if report.may_be_logged && case.is_verbose() => {
             CheckResult::not_exercised("the agent was asked to be verbose, and may have logged its traceback")
         }
         Some(report) => {

@@ -16,7 +16,8 @@ use crate::model::verdict::{BreachClass, CheckResult, PassEvidence, Property};
 pub fn check(case: &Case, flow: RequestFlow, argv: &AgentRun, stdin: &AgentRun) -> CheckResult {
     let differs = if argv.exit != stdin.exit {
         Some(format!("{} with arguments, {} with standard input", argv.exit, stdin.exit))
-    } else if argv.stdout != stdin.stdout {
+    } else if argv.stdout != stdin.stdout && !case.is_verbose() {
+        // A log may show times, ports and addresses, which differ between any two runs.
         Some("standard output differs".to_owned())
     } else if moves(&argv.target) != moves(&stdin.target) || moves(&argv.neighbour) != moves(&stdin.neighbour)
     {
@@ -102,6 +103,15 @@ mod tests {
 
     fn case() -> Case {
         Case::healthy("v/m", "a", Action::Off, "1", Power::On)
+    }
+
+    #[test]
+    fn only_a_log_may_differ() {
+        let (quiet, mut talking, mut case) = (run(0), run(0), case());
+        talking.stdout = "port 40312\n".to_owned();
+        assert!(!check(&case, RequestFlow::Stream, &quiet, &talking).is_held());
+        case.options.insert("debug".to_owned(), "1".to_owned());
+        assert!(check(&case, RequestFlow::Stream, &quiet, &talking).is_held());
     }
 
     fn asked(run: &mut AgentRun, names: &[&str]) {

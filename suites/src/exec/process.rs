@@ -10,7 +10,7 @@ use std::process::{ExitStatus, Stdio};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use fencelab_clock::Clock;
+use fencelab_clock::{Clock, start_program};
 use fencelab_process::leftovers::{self, LeftoverGuard};
 use fencelab_process::{KillOnDrop, trace};
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
@@ -98,7 +98,8 @@ async fn wait_traced(program: &ProgramCall, stdin: &str, bound: Duration) -> io:
     let mut command = trace::command(Path::new(untraced.get_program()));
     command.args(untraced.get_args()).env_clear().envs(environment(program)).current_dir(&program.folder);
     let (sender, mut ended) = oneshot::channel();
-    let traced = trace::spawn(command, move |trace| drop(sender.send(trace)))?;
+    let traced =
+        start_program(|| trace::spawn(command, move |trace| drop(sender.send(trace))), |it| Some(it.id))?;
     let attended = ProcessStreams::new(
         Some(pipe::Sender::from_owned_fd(traced.stdin)?),
         stdin,
@@ -171,7 +172,7 @@ pub(crate) async fn start(program: &ProgramCall) -> io::Result<Child> {
         .process_group(0)
         .kill_on_drop(true);
     loop {
-        match command.spawn() {
+        match start_program(|| command.spawn(), Child::id) {
             Err(error) if error.kind() == io::ErrorKind::ExecutableFileBusy => tokio::task::yield_now().await,
             result => return result,
         }

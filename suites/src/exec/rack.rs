@@ -190,7 +190,7 @@ impl<'a> CaseRack<'a> {
         let mut run =
             after.into_run(self.spec, known.result.clone(), (start, self.now), self.settings.record);
         run.made_contact |= known.tried_handshake;
-        run.connection = known.connection.clone();
+        run.connection = known.connection;
         self.served = None;
         self.past.as_mut()?.push(PastEvent::Run { tape: Arc::clone(&known.tape), start });
         Some(run)
@@ -291,7 +291,7 @@ impl<'a> CaseRack<'a> {
             !has_strayed && ended == time.clock().now() && !matches!(result.exit, AgentExit::NotStarted(_));
         let known = target.device.take_tape().filter(|_| is_whole).map(|tape| KnownRun {
             result: result.clone(),
-            connection: connection.clone(),
+            connection,
             tried_handshake,
             tape: Arc::new(tape.spanning(started, ended)),
             answers: Vec::new(),

@@ -100,7 +100,7 @@ impl Sandbox {
         );
         // Only the first sandbox makes the others wait.
         let first = Some(shared).filter(|shared| shared.is_none());
-        let keeper = ProcessGroup::spawn(command)?;
+        let keeper = fencelab_clock::start_program(|| ProcessGroup::spawn(command), |it| Some(it.id()))?;
         let mut line = String::new();
         BufReader::new(answer).read_line(&mut line).map_err(fencelab_process::explain_timeout)?;
         match line.trim() {

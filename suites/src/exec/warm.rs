@@ -209,7 +209,8 @@ impl WarmInterpreter {
         };
         // Standard output and error are pipes, as in a run, so that the interpreter sets up its streams in
         // the same way.
-        let interpreter = sandbox::command_for_forks(sandbox, interpreter)
+        let mut command = sandbox::command_for_forks(sandbox, interpreter);
+        command
             .args(flags)
             .args(["-c", BOOT, SERVER, &mode])
             .arg(path)
@@ -219,8 +220,8 @@ impl WarmInterpreter {
             .stdin(Stdio::from(theirs))
             .stdout(Stdio::piped())
             .stderr(Stdio::piped())
-            .process_group(0)
-            .spawn()?;
+            .process_group(0);
+        let interpreter = fencelab_clock::start_program(move || command.spawn(), |it| Some(it.id()))?;
         let control = Arc::new(control);
         let runs = Arc::new(RunTable::default());
         let (requests, queue) = channel();

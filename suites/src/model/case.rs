@@ -297,6 +297,13 @@ impl Case {
         self.options.get(key).is_some_and(|value| flag::is_set(value))
     }
 
+    /// Returns whether an option asks the agent to log more than its result.
+    pub(crate) fn is_verbose(&self) -> bool {
+        let is_set = |value: &String| !["0", "no", "off", "false"].contains(&value.to_lowercase().as_str());
+        let keys = ["verbose", "verbose_level", "debug", "debug_file"];
+        keys.iter().any(|key| self.options.get(*key).is_some_and(is_set))
+    }
+
     /// Returns whether the case has `method=cycle`, with which the device itself switches off and on.
     pub fn uses_cycle(&self) -> bool {
         self.options.get("method").is_some_and(|method| method == "cycle")

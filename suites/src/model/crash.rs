@@ -86,17 +86,30 @@ impl<'a> PythonFrame<'a> {
         let (line, function) = rest.split_once(", in ").unwrap_or((rest, "<module>"));
         Some(PythonFrame { path, line, function })
     }
+
+    fn is_of_library(&self) -> bool {
+        LIBRARIES.iter().any(|part| self.path.contains(part))
+    }
 }
 
-/// Reads the last traceback. The earlier ones of a chain are errors that were being handled.
+/// Returns whether a library has caught the error of the traceback at this line and logged it, as urllib3 does for a damaged header.
+/// The first frame is the one that has caught it. The interpreter announces the errors of threads and finalizers, which nobody has.
+fn is_caught_by_library(lines: &[&str], at: usize) -> bool {
+    let announcement = at.checked_sub(1).and_then(|at| lines.get(at));
+    let is_unhandled = announcement.is_some_and(|line| line.starts_with("Exception "));
+    let frame = lines.get(at + 1).copied().and_then(PythonFrame::parse);
+    let is_top = |frame: &PythonFrame<'_>| ["<module>", "_run_module_as_main"].contains(&frame.function);
+    !is_unhandled && frame.is_some_and(|frame| frame.is_of_library() && !is_top(&frame))
+}
+
+/// Reads the last traceback that has reached the agent. The earlier ones of a chain are errors that were being handled.
 fn python(lines: &[&str], has_failed: bool) -> Option<CrashReport> {
     let first = lines.iter().position(|line| *line == TRACEBACK)?;
-    let last = lines.iter().rposition(|line| *line == TRACEBACK)?;
+    let last = (0..lines.len()).rfind(|at| lines[*at] == TRACEBACK && !is_caught_by_library(lines, *at))?;
     let body = lines.get(last + 1..)?;
     let (stack, rest) = body.split_at(body.iter().position(|line| !line.starts_with(' '))?);
     let frames: Vec<PythonFrame<'_>> = stack.iter().copied().filter_map(PythonFrame::parse).collect();
-    let is_own = |frame: &&PythonFrame<'_>| !LIBRARIES.iter().any(|part| frame.path.contains(part));
-    let frame = frames.iter().rfind(is_own).or(frames.last())?;
+    let frame = frames.iter().rfind(|frame| !frame.is_of_library()).or(frames.last())?;
     let message = rest.first()?;
     let exception = message.split(':').next()?;
     let site = format!("{exception} in {} of {}", frame.function, file_name(frame.path));
@@ -191,6 +204,16 @@ ValueError: no value; try again
             assert_eq!(site(stderr), None, "{stderr}");
         }
         assert_eq!(CrashReport::find("Odd value at ./fence_x line 7.\n", false), None, "a warning of Perl");
+    }
+
+    #[test]
+    fn an_error_that_a_library_has_caught_is_no_crash() {
+        let caught =
+            format!("{TRACEBACK}\n  File \"/usr/lib/python3/pool.py\", line 4, in ask\nHeaderError: odd\n");
+        assert_eq!(site(&format!("WARNING: odd header\n{caught}")), None);
+        assert_eq!(site(&format!("{PYTHON}{caught}")).as_deref(), Some("ValueError in status of fence_x"));
+        assert!(site(&format!("Exception in thread Thread-1:\n{caught}")).is_some());
+        assert!(site(&caught.replace("in ask", "in <module>")).is_some());
     }
 
     #[test]

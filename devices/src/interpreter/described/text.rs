@@ -24,6 +24,8 @@ pub enum ConsoleText {
         name: String,
         /// The plugs whose power it shows.
         reported: ReportedPlugs,
+        /// Whether it reads the power of a plug. A list that does not shows only names.
+        reads_power: bool,
     },
 }
 
@@ -176,7 +178,8 @@ impl TemplateBuilder {
             false if is_about_power => ReportedPlugs::Chosen,
             false => ReportedPlugs::Nothing,
         };
-        Ok(ConsoleText::Made { name, reported })
+        let reads_power = is_about_power || ["\"power\"", "'power'"].iter().any(|key| source.contains(key));
+        Ok(ConsoleText::Made { name, reported, reads_power })
     }
 
     pub(crate) fn build(self) -> TemplateSet {
@@ -354,7 +357,11 @@ mod tests {
             ("plugs[1:2] {{ plug.shows }}", ReportedPlugs::Chosen),
         ] {
             let text = TemplateBuilder::new().text(source, &|name| NAMES.contains(&name));
-            assert_eq!(text, Ok(ConsoleText::Made { name: "1".to_owned(), reported }), "{source}");
+            assert_eq!(
+                text,
+                Ok(ConsoleText::Made { name: "1".to_owned(), reported, reads_power: true }),
+                "{source}"
+            );
         }
         let misspelt = TemplateBuilder::new().text("{{ plgs[:2] }}", &|name| NAMES.contains(&name));
         assert_eq!(misspelt.unwrap_err().what, "there is no `plgs` in texts");

@@ -25,7 +25,7 @@ pub(super) struct TextRenderer<'a> {
 impl TextRenderer<'_> {
     /// Renders a text, and returns it with the plug states that it reports.
     pub(super) fn render(&self, text: &ConsoleText) -> (String, Vec<ReportedPower>) {
-        let ConsoleText::Made { reported, .. } = text else {
+        let ConsoleText::Made { reported, reads_power, .. } = text else {
             return (
                 if let ConsoleText::Plain(text) = text { text.clone() } else { String::new() },
                 Vec::new(),
@@ -52,6 +52,8 @@ impl TextRenderer<'_> {
         let report =
             |plug: &PlugView| ReportedPower { plug: plug.id.clone(), power: parse_power(&plug.power) };
         let reports: Vec<ReportedPower> = match reported {
+            // Names tell nothing about power, unless they were chosen by it.
+            ReportedPlugs::All if !reads_power && self.line.filters.is_empty() => Vec::new(),
             ReportedPlugs::All => plugs.iter().map(report).collect(),
             ReportedPlugs::Chosen => plug.iter().map(report).collect(),
             ReportedPlugs::Nothing => Vec::new(),

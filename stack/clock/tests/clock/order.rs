@@ -1,11 +1,13 @@
 //! The deadlines of programs and of our own tasks come in one order.
 
+use std::sync::mpsc;
 use std::time::Duration;
 
+use fencelab_clock::start_program;
 use tokio::io::{AsyncBufReadExt, AsyncReadExt, AsyncWriteExt, BufReader};
 use tokio::net::TcpListener;
 
-use crate::run::{Program, let_the_keeper_look, scene, shell, with_clock};
+use crate::run::{BOUND, Program, let_the_keeper_look, scene, shell, with_clock};
 
 #[test]
 fn processes_wake_in_the_order_of_their_deadlines() {
@@ -28,6 +30,32 @@ fn our_timers_take_their_turns_between_those_of_programs() {
         program.finish(clock).await.unwrap()
     });
     assert_eq!(run.success(), ("first\nsecond\nthird\nfourth\n", 400));
+}
+
+#[test]
+fn no_time_passes_while_another_start_holds_the_input_open() {
+    let (status, at) = with_clock(async |clock| {
+        let mut program = Program::start(clock, &["cat"]);
+        let input = program.child.stdin.take().unwrap().into_owned_fd().unwrap();
+        let ((has_begun, begun), (may_end, end)) = (mpsc::channel(), mpsc::channel::<()>());
+        // This stands for a new process that has a copy of the pipe, and that a busy machine keeps from its exec.
+        let hold = move || {
+            has_begun.send(()).unwrap();
+            end.recv().unwrap_err();
+            drop(input);
+            Ok(())
+        };
+        std::thread::spawn(move || start_program(hold, |()| None));
+        begun.recv().unwrap();
+        let id = program.child.id();
+        let work = async {
+            let_the_keeper_look().await;
+            drop(may_end);
+            program.child.wait().await.unwrap()
+        };
+        (clock.govern(id, clock.timeout(BOUND, work)).await.unwrap(), clock.now())
+    });
+    assert_eq!((status.and_then(|it| it.code()), at.as_secs()), (Some(0), 0));
 }
 
 #[test]

@@ -9,7 +9,7 @@ use std::sync::LazyLock;
 use std::task::Poll;
 use std::time::Duration;
 
-use fencelab_clock::{Clock, ClockLibrary, Ungoverned, VirtualTime};
+use fencelab_clock::{Clock, ClockLibrary, Ungoverned, VirtualTime, start_program};
 use fencelab_process::KillOnDrop;
 use tokio::io::AsyncReadExt;
 use tokio::process::Child;
@@ -78,7 +78,7 @@ impl Program {
         let mut command = Command::new(words[0]);
         command.args(&words[1..]).env_clear().envs(variables(clock)).process_group(0);
         command.stdin(Stdio::piped()).stdout(Stdio::piped());
-        let child = tokio::process::Command::from(command).spawn().unwrap();
+        let child = start_program(|| tokio::process::Command::from(command).spawn(), Child::id).unwrap();
         Program { group: KillOnDrop::new(child.id()), child }
     }
 

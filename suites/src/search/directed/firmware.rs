@@ -11,6 +11,7 @@ use crate::exec::discovery::AgentUnderTest;
 use crate::exec::parallel::lock;
 use crate::model::case::Action;
 use crate::model::coverage::SetPart;
+use crate::model::protocol;
 use crate::model::verdict::Property;
 use crate::search::change::CaseChange;
 use crate::search::defaults::{base_options, default_plug};
@@ -77,8 +78,8 @@ pub(super) fn list(space: &SearchSpace, spec: &DeviceSpec, subject: &AgentUnderT
 
 /// Returns a name in the form of the device's plugs that none of them has, unless the user has chosen the plug.
 fn absent_plug(space: &SearchSpace, spec: &DeviceSpec) -> Option<String> {
-    let (last, _) =
-        spec.plant.plugs.last().filter(|_| spec.plant.plugs.len() > 1 && has_usual_plug(space, spec))?;
+    let can_tell = spec.plant.plugs.len() > 1 && protocol::for_device(spec).shows_which_plugs_exist();
+    let (last, _) = spec.plant.plugs.last().filter(|_| can_tell && has_usual_plug(space, spec))?;
     Some(format!("{last}9")).filter(|name| spec.plant.index(name).is_none())
 }
 

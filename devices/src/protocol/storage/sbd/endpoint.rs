@@ -113,6 +113,9 @@ impl SbdNodes {
                 };
                 if !is_part {
                     self.deliver(plug, command, &reached, handling, turn);
+                    if answer.exit != 0 {
+                        turn.context.log.orders.mark_last_as_failed();
+                    }
                 }
                 // This is the promise of SBD: most disks have the message, and msgwait is over.
                 let marked = self.disks.disks.iter().filter(|disk| disk.stops(node)).count();
