@@ -14,6 +14,8 @@
 //!
 //! - `exchange=N`: only the Nth request since the faults were set, and its answer;
 //!
+//! - `after-order`: only the requests that follow the first power command;
+//!
 //! - an end: `nth=N` (only the Nth time), `first=N` (the first N times) or `for=D` (for a duration after its
 //!   first match).
 
@@ -248,6 +250,8 @@ pub struct FaultScope {
     /// Only the Nth request, from 1, and its answer. All requests since the faults were set are counted,
     /// whatever their kind. A repeated request is counted again.
     pub exchange: Option<u32>,
+    /// Only the requests that follow the first power command.
+    pub after_order: bool,
     /// Only the Nth time that the rest of the scope holds, from 1.
     pub nth: Option<u32>,
     /// The first N times.
@@ -291,6 +295,13 @@ impl Fault {
     #[must_use]
     pub fn exchange(mut self, exchange: u32) -> Self {
         self.scope.exchange = Some(exchange);
+        self
+    }
+
+    /// Restricts the fault to the requests that follow the first power command.
+    #[must_use]
+    pub fn after_order(mut self) -> Self {
+        self.scope.after_order = true;
         self
     }
 
@@ -445,6 +456,9 @@ impl fmt::Display for FaultScope {
         }
         if let Some(exchange) = self.exchange {
             part(format!("exchange={exchange}"))?;
+        }
+        if self.after_order {
+            part("after-order".to_owned())?;
         }
         if let Some(nth) = self.nth {
             part(format!("nth={nth}"))?;

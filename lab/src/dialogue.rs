@@ -153,9 +153,11 @@ fn fields(map: &Map) -> String {
     let value = |value: &Value| value.as_str().map_or_else(|| value.to_string(), str::to_owned);
     map.iter()
         .filter(|(_, v)| v.as_str() != Some(""))
-        .map(|(key, it)| match it.as_object().filter(|_| key == "tells") {
-            Some(states) => format!("reports {}", fields(states)),
-            None => format!("{key} {}", value(it)),
+        .map(|(key, it)| {
+            match it.as_object().filter(|_| key == fencelab_devices::spec::claims::REPORTED_KEY) {
+                Some(states) => format!("reports {}", fields(states)),
+                None => format!("{key} {}", value(it)),
+            }
         })
         .collect::<Vec<_>>()
         .join(", ")

@@ -12,6 +12,8 @@ pub(crate) struct FaultEngine {
     requests: u32,
     /// The number of the request that is being handled.
     exchange: u32,
+    /// The number of the first request that was a power command.
+    first_order: Option<u32>,
 }
 
 /// A fault that is set, with the number and the start time of its matches.
@@ -31,7 +33,7 @@ impl ActiveFault {
         now: Duration,
         direction: Option<FaultDirection>,
         op: RequestKind,
-        exchange: u32,
+        (exchange, is_after_order): (u32, bool),
     ) -> bool {
         let scope = &self.fault.scope;
         // A fault of power commands applies to all of them unless its scope names one.
@@ -42,6 +44,7 @@ impl ActiveFault {
         if scope.direction.is_some_and(|wanted| Some(wanted) != direction)
             || scope.on.is_some_and(|wanted| !wanted.covers(op))
             || scope.exchange.is_some_and(|wanted| wanted != exchange)
+            || scope.after_order && !is_after_order
         {
             return false;
         }
@@ -59,7 +62,7 @@ impl FaultEngine {
             .into_iter()
             .map(|fault| ActiveFault { fault, met: 0, since: None, has_acted: false })
             .collect();
-        Self { active, requests: 0, exchange: 0 }
+        Self { active, requests: 0, exchange: 0, first_order: None }
     }
 
     /// Starts a new request, to which all following queries refer.
@@ -77,6 +80,14 @@ impl FaultEngine {
     /// Makes the following queries refer to an earlier request, whose delivery was delayed.
     pub(crate) fn resume_exchange(&mut self, exchange: u32) {
         self.exchange = exchange;
+    }
+
+    /// Notes the kind of the current request. Returns its number, and whether a power command has come before it.
+    fn locate(&mut self, op: RequestKind) -> (u32, bool) {
+        if RequestKind::Control.covers(op) {
+            self.first_order.get_or_insert(self.exchange);
+        }
+        (self.exchange, self.first_order.is_some_and(|order| order < self.exchange))
     }
 
     pub(crate) fn is_empty(&self) -> bool {
@@ -100,9 +111,10 @@ impl FaultEngine {
         op: RequestKind,
         apply: &mut dyn FnMut(&FaultKind) -> bool,
     ) {
+        let place = self.locate(op);
         for active in &mut self.active {
             if active.fault.kind.entry().group == FaultGroup::Network
-                && active.acts(now, Some(direction), op, self.exchange)
+                && active.acts(now, Some(direction), op, place)
             {
                 active.has_acted |= apply(&active.fault.kind);
             }
@@ -130,9 +142,10 @@ impl FaultEngine {
         mut choose: impl FnMut(&Fault) -> Option<T>,
     ) -> Vec<(T, String)> {
         let mut acting = Vec::new();
+        let place = self.locate(op);
         for active in &mut self.active {
             let Some(chosen) = choose(&active.fault) else { continue };
-            if active.acts(now, direction, op, self.exchange) {
+            if active.acts(now, direction, op, place) {
                 active.has_acted = true;
                 acting.push((chosen, active.fault.to_string()));
             }

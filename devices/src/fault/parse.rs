@@ -222,6 +222,10 @@ fn scope(part: ExpressionPart<'_>, entry: &Entry) -> Result<FaultScope, FaultErr
                     return Err(name.error(format!("unknown scope `{other}`"), hint));
                 }
             },
+            None if name.text == "after-order" => {
+                twice(scope.after_order)?;
+                scope.after_order = true;
+            }
             None => {
                 if let Some(direction) =
                     FaultDirection::ALL.into_iter().find(|direction| direction.name() == name.text)
@@ -242,7 +246,7 @@ fn scope(part: ExpressionPart<'_>, entry: &Entry) -> Result<FaultScope, FaultErr
                         .map(FaultDirection::name)
                         .into_iter()
                         .chain(RequestKind::ALL.map(RequestKind::name))
-                        .chain(["exchange=", "nth=", "first=", "for="]);
+                        .chain(["after-order", "exchange=", "nth=", "first=", "for="]);
                     return Err(
                         name.error(format!("unknown scope `{}`", name.text), suggest(name.text, words))
                     );
@@ -348,6 +352,7 @@ mod tests {
                         .map(|index| FaultDirection::ALL[index])
                         .filter(|_| entry.group == FaultGroup::Network);
                     let scope = FaultScope {
+                        after_order: number % 2 == 0,
                         direction,
                         on: op.map(|index| RequestKind::ALL[index]),
                         exchange,

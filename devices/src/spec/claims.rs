@@ -68,7 +68,7 @@ pub(crate) fn is_unclear<A>(look: &&WireState<A>) -> bool {
 }
 
 /// The extra field of an event that holds the reported states. It maps each plug to `on`, `off` or `unknown`.
-pub(crate) const REPORTED_KEY: &str = "tells";
+pub const REPORTED_KEY: &str = "tells";
 
 /// Returns the value of [`REPORTED_KEY`] for these reports.
 pub(crate) fn reported_states(reported: Vec<ReportedPower>) -> serde_json::Value {

@@ -4,6 +4,7 @@
 use std::time::Duration;
 
 use fencelab_devices::Power;
+use fencelab_devices::spec::claims::REPORTED_KEY;
 use fencelab_suites::{Action, BreachClass, Finding, ReportedState};
 use fencelab_transcript::{ActionMark, EventKind, Side, TranscriptEvent};
 
@@ -49,6 +50,7 @@ pub(crate) fn lines(finding: &Finding) -> Vec<MarkedLine> {
         return finding.dialogue.iter().map(|line| MarkedLine::from_text(line)).collect();
     };
     let events = &transcript.events;
+    let has_notes = events.iter().any(|event| event.extra.contains_key(REPORTED_KEY));
     let mut lines: Vec<MarkedLine> = dialogue::lines(events)
         .into_iter()
         .zip(events)
@@ -63,8 +65,11 @@ pub(crate) fn lines(finding: &Finding) -> Vec<MarkedLine> {
                 side: line.side,
                 text: format!("{:>10.6} {who} {}", line.at.as_secs_f64(), line.text),
                 words: line.text,
-                may_report_state: message(event)
-                    .is_none_or(|(protocol, value)| protocol.may_report_state(value)),
+                may_report_state: if has_notes {
+                    event.extra.contains_key(REPORTED_KEY)
+                } else {
+                    message(event).is_none_or(|(protocol, value)| protocol.may_report_state(value))
+                },
                 sign: LineRole::Plain,
                 offence: None,
                 note: None,
@@ -107,11 +112,7 @@ fn mark_answers(finding: &Finding, events: &[TranscriptEvent], end: usize, lines
     let mut marked = false;
     for (index, event) in events.iter().enumerate().take(end).filter(|(_, event)| is_answer(event)) {
         let Some(line) = lines.get_mut(index) else { continue };
-        // In virtual time much happens in one instant, so the time alone does not say which answer it was.
-        let is_reported_here = |reported: &&ReportedState| {
-            line.may_report_state && reported.at == event.at && is_relevant(finding, reported)
-        };
-        let reported: Vec<&ReportedState> = finding.told.iter().filter(is_reported_here).collect();
+        let reported = reported_in(finding, event, line);
         let untrue = reported.iter().find(|reported| is_untrue(finding, reported));
         if let Some(reported) = untrue {
             let reported_word = reported.power.map(|power| power.to_string()).unwrap_or_default();
@@ -138,8 +139,7 @@ fn mark_answers(finding: &Finding, events: &[TranscriptEvent], end: usize, lines
     }
     let Some((_, index)) = last else { return };
     if let (Some(event), Some(line)) = (events.get(index), lines.get_mut(index)) {
-        let reported =
-            finding.told.iter().rfind(|reported| reported.at == event.at && is_relevant(finding, reported));
+        let reported = reported_in(finding, event, line).pop();
         let note = reported.map_or_else(
             || String::from("the last answer, and it says nothing about the plug"),
             describe_report,
@@ -148,6 +148,24 @@ fn mark_answers(finding: &Finding, events: &[TranscriptEvent], end: usize, lines
             reported.map(|reported| reported.plug.as_str()).or(finding.plugs.first().map(String::as_str));
         line.mark(event, LineRole::Evidence, plug, note);
     }
+}
+
+/// Returns what an answer reports about the requested plugs. In virtual time much happens in one instant, so the time alone does
+/// not say which answer it was.
+fn reported_in<'a>(
+    finding: &'a Finding,
+    event: &TranscriptEvent,
+    line: &MarkedLine,
+) -> Vec<&'a ReportedState> {
+    let is_noted = |reported: &ReportedState| {
+        let word = reported.power.map_or_else(|| "unknown".to_owned(), |power| power.to_string());
+        event
+            .extra
+            .get(REPORTED_KEY)
+            .is_none_or(|states| states.get(&reported.plug).is_some_and(|it| *it == word))
+    };
+    let is_here = |it: &&ReportedState| it.at == event.at && is_relevant(finding, it) && is_noted(it);
+    finding.told.iter().filter(|_| line.may_report_state).filter(is_here).collect()
 }
 
 /// Describes what an answer reports about a plug.

@@ -66,7 +66,7 @@ fn a_planted_flaw_is_worse_than_the_baseline_each_time() {
     };
     let hunt = "hunt ./fence_apc_snmp apc/rpdu --action status --property no-false-status";
     write(&original);
-    let (code, text) = run_under_load(folder.path(), 0, &format!("{hunt} --cases 20 --json old.json"));
+    let (code, text) = run_under_load(folder.path(), 0, &format!("{hunt} --cases 100 --json old.json"));
     assert_eq!(code, Some(1), "the baseline has findings of its own: {text}");
     // It now exits with 0, which means "on", whatever the state is.
     let flawed = original.replace("sys.exit(result)", "sys.exit(0)");

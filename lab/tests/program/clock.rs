@@ -44,6 +44,44 @@ fn a_derived_run_is_judged_by_the_plug_of_its_own_case() {
 }
 
 #[test]
+fn an_agent_that_gives_up_its_check_after_the_order_is_caught() {
+    let gives_up = ("\twhile read_state && ", "\twhile (read_state) && read_state && ");
+    let words = format!("{OFF} --property no-false-off --option shell_timeout=1");
+    AgentFolder::new(&[FIX, gives_up]).run("r.json", &words).expect(1, "after-order");
+    AgentFolder::new(&[FIX]).run("r.json", &words).expect(0, "The run is complete");
+}
+
+#[test]
+fn each_action_is_watched_for_leaks_and_leftovers() {
+    let untidy = "[[ $action == on ]] && { sh -c : \"$password\"; setsid sleep 300 <&- >&- 2>&- 3>&- & }";
+    let shop = AgentFolder::new(&[FIX, ("\nlog_in\n", &format!("\n{untidy}\nlog_in\n"))]);
+    let run = shop.run("r.json", "test ./fence_mine apc/rpdu-cli --suite properties");
+    let findings = run.report["findings"].as_array().unwrap();
+    let found = Vec::from_iter(findings.iter().filter(|it| it["action"] == "on").map(|it| &it["property"]));
+    assert!(found.contains(&&json!("no-leak")) && found.contains(&&json!("no-leftovers")), "{}", run.text);
+}
+
+#[test]
+fn a_lock_that_a_failure_leaves_is_seen_by_the_next_run() {
+    let shop = AgentFolder::new(&[]);
+    // The address tells the cases apart, and stays the same within one.
+    let lock = format!("'{}/'$ip", shop.path().display());
+    let locked = format!("\nmkdir {lock} || fail locked\nlog_in\n");
+    let unlocked = format!("\tswitch \"$action\"\n\trmdir {lock}\n");
+    shop.write_agent(&[FIX, ("\nlog_in\n", &locked), ("\tswitch \"$action\"\n", &unlocked)]);
+    let words =
+        format!("{OFF} --property heals --cases 12 --option shell_timeout=1 --option login_timeout=1");
+    shop.run("r.json", &words).expect(1, "heals");
+}
+
+#[test]
+fn the_answer_that_has_the_state_is_marked_among_those_of_one_instant() {
+    let run = AgentFolder::new(&[]).run("r.json", &format!("{OFF} --fault state-unknown")).expect(1, "");
+    let marked = run.text.lines().find(|line| line.contains("<- names neither")).unwrap();
+    assert!(marked.contains("Outlet 3"), "{}", run.text);
+}
+
+#[test]
 fn a_finding_is_confirmed_in_real_time() {
     let run = AgentFolder::new(&[NO_ORDER]).run("r.json", &format!("{OFF} --cases 1"));
     assert_eq!(run.expect(1, "no-false-off").report["findings"][0]["confirmed"], "real-time");

@@ -67,6 +67,16 @@ pub(crate) fn note_foreign_timer() {
     }
 }
 
+/// Notices a real alarm, which a program without the library has set before it has executed this one.
+pub(crate) fn note_inherited_timer(page: &Page) {
+    let mut setting = [Timeval::from_nanos(0); 2];
+    // SAFETY: the pointer is that of a local value of the right type.
+    unsafe { original::getitimer(ITIMER_REAL, &raw mut setting) };
+    if setting[1].nanos() != Some(0) {
+        page.has_foreign_timer.store(1, SeqCst);
+    }
+}
+
 /// Switches Nagle's algorithm off, which would hold bytes back until a timer of the peer's kernel has run out.
 fn send_at_once(socket: c_int) {
     let on: c_int = 1;

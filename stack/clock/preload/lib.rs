@@ -61,6 +61,7 @@ fn join() -> Option<&'static Page> {
     // The program that this process was before may have left these.
     waits::forget_all(page, process);
     alarms::forget_created(page, process);
+    alarms::note_inherited_timer(page);
     page.record(process, ProcessEvent::Joined);
     waits::charge(page, Work::StartProgram);
     Some(page)

@@ -52,6 +52,9 @@ impl ClockLibrary {
                 "/proc does not show the children and the system calls of our processes",
             ));
         }
+        if crate::threads::has_queued_packets().is_none() {
+            return Err(unavailable("/proc/net/softnet_stat does not show the queues of packets"));
+        }
         // The loader splits its variable at these characters.
         let is_fit = |folder: &PathBuf| {
             folder.to_str().is_some_and(|text| text.len() < 400 && !text.contains([' ', ':', '$']))

@@ -50,6 +50,11 @@ fn sleeps_in(page: &Page, thread: &Thread, slot: &WaitSlot) -> bool {
     }
 }
 
+/// The queues could be read when the library was installed, so a failure means that descriptors have run out.
+fn has_queued_packets() -> Result<bool, Ungoverned> {
+    threads::has_queued_packets().ok_or(Ungoverned::Overflow)
+}
+
 /// The keeper of a clock while it governs programs.
 pub(crate) struct ClockKeeper<'a> {
     state: &'a ClockState,
@@ -158,7 +163,7 @@ impl<'a> ClockKeeper<'a> {
             return Ok(None);
         }
         // The kernel may not have delivered a request yet. An answer that is under way is seen below.
-        if starts::is_any_under_way() || threads::has_queued_packets() {
+        if starts::is_any_under_way() || has_queued_packets()? {
             return Ok(None);
         }
         let processes = self.threads.values().filter(|it| it.id == it.process).map(|it| it.process);
@@ -172,7 +177,7 @@ impl<'a> ClockKeeper<'a> {
         };
         let is_at_rest = self.state.holds.load(SeqCst) == 0
             && !starts::is_any_under_way()
-            && !threads::has_queued_packets()
+            && !has_queued_packets()?
             && states.iter().all(is_unchanged)
             && !self.state.processes().read_events(&self.state.page, true);
         // An unknown wait matters only if the clock would jump past it.

@@ -143,10 +143,12 @@ pub(crate) fn processor_time(process: u32) -> Duration {
 }
 
 /// Returns whether packets of the loopback interface wait for a thread of the kernel, as they may on a busy machine.
-pub(crate) fn has_queued_packets() -> bool {
+/// Returns `None` if the kernel does not say.
+pub(crate) fn has_queued_packets() -> Option<bool> {
     const BACKLOG_COLUMN: usize = 11;
-    let table = File::open("/proc/net/softnet_stat").ok().and_then(|file| read(&file)).unwrap_or_default();
-    table.lines().filter_map(|row| row.split(' ').nth(BACKLOG_COLUMN)).any(|length| length != "00000000")
+    let table = read(&File::open("/proc/net/softnet_stat").ok()?)?;
+    let lengths: Option<Vec<&str>> = table.lines().map(|row| row.split(' ').nth(BACKLOG_COLUMN)).collect();
+    Some(lengths.filter(|all| !all.is_empty())?.iter().any(|length| *length != "00000000"))
 }
 
 /// Reads a line of `/proc/PID/syscall`: the number of the call, and its arguments.

@@ -233,9 +233,8 @@ impl ProcessExecutor<'_> {
         });
         let is_about_address = |it: &CallDetail| matches!(it, CallDetail::Address(_) | CallDetail::Only(_));
         let case = &*without(&case, |detail| address_left_out.is_some() && is_about_address(detail));
-        // What an agent writes in a sandbox stays there for its next run, which therefore depends on more than its call.
-        let may_derive =
-            !(is_sandboxed && matches!(needs, RequiredRuns::RetryWithoutFaults | RequiredRuns::Repeated));
+        // These cases are about what one run leaves for the next, such as a lock file, so a run depends on more than its call.
+        let may_derive = !matches!(needs, RequiredRuns::RetryWithoutFaults | RequiredRuns::Repeated);
         let settings = RackSettings {
             is_virtual: !matches!(clock, RunClock::Real(_)),
             may_derive,

@@ -75,6 +75,7 @@ impl CaseSet {
         builder.add_further_runs();
         builder.add_changes();
         builder.add_faults();
+        builder.add_failed_checks();
         builder.add_pieces();
         let has_silences = space.singles.iter().any(|(_, fault)| fault.kind == FaultKind::Drop);
         let dialogues =
@@ -306,10 +307,10 @@ impl SetBuilder<'_> {
             return;
         }
         for (at, start) in self.starts.iter().enumerate() {
-            let thorough = [RequiredRuns::WithToolsWatched, RequiredRuns::Repeated]
-                .into_iter()
-                .filter(|_| at < THOROUGH_STARTS);
-            for needs in [RequiredRuns::AlsoWithArguments].into_iter().chain(thorough) {
+            let repeated = (at < THOROUGH_STARTS).then_some(RequiredRuns::Repeated);
+            for needs in
+                [RequiredRuns::AlsoWithArguments, RequiredRuns::WithToolsWatched].into_iter().chain(repeated)
+            {
                 let entry = self.entry(SetPart::Options, format!("{needs:?}"), self.case(start, &[]), needs);
                 self.entries.push(SetEntry { is_shared: at > 0, ..entry });
             }
@@ -420,6 +421,32 @@ impl SetBuilder<'_> {
         }
         planned.sort_by_key(|(rank, _)| *rank);
         self.entries.extend(planned.into_iter().map(|(_, entry)| entry));
+    }
+
+    /// Adds the cases in which an order is not carried out, and the agent cannot read the state afterwards. A fault that is there from
+    /// the start usually stops an agent before it gets to that check.
+    fn add_failed_checks(&mut self) {
+        let singles =
+            self.space.singles.iter().filter(|(priority, _)| *priority == 0).map(|(_, fault)| fault);
+        let Some(not_done) = singles.clone().find(|fault| fault.kind == FaultKind::NotDone) else { return };
+        let failures = singles.filter(|fault| {
+            matches!(
+                fault.kind,
+                FaultKind::Drop | FaultKind::Close | FaultKind::Error(_) | FaultKind::StateUnknown
+            )
+        });
+        for failure in failures {
+            let faults = vec![not_done.clone(), failure.clone().on(RequestKind::Status).after_order()];
+            let change = CaseChange::Faults(faults);
+            for (at, start) in self.starts.iter().enumerate() {
+                if matches!(start.action, Action::Off | Action::Reboot | Action::On) {
+                    let kind = format!("{} after the order", failure.kind.name());
+                    let entry =
+                        self.entry(SetPart::Faults, kind, self.case(start, &[&change]), RequiredRuns::Once);
+                    self.entries.push(SetEntry { is_shared: at > 0, ..entry });
+                }
+            }
+        }
     }
 
     /// Adds the answers that are cut next to the state, and the quirks. Texts of every length are left to the search for that property.

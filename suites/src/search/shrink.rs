@@ -327,6 +327,7 @@ fn simpler_faults(fault: &Fault) -> Vec<Fault> {
     put(&|scope| *scope = FaultScope::default());
     put(&|scope| scope.direction = None);
     put(&|scope| scope.on = None);
+    put(&|scope| scope.after_order = false);
     put(&|scope| scope.nth = None);
     put(&|scope| scope.first = None);
     put(&|scope| scope.window = None);

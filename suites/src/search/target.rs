@@ -16,6 +16,7 @@ use super::scoreboard::{self, Scoreboard};
 use super::sequence::{CaseSequence, CaseTier, NextCase, PlannedCase};
 use super::space::SearchSpace;
 use crate::check;
+use crate::exec::arguments::AgentInput;
 use crate::exec::discovery::AgentUnderTest;
 use crate::exec::parallel::lock;
 use crate::exec::substitutes::{DeviceSubstitutes, ImpostorIndex};
@@ -135,6 +136,12 @@ impl HuntTarget {
                 Err(why) => cell.skip(why),
                 Ok(_) if property == Property::Segmentation && !protocol::is_stream(spec) => {
                     cell.skip("the protocol uses datagrams; this is for byte streams");
+                }
+                Ok(space)
+                    if property == Property::Parity
+                        && !AgentInput::can_use_arguments(&space.base_case(), &subject.metadata) =>
+                {
+                    cell.skip("its options cannot be given as arguments without showing the password");
                 }
                 Ok(space)
                     if property == Property::ObeysOptions

@@ -27,6 +27,12 @@ fn a_static_program_is_noticed_whether_it_waits_or_not() {
 }
 
 #[test]
+fn an_alarm_that_a_static_program_leaves_to_another_is_noticed() {
+    let error = run(&[&STATIC_PROGRAM, "/bin/sleep", "5"]).unwrap_err();
+    assert_eq!(error, Ungoverned::ForeignTimer);
+}
+
+#[test]
 fn a_static_program_is_noticed_when_execl_starts_it() {
     assert_eq!(scene(&format!("become {}", *STATIC_PROGRAM)).unwrap_err(), Ungoverned::IgnoresClock);
 }

@@ -64,7 +64,9 @@ fn error_paths(space: &SearchSpace, spec: &DeviceSpec, start: (Action, Power)) -
         ));
         cases.push(DirectedCase::new("cleanup-after-error", Property::NoLeftovers, start, vec![error]));
     }
-    cases.push(DirectedCase::new("cleanup", Property::NoLeftovers, start, Vec::new()));
+    let cleanup =
+        |start: &(Action, Power)| DirectedCase::new("cleanup", Property::NoLeftovers, *start, Vec::new());
+    cases.extend(space.starts.iter().chain(&space.further_starts).map(cleanup));
     let not_done = with_fault(Fault::new(FaultKind::NotDone));
     cases.push(DirectedCase::new("order-not-done", Property::NoExtraOrder, start, vec![not_done]));
     cases
