@@ -56,6 +56,26 @@ fn the_same_agent_is_never_worse_and_never_fixed() {
 }
 
 #[test]
+fn a_busy_machine_judges_the_same_cases_alike() {
+    let folder = tempfile::tempdir().unwrap();
+    for pair in &PAIRS[..if is_campaign() { PAIRS.len() } else { 1 }] {
+        let narrowed = if is_campaign() { "" } else { " --action off --cases 150" };
+        let [idle, busy] = [0, 4].map(|busy| {
+            let (code, text) =
+                run_under_load(folder.path(), busy, &format!("test {pair}{narrowed} --json r.json"));
+            assert_eq!(code, Some(0), "{text}");
+            let report: Value =
+                serde_json::from_slice(&std::fs::read(folder.path().join("r.json")).unwrap()).unwrap();
+            let commands = report["findings"].as_array().unwrap().iter().map(|it| it["replay"].clone());
+            let coverage = &report["coverage"][0];
+            (Vec::from_iter(commands), coverage["passed"].clone(), coverage["broken"].clone())
+        });
+        assert!(!idle.0.is_empty() && !idle.1.is_null(), "{pair}");
+        assert_eq!(idle, busy, "{pair}");
+    }
+}
+
+#[test]
 fn a_planted_flaw_is_worse_than_the_baseline_each_time() {
     let folder = tempfile::tempdir().unwrap();
     let agent = folder.path().join("fence_apc_snmp");

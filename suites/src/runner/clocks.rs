@@ -49,6 +49,9 @@ pub enum ClockAgreement {
     /// The agent has only repeated its requests a different number of times. In real time its tools need time to start, so fewer
     /// polls fit into a wait.
     OtherRepetitions,
+    /// Only one run has the agent's last request. An agent that ends its tool without waiting for the answer to its logout may
+    /// be quicker than that tool in real time.
+    OtherLogout,
     /// The exit code and the moves are the same, and the requests are not.
     OtherRequests,
     /// The exit code or a move differs.
@@ -66,6 +69,8 @@ impl ClockComparison {
             ClockAgreement::Same
         } else if first_of_each(requests(one)) == first_of_each(requests(other)) {
             ClockAgreement::OtherRepetitions
+        } else if is_all_but_logout(one, other) || is_all_but_logout(other, one) {
+            ClockAgreement::OtherLogout
         } else {
             ClockAgreement::OtherRequests
         }
@@ -81,6 +86,13 @@ fn moves(run: &AgentRun) -> [Vec<(&str, Power, ChangeCause)>; 2] {
 fn requests(run: &AgentRun) -> Vec<(RequestKind, String)> {
     let all = run.requests.iter().chain(&run.strayed);
     all.map(|it| (it.kind, it.request.replace(|letter: char| letter.is_ascii_digit(), ""))).collect()
+}
+
+fn is_all_but_logout(shorter: &AgentRun, longer: &AgentRun) -> bool {
+    let mut all = requests(longer);
+    all.pop();
+    longer.requests.last().is_some_and(|last| last.effects.is_empty())
+        && first_of_each(all) == first_of_each(requests(shorter))
 }
 
 fn first_of_each<T: PartialEq>(all: Vec<T>) -> Vec<T> {

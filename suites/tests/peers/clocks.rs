@@ -45,7 +45,7 @@ fn describe(it: &ClockComparison) -> String {
 
 /// Prints each exception when it is seen, and returns the number of cases for each extent of agreement.
 fn compare(plan: &Plan, count: u64) -> BTreeMap<ClockAgreement, u64> {
-    let counts = Mutex::new(BTreeMap::new());
+    let counts = Mutex::new(BTreeMap::<ClockAgreement, u64>::new());
     let clocks = Mutex::new(BTreeMap::<String, u64>::new());
     compare_clocks(plan, count, &|it| {
         let clock = match &it.clock {
@@ -57,7 +57,11 @@ fn compare(plan: &Plan, count: u64) -> BTreeMap<ClockAgreement, u64> {
             println!("{}", describe(&it));
         }
         if !matches!(it.clock, RunClock::Real(_)) {
-            *counts.lock().unwrap().entry(it.agreement()).or_default() += 1;
+            let mut counts = counts.lock().unwrap();
+            *counts.entry(it.agreement()).or_default() += 1;
+            if counts.values().sum::<u64>().is_multiple_of(50) {
+                println!("so far: {counts:?}");
+            }
         }
     })
     .unwrap();
@@ -72,6 +76,8 @@ fn drawn_cases_end_alike_under_both_clocks() {
     let mut plan = Plan::new(devices());
     plan.agents = vec![AgentChoice::Found];
     plan.devices.retain(|spec| is_campaign() || SAMPLED.contains(&spec.id.as_str()));
+    // The runs in real time mostly sleep.
+    plan.concurrency *= 4;
     // docs/virtual-time.md has the causes of the exceptions.
     let (drawn, needed, exceptions) = if is_campaign() { (3100, 3000, 60) } else { (24, 24, 0) };
     let counts = compare(&plan, drawn);
