@@ -15,7 +15,7 @@ use tokio::task::{JoinHandle, JoinSet};
 
 use crate::handle::DeviceHandle;
 use crate::network::Network;
-use crate::tape::ClientAction;
+use crate::tape::{ClientAction, DeviceReaction};
 use fencelab_devices::DeviceOutput;
 
 /// The size of one read.
@@ -23,6 +23,8 @@ const READ_SIZE: usize = 4096;
 /// The maximum numbers of lines and of bytes that are handled without yielding to other tasks.
 const LINES_AT_ONCE: usize = 8;
 const BYTES_AT_ONCE: usize = 256;
+/// The most bytes that are held back for a client that does not pause.
+const HELD_LIMIT: usize = 1 << 16;
 /// The pause after the listener has failed to accept.
 const ACCEPT_PAUSE: Duration = Duration::from_millis(10);
 
@@ -33,8 +35,18 @@ pub(super) struct StreamPump {
     pub(super) device: DeviceHandle,
     face: usize,
     open: Mutex<HashMap<SocketAddr, mpsc::UnboundedSender<Vec<u8>>>>,
-    /// Signals that the next wake-up time may have changed.
+    held: Mutex<Option<HeldInput>>,
+    /// Signals that the next wake-up time may have changed, or that input is held.
     moved: Notify,
+}
+
+/// Input that waits, in virtual time, until its program has finished writing. Faults act on the pieces that a device gets, and the
+/// pieces that reads return depend on the load of the machine.
+#[derive(Debug)]
+struct HeldInput {
+    peer: SocketAddr,
+    bytes: Vec<u8>,
+    is_in_portions: bool,
 }
 
 /// A single command that the device is running.
@@ -48,7 +60,13 @@ pub(super) struct RunningCommand {
 
 impl StreamPump {
     pub(super) fn new(device: &DeviceHandle, face: usize) -> Arc<Self> {
-        Arc::new(Self { device: device.clone(), face, open: Mutex::default(), moved: Notify::new() })
+        Arc::new(Self {
+            device: device.clone(),
+            face,
+            open: Mutex::default(),
+            held: Mutex::default(),
+            moved: Notify::new(),
+        })
     }
 
     /// Returns the result of `work`, or `None` if it outlasts a limit with which the emulator protects itself from idle clients.
@@ -69,7 +87,7 @@ impl StreamPump {
     /// Returns whether a user may open a session with this password.
     pub(super) fn admits(&self, peer: SocketAddr, user: &str, password: &str) -> bool {
         let login = ClientAction::LogIn { user: user.to_owned(), password: password.to_owned() };
-        let reaction = self.device.react(self.face, peer, login);
+        let reaction = self.react(peer, login);
         self.route(reaction.due);
         reaction.is_accepted
     }
@@ -95,7 +113,7 @@ impl StreamPump {
         self.senders().insert(peer, sender);
         let connect =
             ClientAction::Connect { user: user.map(str::to_owned), prompt: prompt.map(str::to_owned) };
-        self.route(self.device.react(self.face, peer, connect).due);
+        self.route(self.react(peer, connect).due);
         receiver
     }
 
@@ -109,7 +127,7 @@ impl StreamPump {
         let (sender, output) = mpsc::unbounded_channel();
         self.senders().insert(peer, sender);
         let run = ClientAction::Run { user: user.to_owned(), command: command.to_owned() };
-        let reaction = self.device.react(self.face, peer, run);
+        let reaction = self.react(peer, run);
         self.route(reaction.due);
         RunningCommand { output, status: reaction.status }
     }
@@ -117,7 +135,7 @@ impl StreamPump {
     /// Signals that the client has closed its sending side. If the endpoint does not support that, the
     /// connection is closed.
     pub(super) fn finish(&self, peer: SocketAddr) {
-        let reaction = self.device.react(self.face, peer, ClientAction::Finish);
+        let reaction = self.react(peer, ClientAction::Finish);
         self.route(reaction.due);
         if !reaction.is_accepted {
             self.feed(peer, &[]);
@@ -127,6 +145,9 @@ impl StreamPump {
     /// Feeds input to the device. It may be thousands of pasted commands, so they are handled a few at a
     /// time, and other tasks run in between.
     pub(super) async fn feed_in_portions(&self, peer: SocketAddr, bytes: &[u8]) {
+        if self.hold(peer, bytes, true) {
+            return;
+        }
         for (index, some) in portions(bytes).enumerate() {
             if index > 0 {
                 tokio::task::yield_now().await;
@@ -139,9 +160,49 @@ impl StreamPump {
         }
     }
 
+    /// Feeds input to the device in one piece.
+    pub(super) fn feed_whole(&self, peer: SocketAddr, bytes: &[u8]) {
+        if !self.hold(peer, bytes, false) {
+            self.feed(peer, bytes);
+        }
+    }
+
+    /// Adds bytes to the held input. Returns false in real time, where nothing is held.
+    fn hold(&self, peer: SocketAddr, bytes: &[u8], is_in_portions: bool) -> bool {
+        if !self.device.clock.is_virtual() {
+            return false;
+        }
+        if self.held().as_ref().is_some_and(|held| held.peer != peer || held.bytes.len() > HELD_LIMIT) {
+            self.release_input();
+        }
+        self.held().get_or_insert(HeldInput { peer, bytes: Vec::new(), is_in_portions }).bytes.extend(bytes);
+        self.moved.notify_one();
+        true
+    }
+
+    /// Feeds the held input to the device, and returns whether there was any.
+    pub(super) fn release_input(&self) -> bool {
+        let Some(HeldInput { peer, bytes, is_in_portions }) = self.held().take() else { return false };
+        let pieces = if is_in_portions { portions(&bytes).collect() } else { vec![bytes.as_slice()] };
+        for piece in pieces.into_iter().take_while(|_| self.is_open(peer)).filter(|it| !it.is_empty()) {
+            self.feed(peer, piece);
+        }
+        true
+    }
+
+    fn held(&self) -> std::sync::MutexGuard<'_, Option<HeldInput>> {
+        self.held.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Passes an action of a client on, after the input that came before it.
+    fn react(&self, peer: SocketAddr, action: ClientAction<'_>) -> DeviceReaction {
+        self.release_input();
+        self.device.react(self.face, peer, action)
+    }
+
     /// Feeds bytes to the device at once. No bytes mean that the client has disconnected.
     pub(super) fn feed(&self, peer: SocketAddr, bytes: &[u8]) {
-        self.route(self.device.react(self.face, peer, ClientAction::Send(bytes.into())).due);
+        self.route(self.react(peer, ClientAction::Send(bytes.into())).due);
         if bytes.is_empty() {
             self.senders().remove(&peer);
         }
@@ -175,6 +236,10 @@ impl StreamPump {
     /// Sends timed output when it is due. Never returns.
     pub(super) async fn run(&self) {
         loop {
+            if self.held().is_some() {
+                self.device.clock.wait_for_programs().await;
+                self.release_input();
+            }
             // Register for changes before reading the wake-up time, so that no change in between is missed.
             let moved = self.moved.notified();
             let changed = self.device.changed.notified();
@@ -279,6 +344,8 @@ pub(super) async fn converse(
             },
             read = read(&reader, &mut buffer) => match read {
                 Ok(length) if length > 0 => pump.feed_in_portions(peer, buffer.get(..length).unwrap_or_default()).await,
+                // A client that has closed its sending side still gets the answers to the held input.
+                _ if pump.release_input() => {}
                 _ => {
                     pump.feed(peer, &[]);
                     return;

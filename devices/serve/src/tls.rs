@@ -90,7 +90,10 @@ pub(super) async fn converse(
     let mut output = pump.connect(peer, None);
     loop {
         if !plain.is_empty() {
-            pump.feed(peer, &std::mem::take(&mut plain));
+            pump.feed_whole(peer, &std::mem::take(&mut plain));
+        }
+        if !is_open {
+            pump.release_input();
         }
         // A client that has closed its sending side still gets the answers that are ready.
         if stream.write_all(&tls.output()).await.is_err() || !is_open && output.is_empty() {

@@ -12,6 +12,10 @@ const WAKE_BIT: u64 = 1 << (WAKE_SIGNAL - 1);
 /// Seconds that no clock reaches, and that the kernel can still count in nanoseconds.
 const FAR_FUTURE: i64 = 1 << 33;
 
+/// The nanoseconds that a sleep of no time takes. A program asks for it to let the others go first, for example to let its tool
+/// send a logout before it ends that tool.
+const YIELD: u64 = 1_000_000;
+
 /// What else can end a wait.
 #[derive(Clone, Copy, Eq, PartialEq)]
 enum WaitKind {
@@ -182,6 +186,7 @@ replace! {
             time::start_of(page, clock)?;
             if is_absolute { time::until(page, clock, time.as_ref()) } else { time.as_ref()?.nanos() }
         });
+        let duration = duration.map(|nanos| if nanos == 0 { YIELD } else { nanos });
         let Some(wait) = Wait::begin(duration, WaitKind::Sleep) else {
             return original::clock_nanosleep(clock, flags, past_or(time, duration), left);
         };

@@ -117,6 +117,13 @@ impl Clock {
         }
     }
 
+    /// Waits until the programs have done all that they can do now. No time passes, and a real clock returns at once.
+    pub async fn wait_for_programs(&self) {
+        if let Some(state) = self.state() {
+            state.wait_for_rest().await;
+        }
+    }
+
     /// Keeps a virtual clock still until the real timers that are due now have fired. Call it where a library is about to sleep for
     /// no time, which tokio rounds up to a millisecond.
     pub fn hold_for_real_timers(&self) {
@@ -166,6 +173,12 @@ impl Clock {
     pub async fn settle(&self) -> Result<(), Ungoverned> {
         let Some(state) = self.state() else { return Ok(()) };
         state.check()?;
-        ClockKeeper::new(state, None).wait_for_rest().await.map(drop).map_err(|error| state.fail(error))
+        let mut keeper = ClockKeeper::new(state, None);
+        loop {
+            keeper.wait_for_rest().await.map_err(|error| state.fail(error))?;
+            if !state.release_rest_waiters() {
+                return Ok(());
+            }
+        }
     }
 }

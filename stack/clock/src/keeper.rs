@@ -89,6 +89,11 @@ impl<'a> ClockKeeper<'a> {
                 self.short_pauses = SHORT_PAUSES;
                 continue;
             }
+            if self.state.release_rest_waiters() {
+                polled_at = None;
+                self.short_pauses = SHORT_PAUSES;
+                continue;
+            }
             let Some((deadline, due)) = self.next_due() else {
                 // Something from outside may still wake a program or a task, which then sets a deadline.
                 self.pause().await;
@@ -146,7 +151,13 @@ impl<'a> ClockKeeper<'a> {
             return;
         }
         let bell = &self.state.bell;
-        if tokio::time::timeout(LONG_PAUSE, bell.readable()).await.is_ok() {
+        let news = async {
+            tokio::select! {
+                _ = bell.readable() => {}
+                () = self.state.new_rest_waiter.notified() => {}
+            }
+        };
+        if tokio::time::timeout(LONG_PAUSE, news).await.is_ok() {
             while matches!(bell.try_read(&mut [0; 64]), Ok(1..)) {}
             self.short_pauses = SHORT_PAUSES;
         }

@@ -8,7 +8,7 @@ use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 use std::task::{Context, Poll, Waker};
 
 use tokio::net::unix::pipe;
-use tokio::sync::Notify;
+use tokio::sync::{Notify, oneshot};
 
 use crate::Ungoverned;
 use crate::files::SharedPage;
@@ -23,6 +23,9 @@ pub(crate) struct ClockState {
     pub(crate) idle: Arc<Notify>,
     /// The number of tasks that wait for a real timer, during which the clock must not jump.
     pub(crate) holds: AtomicUsize,
+    /// The tasks that wait until the programs are at rest, and the signal that another has come.
+    rest_waiters: Mutex<Vec<oneshot::Sender<()>>>,
+    pub(crate) new_rest_waiter: Notify,
     /// The first thing that could not be governed. Nothing that happens afterwards can be relied on.
     failure: OnceLock<Ungoverned>,
     processes: Mutex<KnownProcesses>,
@@ -40,6 +43,8 @@ impl ClockState {
             bell,
             idle,
             holds: AtomicUsize::new(0),
+            rest_waiters: Mutex::default(),
+            new_rest_waiter: Notify::new(),
             failure: OnceLock::new(),
             processes: Mutex::default(),
             timers: Mutex::default(),
@@ -50,6 +55,20 @@ impl ClockState {
     /// Waits until the clock shows this many nanoseconds.
     pub(crate) fn sleep_until(&self, deadline: u64) -> impl Future<Output = ()> {
         VirtualSleep { state: self, key: (deadline, self.next_timer.fetch_add(1, SeqCst)) }
+    }
+
+    pub(crate) async fn wait_for_rest(&self) {
+        let (sender, released) = oneshot::channel();
+        self.rest_waiters.lock().unwrap_or_else(PoisonError::into_inner).push(sender);
+        self.new_rest_waiter.notify_one();
+        // The sender is only dropped with the clock.
+        let _ = released.await;
+    }
+
+    /// Lets the tasks go on that wait for the programs to rest. Returns whether there were any.
+    pub(crate) fn release_rest_waiters(&self) -> bool {
+        let waiters = std::mem::take(&mut *self.rest_waiters.lock().unwrap_or_else(PoisonError::into_inner));
+        waiters.into_iter().filter_map(|waiter| waiter.send(()).ok()).count() > 0
     }
 
     pub(crate) fn check(&self) -> Result<(), Ungoverned> {

@@ -223,9 +223,8 @@ impl ProcessExecutor<'_> {
         let spec =
             self.substitutes.for_case(planned).filter(|_| !self.cutoff.is_over()).ok_or(NotPlayed::Cut)?;
         let case = playable(planned, &spec, &self.subject.metadata);
-        let is_sandboxed = testability::sandbox_for(&self.subject.agent, self.spec()).is_some();
         let address_left_out = ConnectionDetails::from_case(&case).address.and_then(|form| {
-            if is_sandboxed {
+            if testability::sandbox_for(&self.subject.agent, self.spec()).is_some() {
                 (form != AddressForm::InPlug).then_some("in a sandbox, a device has only its usual address")
             } else {
                 local_address::obstacle(form, &spec, &self.subject.metadata)

@@ -16,6 +16,13 @@ fn processes_wake_in_the_order_of_their_deadlines() {
 }
 
 #[test]
+fn a_sleep_of_no_time_lets_the_others_go_first() {
+    let script =
+        "(sleep 0; echo second) & i=0; while [ $i -lt 50000 ]; do i=$((i + 1)); done; echo first; wait";
+    assert_eq!(shell(script).unwrap().success(), ("first\nsecond\n", 0));
+}
+
+#[test]
 fn our_timers_take_their_turns_between_those_of_programs() {
     let run = with_clock(async |clock| {
         let script = "(sleep 100; echo first) & (sleep 300; echo third) & cat; wait";
