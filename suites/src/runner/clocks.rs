@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::io;
 use std::sync::{Arc, Mutex, PoisonError};
+use std::time::Duration;
 
 use fencelab_devices::Power;
 use fencelab_devices::fault::RequestKind;
@@ -146,11 +147,17 @@ pub fn find_clocks(plan: &Plan) -> io::Result<BTreeMap<String, RunClock>> {
     Ok(clocks.into_inner().unwrap_or_else(PoisonError::into_inner))
 }
 
-/// Draws `count` cases of the complete sets, equally many for each external program, and plays each under both clocks.
+/// Draws `count` cases of the complete sets, equally many for each external program, and plays each under both clocks. A case that
+/// takes more virtual time than `longest` is left out.
 ///
 /// # Errors
 /// When the machine refuses what is needed to start programs.
-pub fn compare_clocks(plan: &Plan, count: u64, on_case: &(dyn Fn(ClockComparison) + Sync)) -> io::Result<()> {
+pub fn compare_clocks(
+    plan: &Plan,
+    count: u64,
+    longest: Duration,
+    on_case: &(dyn Fn(ClockComparison) + Sync),
+) -> io::Result<()> {
     let processes = ProcessEnvironment::new(plan.warm, false)?;
     let order = |text: &str| fnv::extend(plan.seed, text.as_bytes()).rotate_left(32);
     let mut agents = Vec::from_iter(pairs_by_agent(plan).into_values());
@@ -176,7 +183,8 @@ pub fn compare_clocks(plan: &Plan, count: u64, on_case: &(dyn Fn(ClockComparison
         let executor = executor(plan, pair, &processes)?;
         // A search knows the run without the faults, and derives from it what it can.
         executor.play(&Case { faults: Vec::new(), ..case.clone() }, RequiredRuns::Once, false)?;
-        let searched = executor.play(&case, RequiredRuns::Once, false)?;
+        let searched =
+            executor.play(&case, RequiredRuns::Once, false).filter(|it| it.run.took() <= longest)?;
         let ordinary = executor.play_ordinarily(&case, RequiredRuns::Once, false)?.run;
         let (agent, device) = (pair.subject.agent.name().to_owned(), pair.spec.id.clone());
         Some(ClockComparison { agent, device, case, clock: searched.clock, searched: searched.run, ordinary })
