@@ -34,6 +34,9 @@ pub use model::origin::{LoadedLibrary, OmittedAgents};
 pub use model::protocol::is_secret_option;
 pub use model::run::{AgentCall, AgentResult};
 pub use model::shell::shell_quote;
+pub use model::source_report::{
+    ConditionBasis, ReachGap, SourceCoverage, SourcePlace, StatementCoverage, UnknownCoverage, UnreachedLine,
+};
 pub use model::suite::Suite;
 pub use model::verdict::{Breach, BreachClass, CheckResult, ObservationGap, PassEvidence, Property};
 pub use report::{FindingCause, Report};

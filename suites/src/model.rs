@@ -33,6 +33,7 @@ pub mod run;
 pub(crate) mod seconds;
 pub(crate) mod shell;
 pub(crate) mod slowness;
+pub mod source_report;
 pub(crate) mod suite;
 pub mod time_limits;
 pub mod timeline;

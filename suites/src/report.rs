@@ -22,6 +22,7 @@ use crate::model::fault_run::FaultRun;
 use crate::model::finding::Finding;
 use crate::model::origin::{LoadedLibrary, OmittedAgents};
 use crate::model::seconds;
+use crate::model::source_report::{SourceCoverage, UnknownCoverage, UnreachedLine};
 use crate::model::verdict::BreachClass;
 
 /// The results of a run of [`crate::run_plan`]. A stored report has these fields, and the findings of all
@@ -70,6 +71,18 @@ pub struct Report {
     /// The library that each agent loaded, where that could be seen.
     #[serde(default)]
     pub libraries: Vec<LoadedLibrary>,
+    /// The source files of the agents, with the lines that ran.
+    #[serde(default)]
+    pub sources: Vec<SourceCoverage>,
+    /// The external agents whose lines cannot be followed.
+    #[serde(default)]
+    pub unknown_coverage: Vec<UnknownCoverage>,
+    /// In a comparison, the changed lines and branches that no case has reached.
+    #[serde(default)]
+    pub unreached: Vec<UnreachedLine>,
+    /// Whether unreached lines, and differences that must be checked on hardware, fail the run.
+    #[serde(default)]
+    pub strict: bool,
     /// The agents of a checkout that were left out. They do not keep the run from passing.
     #[serde(default)]
     pub omitted: Vec<OmittedAgents>,
@@ -149,9 +162,9 @@ impl Report {
         }
     }
 
-    /// Returns whether any cell has failed, as it does with an unexpected finding.
+    /// Returns whether any cell has failed, as it does with an unexpected finding, or a strict run has left changed lines out.
     pub fn has_failed(&self) -> bool {
-        self.cells.iter().any(|cell| cell.verdict == Verdict::Fail)
+        self.cells.iter().any(|cell| cell.verdict == Verdict::Fail) || self.strict && !self.unreached.is_empty()
     }
 
     /// Returns every finding, unexpected ones first.

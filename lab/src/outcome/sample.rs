@@ -35,6 +35,8 @@ pub(crate) fn finding(plugs: usize) -> Finding {
         TranscriptHeader::new(DeviceIdentity::new("ACME", "PDU"), LinkInfo::new("snmp", "udp", Some(161)));
     Finding {
         confirmed: None,
+        basis: None,
+        place: None,
         repetition: None,
         id: String::from("0badcafe"),
         cause: String::from("C1"),

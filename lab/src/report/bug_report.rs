@@ -46,6 +46,7 @@ fn title(finding: &Finding, agent: &str) -> String {
         BreachClass::ExtraOrder => "gives an order that is not needed",
         BreachClass::Leftover => "leaves something behind",
         BreachClass::Improvement => "does better than in the earlier version",
+        BreachClass::CheckOnHardware => "differs from the earlier version in a way that only hardware can judge",
         BreachClass::Change => "does something else than in the earlier version",
     };
     format!("{}: {} {does} ({})", prose(agent), finding.action, prose(&finding.condition))

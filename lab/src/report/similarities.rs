@@ -110,6 +110,7 @@ fn class_word(class: BreachClass) -> &'static str {
         BreachClass::ExtraOrder => "extra orders",
         BreachClass::Leftover => "leftovers",
         BreachClass::Improvement => "improvements",
+        BreachClass::CheckOnHardware => "differences to check on hardware",
         BreachClass::Change => "changes",
     }
 }

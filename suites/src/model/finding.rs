@@ -14,6 +14,7 @@ use crate::model::coverage::CaseKey;
 use crate::model::crash;
 use crate::model::run::AgentCall;
 use crate::model::seconds;
+use crate::model::source_report::{ConditionBasis, SourcePlace};
 use crate::model::suite::Suite;
 use crate::model::timeline::PlugTimeline;
 use crate::model::verdict::{BreachClass, Property};
@@ -87,6 +88,12 @@ pub struct Finding {
     /// The condition under which it appears, as text for people.
     #[serde(default)]
     pub condition: String,
+    /// How real that condition is. Reports before format 1.8 do not say.
+    #[serde(default)]
+    pub basis: Option<ConditionBasis>,
+    /// The line at which the result was decided, if the agent's lines can be followed.
+    #[serde(default)]
+    pub place: Option<SourcePlace>,
     /// The states that the device reported to the agent, as they arrived.
     #[serde(default)]
     pub told: Vec<ReportedState>,

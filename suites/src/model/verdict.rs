@@ -208,6 +208,8 @@ pub enum BreachClass {
     ExtraOrder,
     /// It left a session, a file or a process behind.
     Leftover,
+    /// It differs from its earlier version in a way that only real hardware can judge. This fails only a strict comparison.
+    CheckOnHardware,
     /// It does better than its earlier version. This is no failure.
     Improvement,
     /// It does something else than its earlier version, which is neither better nor worse. This is no failure.
@@ -216,7 +218,7 @@ pub enum BreachClass {
 
 impl BreachClass {
     /// Every class, the gravest first.
-    pub const ALL: [BreachClass; 10] = [
+    pub const ALL: [BreachClass; 11] = [
         BreachClass::Lie,
         BreachClass::WrongPlug,
         BreachClass::Leak,
@@ -225,13 +227,14 @@ impl BreachClass {
         BreachClass::Refusal,
         BreachClass::ExtraOrder,
         BreachClass::Leftover,
+        BreachClass::CheckOnHardware,
         BreachClass::Improvement,
         BreachClass::Change,
     ];
 
     /// Returns whether a finding of this class counts against the agent.
     pub fn is_failure(self) -> bool {
-        !matches!(self, BreachClass::Improvement | BreachClass::Change)
+        !matches!(self, BreachClass::CheckOnHardware | BreachClass::Improvement | BreachClass::Change)
     }
 
     /// Returns the name in reports.
@@ -245,6 +248,7 @@ impl BreachClass {
             BreachClass::WrongPlug => "wrong-plug",
             BreachClass::ExtraOrder => "extra-order",
             BreachClass::Leftover => "leftover",
+            BreachClass::CheckOnHardware => "check-on-hardware",
             BreachClass::Improvement => "improvement",
             BreachClass::Change => "change",
         }

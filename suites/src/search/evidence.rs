@@ -107,6 +107,8 @@ impl FindingFacts<'_> {
             login: self.case.login,
             told: reported.collect(),
             condition,
+            basis: None,
+            place: None,
             agent: self.agent.to_string(),
             device: self.spec.id.clone(),
             check,
