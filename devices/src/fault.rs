@@ -21,7 +21,9 @@
 
 mod catalogue;
 mod engine;
+mod entry;
 pub(crate) mod parse;
+mod structure;
 mod support;
 
 use std::fmt;
@@ -30,9 +32,12 @@ use std::time::Duration;
 use crate::duration;
 use crate::plant::PowerCommand;
 
-pub use catalogue::{CATALOGUE, Entry, ErrorNames, FaultArgument, FaultGroup};
+pub use catalogue::CATALOGUE;
 pub(crate) use engine::FaultEngine;
+pub use entry::{Entry, ErrorNames, FaultArgument, FaultGroup};
 pub use parse::FaultError;
+pub use structure::{AnswerPart, StructureChange};
+pub(crate) use structure::{ODD_NUMBER, StatedAnswer, restructured};
 pub(crate) use support::FaultSupport;
 
 /// An injected failure: what goes wrong, and where and when.
@@ -111,6 +116,8 @@ pub enum FaultKind {
     OtherId,
     /// The answer is malformed. The number, from 1, selects the way.
     Malformed(u16),
+    /// A part of the answer has another structure. The fault is idle where that changes nothing, or would invert a state.
+    Restructure(StructureChange, AnswerPart),
 }
 
 /// The moment at which a management controller restarts, relative to the running command.
@@ -382,6 +389,7 @@ impl FaultKind {
             Self::OtherType => "other-type",
             Self::OtherId => "other-id",
             Self::Malformed(_) => "malformed",
+            Self::Restructure(..) => "restructure",
         }
     }
 
@@ -429,6 +437,7 @@ impl fmt::Display for FaultKind {
             | Self::Short(n)
             | Self::Longer(n) => write!(f, "({n})"),
             Self::Value(number) => write!(f, "({number})"),
+            Self::Restructure(change, part) => write!(f, "({},{part})", change.name()),
             Self::SplitWord(edge) => write!(f, "({})", edge.name()),
             Self::State(name) | Self::Error(name) | Self::ErrorWithBody(name) => write!(f, "({name})"),
             Self::BmcReset(phase, time) => write!(f, "({},{})", phase.name(), duration::format(*time)),

@@ -31,6 +31,7 @@
 //! # Ok::<(), Box<dyn std::error::Error>>(())
 //! ```
 
+mod basis;
 pub mod classifier;
 pub mod corpus;
 mod credentials;
@@ -52,6 +53,7 @@ pub mod shape;
 pub mod spec;
 pub mod variant;
 
+pub use basis::SourceBasis;
 pub use credentials::{Credentials, DeviceLogin, SharedAddress};
 pub use device::{Device, DeviceOutput, RequestCounts};
 pub use error::Error;

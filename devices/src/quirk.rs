@@ -6,6 +6,7 @@ use std::sync::LazyLock;
 use toml::Spanned;
 use toml::de::{DeTable, DeValue};
 
+use crate::basis::SourceBasis;
 use crate::error::suggest;
 
 /// An unusual behaviour that was observed on a real device and can be added to a description.
@@ -17,6 +18,8 @@ pub struct Quirk {
     pub what: &'static str,
     /// Where that was observed.
     pub source: &'static str,
+    /// How real that source makes it.
+    pub basis: SourceBasis,
     /// What is expected of an agent.
     pub agent: ExpectedBehaviour,
     /// The table of `[face]` that it belongs to.
@@ -89,7 +92,16 @@ impl Quirk {
             "orders" => ExpectedBehaviour::Orders,
             _ => return None,
         };
-        Some(Self { name, what: text("what")?, source: text("source")?, agent, face: face.get_ref(), keys })
+        let basis = SourceBasis::ALL.into_iter().find(|basis| Some(basis.name()) == text("basis"))?;
+        Some(Self {
+            name,
+            what: text("what")?,
+            source: text("source")?,
+            basis,
+            agent,
+            face: face.get_ref(),
+            keys,
+        })
     }
 
     /// Adds its keys to a table of `[face]`, as if they were written at `span`. Its rules come before the table's own.

@@ -6,6 +6,7 @@ use std::collections::BTreeMap;
 
 use serde::Deserialize;
 
+use crate::basis::SourceBasis;
 use crate::quirk::ExpectedBehaviour;
 
 /// The facts about a variant of a device, without the keys that it changes.
@@ -18,6 +19,9 @@ pub struct DeviceVariant {
     pub what: String,
     /// Where that was observed or is documented.
     pub source: String,
+    /// How real that source makes it.
+    #[serde(default)]
+    pub basis: SourceBasis,
     /// What is expected of an agent.
     pub agent: ExpectedBehaviour,
     /// Whether the device is so slow that an agent must keep its own timeouts.

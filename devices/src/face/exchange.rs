@@ -6,7 +6,8 @@
 //! 2. [`RequestProgress::is_refused`] and [`RequestProgress::answer_faults`]: a fault may replace or change the answer.
 //! 3. [`RequestProgress::find_rule`] and [`RequestProgress::lies`]: a rule or a fault may change what is reported and done.
 //! 4. [`RequestProgress::switch`]: an order reaches the plug.
-//! 5. [`RequestProgress::log`], and [`FaceContext::reset`] with [`RequestProgress::reset`].
+//! 5. [`RequestProgress::restructure`]: a fault may change a part of the finished answer.
+//! 6. [`RequestProgress::log`], and [`FaceContext::reset`] with [`RequestProgress::reset`].
 //!
 //! Each step counts towards the `nth` and `first` of the faults and rules that it looks at. Stored findings therefore depend on which
 //! steps a protocol skips after an error, and on whether it asks for lies before or after its rules.
@@ -16,7 +17,10 @@ use std::time::Duration;
 
 use super::control::{self, FalseReport, OrderHandling};
 use super::{FaceContext, LoggedAnswer, RequestEffect};
-use crate::fault::{Fault, FaultGroup, FaultKind, FaultSupport, RequestKind, ResetPhase};
+use crate::fault::{
+    AnswerPart, Fault, FaultEngine, FaultGroup, FaultKind, FaultSupport, RequestKind, ResetPhase,
+    StructureChange,
+};
 use crate::plant::PowerCommand;
 use crate::rule::{DeviceRule, ResetKind, RuleAnswer};
 
@@ -72,8 +76,23 @@ impl RequestProgress {
         context: &mut FaceContext<'_>,
     ) -> Vec<FaultKind> {
         self.acting_faults(context, |Fault { kind, .. }| {
-            (kind.entry().group == FaultGroup::Answer && kind.is_supported_by(protocol)).then(|| kind.clone())
+            // Whether a change of structure acts is only known once the answer is there.
+            let is_due =
+                kind.entry().group == FaultGroup::Answer && !matches!(kind, FaultKind::Restructure(..));
+            (is_due && kind.is_supported_by(protocol)).then(|| kind.clone())
         })
+    }
+
+    /// Offers each change of structure to `apply`, which returns whether it has changed the answer. The others stay idle.
+    pub(crate) fn restructure(
+        &mut self,
+        faults: &mut FaultEngine,
+        apply: impl FnMut(StructureChange, &AnswerPart) -> bool,
+    ) {
+        if self.is_answered {
+            let acting = faults.apply_to_structure(self.now, self.op, apply);
+            self.effects.extend(acting.into_iter().map(RequestEffect::Fault));
+        }
     }
 
     /// Returns the lies about power that faults put into the answer.

@@ -94,6 +94,16 @@ impl RequestHistory {
         }
     }
 
+    /// Notes a fault that has acted on the answer to the newest request after that was logged.
+    pub(crate) fn note_late_fault(&mut self, fault: String) {
+        if let Some(entry) = self.entries.last_mut() {
+            let effect = RequestEffect::Fault(fault);
+            let before = entry.effect.take().map_or_else(String::new, |before| before + "; ");
+            entry.effect = Some(format!("{before}{effect}"));
+            entry.effects.push(effect);
+        }
+    }
+
     fn newest(&mut self, number: u64) -> Option<&mut RequestLog> {
         self.entries.last_mut().filter(|entry| entry.number == number)
     }

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use crate::fault::{Fault, FaultDirection, FaultGroup, FaultKind, RequestKind};
+use crate::fault::{AnswerPart, Fault, FaultDirection, FaultGroup, FaultKind, RequestKind, StructureChange};
 
 /// The current faults of a device, with their counts.
 #[derive(Debug, Default)]
@@ -119,6 +119,29 @@ impl FaultEngine {
                 active.has_acted |= apply(&active.fault.kind);
             }
         }
+    }
+
+    /// Calls `apply` with each change of structure whose scope covers an answer. It returns whether that changed anything.
+    /// Returns the faults that did.
+    pub(crate) fn apply_to_structure(
+        &mut self,
+        now: Duration,
+        op: RequestKind,
+        mut apply: impl FnMut(StructureChange, &AnswerPart) -> bool,
+    ) -> Vec<String> {
+        let mut acting = Vec::new();
+        let place = self.locate(op);
+        for active in &mut self.active {
+            if matches!(active.fault.kind, FaultKind::Restructure(..))
+                && active.acts(now, None, op, place)
+                && let FaultKind::Restructure(change, part) = &active.fault.kind
+                && apply(*change, part)
+            {
+                active.has_acted = true;
+                acting.push(active.fault.to_string());
+            }
+        }
+        acting
     }
 
     /// Returns the faults that `choose` selects and that act on this request, in the order in which they were

@@ -4,7 +4,7 @@ use crate::duration;
 use crate::error::suggest;
 use crate::fault::{
     CATALOGUE, Entry, Fault, FaultArgument, FaultDirection, FaultGroup, FaultKind, FaultScope, RequestKind,
-    ResetPhase, WordEdge,
+    ResetPhase, WordEdge, structure,
 };
 
 /// More faults than this in one expression are a mistake.
@@ -56,6 +56,19 @@ impl<'a> ExpressionPart<'a> {
         }
     }
 
+    /// Splits a fault before its scope. An argument may have an `@` of its own, as `@odata.id` does.
+    fn split_scope(self) -> (ExpressionPart<'a>, Option<ExpressionPart<'a>>) {
+        let end = self.text.find(')').filter(|_| self.text.find('(') < self.text.find('@')).unwrap_or(0);
+        let (head, rest) = self.text.split_at(end);
+        match (ExpressionPart { text: rest, at: self.at + head.chars().count() }).split_once('@') {
+            (_, None) => (self, None),
+            (_, scope) => {
+                let text = self.text.split_at(end + rest.find('@').unwrap_or_default()).0;
+                (ExpressionPart { text, at: self.at }.trim(), scope)
+            }
+        }
+    }
+
     fn error(self, what: impl Into<String>, hint: Option<String>) -> FaultError {
         let what = what.into();
         FaultError { at: self.at, what: hint.map_or_else(|| what.clone(), |hint| format!("{what}; {hint}")) }
@@ -86,7 +99,7 @@ pub(crate) fn one(text: &str, words: KnownWords) -> Result<Fault, FaultError> {
 }
 
 fn fault(part: ExpressionPart<'_>, words: KnownWords) -> Result<Fault, FaultError> {
-    let (head, scope) = part.split_once('@');
+    let (head, scope) = part.split_scope();
     let (name, rest) = head.split_once('(');
     let Some(entry) = CATALOGUE.iter().find(|entry| entry.name == name.text) else {
         let what = if name.text.is_empty() {
@@ -128,6 +141,9 @@ fn kind(
         FaultArgument::OneOf(_) => "one of its words, for example `(gen-err)`",
         FaultArgument::State => "the name of a state of the device, for example `(power-on)`",
         FaultArgument::Edge => "key, before, inside or after, for example `(before)`",
+        FaultArgument::Structure => {
+            "empty, missing, doubled, reordered or retyped, and a name, `row:N` or `row:last`, for example `(missing,row:1)`"
+        }
         FaultArgument::PhaseAndTime { .. } => {
             "before, during or after, and a duration, for example `(during,20s)`"
         }
@@ -160,6 +176,10 @@ fn kind(
         FaultArgument::Edge if !WordEdge::ALL.iter().any(|edge| edge.name() == argument.text) => {
             Err(argument.error(format!("`{}` needs {wanted}", entry.name), None))
         }
+        FaultArgument::Structure => match structure::parse_argument(argument.text) {
+            Some((change, part)) => Ok(FaultKind::Restructure(change, part)),
+            None => Err(argument.error(format!("`{}` needs {wanted}", entry.name), None)),
+        },
         FaultArgument::State
             if argument.text.contains(['(', ')', ',', '"']) || argument.text.contains(char::is_control) =>
         {
@@ -308,6 +328,9 @@ mod tests {
             ("empty(1)", 7, "takes no argument"),
             ("drop@exchange=0", 15, "a count begins at 1"),
             ("drop@exchage=2", 6, "did you mean `exchange`?"),
+            ("restructure(missing,row:0)", 13, "`row:N` or `row:last`"),
+            ("restructure(gone,a)", 13, "empty, missing, doubled"),
+            ("restructure(empty,a@b)@nht=1", 24, "unknown scope"),
             ("malformed(0)", 11, "not 1 to 16"),
         ] {
             let error = Fault::parse_all(text).unwrap_err();
@@ -372,6 +395,14 @@ mod tests {
 
         #[test]
         fn any_near_expression_is_survived(text in "[a-z0-9()@,=+ -]*") { let _ = Fault::parse_all(&text); }
+
+        #[test]
+        fn any_name_of_a_member_is_read_back(name in "row:1|[a@%+,() ]{1,6}|.+") {
+            use crate::fault::{AnswerPart, StructureChange};
+            let fault = Fault::new(FaultKind::Restructure(StructureChange::Empty, AnswerPart::Member(name)));
+            let faults = vec![fault.clone(), fault.nth(2)];
+            prop_assert_eq!(Fault::parse_all(&Fault::display_all(&faults)), Ok(faults));
+        }
 
         #[test]
         fn written_is_read_back(faults in proptest::collection::vec(any_fault(), 0..5)) {

@@ -14,6 +14,7 @@ pub(crate) struct FaultSupport {
     pub(crate) other_type: bool,
     pub(crate) other_id: bool,
     pub(crate) malformed: bool,
+    pub(crate) restructure: bool,
     /// The arguments of `error`. Cases are drawn by position, so their order must not change.
     pub(crate) errors: &'static [&'static str],
     /// The arguments of `error-with-body`.
@@ -30,6 +31,7 @@ impl FaultSupport {
         other_type: false,
         other_id: false,
         malformed: false,
+        restructure: false,
         errors: &[],
         errors_with_body: &[],
     };

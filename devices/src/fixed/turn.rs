@@ -7,7 +7,7 @@ use crate::credentials::Credentials;
 use crate::face::control::{self, FalseReport, OrderHandling};
 use crate::face::exchange::RequestProgress;
 use crate::face::{FaceContext, FaceReply, LoggedAnswer, ReportedPower, RequestLog, RequestOutcome};
-use crate::fault::{FaultKind, RequestKind, WordEdge};
+use crate::fault::{FaultKind, RequestKind, StatedAnswer, WordEdge};
 use crate::plant::{Plant, Power, PowerCommand};
 use crate::rule::ResetKind;
 
@@ -205,6 +205,21 @@ impl<'t, 'c> RequestTurn<'t, 'c> {
             .faults
             .iter()
             .find_map(|fault| if let FaultKind::SplitWord(edge) = fault { Some(*edge) } else { None })
+    }
+
+    /// Returns the answer to the last request with all changes of structure. `opposite` is the answer for the other power.
+    pub(crate) fn restructure(&mut self, text: String, opposite: &str) -> String {
+        let Some(op) = self.current.op.filter(|_| !self.current.is_silent) else { return text };
+        let states = self.current.reported.iter().map(|report| (report.power, opposite.to_owned())).collect();
+        let mut answer = StatedAnswer { text, states };
+        let apply = |change, part: &_| answer.restructure(change, part);
+        for fault in self.context.faults.apply_to_structure(self.now, op, apply) {
+            self.context.log.note_late_fault(fault);
+        }
+        for (report, (power, _)) in self.current.reported.iter_mut().zip(answer.states) {
+            report.power = power;
+        }
+        answer.text
     }
 
     /// Sends the answer to the last request, with a pause after `cut` bytes.

@@ -8,6 +8,7 @@ mod line;
 mod login;
 mod output;
 mod pieces;
+mod restructure;
 mod run;
 mod scope;
 mod view;
@@ -210,7 +211,7 @@ impl InterpreterEndpoint {
 
     /// Renders a text with the true state of the plugs.
     fn render(&self, text: &ConsoleText, line: &ConsoleSession, plant: &Plant) -> String {
-        let view = view::TextRenderer { console: self, line, plant, lies: &[], state: None };
+        let view = view::TextRenderer { console: self, line, plant, lies: &[], state: None, inverted: None };
         view.render(text).0
     }
 }

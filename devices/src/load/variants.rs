@@ -6,8 +6,9 @@ use std::sync::LazyLock;
 use toml::Spanned;
 use toml::de::{DeTable, DeValue};
 
+use crate::basis::SourceBasis;
 use crate::error::suggest;
-use crate::quirk::with_span;
+use crate::quirk::{ExpectedBehaviour, with_span};
 use crate::spec::reader::{self, ReadError};
 use crate::variant::{DeviceVariant, is_name};
 
@@ -120,6 +121,8 @@ impl<'a> WrittenVariant<'a> {
             "has no source; name the document, issue or recording that shows it"
         } else if facts.what.trim().is_empty() {
             "does not say what differs; write one sentence in `what`"
+        } else if facts.basis == SourceBasis::Tolerated && facts.agent != ExpectedBehaviour::MayFail {
+            "rests only on what one agent tolerates, which cannot bind another; write agent = \"may-fail\""
         } else if keys.is_empty() && facts.removes.is_empty() && facts.replaces.is_empty() {
             "changes nothing; give it `face`, `plant`, `device`, `replaces` or `removes`"
         } else {

@@ -39,6 +39,7 @@ pub(crate) const FAULTS: FaultSupport = FaultSupport {
     other_type: false,
     other_id: false,
     malformed: false,
+    restructure: true,
     errors: &turn::ERROR_NAMES,
     errors_with_body: &turn::ERROR_NAMES,
 };

@@ -54,7 +54,7 @@ impl Entry {
             }
             FaultArgument::OneOf(_) => word = self.words(protocol).first().copied().unwrap_or_default(),
             FaultArgument::Edge => word = WordEdge::Before.name(),
-            FaultArgument::None | FaultArgument::State => {}
+            FaultArgument::None | FaultArgument::State | FaultArgument::Structure => {}
         }
         self.with(number, time, word, ResetPhase::During)
     }

@@ -40,12 +40,16 @@ const FAULTS: FaultSupport = FaultSupport {
     other_type: false,
     other_id: false,
     malformed: false,
+    restructure: true,
     errors: RefusalReason::ERRORS,
     errors_with_body: RefusalReason::ERRORS,
 };
 
 /// The size of the chunks of an iLO 3, which end inside tags.
 const CHUNK: usize = 0xe1;
+
+/// The end of each document of an answer.
+const ROOT_END: &str = "</RIBCL>\n";
 
 /// The table `[face.ribcl]`.
 #[derive(Clone, Debug, Default, Deserialize)]
@@ -176,6 +180,10 @@ impl RawRibclFace {
 /// Returns the word for the power of the server, as the device reports it.
 fn power_word(turn: &mut RequestTurn<'_, '_>) -> String {
     turn.report(0).map_or_else(|other| other, |power| power.to_string().to_uppercase())
+}
+
+fn other_word(word: &str) -> &'static str {
+    if word == "ON" { "OFF" } else { "ON" }
 }
 
 fn tags(mut input: &[u8]) -> impl Iterator<Item = RibclTag> {
@@ -359,6 +367,7 @@ impl RibclScript {
             "<?xml version=\"1.0\"?>\r\n<RIBCL VERSION=\"{version}\"{slash}>\n<RESPONSE\n    STATUS=\"0x{status:04X}\"\n    MESSAGE='{message}'\n     />\n"
         );
         let mut cut = None;
+        let mut opposite = text.clone();
         if result.is_ok() && op == RequestKind::Status {
             let word = power_word(turn);
             text += "<GET_HOST_POWER\n    HOST_POWER=\"";
@@ -368,6 +377,7 @@ impl RibclScript {
                 WordEdge::Inside => text.len() + word.len() / 2,
                 WordEdge::After => text.len() + word.len(),
             });
+            opposite = format!("{text}{}\"\n     />\n", other_word(&word));
             text += &format!("{word}\"\n     />\n");
         } else if result.is_ok() && tag.name == "GET_FW_VERSION" {
             text += &self.ilo.firmware_element(&self.firmware);
@@ -376,12 +386,16 @@ impl RibclScript {
         } else if let (Ok(()), Some(answer)) = (result, self.ilo.queries.get(&tag.name)) {
             let mut answer = answer.trim_end().to_owned();
             if answer.contains("{power}") {
-                answer = answer.replace("{power}", &power_word(turn));
+                let word = power_word(turn);
+                opposite += &(answer.replace("{power}", other_word(&word)) + "\n");
+                answer = answer.replace("{power}", &word);
             }
             text += &(answer + "\n");
         }
         let stray: &[u8] =
             if self.ilo.stray_bytes { b"<INFORM NAME=\"19\" rack\">\x01\xe9</INFORM>\n" } else { b"" };
-        turn.answer([text.as_bytes(), stray, b"</RIBCL>\n"].concat(), cut);
+        let text = turn.restructure(text + ROOT_END, &(opposite + ROOT_END));
+        let (content, end) = text.split_at(text.rfind(ROOT_END).unwrap_or(text.len()));
+        turn.answer([content.as_bytes(), stray, end.as_bytes()].concat(), cut);
     }
 }

@@ -27,6 +27,7 @@ const FAULTS: FaultSupport = FaultSupport {
     other_type: false,
     other_id: false,
     malformed: false,
+    restructure: false,
     errors: RefusalReason::ERRORS,
     errors_with_body: RefusalReason::ERRORS,
 };

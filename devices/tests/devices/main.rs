@@ -22,6 +22,7 @@ mod redfish;
 mod replay;
 mod replay_console;
 mod replay_snmp;
+mod restructure;
 mod rules;
 mod serial;
 mod serving;

@@ -89,6 +89,7 @@ fn lint_reports_each_wrong_variant() {
         (HEAD.replace("this test", " ") + echo, "has no source"),
         (HEAD.replace("v2", "V 2") + echo, "has a wrong name"),
         (HEAD.replace("succeeds", "works") + echo, "unknown variant `works`"),
+        (format!("{HEAD}basis = 'tolerated'\n{echo}"), "cannot bind another"),
         (HEAD.to_owned(), "changes nothing"),
         ([HEAD, echo, HEAD, echo].concat(), "is defined twice"),
         (format!("{HEAD}face.console.eco = false"), "did you mean `echo`?"),
@@ -118,7 +119,7 @@ fn a_common_variant_fits_only_a_device_with_its_protocol_and_keys() {
 #[test]
 fn each_common_variant_loads_and_is_documented() {
     let mut rows = Vec::new();
-    for (face, DeviceVariant { name, what, agent, source, .. }) in DeviceVariant::common() {
+    for (face, DeviceVariant { name, what, agent, source, basis, .. }) in DeviceVariant::common() {
         let id = match face {
             "console" => "ibm/rsa2",
             "http" if name == "token-expires" => "openstack/nova",
@@ -129,10 +130,22 @@ fn each_common_variant_loads_and_is_documented() {
         };
         let shape = format!("variant={name}").parse().unwrap();
         DeviceSpec::load_shaped(&corpus().join(id), &shape).unwrap_or_else(|error| panic!("{name}: {error}"));
-        rows.push(format!("| `{name}` | {face} | {what} | {} | {source} |", agent.name()));
+        rows.push(format!("| `{name}` | {face} | {what} | {} | {source} | {} |", agent.name(), basis.name()));
     }
     let page = include_str!("../../../docs/variants.md");
     assert_eq!(page.lines().filter(|line| line.starts_with("| `")).collect::<Vec<_>>(), rows);
+}
+
+#[test]
+fn each_variant_of_the_corpus_states_its_basis() {
+    let folders = fencelab_devices::corpus::folders(&corpus()).unwrap();
+    let files = folders.iter().map(|folder| folder.path.join("device.toml"));
+    for file in files.chain([Path::new(env!("CARGO_MANIFEST_DIR")).join("src/variants.toml")]) {
+        let table: toml::Table = std::fs::read_to_string(&file).unwrap().parse().unwrap();
+        for variant in table.get("variant").and_then(toml::Value::as_array).into_iter().flatten() {
+            assert!(variant.get("basis").is_some(), "{}: {}", file.display(), variant["name"]);
+        }
+    }
 }
 
 #[test]

@@ -8,13 +8,14 @@ use fencelab_transcript::redact::PLACEHOLDER;
 
 use crate::face::control::{FalseReport, OrderHandling};
 use crate::face::exchange::RequestProgress;
-use crate::face::{LoggedAnswer, ReportedPower, RequestEffect, RequestLog, RequestOutcome};
+use crate::face::{FaceContext, LoggedAnswer, ReportedPower, RequestEffect, RequestLog, RequestOutcome};
 use crate::fault::{FaultKind, RequestKind, WordEdge};
 use crate::interpreter::described::{
     ConsoleCommand, ConsoleMatch, ConsoleText, EmptyLineAction, InterpreterSpec as Spec,
 };
 use crate::interpreter::session::input::{CapturedGroups, ParsedInput};
 use crate::interpreter::session::line::{ConsoleInput, ConsoleSession, LoginStage};
+use crate::interpreter::session::restructure::OppositeTexts;
 use crate::interpreter::session::view::TextRenderer;
 use crate::interpreter::session::{FaceReply, InterpreterEndpoint, SessionTurn};
 use crate::plant::{Plant, PowerCommand};
@@ -27,6 +28,7 @@ pub(crate) const HEAD_END: char = '\u{2}';
 struct CommandPlan {
     say: String,
     reported: Vec<ReportedPower>,
+    opposites: OppositeTexts,
     /// The mode after it.
     go: Option<usize>,
     /// Whether the device hangs up.
@@ -41,10 +43,11 @@ struct CommandPlan {
 }
 
 impl CommandPlan {
-    fn from_command(command: &ConsoleCommand) -> Self {
+    fn from_command(command: &ConsoleCommand, context: &FaceContext<'_>) -> Self {
         Self {
             say: String::new(),
             reported: Vec::new(),
+            opposites: OppositeTexts::new(context),
             go: command.go,
             ends: command.ends,
             orders: command.orders,
@@ -54,9 +57,17 @@ impl CommandPlan {
         }
     }
 
+    /// Adds a text to the answer, with the states that it reports.
+    fn append(&mut self, view: &TextRenderer<'_>, text: &ConsoleText, edge: Option<WordEdge>) {
+        let rendered = view.render_in_pieces(text, edge);
+        self.opposites.append(&self.say, view, (text, edge), &rendered);
+        self.say.push_str(&rendered.0);
+        self.reported.extend(rendered.1);
+    }
+
     /// Returns the result of a command that is refused with this text.
-    fn refused(command: &ConsoleCommand, say: String) -> Self {
-        Self { say, go: None, orders: None, fails: true, ..Self::from_command(command) }
+    fn refused(command: &ConsoleCommand, say: String, context: &FaceContext<'_>) -> Self {
+        Self { say, go: None, orders: None, fails: true, ..Self::from_command(command, context) }
     }
 }
 
@@ -228,7 +239,7 @@ impl InterpreterEndpoint {
             LoggedAnswer::new(RequestOutcome::from_success(!step.fails), RequestLog::OK)
         };
         if exchange.is_answered {
-            self.show(spec, step, &trouble, talk);
+            self.show(spec, step, &trouble, &mut exchange, talk);
         }
         self.log((op, typed_text), exchange.is_answered.then_some(answer), &exchange.effects, talk);
         talk.line.is_over |= exchange.reset.is_some();
@@ -258,7 +269,11 @@ impl InterpreterEndpoint {
             || talk.line.scope.is_absent
             || (plug.is_some() && trouble.lies.iter().any(|lie| matches!(lie, FalseReport::Absent)));
         let refused = |text: Option<&ConsoleText>, talk: &SessionTurn<'_, '_>| {
-            CommandPlan::refused(command, self.render_optional(text, talk.line, talk.context.plant))
+            CommandPlan::refused(
+                command,
+                self.render_optional(text, talk.line, talk.context.plant),
+                talk.context,
+            )
         };
         if command.login && !self.login_by_command(talk) {
             return CommandPlan { ends: talk.line.is_over, ..refused(command.refused.as_ref(), talk) };
@@ -282,7 +297,8 @@ impl InterpreterEndpoint {
         exchange: &mut RequestProgress,
         talk: &mut SessionTurn<'_, '_>,
     ) -> CommandPlan {
-        let mut step = CommandPlan { delay: command.delay, ..CommandPlan::from_command(command) };
+        let mut step =
+            CommandPlan { delay: command.delay, ..CommandPlan::from_command(command, talk.context) };
         let matches = |asked: &ConsoleMatch| {
             asked.command.as_ref().is_none_or(|name| *name == command.name)
                 && (asked.plugs.is_empty() || plug.is_some_and(|plug| asked.plugs.contains(&plug)))
@@ -312,9 +328,15 @@ impl InterpreterEndpoint {
         talk.line.plug = other.or(asked);
         if let Some(text) = text {
             let plant = &*talk.context.plant;
-            (step.say, step.reported) =
-                TextRenderer { console: self, line: talk.line, plant, lies: &trouble.lies, state }
-                    .render_in_pieces(text, trouble.edge());
+            let view = TextRenderer {
+                console: self,
+                line: talk.line,
+                plant,
+                lies: &trouble.lies,
+                state,
+                inverted: None,
+            };
+            step.append(&view, text, trouble.edge());
             if let (Some(plug), Some(other)) = (plug, other)
                 && !self.identifies_plug(text, [plug, other], talk)
             {
@@ -328,10 +350,12 @@ impl InterpreterEndpoint {
             (step.orders, step.fails) = (step.orders.filter(|_| step.doing.moves()), true);
         } else if text == command.say.as_ref() {
             step.reported.extend(talk.line.scope.tells.iter().cloned());
+            step.opposites.fill(step.reported.len(), &step.say);
         }
         if let Some(name) = trouble.error(true) {
             let error = self.render_optional(spec.error(name), talk.line, talk.context.plant);
             step.say.insert_str(0, &error);
+            step.opposites.prepend(&error);
             (step.go, step.orders, step.fails) = (None, None, true);
         }
         step
@@ -349,6 +373,7 @@ impl InterpreterEndpoint {
                 plant,
                 lies: &[FalseReport::Number(0)],
                 state: None,
+                inverted: None,
             }
             .render(text)
             .0
@@ -362,23 +387,29 @@ impl InterpreterEndpoint {
         spec: &Spec,
         mut step: CommandPlan,
         trouble: &CommandFaults,
+        exchange: &mut RequestProgress,
         talk: &mut SessionTurn<'_, '_>,
     ) {
         if let Some(mode) = step.go {
             talk.line.mode = mode;
             if let Some(text) = spec.mode(mode).and_then(|mode| mode.text.as_ref()) {
                 let plant = &*talk.context.plant;
-                let view =
-                    TextRenderer { console: self, line: talk.line, plant, lies: &trouble.lies, state: None };
-                let (text, reported) = view.render_in_pieces(text, trouble.edge());
-                step.say.push_str(&text);
-                step.reported.extend(reported);
+                let view = TextRenderer {
+                    console: self,
+                    line: talk.line,
+                    plant,
+                    lies: &trouble.lies,
+                    state: None,
+                    inverted: None,
+                };
+                step.append(&view, text, trouble.edge());
             }
         }
         if trouble.lies.iter().any(|lie| matches!(lie, FalseReport::Empty)) {
             step.say.clear();
             step.reported.clear();
         }
+        step.opposites.apply(&mut step.say, &mut step.reported, exchange, talk.context);
         for fault in &trouble.faults {
             match fault {
                 FaultKind::Short(length) if step.say.chars().count() > usize::from(*length) => {

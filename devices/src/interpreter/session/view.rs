@@ -20,6 +20,8 @@ pub(super) struct TextRenderer<'a> {
     pub(super) lies: &'a [FalseReport],
     /// The state that a rule shows for the chosen plug.
     pub(super) state: Option<usize>,
+    /// The plug that is shown in the opposite state, in order to find the words that are about it.
+    pub(super) inverted: Option<&'a str>,
 }
 
 impl TextRenderer<'_> {
@@ -112,6 +114,10 @@ impl TextRenderer<'_> {
                 }
                 FalseReport::Empty => (shows, power) = (String::new(), None),
             }
+        }
+        if self.inverted == Some(plug.name()) {
+            let opposite = power.map_or(Power::On, Power::opposite);
+            (shows, power) = (spec.words.word_for(opposite, false).to_owned(), Some(opposite));
         }
         let columns = spec
             .columns_of

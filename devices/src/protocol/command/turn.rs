@@ -8,7 +8,7 @@ use super::{CallReply, FAULTS};
 use crate::face::control::FalseReport;
 use crate::face::exchange::RequestProgress;
 use crate::face::{FaceContext, LoggedAnswer, ReportedPower, RequestLog, RequestOutcome};
-use crate::fault::{FaultKind, RequestKind};
+use crate::fault::{FaultKind, RequestKind, restructured};
 
 /// The arguments of the fault `error`.
 pub(super) const ERROR_NAMES: [&str; 6] = ["denied", "busy", "syntax", "no-such-plug", UNREACHABLE, "killed"];
@@ -103,6 +103,12 @@ impl CallTurn<'_, '_> {
             answer = CommandAnswer::default();
             self.reported.clear();
         }
+        self.progress.restructure(self.context.faults, |change, part| {
+            // These tools show a state by the presence of a row, such as that of a key.
+            let is_safe = self.reported.is_empty() || change.keeps_values();
+            let changed = restructured(&answer.stdout, change, part).filter(|_| is_safe);
+            changed.map(|changed| answer.stdout = changed).is_some()
+        });
         for fault in faults {
             match fault {
                 FaultKind::Short(length) if answer.stdout.chars().count() > usize::from(length) => {

@@ -11,6 +11,7 @@ pub(super) const FAULTS: FaultSupport = FaultSupport {
     other_type: false,
     other_id: false,
     malformed: false,
+    restructure: true,
     errors: &CONSOLE_ERRORS,
     errors_with_body: &CONSOLE_ERRORS,
 };

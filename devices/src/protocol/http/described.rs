@@ -25,6 +25,8 @@ pub struct HttpFace {
     pub carrier: ConsoleCarrier,
     /// The port that agents use by default.
     pub port: u16,
+    /// Whether an account without rights sees no plugs, and gets no error for asking.
+    pub hides_forbidden_plugs: bool,
     /// How clients authenticate, or `None` if every request is accepted.
     pub(crate) login: Option<HttpLogin>,
     /// What each request has besides its command, in the order of the requests.

@@ -10,6 +10,7 @@ pub(super) const FAULTS: FaultSupport = FaultSupport {
     other_type: false,
     other_id: false,
     malformed: false,
+    restructure: true,
     errors: &HTTP_ERRORS,
     errors_with_body: &HTTP_ERRORS,
 };

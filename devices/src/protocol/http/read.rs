@@ -46,6 +46,7 @@ pub(crate) fn face(
         login: raw.login.as_ref().map(|raw| login(raw, place)).transpose()?,
         requests,
         server: raw.server.clone(),
+        hides_forbidden_plugs: raw.hides_forbidden_plugs,
         has_operations: raw.operations,
         lag: time_or(raw.lag.as_ref(), Duration::ZERO, place)?,
     };

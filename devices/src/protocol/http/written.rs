@@ -38,6 +38,8 @@ pub(crate) struct RawHttpFace {
     pub(crate) parts: BTreeMap<String, SpannedText>,
     pub(crate) absent: Option<RawHttpError>,
     #[serde(default)]
+    pub(crate) hides_forbidden_plugs: bool,
+    #[serde(default)]
     pub(crate) errors: BTreeMap<String, RawHttpError>,
     pub(crate) request: Spanned<Vec<Spanned<RawHttpRequest>>>,
     #[serde(default)]

@@ -12,6 +12,7 @@ pub(super) const FAULTS: FaultSupport = FaultSupport {
     other_type: false,
     other_id: false,
     malformed: false,
+    restructure: false,
     errors: &ERRORS,
     errors_with_body: &ERRORS,
 };

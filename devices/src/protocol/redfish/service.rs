@@ -209,6 +209,11 @@ impl RedfishService {
         for lie in exchange.lies(context) {
             self.apply_false_report(&lie, plug, context.plant, &mut response, &mut commands);
         }
+        if request.method != "HEAD" {
+            exchange.restructure(context.faults, |change, part| {
+                self.restructure(change, part, about, &mut response)
+            });
+        }
         for fault in &faults {
             self.apply_answer_fault(fault, about, context.plant, &mut response, &mut commands);
         }

@@ -4,6 +4,7 @@
 mod alter;
 mod engine;
 mod read;
+mod restructure;
 pub(super) mod text;
 mod write;
 
@@ -120,6 +121,8 @@ struct SnmpOutcome {
 struct SnmpRequester<'a> {
     access: &'a AccessRights,
     version: Version,
+    /// The sorted indexes of the instances that a fault has taken out of the table.
+    missing: &'a [usize],
 }
 
 impl SnmpAgent {
@@ -217,9 +220,14 @@ impl SnmpAgent {
         let mut outcome =
             SnmpOutcome { response: None, distortion: None, exchange: RequestProgress::new(now, op) };
         match access(spec, principal) {
-            Some(access) => {
-                self.serve(spec, SnmpRequester { access, version }, &pdu, max_size, context, &mut outcome)
-            }
+            Some(access) => self.serve(
+                spec,
+                SnmpRequester { access, version, missing: &[] },
+                &pdu,
+                max_size,
+                context,
+                &mut outcome,
+            ),
             // RFC 3413 §3.2: the security level is too low for any access.
             None => outcome.response = Some(pdu.refusal(ErrorStatus::AUTHORIZATION_ERROR, 0)),
         }

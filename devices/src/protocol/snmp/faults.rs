@@ -10,6 +10,7 @@ pub(super) const FAULTS: FaultSupport = FaultSupport {
     other_type: true,
     other_id: true,
     malformed: true,
+    restructure: true,
     errors: &ERRORS,
     errors_with_body: STATUSES,
 };

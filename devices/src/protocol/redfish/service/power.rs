@@ -5,7 +5,7 @@ use serde_json::Value;
 
 use super::{RedfishService, RedfishTarget, answer};
 use crate::face::control::{FalseReport, others_power};
-use crate::fault::FaultKind;
+use crate::fault::{AnswerPart, FaultKind, StructureChange, restructured};
 use crate::plant::{Plant, Plug, Power, PowerCommand};
 use crate::protocol::http::faults::HTTP_ERRORS;
 use crate::protocol::redfish::actions::POWER_STATE;
@@ -167,6 +167,21 @@ impl RedfishService {
                 }
             }
         }
+    }
+
+    /// Changes a part of an answer, unless the answer would then show another state. Returns whether it has changed.
+    pub(super) fn restructure(
+        &self,
+        change: StructureChange,
+        part: &AnswerPart,
+        about: RedfishTarget,
+        response: &mut Response,
+    ) -> bool {
+        let Ok(usual) = std::str::from_utf8(&response.body) else { return false };
+        let power = |text: &str| reported_power(&self.face, &serde_json::from_str(text).ok()?, about.system);
+        let is_honest = |text: &String| power(text).is_none_or(|shown| Some(shown) == power(usual));
+        let changed = restructured(usual, change, part).filter(is_honest);
+        changed.map(|changed| response.body = changed.into_bytes()).is_some()
     }
 
     /// Applies a fault to any answer.

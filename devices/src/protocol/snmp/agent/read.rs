@@ -9,6 +9,7 @@ use crate::face::FaceContext;
 use crate::face::exchange::RequestProgress;
 use crate::fault::RequestKind;
 use crate::plant::{Plant, Power};
+use crate::protocol::snmp::agent::restructure::restructured_bindings;
 use crate::protocol::snmp::agent::{SnmpAgent, SnmpRequester};
 use crate::protocol::snmp::described::SnmpFace;
 use crate::protocol::snmp::described::{
@@ -16,7 +17,7 @@ use crate::protocol::snmp::described::{
 };
 
 /// One binding of an answer that is being built.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, PartialEq)]
 pub(super) struct AnswerBinding {
     pub(super) object: Oid,
     /// The row that it is about, if there is one.
@@ -66,7 +67,10 @@ impl SnmpAgent {
         if pdu.kind == PduKind::Set {
             return self.write(spec, asker, pdu, context, exchange);
         }
-        let mut answers = self.read(exchange.now, spec, asker, pdu, max_size, context.plant);
+        let now = exchange.now;
+        let mut answers = restructured_bindings(spec, pdu.kind, exchange, context, |missing, plant| {
+            self.read(now, spec, SnmpRequester { missing, ..asker }, pdu, max_size, plant)
+        });
         if !spec.rules.is_empty() && !self.apply_rules(spec, pdu, &mut answers, context, exchange) {
             return None;
         }
@@ -294,7 +298,9 @@ pub(super) fn missing(spec: &SnmpFace, object: &Oid) -> SnmpFailure {
 
 /// Returns whether the sender may see a row. v1 has no Counter64 (RFC 3584 §4.2.2.1).
 pub(super) fn is_visible(table: &InstanceTable, row: usize, asker: SnmpRequester<'_>) -> bool {
-    let Some(row) = table.row(row) else { return false };
+    let Some(row) = table.row(row).filter(|_| asker.missing.binary_search(&row).is_err()) else {
+        return false;
+    };
     let is_known = asker.version != Version::V1 || !matches!(row.value, Value::Counter64(_));
     is_known && asker.access.sees(&row.oid)
 }

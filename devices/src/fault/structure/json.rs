@@ -1,0 +1,54 @@
+//! Finds the places of the values in JSON, which `serde_json` does not tell.
+
+use serde::de::IgnoredAny;
+
+use super::tree::{DEPTH_LIMIT, Node, NodeKind};
+
+/// Returns the tree of a text that is one object or one list.
+pub(super) fn parse(text: &str) -> Option<Node> {
+    if !text.trim_start().starts_with(['{', '[']) {
+        return None;
+    }
+    serde_json::from_str::<IgnoredAny>(text).ok()?;
+    value(text, next_token(text, 0)?, 0)
+}
+
+/// Skips white space and separators. The text is known to be valid, so their places need no check.
+fn next_token(text: &str, from: usize) -> Option<usize> {
+    Some(from + text.get(from..)?.find(|letter: char| !letter.is_whitespace() && !",:".contains(letter))?)
+}
+
+fn value(text: &str, start: usize, depth: usize) -> Option<Node> {
+    let rest = text.get(start..).filter(|_| depth < DEPTH_LIMIT)?;
+    let scalar = |length: usize| Node::new(NodeKind::Scalar, start..start + length, start..start + length);
+    let kind = match rest.chars().next()? {
+        '{' => NodeKind::Object,
+        '[' => NodeKind::List,
+        '"' => return string_length(rest).map(scalar),
+        _ => return rest.find(|letter: char| letter.is_whitespace() || ",]}".contains(letter)).map(scalar),
+    };
+    let mut children = Vec::new();
+    let mut at = next_token(text, start + 1)?;
+    while !text.get(at..)?.starts_with(['}', ']']) {
+        let mut child = value(text, at, depth + 1)?;
+        if kind == NodeKind::Object {
+            let name = serde_json::from_str(text.get(child.whole.clone())?).ok();
+            let member = value(text, next_token(text, child.whole.end)?, depth + 1)?;
+            child = Node { name, whole: at..member.whole.end, ..member };
+        }
+        at = next_token(text, child.whole.end)?;
+        children.push(child);
+    }
+    Some(Node { children, ..Node::new(kind, start..at + 1, start..at + 1) })
+}
+
+/// Returns the length of the string at the start of a text, with both quotes.
+fn string_length(text: &str) -> Option<usize> {
+    let mut is_escaped = false;
+    let end = text.bytes().skip(1).position(|byte| {
+        let is_end = byte == b'"' && !is_escaped;
+        is_escaped = byte == b'\\' && !is_escaped;
+        is_end
+    });
+    Some(end? + 2)
+}

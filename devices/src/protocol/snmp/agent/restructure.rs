@@ -1,0 +1,113 @@
+//! Applies the fault `restructure` to the tables of an SNMP agent. A row is what the described objects say about one plug.
+
+use fencelab_wire::snmp::{PduKind, Value};
+
+use crate::face::FaceContext;
+use crate::face::exchange::RequestProgress;
+use crate::fault::{AnswerPart, ODD_NUMBER, StructureChange};
+use crate::plant::{Plant, Power};
+use crate::protocol::snmp::agent::read::AnswerBinding;
+use crate::protocol::snmp::claims::reported_powers;
+use crate::protocol::snmp::described::{SnmpFace, ValueSource};
+
+/// Returns the bindings of an answer with all changes of structure. `read` makes them without the instances that it is given.
+pub(super) fn restructured_bindings(
+    spec: &SnmpFace,
+    kind: PduKind,
+    exchange: &mut RequestProgress,
+    context: &mut FaceContext<'_>,
+    read: impl Fn(&[usize], &Plant) -> Vec<AnswerBinding>,
+) -> Vec<AnswerBinding> {
+    let plant = &*context.plant;
+    let mut bindings = read(&[], plant);
+    let mut missing = Vec::new();
+    let mut others = Vec::new();
+    exchange.restructure(context.faults, |change, part| {
+        let instances = instances(spec, part, plant.plugs().len());
+        let (mut hidden, mut changes) = (missing.clone(), others.clone());
+        match change {
+            StructureChange::Missing => hidden.extend(instances),
+            _ => changes.push((change, instances)),
+        }
+        hidden.sort_unstable();
+        // A walk goes on behind a missing instance, so the answer is read again.
+        let mut changed = read(&hidden, plant);
+        changes.iter().for_each(|(change, instances)| apply(*change, instances, kind, &mut changed));
+        let acts = changed != bindings && !changed.iter().any(|it| is_opposite(spec, it, &bindings));
+        if acts {
+            (bindings, missing, others) = (changed, hidden, changes);
+        }
+        acts
+    });
+    bindings
+}
+
+/// Returns the sorted indexes of the instances that belong to a part.
+fn instances(spec: &SnmpFace, part: &AnswerPart, plug_count: usize) -> Vec<usize> {
+    let plug = part.row_among(plug_count);
+    let belongs = |cell: &ValueSource| match (cell, part) {
+        (ValueSource::Described { object, .. }, AnswerPart::Member(name)) => {
+            spec.objects.get(*object).is_some_and(|object| object.name == *name)
+        }
+        (ValueSource::Described { plugs, .. }, _) => plug.is_some_and(|plug| **plugs == [plug]),
+        _ => false,
+    };
+    spec.table
+        .rows()
+        .iter()
+        .enumerate()
+        .filter(|(_, row)| belongs(&row.cell))
+        .map(|(index, _)| index)
+        .collect()
+}
+
+fn apply(change: StructureChange, instances: &[usize], kind: PduKind, bindings: &mut Vec<AnswerBinding>) {
+    let is_target = |one: &AnswerBinding| one.row.is_some_and(|row| instances.binary_search(&row).is_ok());
+    let places: Vec<usize> = (0..bindings.len()).filter(|place| is_target(&bindings[*place])).collect();
+    // The other requests have one place in the answer for each object, on which a client may rely.
+    let is_list = kind == PduKind::GetBulk;
+    for place in places.into_iter().rev() {
+        match change {
+            StructureChange::Empty | StructureChange::Retyped => {
+                if let Ok(value) = &mut bindings[place].value {
+                    *value = if change == StructureChange::Empty { emptied(value) } else { retyped(value) };
+                }
+            }
+            StructureChange::Doubled if is_list => bindings.insert(place, bindings[place].clone()),
+            StructureChange::Doubled => bindings.push(bindings[place].clone()),
+            StructureChange::Reordered if is_list => {
+                let neighbour = if place + 1 < bindings.len() { place + 1 } else { place.saturating_sub(1) };
+                bindings.swap(place, neighbour);
+            }
+            StructureChange::Reordered | StructureChange::Missing => {}
+        }
+    }
+}
+
+fn emptied(value: &Value) -> Value {
+    if let Value::OctetString(_) = value { Value::OctetString(Vec::new()) } else { Value::Null }
+}
+
+fn retyped(value: &Value) -> Value {
+    if let Some(number) = value.as_number() {
+        return Value::text(&number.to_string());
+    }
+    let written = match value {
+        Value::OctetString(octets) => String::from_utf8_lossy(octets).trim().parse::<i32>().ok(),
+        _ => None,
+    };
+    Value::Integer(written.unwrap_or(ODD_NUMBER.into()).into())
+}
+
+/// Returns whether a binding shows a state that the same object did not show before, as where an empty text is the code for off.
+fn is_opposite(spec: &SnmpFace, binding: &AnswerBinding, before: &[AnswerBinding]) -> bool {
+    let powers = |one: &AnswerBinding| -> Vec<(usize, Option<Power>)> {
+        let row = one.row.and_then(|row| spec.table.row(row));
+        row.zip(one.value.as_ref().ok())
+            .map_or_else(Vec::new, |(row, value)| reported_powers(spec, row, value))
+    };
+    before.iter().find(|earlier| earlier.row == binding.row).is_some_and(|earlier| {
+        let usual = powers(earlier);
+        powers(binding).iter().any(|state| state.1.is_some() && !usual.contains(state))
+    })
+}
