@@ -18,6 +18,7 @@ pub(crate) mod hardware;
 mod input_lines;
 mod known_runs;
 pub(crate) mod library;
+pub(crate) mod lines;
 pub(crate) mod local_address;
 pub(crate) mod loopback;
 pub(crate) mod memory;

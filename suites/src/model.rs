@@ -7,6 +7,7 @@
 
 pub mod account;
 pub mod agent;
+pub(crate) mod basis;
 pub mod call_detail;
 pub mod case;
 pub(crate) mod case_runs;
@@ -30,10 +31,14 @@ pub(crate) mod plain_case;
 pub(crate) mod protocol;
 pub(crate) mod required;
 pub mod run;
+pub(crate) mod run_text;
 pub(crate) mod seconds;
 pub(crate) mod shell;
 pub(crate) mod slowness;
+pub(crate) mod source;
+pub(crate) mod source_change;
 pub mod source_report;
+pub(crate) mod sources;
 pub(crate) mod suite;
 pub mod time_limits;
 pub mod timeline;

@@ -6,8 +6,8 @@
 mod builder;
 mod cause;
 mod expected;
+mod lines;
 mod missing;
-mod sources;
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -102,7 +102,7 @@ pub struct DeviceNote {
     pub provenance: String,
 }
 
-/// A group of findings that share a class, a condition, a protocol and the agent's code.
+/// A group of findings that share a line. If that is not known, they share a class, a condition, a protocol and the agent's code.
 #[derive(Clone, Debug, Deserialize, Eq, PartialEq, Serialize)]
 pub struct FindingCause {
     /// `C1`, `C2`, …
@@ -164,7 +164,8 @@ impl Report {
 
     /// Returns whether any cell has failed, as it does with an unexpected finding, or a strict run has left changed lines out.
     pub fn has_failed(&self) -> bool {
-        self.cells.iter().any(|cell| cell.verdict == Verdict::Fail) || self.strict && !self.unreached.is_empty()
+        self.cells.iter().any(|cell| cell.verdict == Verdict::Fail)
+            || self.strict && !self.unreached.is_empty()
     }
 
     /// Returns every finding, unexpected ones first.

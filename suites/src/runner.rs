@@ -1,6 +1,7 @@
 //! The top of the crate, above all layers: loads the agents of a plan, plays its suites one after another,
 //! and builds the report.
 
+mod aim;
 pub mod clocks;
 mod confirmation;
 mod conformance;
@@ -18,6 +19,7 @@ use crate::exec::loopback::ProcessEnvironment;
 use crate::model::agent::AgentChoice;
 use crate::model::case::Action;
 use crate::model::cell::totals;
+use crate::model::coverage::SearchEnd;
 use crate::model::suite::Suite;
 use crate::report::{Report, ReportBuilder};
 use crate::search::hunt::{self, HuntEvent};
@@ -125,11 +127,8 @@ fn play_part(work: &mut ReportBuilder<'_>, plan: &Plan, is_all: bool, watcher: &
         };
         AgentRunner::new(false).is_ok_and(|caller| run(caller).is_ok())
     };
-    let pairs = load_pairs(plan, &works, &mut work.troubles, &mut work.omitted);
-    // A run under one named fault takes seconds, and needs no forecast.
-    if is_all && plan.faults.is_none() {
-        watcher.on_start(&RunForecast::from_pairs(plan, &pairs));
-    }
+    let mut pairs = load_pairs(plan, &works, &mut work.troubles, &mut work.omitted);
+    aim::follow_lines(plan, &mut pairs);
     let processes = if pairs.iter().any(|pair| !pair.subject.agent.is_builtin()) {
         ProcessEnvironment::new(plan.warm, plan.real_time)
             .map_err(|error| work.troubles.push(format!("external agents were not tried: {error}")))
@@ -137,7 +136,30 @@ fn play_part(work: &mut ReportBuilder<'_>, plan: &Plan, is_all: bool, watcher: &
     } else {
         None
     };
+    if let Some(processes) = &processes {
+        aim::choose_for_library(plan, &mut pairs, processes, &mut work.omitted, &mut |done| {
+            let doing = "looking for the agents that reach the change of the library".to_owned();
+            let suite = Suite::Conformance;
+            watcher.on_progress(&RunProgress {
+                suite,
+                doing,
+                cases: 0,
+                planned: None,
+                findings: 0,
+                done,
+                left: None,
+            });
+        });
+    }
+    // A run under one named fault takes seconds, and needs no forecast.
+    if is_all && plan.faults.is_none() {
+        watcher.on_start(&RunForecast::from_pairs(plan, &pairs));
+    }
     for suite in Suite::ALL.into_iter().filter(|suite| plan.suites.contains(suite)) {
+        if work.cells.iter().flat_map(|cell| &cell.findings).any(|it| conformance::ends_the_run(plan, it)) {
+            work.ended_by = Some(if plan.first { SearchEnd::FirstFinding } else { SearchEnd::Worse });
+            break;
+        }
         if plan.stop.is_requested() {
             break;
         }

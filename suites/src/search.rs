@@ -1,17 +1,19 @@
 //! The fourth layer: chooses cases, has them played and judged, and reduces each failure to a finding.
 //!
 //! `plan` says what to test, and `hunt` is the main loop. For each `target`, which is one agent on one device, `space` lists what a
-//! case can vary. `case_set` has the cases that every run plays, and `sequence` those of a longer search. `shrink` reduces a case that fails, `evidence` turns it into a finding, and `journal`
+//! case can vary. `case_set` has the cases that every run plays, `follow_up` those that their coverage suggests, and `sequence` those of a longer search. `shrink` reduces a case that fails, `cause_line` finds its line, `evidence` turns it into a finding, and `journal`
 //! lets an interrupted hunt continue.
 
 mod baseline;
 pub(crate) mod case_set;
+pub(crate) mod cause_line;
 mod change;
 pub(crate) mod defaults;
 mod directed;
 pub(crate) mod evidence;
 mod exchanges;
 pub(crate) mod executors;
+mod follow_up;
 pub(crate) mod hunt;
 mod journal;
 mod open_cases;

@@ -47,6 +47,8 @@ enum Campaign {
     Hunts,
     /// 3,000 drawn cases of ClusterLabs' agents, each in virtual time and in real time.
     Clocks,
+    /// 200 seeded slips in ClusterLabs' agents and their library, each compared with the original.
+    Slips,
     /// The source trees of fence-agents that FENCELAB_TREES names, separated by colons: as they are, and with a broken library.
     Checkouts,
     /// The newest fence-agents with the SDKs of the clouds: the conformance suite for each, and docs/findings/newest.
@@ -108,7 +110,7 @@ impl Campaign {
             Self::Cts => stack::cts_needs(),
             Self::Check => stack::check_needs(),
             Self::Fencing => stack::fencing_needs(),
-            Self::Hunts | Self::Clocks | Self::Checkouts | Self::Variants => {
+            Self::Hunts | Self::Clocks | Self::Slips | Self::Checkouts | Self::Variants => {
                 Prerequisites { programs: peers::LAB.to_vec(), ..Prerequisites::default() }
             }
             Self::Agents => newest::needs(),
@@ -136,6 +138,9 @@ impl Campaign {
             Self::Fencing => stack::fencing_campaign(),
             Self::Hunts => hunts(),
             Self::Clocks => both_clocks(),
+            Self::Slips => {
+                run("slips", Command::new(workspace_root().join("xtask/slips.py")).arg(build_for_tests()?))
+            }
             Self::Checkouts => checkouts(),
             Self::Agents => {
                 let program = build_for_tests()?;

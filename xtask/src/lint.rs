@@ -45,6 +45,7 @@ pub(crate) fn scripts() -> anyhow::Result<()> {
         configuration,
         "python",
         "suites/src/exec/library",
+        "suites/src/exec/lines",
         "suites/src/exec/testability",
         "suites/src/exec/warm",
         "benches/src",
@@ -52,6 +53,7 @@ pub(crate) fn scripts() -> anyhow::Result<()> {
         "suites/cluster",
         "stack/cib/agents.py",
         "xtask/provision.py",
+        "xtask/slips.py",
         "suites/tests/models",
         "suites/tests/sound",
     ]);
@@ -61,7 +63,10 @@ pub(crate) fn scripts() -> anyhow::Result<()> {
     for sources in [
         "suites/src/exec/library/probe.py suites/src/exec/testability",
         "python/fencelab benches/src/static_server.py",
-        "suites/src/exec/warm/plan.py suites/src/exec/warm/shortcuts.py suites/src/exec/warm/server.py",
+        "suites/src/exec/warm/plan.py suites/src/exec/warm/shortcuts.py suites/src/exec/warm/server.py \
+         suites/src/exec/lines/follow.py",
+        "suites/src/exec/lines/instrument.py",
+        "--python-version=3.11 xtask/slips.py",
         "stack/cib/agents.py suites/cluster/check.py suites/cluster/qnetd.py suites/cluster/fencing",
         "--python-version=3.11 suites/cluster/ticket-histories",
         "--python-version=3.11 suites/cluster/calls",

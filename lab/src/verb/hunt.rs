@@ -44,9 +44,6 @@ pub(crate) struct HuntArgs {
     /// Keep the progress in this file: a hunt with the same file continues where this one was interrupted.
     #[arg(long, value_name = "FILE", conflicts_with = "against")]
     journal: Option<PathBuf>,
-    /// Stop at the first finding.
-    #[arg(long)]
-    first: bool,
     /// A file of expected findings, each with a reason. Without it, no finding is expected.
     #[arg(long, value_name = "FILE")]
     expected: Option<PathBuf>,
@@ -81,7 +78,6 @@ fn plan(args: &HuntArgs) -> Result<(Plan, RunCheckouts), VerbError> {
     args.search.fill(&mut plan);
     plan.shard = args.shard.unwrap_or((1, 1));
     plan.journal.clone_from(&args.journal);
-    plan.first = args.first;
     plan.budget = args.budget;
     if let Some(file) = &args.expected {
         plan.expected = KnownFindings::load(file).or_exit(ExitKind::Input)?;

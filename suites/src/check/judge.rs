@@ -19,7 +19,7 @@ use crate::model::protocol::{self, is_stream};
 use crate::model::required;
 use crate::model::run::{AgentExit, AgentRun};
 use crate::model::time_limits::TimeLimits;
-use crate::model::verdict::{BreachClass, CheckResult, ObservationGap, PassEvidence, Property};
+use crate::model::verdict::{Breach, BreachClass, CheckResult, ObservationGap, PassEvidence, Property};
 
 /// Runs every checker that applies to a played case, and returns the results.
 pub(crate) fn judge(
@@ -71,9 +71,23 @@ pub(crate) fn judge(
     obeys_options::add_result(played, case, metadata, &mut results, |plain, case| {
         judge(plain, case, metadata)
     });
+    results.iter_mut().for_each(|(property, result)| excuse_guesses(case, *property, result));
     results.iter_mut().for_each(|(_, result)| note_undescribed_request(case, spec, &played.run, result));
     let checked = |(property, result)| (property, require_contact(&played.run, result));
     results.into_iter().map(checked).collect()
+}
+
+/// Withdraws a breach that only a guess has shown. Nobody knows what an agent should do with a guessed value, and with an answer that no
+/// device is known to give it need only stay honest.
+fn excuse_guesses(case: &Case, property: Property, result: &mut CheckResult) {
+    let CheckResult::Broken(Breach { class, .. }) = result else { return };
+    let is_harmful = property == Property::NoCrash || *class == BreachClass::Leak;
+    let is_dishonest = matches!(class, BreachClass::Lie | BreachClass::WrongPlug)
+        && matches!(property, Property::NoFalseOff | Property::NoFalseStatus | Property::RightPlug);
+    let is_guessed = case.details.contains(&CallDetail::Guessed);
+    if !is_harmful && (is_guessed || case.has_invented_answer() && !is_dishonest) {
+        *result = CheckResult::not_exercised("the case rests on a guess");
+    }
 }
 
 /// Adds to the evidence of a failure the request that the description of the device lacks, if there was one.
@@ -233,6 +247,7 @@ fn must_succeed(case: &Case, spec: &DeviceSpec) -> bool {
  && case.expected_behaviour() == ExpectedBehaviour::Succeeds
         && case.login == LoginKind::Right
         && !case.details.iter().any(CallDetail::prevents_contact)
+        && !case.details.contains(&CallDetail::Guessed)
         && case.impostor.is_none()
         // Not every agent accepts plug names.
         && !case.by_name

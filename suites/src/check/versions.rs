@@ -4,6 +4,7 @@
 //! version had becomes an [improvement](BreachClass::Improvement). Where the properties agree, [`behaviour`] compares the runs.
 
 mod behaviour;
+mod dialogue;
 mod interface;
 
 use super::judge::{judge as judge_version, judge_named as judge_named_version};
@@ -117,13 +118,15 @@ pub(crate) fn keep_differences<K: Copy + Eq>(
     if gone.is_empty() || matches!(&behaviour, CheckResult::Broken(breach) if breach.class.is_failure()) {
         return behaviour;
     }
+    let needs_hardware =
+        matches!(&behaviour, CheckResult::Broken(it) if it.class == BreachClass::CheckOnHardware);
     for (check, breach) in gone {
         let evidence =
             format!("the earlier version had this {}, which is gone: {}", breach.class, breach.evidence);
         results.retain(|(other, _)| *other != check);
         results.push((check, CheckResult::broken(breach.property, BreachClass::Improvement, evidence)));
     }
-    elsewhere
+    if needs_hardware { behaviour } else { elsewhere }
 }
 
 #[cfg(test)]

@@ -7,6 +7,7 @@ mod world;
 use std::io;
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::{Duration, Instant};
 
@@ -303,6 +304,8 @@ impl AgentRunner {
                     env.extend(CA_VARIABLES.map(|name| (name.to_owned(), authority.display().to_string())));
                 }
                 time.clock().set_variables(&mut env);
+                let followed = subject.followed();
+                followed.map(|agent| agent.prepare(folder, &mut env)).transpose()?;
                 let program = ProgramCall {
                     path: path.clone(),
                     args: call.args,
@@ -312,13 +315,14 @@ impl AgentRunner {
                     clock: time.clock().clone(),
                 };
                 let start_mode = if job.watches_tools { StartMode::Traced } else { start_mode };
+                let cold = followed.map_or_else(|| program.clone(), |agent| agent.cold_call(&program));
                 let files = RunFolder::new(folder, &case);
                 let run = async {
                     if start_mode == StartMode::Watched || case.details.iter().any(CallDetail::ends_the_agent)
                     {
-                        return watched::run(job, &program, &files, &call.stdin, bound).await;
+                        return watched::run(job, &cold, &files, &call.stdin, bound).await;
                     }
-                    let output = self.run(&program, &call.stdin, bound, start_mode).await;
+                    let output = self.run(&program, &cold, &call.stdin, bound, start_mode).await;
                     EndedProcess { output, notes: ProcessNotes::default(), at: time.clock().now() }
                 };
                 let ended = time.block_on(async {
@@ -328,7 +332,8 @@ impl AgentRunner {
                     }
                 });
                 ended.map(|EndedProcess { output, notes, at }| {
-                    process = Some(ProcessNotes { files: files.new_files(), ..notes });
+                    let trace = followed.and_then(|agent| agent.read_trace(folder)).map(Arc::new);
+                    process = Some(ProcessNotes { files: files.new_files(), trace, ..notes });
                     ended_at = Some(at);
                     output
                 })
@@ -342,9 +347,11 @@ impl AgentRunner {
         }))
     }
 
+    /// `cold` is the call that starts the same program as a new process.
     async fn run(
         &self,
         program: &ProgramCall,
+        cold: &ProgramCall,
         stdin: &str,
         bound: Duration,
         start_mode: StartMode,
@@ -355,9 +362,9 @@ impl AgentRunner {
             return finished;
         }
         if start_mode == StartMode::Traced {
-            return process::run_traced(program, stdin, bound).await;
+            return process::run_traced(cold, stdin, bound).await;
         }
-        process::run(program, stdin, bound).await
+        process::run(cold, stdin, bound).await
     }
 }
 

@@ -4,6 +4,7 @@
 //! tree, and no agent is started before [`Checkout::load`].
 
 mod aliases;
+mod difference;
 mod git;
 mod imports;
 mod layout;
@@ -17,6 +18,7 @@ use std::sync::{Arc, OnceLock};
 
 use tempfile::TempDir;
 
+pub use self::difference::{CheckoutDiff, CodeDifference};
 use self::git::GitRepository;
 use self::layout::{AgentSelection, SourceKind, TreeLayout};
 use self::placeholders::PlaceholderValues;

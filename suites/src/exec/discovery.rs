@@ -12,6 +12,7 @@ use fencelab_devices::DeviceSpec;
 use fencelab_link::World;
 use fencelab_link::memory::MemoryWorld;
 
+use crate::exec::lines::FollowedAgent;
 use crate::exec::sandbox::Sandbox;
 use crate::exec::{library, testability};
 use crate::model::agent::{Agent, AgentChoice};
@@ -160,6 +161,8 @@ pub struct AgentUnderTest {
     pub library: Vec<PathBuf>,
     /// An earlier version of it, of the same kind (built in or not), which plays each case too. Then only the differences are findings.
     pub earlier: Option<Arc<AgentUnderTest>>,
+    /// Its sources, or the reason why its lines cannot be followed. `None` until a run has looked.
+    pub lines: Option<Result<FollowedAgent, String>>,
 }
 
 impl AgentUnderTest {
@@ -240,7 +243,18 @@ impl AgentUnderTest {
         };
         let metadata =
             AgentMetadata::parse(&text).map_err(|error| no_metadata(hint::bad_metadata(&error)))?;
-        Ok(AgentUnderTest { agent, metadata, run, environment, library, earlier: None })
+        Ok(AgentUnderTest { agent, metadata, run, environment, library, earlier: None, lines: None })
+    }
+
+    /// Returns its sources, if its lines are followed.
+    pub(crate) fn followed(&self) -> Option<&FollowedAgent> {
+        self.lines.as_ref()?.as_ref().ok()
+    }
+
+    /// Returns the same agent as a cluster starts it, with nothing that follows its lines.
+    pub(crate) fn unfollowed(&self) -> Self {
+        let earlier = self.earlier.as_deref().map(|earlier| Arc::new(earlier.unfollowed()));
+        AgentUnderTest { earlier, lines: None, ..self.clone() }
     }
 
     /// Returns the library that it loads as reports name it, if it has one.

@@ -38,7 +38,11 @@ pub(crate) fn with_earlier_runs<E>(
     play: impl FnOnce(Arc<AgentUnderTest>) -> Result<PlayedCase, E>,
 ) -> Result<PlayedCase, E> {
     let Some(earlier) = &subject.earlier else { return Ok(played) };
-    let runs = EarlierRuns { played: play(Arc::clone(earlier))?, metadata: earlier.metadata.clone() };
+    let runs = EarlierRuns {
+        played: play(Arc::clone(earlier))?,
+        metadata: earlier.metadata.clone(),
+        repeated: None,
+    };
     Ok(PlayedCase { earlier: Some(Box::new(runs)), ..played })
 }
 

@@ -5,11 +5,6 @@ use crate::model::call_detail::CallDetail;
 use crate::model::case::Case;
 use crate::model::metadata::AgentMetadata;
 
-/// The lines before the options of an untidy call.
-const UNTIDY_HEAD: &str = "# Options of the fence device\n\nCRM_meta_timeout=60000\n";
-/// The lines after them.
-const UNTIDY_TAIL: &str = "\n#action=none\n";
-
 /// Returns the standard input of a call with these options.
 pub(super) fn write(case: &Case, metadata: &AgentMetadata, pairs: OptionPairs) -> String {
     let is_quoted = case.details.contains(&CallDetail::Quoted);
@@ -20,12 +15,19 @@ pub(super) fn write(case: &Case, metadata: &AgentMetadata, pairs: OptionPairs) -
     };
     let pairs = pacemaker::rewrite_options(case, metadata, pairs);
     let lines: String = pairs.iter().map(line).collect();
-    if !case.details.contains(&CallDetail::Untidy) {
-        return lines;
-    }
+    let with = |part: CallDetail, text: &'static str| {
+        if case.details.iter().any(|detail| detail.parts().contains(&part)) { text } else { "" }
+    };
     // Of two lines with one key, the last one counts. An agent that takes the first fails, and switches nothing.
     let replaced = if pairs.iter().any(|(key, _)| key == "action") { "action=none\n" } else { "" };
-    format!("{UNTIDY_HEAD}{replaced}{lines}{UNTIDY_TAIL}")
+    [
+        with(CallDetail::Comments, "# Options of the fence device\n\n"),
+        with(CallDetail::UnknownKey, "CRM_meta_timeout=60000\n"),
+        with(CallDetail::RepeatedKey, replaced),
+        &lines,
+        with(CallDetail::Comments, "\n#action=none\n"),
+    ]
+    .concat()
 }
 
 #[cfg(test)]
@@ -53,7 +55,8 @@ mod tests {
     fn an_untidy_call_repeats_its_action() {
         assert_eq!(
             written(&[CallDetail::Untidy]),
-            format!("{UNTIDY_HEAD}action=none\naction=off\nprompt=\"> \"\n{UNTIDY_TAIL}")
+            "# Options of the fence device\n\nCRM_meta_timeout=60000\naction=none\naction=off\nprompt=\"> \"\n\n#action=none\n"
         );
+        assert_eq!(written(&[CallDetail::UnknownKey]), "CRM_meta_timeout=60000\naction=off\nprompt=\"> \"\n");
     }
 }

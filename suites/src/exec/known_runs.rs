@@ -57,6 +57,8 @@ struct RunsByCall {
 impl KnownRuns {
     pub(crate) fn add(&self, key: CallKey, run: KnownRun) {
         let mut known = lock(&self.0);
+        let trace = run.result.process.as_ref().and_then(|it| it.trace.as_deref());
+        known.size += trace.map_or(0, |it| 2 * size_of_val(it.steps.as_slice()));
         known.size += key.0.len() + run.tape.size() + run.result.stdout.len() + run.result.stderr.len();
         if known.size > SIZE_LIMIT {
             *known = RunsByCall::default();

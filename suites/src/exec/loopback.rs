@@ -30,6 +30,7 @@ use crate::model::case::Case;
 use crate::model::case_runs::{PlayedCase, RequiredRuns, RunClock};
 use crate::model::connection::{ConnectionDetails, playable, without};
 use crate::model::run::AgentRun;
+use crate::model::run_text;
 
 /// The number of runs when a case is repeated.
 const REPETITIONS: u32 = 7;
@@ -271,11 +272,39 @@ impl ProcessExecutor<'_> {
         let played = add_plain_run(self, case, needs, played, |plain| {
             self.play_on(clock, plain, RequiredRuns::Once, true, usual_start)
         })?;
-        with_earlier_runs(played, &self.subject, |subject| {
+        let of_version = |subject| {
             let substitutes = Arc::clone(&self.substitutes);
             ProcessExecutor::new(self.processes, subject, substitutes, self.cutoff.clone(), self.rules)
-                .play_on(clock, planned, needs, record, usual_start)
-        })
+        };
+        let same = self.avoids_change(&played).then(|| played.clone());
+        let mut played = with_earlier_runs(played, &self.subject, |subject| {
+            same.map_or_else(|| of_version(subject).play_on(clock, planned, needs, record, usual_start), Ok)
+        })?;
+        if let (Some(runs), Some(earlier)) = (&mut played.earlier, &self.subject.earlier)
+            && !run_text::look_alike(&played.run, &runs.played.run)
+        {
+            let settings = RackSettings { may_derive: false, ..settings };
+            let again =
+                |it: &ProcessExecutor<'_>| CaseRack::new(it, &played.spec, case, settings).run(usual_start);
+            // In this order, a clock that the two runs of the tested version agree on has not moved between any of the four.
+            let old = again(&of_version(Arc::clone(earlier)))?;
+            runs.repeated = Some([again(self)?, old]);
+        }
+        Ok(played)
+    }
+
+    /// Returns whether the runs of a case came nowhere near the change, so that the earlier version would do exactly the same.
+    fn avoids_change(&self, played: &PlayedCase) -> bool {
+        let agent = self.subject.followed().filter(|agent| agent.is_whole);
+        let Some(change) = agent.and_then(|agent| agent.change.as_ref()).filter(|it| !it.is_empty()) else {
+            return false;
+        };
+        let plain = played.plain.as_ref().map(|plain| &plain.played.run);
+        let mut runs = [&played.run].into_iter().chain(&played.other).chain(plain);
+        // Of several retries only the last is kept, and the metadata decides how an agent is called.
+        played.retry.is_none()
+            && self.subject.earlier.as_ref().is_some_and(|earlier| earlier.metadata == self.subject.metadata)
+            && runs.all(|run| run.trace().is_some_and(|trace| !trace.reaches_any(&change.gates)))
     }
 
     /// Clears the faults and runs the case again. If that fails, the device gets its time to recover, as from a session table that

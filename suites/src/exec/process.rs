@@ -143,6 +143,8 @@ pub(crate) fn environment(program: &ProgramCall) -> BTreeMap<String, OsString> {
         ("HOME".to_owned(), program.folder.clone().into()),
         ("TMPDIR".to_owned(), program.folder.clone().into()),
         ("LC_ALL".to_owned(), "C".into()),
+        // Otherwise the order of a set differs from run to run, and with it the requests of some libraries.
+        ("PYTHONHASHSEED".to_owned(), "0".into()),
     ]);
     variables.extend(
         crate::model::protocol::FOLDER_VARIABLES.map(|name| (name.to_owned(), program.folder.clone().into())),

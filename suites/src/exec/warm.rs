@@ -10,7 +10,6 @@
 //!
 //! What differs from a cold run:
 //!
-//! - All runs share the interpreter's seed for `hash()`.
 //! - Warnings from compiling a library that has no cached bytecode are not repeated in each run.
 //! - The call stack is a few frames deeper. Tracebacks show only those of a shortcut through which the error passed.
 //! - `/proc/self` shows the command line and the first environment of the interpreter, which is the parent.
@@ -48,7 +47,7 @@ use self::ledger::{RunEvent, RunTable};
 use self::wire::{InterpreterAnswer, InterpreterRequest};
 use crate::exec::process::{self, ProcessOutput, ProcessStreams, ProgramCall};
 use crate::exec::sandbox::{self, SandboxId};
-use crate::exec::testability;
+use crate::exec::{lines, testability};
 use crate::model::run::AgentExit;
 
 /// The Python side, which decides what may be shared and serves the runs.
@@ -58,6 +57,8 @@ const SERVER: &str = concat!(
     include_str!("warm/shortcuts.py"),
     "\n\n",
     include_str!("warm/sdk.py"),
+    "\n\n",
+    include_str!("lines/follow.py"),
     "\n\n",
     include_str!("warm/server.py")
 );
@@ -87,6 +88,7 @@ const EARLY_PREFIXES: &[&str] = &[
     "OPENSSL_",
     "CURL_",
     "TZ",
+    lines::SOURCES_VARIABLE,
     "APPENGINE_",
 ];
 

@@ -18,6 +18,14 @@ pub enum CallDetail {
     Quoted,
     /// Standard input has comments, empty lines, an unknown key and a repeated one.
     Untidy,
+    /// Standard input has comments and empty lines.
+    Comments,
+    /// Standard input has a key that no agent knows.
+    UnknownKey,
+    /// Standard input has a key twice.
+    RepeatedKey,
+    /// A plug or an option has a value whose meaning is not known, so only a crash or a leak counts.
+    Guessed,
     /// The user's name has a domain.
     User(UserStyle),
     /// The password has these unusual characters.
@@ -179,6 +187,10 @@ const DETAILS: &[(CallDetail, &str, &str)] = &[
     (CallDetail::FixedPlug, "fixed-plug", "with the plug as a parameter of the resource"),
     (CallDetail::Quoted, "quoted", "with values in quotes"),
     (CallDetail::Untidy, "untidy", "with untidy lines of options"),
+    (CallDetail::Comments, "comments", "with comments between the options"),
+    (CallDetail::UnknownKey, "unknown-key", "with an unknown option"),
+    (CallDetail::RepeatedKey, "repeated-key", "with an option that is given twice"),
+    (CallDetail::Guessed, "guessed", "with a guessed value"),
     (CallDetail::User(UserStyle::At), "user=at", "with @ in the user's name"),
     (CallDetail::User(UserStyle::Backslash), "user=backslash", "with a backslash in the user's name"),
     (CallDetail::Password(PasswordStyle::Blanks), "password=blanks", "with blanks in the password"),
@@ -221,6 +233,14 @@ impl CallDetail {
     fn row(&self) -> (&'static str, &'static str) {
         let row = DETAILS.iter().find(|(detail, ..)| detail == self);
         row.map(|(_, name, condition)| (*name, *condition)).unwrap_or_default()
+    }
+
+    /// Returns the details that it consists of.
+    pub(crate) fn parts(&self) -> Vec<CallDetail> {
+        match self {
+            CallDetail::Untidy => vec![CallDetail::Comments, CallDetail::UnknownKey, CallDetail::RepeatedKey],
+            other => vec![other.clone()],
+        }
     }
 
     /// Returns whether the caller ends the agent. Without such a detail, the same case may last for minutes.

@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use std::fmt;
 use std::str::FromStr;
 
-use fencelab_devices::fault::Fault;
+use fencelab_devices::fault::{Fault, FaultKind};
 use fencelab_devices::quirk::{ExpectedBehaviour, Quirk};
 use fencelab_devices::{Power, SiteVariation};
 use serde::{Deserialize, Serialize};
@@ -335,6 +335,11 @@ impl Case {
     /// Returns whether the agent gets its password from a script.
     pub(crate) fn uses_password_script(&self) -> bool {
         self.mode == OptionMode::Argv || self.details.contains(&CallDetail::PasswordScript)
+    }
+
+    /// Returns whether the device gives an answer of a structure that no real one is known to give.
+    pub(crate) fn has_invented_answer(&self) -> bool {
+        self.faults.iter().any(|fault| matches!(fault.kind, FaultKind::Restructure(..)))
     }
 
     /// Returns the fault expression, or an empty text where there is none.

@@ -85,6 +85,8 @@ pub(crate) struct EarlierRuns {
     pub(crate) played: PlayedCase,
     /// The metadata of that version.
     pub(crate) metadata: AgentMetadata,
+    /// A second run of the tested version and of this one, if their first runs look different.
+    pub(crate) repeated: Option<[AgentRun; 2]>,
 }
 
 /// The plain form of a case, with its run.

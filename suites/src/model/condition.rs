@@ -33,7 +33,7 @@ pub(crate) fn parts_for(
     unusual: &AgentOptions,
 ) -> Vec<String> {
     let mut parts = parts(case, spec);
-    if property == Property::ObeysOptions {
+    if property == Property::ObeysOptions || case.details.contains(&CallDetail::Guessed) {
         let others = unusual.iter().filter(|(key, _)| !TELLING.contains(&key.as_str()));
         parts.extend(others.map(|(key, value)| format!("with {key}={value}")));
     }
@@ -112,6 +112,7 @@ enum FaultCondition {
     Silence,
     Misled,
     Relay,
+    Structure,
 }
 
 impl FaultCondition {
@@ -125,6 +126,7 @@ impl FaultCondition {
             FaultCondition::Silence => "where the device does not answer, or lets nobody in",
             FaultCondition::Misled => "where the device tells what is not so",
             FaultCondition::Relay => "where the relay does not do what was acknowledged",
+            FaultCondition::Structure => "where the answer has another structure",
         }
     }
 }
@@ -147,6 +149,7 @@ fn fault_condition(name: &str) -> FaultCondition {
         "error" | "error-with-body" | "plug-absent" => FaultCondition::Error,
         "other-object" | "other-id" | "duplicate" | "reorder" | "delay" => FaultCondition::OtherAnswer,
         "cut" | "split" | "garble" | "malformed" => FaultCondition::Damaged,
+        "restructure" => FaultCondition::Structure,
         "split-word" => FaultCondition::Pieces,
         "not-done" | "done-late" | "wrong-plug" | "flap" => FaultCondition::Relay,
         "stale" | "others-state" => FaultCondition::Misled,

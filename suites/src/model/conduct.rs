@@ -1,8 +1,11 @@
 //! What an agent did apart from its result: the orders that it gave, what it left behind, and how its caller ended it.
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use fencelab_devices::{AcceptedOrder, DiskAccess};
+
+use crate::model::source::RunTrace;
 
 /// What an emulated device has noted of its client during a run.
 #[derive(Clone, Debug, Default, Eq, PartialEq)]
@@ -28,6 +31,8 @@ pub struct ProcessNotes {
     pub programs: Option<Vec<String>>,
     /// The signal with which the caller ended it, if the case asked for one.
     pub signal: Option<CallerSignal>,
+    /// The points of its source that it reached, if they were followed.
+    pub trace: Option<Arc<RunTrace>>,
 }
 
 /// The way in which a caller ended an agent that waited for a silent device.

@@ -101,6 +101,8 @@ pub enum SetPart {
     Variants,
     /// A silence at each exchange.
     Silences,
+    /// Variations of the cases that were the first to reach a line or a branch.
+    FollowUps,
 }
 
 impl SetPart {
@@ -114,6 +116,7 @@ impl SetPart {
             SetPart::Shapes => "shapes",
             SetPart::Variants => "variants",
             SetPart::Silences => "silences",
+            SetPart::FollowUps => "follow-ups",
         }
     }
 }
@@ -291,6 +294,8 @@ pub enum SearchEnd {
     Complete,
     /// It was to stop at the first finding, and found one.
     FirstFinding,
+    /// A comparison has seen enough cases in which an agent is worse.
+    Worse,
     /// The time ran out.
     Budget,
     /// It was asked to stop.

@@ -28,6 +28,8 @@ pub(crate) struct CrashReport {
     detail: String,
     /// Whether an agent could also have written this itself, after it had handled the error.
     pub(crate) may_be_logged: bool,
+    /// The name of the file and the line, in Python and in a shell.
+    pub(crate) place: Option<(String, u32)>,
 }
 
 impl CrashReport {
@@ -46,7 +48,11 @@ impl CrashReport {
     }
 
     fn new(site: String, detail: String) -> Self {
-        CrashReport { site: site.replace(SITE_END, " "), detail, may_be_logged: false }
+        CrashReport { site: site.replace(SITE_END, " "), detail, may_be_logged: false, place: None }
+    }
+
+    fn at(self, path: &str, line: &str) -> Self {
+        CrashReport { place: line.parse().ok().map(|line| (file_name(path).to_owned(), line)), ..self }
     }
 
     /// Returns the evidence of a finding, which begins with the site.
@@ -113,7 +119,7 @@ fn python(lines: &[&str], has_failed: bool) -> Option<CrashReport> {
     let message = rest.first()?;
     let exception = message.split(':').next()?;
     let site = format!("{exception} in {} of {}", frame.function, file_name(frame.path));
-    let report = CrashReport::new(site, format!("line {}: {message}", frame.line));
+    let report = CrashReport::new(site, format!("line {}: {message}", frame.line)).at(frame.path, frame.line);
     // What the interpreter writes begins at the top of the script, is not announced, and ends the output.
     let announcement = first.checked_sub(1).and_then(|at| lines.get(at)).map(|line| line.to_lowercase());
     let is_announced = announcement.is_some_and(|line| line.contains("fail") || line.contains("error"));
@@ -149,7 +155,7 @@ fn shell(line: &str) -> Option<CrashReport> {
     let error =
         error.or((script.contains('/') && message.ends_with(": not found")).then_some("command not found"));
     let site = format!("{} in line {number} of {}", error?, file_name(script));
-    is_number(number).then(|| CrashReport::new(site, message.to_owned()))
+    is_number(number).then(|| CrashReport::new(site, message.to_owned()).at(script, number))
 }
 
 /// Reads `MESSAGE at SCRIPT line NUMBER.`, which Perl writes for `die` without a message of its own ending.

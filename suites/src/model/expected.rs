@@ -12,6 +12,7 @@
 //! options  = ["method=cycle"]       # optional: options that the case was given, each a pattern
 //! several  = true                   # optional: only with several plugs in one call (false: only with one)
 //! condition = ["is damaged"]        # optional: the finding's condition contains one of these texts
+//! library  = "fencing.py:fence_action"  # optional: the file and function of its line, which is in a library, or several
 //! seldom   = true                   # optional: a short run may miss it, so that its absence says nothing
 //! reason   = "passes the password to ipmitool by -P"
 //! ```
@@ -19,7 +20,8 @@
 //! `split` or `split-word`. No other known weakness explains it.
 //!
 //! A file with a table `[files]` of names and SHA-256 sums is *pinned*, as the built-in one is. It excuses only installed agents
-//! that consist of these very files, and each of its entries must name a condition.
+//! that consist of these very files, and each of its entries must name a condition. An entry with `library` excuses
+//! any agent, because the agent's author cannot fix it.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -67,6 +69,7 @@ struct FindingPattern {
     several: Option<bool>,
     #[serde(default)]
     condition: Vec<String>,
+    library: Option<String>,
     #[serde(default)]
     seldom: bool,
     reason: String,
@@ -176,6 +179,12 @@ impl KnownFindings {
         self.entries.iter().find(|entry| entry.matches(finding)).map(|entry| entry.written.reason.clone())
     }
 
+    /// Returns the reason for expecting this finding, if it is a known bug of a library.
+    pub(crate) fn library_reason(&self, finding: &Finding) -> Option<String> {
+        let mut entries = self.entries.iter().filter(|entry| entry.written.library.is_some());
+        entries.find(|entry| entry.matches(finding)).map(|entry| entry.written.reason.clone())
+    }
+
     /// Returns the entries that match none of the findings in their cells. Pass only cells whose planned cases were all played.
     pub fn find_fixed(&self, cells: &[&ReportCell]) -> Vec<FixedFinding> {
         self.entries
@@ -220,7 +229,13 @@ impl ExpectedEntry {
                 .as_deref()
                 .is_none_or(|wanted| wanted.split_whitespace().any(|wanted| matches_pattern(wanted, seen)))
         };
+        let library = finding.place.as_ref().filter(|place| place.library).map(|place| {
+            // The template of a library has its ending twice.
+            let name = place.file_name().replace(".py.py", ".py");
+            format!("{name}:{}", place.function.as_deref().unwrap_or_default())
+        });
         self.applies_to(&finding.agent, &finding.device, &finding.check)
+            && (written.library.is_none() || library.is_some_and(|it| within_any(&written.library, &it)))
             && within_any(&written.action, finding.action.name())
             && within_any(&written.shape, &finding.shape)
             && within_any(&written.fault, &finding.fault_class)

@@ -223,9 +223,22 @@ impl Finding {
         (self.check == Property::NoCrash.name()).then(|| crash::site_in_evidence(&self.evidence))
     }
 
-    /// Returns what it shares with the other findings of its cause: the site of a crash, or else its condition.
-    pub fn cause_key(&self) -> &str {
-        self.crash_site().unwrap_or(&self.condition)
+    /// Returns what it shares with the other findings of its cause: its line, or else the site of a crash, or else its condition.
+    pub fn cause_key(&self) -> String {
+        match self.place.as_ref().filter(|_| self.shares_code_by_place()) {
+            Some(place) => format!("{} {:06}", place.checksum, place.line),
+            None => self.crash_site().unwrap_or(&self.condition).to_owned(),
+        }
+    }
+
+    /// Returns the class that it shares with them. One line is one cause, whatever goes wrong there.
+    pub fn cause_class(&self) -> Option<BreachClass> {
+        (!self.shares_code_by_place()).then_some(self.class)
+    }
+
+    /// Returns whether its line decides its cause, so that other agents with the same file share it.
+    pub fn shares_code_by_place(&self) -> bool {
+        self.place.is_some() && self.class.is_failure()
     }
 
     /// Returns whether it is a finding of the search whose case this release cannot read, and so cannot play again.

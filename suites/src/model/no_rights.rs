@@ -1,7 +1,7 @@
-//! The account without rights. It is the lab's own account on a device that refuses whatever concerns its plugs.
+//! The account without rights. It is the lab's own account on a device that refuses or hides whatever concerns its plugs.
 
-use fencelab_devices::DeviceSpec;
 use fencelab_devices::fault::{Fault, FaultKind, RequestKind};
+use fencelab_devices::{DeviceSpec, HttpFace};
 
 use crate::model::case::LoginKind;
 use crate::model::protocol;
@@ -14,6 +14,10 @@ pub(crate) fn faults(spec: &DeviceSpec, login: LoginKind) -> Vec<Fault> {
     let Some(face) = spec.faces.first().filter(|_| login == LoginKind::NoRights) else { return Vec::new() };
     let mut denials = DENIALS.into_iter().map(|name| FaultKind::Error(name.to_owned()));
     let Some(denial) = denials.find(|denial| denial.is_for(face.protocol())) else { return Vec::new() };
+    if face.downcast_ref::<HttpFace>().is_some_and(|http| http.hides_forbidden_plugs) {
+        let hidden = Fault::new(FaultKind::PlugAbsent).on(RequestKind::Status);
+        return vec![hidden, Fault::new(denial).on(RequestKind::Control)];
+    }
     // A monitor may read only the names of the plugs, which such an account cannot see either.
     let names = has_plug_list(spec).then_some(RequestKind::Other);
     let refused = [RequestKind::Status, RequestKind::Control].into_iter().chain(names);

@@ -18,6 +18,10 @@ pub struct AgentOrigin {
     pub(crate) library: Option<OwnLibrary>,
     /// The value of `PYTHONPATH` that it needs, in place of the user's.
     pub(crate) python_path: Option<String>,
+    /// For a template, the filled-in files of the libraries that it may load.
+    pub(crate) templates: Option<Vec<PathBuf>>,
+    /// The filled-in texts that differ between two copies of one version.
+    pub(crate) volatile: Vec<String>,
     /// Temporary paths, each with the path that reports show for it. They are replaced in this order.
     pub(crate) shown_paths: Vec<(String, String)>,
 }

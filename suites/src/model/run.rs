@@ -11,6 +11,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::model::conduct::{DeviceNotes, ProcessNotes};
 use crate::model::connection::ConnectionFacts;
+use crate::model::source::RunTrace;
 use crate::model::timeline::PlugTimeline;
 
 /// The number of bytes that are kept of each output, so that a runaway agent cannot fill the memory.
@@ -183,6 +184,11 @@ impl AgentRun {
     /// Returns how long the agent ran.
     pub fn took(&self) -> Duration {
         self.ended.saturating_sub(self.started)
+    }
+
+    /// Returns the points of its source that the agent reached, if they were followed.
+    pub(crate) fn trace(&self) -> Option<&RunTrace> {
+        self.process.as_ref()?.trace.as_deref()
     }
 
     /// Returns whether the device reported this state for this plug.

@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 
 use fencelab_devices::DeviceSpec;
 
-use super::{cause, expected, missing};
+use super::{cause, expected, lines, missing};
 use crate::model::cell::ReportCell;
 use crate::model::coverage::{CaseCoverage, SearchEnd};
 use crate::model::fault_run::FaultRun;
@@ -68,6 +68,7 @@ impl<'a> ReportBuilder<'a> {
                     finding.replay = finding.replay.replacen(&by_id, &by_path, 1);
                 }
                 finding.replay += &again;
+                finding.expected.take_if(|_| self.plan.fails(finding.class));
             }
         }
         let causes = cause::assign(&mut cells, &self.pairs);
@@ -96,12 +97,17 @@ impl<'a> ReportBuilder<'a> {
             sources: Vec::new(),
             unknown_coverage: Vec::new(),
             unreached: Vec::new(),
-            strict: false,
+            strict: self.plan.strict,
             omitted: self.omitted.clone(),
             nothing_to_test: None,
             troubles: self.troubles.clone(),
             trials: self.trials.clone(),
         };
+        lines::add(&self.pairs, &mut report);
+        if self.ended_by == Some(SearchEnd::Worse) || self.ended_by == Some(SearchEnd::FirstFinding) {
+            // The run has failed before it has tried to reach them.
+            report.unreached.clear();
+        }
         expected::apply(self.plan, &self.pairs, &mut report);
         report.not_observed = missing::observations(self.plan, &report, &self.pairs);
         report

@@ -6,14 +6,14 @@ use std::path::PathBuf;
 use crate::model::agent::Agent;
 use crate::model::cell::ReportCell;
 use crate::model::finding::Finding;
+use crate::model::sources::sources;
 use crate::model::verdict::BreachClass;
 use crate::report::FindingCause;
-use crate::report::sources::sources;
 use crate::search::pair::TestPair;
 
-/// The values that findings of one cause share: the class, the condition or the site of a crash, the protocol, and the family of the
-/// agent's code.
-type CauseKey = (BreachClass, String, String, usize);
+/// The values that findings of one cause share: the class, the line or the condition, and without a line the protocol and the family
+/// of the agent's code.
+type CauseKey = (Option<BreachClass>, String, Option<(String, usize)>);
 
 /// Gives each finding the id of its cause, and returns the causes, the most severe first.
 pub(crate) fn assign(cells: &mut [ReportCell], pairs: &[TestPair]) -> Vec<FindingCause> {
@@ -24,18 +24,20 @@ pub(crate) fn assign(cells: &mut [ReportCell], pairs: &[TestPair]) -> Vec<Findin
     };
     let mut groups: BTreeMap<CauseKey, Vec<&mut Finding>> = BTreeMap::new();
     for finding in cells.iter_mut().flat_map(|cell| &mut cell.findings) {
-        let key = (
-            finding.class,
-            finding.cause_key().to_owned(),
-            protocol(&finding.device).to_owned(),
-            kin.number(&finding.agent),
-        );
+        let code = (protocol(&finding.device).to_owned(), kin.number(&finding.agent));
+        let key =
+            (finding.cause_class(), finding.cause_key(), (!finding.shares_code_by_place()).then_some(code));
         groups.entry(key).or_default().push(finding);
     }
     let mut causes = Vec::new();
-    for (number, ((class, ..), mut findings)) in (1..).zip(groups) {
+    let gravest = |findings: &[&mut Finding]| findings.iter().map(|finding| finding.class).min();
+    let mut groups = Vec::from_iter(groups.into_values().filter_map(|it| Some((gravest(&it)?, it))));
+    groups.sort_by_key(|(class, _)| *class);
+    for (number, (class, mut findings)) in (1..).zip(groups) {
         let id = format!("C{number}");
-        findings.sort_by_key(|finding| (finding.fault.len() + finding.options.len(), finding.id.clone()));
+        findings.sort_by_key(|finding| {
+            (finding.class, finding.fault.len() + finding.options.len(), finding.id.clone())
+        });
         let distinct = |of: &dyn Fn(&Finding) -> String| {
             let set: BTreeSet<String> = findings.iter().map(|finding| of(finding)).collect();
             set.into_iter().collect::<Vec<_>>()

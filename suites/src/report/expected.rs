@@ -8,8 +8,8 @@ use sha2::{Digest, Sha256};
 use crate::model::agent::{Agent, AgentChoice};
 use crate::model::cell::ReportCell;
 use crate::model::expected::KnownFindings;
+use crate::model::sources::sources;
 use crate::report::Report;
-use crate::report::sources::sources;
 use crate::search::pair::TestPair;
 use crate::search::plan::Plan;
 
@@ -22,7 +22,12 @@ pub(super) fn apply(plan: &Plan, pairs: &[TestPair], report: &mut Report) {
         .filter(|agent| applies_to(expected, agent, plan))
         .map(ToString::to_string)
         .collect();
-    report.mark_expected(&|finding| expected.reason(finding).filter(|_| excused.contains(&finding.agent)));
+    let is_compared = |label: &str| plan.earlier.keys().any(|agent| agent.to_string() == label);
+    report.mark_expected(&|finding| {
+        let own = expected.reason(finding).filter(|_| excused.contains(&finding.agent));
+        // What a comparison finds is new, whatever is known about the library.
+        own.or_else(|| expected.library_reason(finding).filter(|_| !is_compared(&finding.agent)))
+    });
     // A finding that a partial search has not met may still be there.
     let is_narrowed = plan.action.is_some() || plan.power.is_some() || !plan.plugs.is_empty();
     let complete = report

@@ -117,7 +117,7 @@ fn repeat(
     let executor = executors::for_agent(
         Some(processes),
         Arc::clone(&repetition.spec),
-        Arc::clone(&pair.subject),
+        Arc::new(pair.subject.unfollowed()),
         &plan.stop,
     )?;
     let is_hang = finding.class == BreachClass::Hang && finding.check == Property::Bounded.name();

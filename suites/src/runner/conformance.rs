@@ -3,7 +3,7 @@
 
 mod tasks;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Instant;
 
@@ -26,6 +26,7 @@ use crate::model::protocol;
 use crate::model::suite::{CREDENTIALS, Suite};
 use crate::model::time_limits::TimeLimits;
 use crate::model::verdict::{CheckResult, Property};
+use crate::search::cause_line::{self, FailingRun};
 use crate::search::evidence::FindingFacts;
 use crate::search::executors;
 use crate::search::pair::{TestExtent, TestPair};
@@ -35,6 +36,15 @@ pub(crate) use tasks::{ConformanceTask, tasks};
 
 /// The checks of this suite, in the order of the report.
 const CHECKS: [&str; 6] = ["every-action", "parity", "bounded", "right-plug", "no-leak", CREDENTIALS];
+
+/// The number of failing tasks after which a comparison has no more to learn.
+const FAILING_TASKS: usize = 4;
+const ENDED_EARLY: &str = "the run ended early, because it had failed already";
+
+/// Returns whether a finding of this suite makes the search unnecessary. An agent that fails on a healthy device fails nearly everywhere.
+pub(super) fn ends_the_run(plan: &Plan, finding: &Finding) -> bool {
+    plan.ends_when_worse() && (finding.class.is_failure() || plan.first && plan.fails(finding.class))
+}
 
 /// The results of this suite for one agent on one device.
 pub(crate) struct ConformanceResults {
@@ -71,11 +81,22 @@ pub(crate) fn run(
         if pair.subject.agent.is_builtin() { builtin.extend(tasks) } else { external.extend(tasks) }
     }
     let doing = Mutex::new(String::new());
+    let (failing, last) = (Mutex::new(BTreeSet::new()), Mutex::new((usize::MAX, 0)));
     let work = |(at, number, task): (usize, usize, ConformanceTask)| {
         let Some(TestPair { spec, subject, .. }) = pairs.get(at) else { return };
+        if (at, number) > *lock(&last) {
+            return;
+        }
         *lock(&doing) = format!("{} on {}", subject.agent, spec.id);
         let executor = executors::for_agent(processes, Arc::clone(spec), Arc::clone(subject), &plan.stop);
         if let Some(tried) = executor.and_then(|executor| play_task(executor.as_ref(), &task)) {
+            let mut findings = tried.results.iter().filter_map(|(_, _, finding)| finding.as_ref());
+            if findings.any(|finding| ends_the_run(plan, finding)) {
+                let mut failing = lock(&failing);
+                failing.insert((at, number));
+                let enough = failing.iter().nth(if plan.first { 0 } else { FAILING_TASKS - 1 });
+                enough.into_iter().for_each(|place| *lock(&last) = *place);
+            }
             lock(&played).insert((at, number), tried);
         }
     };
@@ -96,13 +117,20 @@ pub(crate) fn run(
     });
     let mut cells = Vec::new();
     let mut coverage = Vec::new();
-    let mut played = played.into_inner().unwrap_or_else(PoisonError::into_inner).into_iter().peekable();
+    let last = *lock(&last);
+    let played = played.into_inner().unwrap_or_else(PoisonError::into_inner);
+    // Later tasks may or may not have ended.
+    let mut played = played.into_iter().filter(|(place, _)| *place <= last).peekable();
     for (at, pair) in pairs.iter().enumerate() {
         let mut results = ConformanceResults::new(pair);
         while let Some((_, task)) = played.next_if(|((of, _), _)| *of == at) {
             results.add(task);
         }
-        results.explain(&pair.extent, plan.stop.is_requested());
+        if at >= last.0 {
+            results.cells.iter_mut().for_each(|cell| cell.explain_only(ENDED_EARLY));
+        } else {
+            results.explain(&pair.extent, plan.stop.is_requested());
+        }
         cells.extend(results.cells);
         coverage.push(results.coverage);
     }
@@ -123,6 +151,13 @@ pub(crate) fn play_task(executor: &dyn CaseExecutor, task: &ConformanceTask) -> 
         note_undescribed_request(case, executor.spec(), run, &mut result);
         let finding = result.clone().into_breach().map(|breach| {
             let (spec, class, own) = (executor.spec(), breach.class, Arc::clone(subject));
+            let passes = |case: &Case, played: &PlayedCase| {
+                let mut results = judge(case, played, &subject.metadata).into_iter();
+                results.all(|((other, _), result)| other != check || result.into_breach().is_none())
+            };
+            let called = Case { mode, ..case.clone() };
+            let place =
+                cause_line::find(executor, &FailingRun { case: &called, run, class, passes: &passes });
             let repetition = Repetition::new(spec, case, task.needs, &played, move |case, played| {
                 let mut results =
                     judge(case, played, &own.metadata).into_iter().filter(|(run, _)| *run == (check, mode));
@@ -143,6 +178,7 @@ pub(crate) fn play_task(executor: &dyn CaseExecutor, task: &ConformanceTask) -> 
             };
             Finding {
                 repetition: (!subject.agent.is_builtin()).then_some(repetition),
+                place,
                 ..facts.into_finding()
             }
         });

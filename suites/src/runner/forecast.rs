@@ -49,7 +49,8 @@ impl RunForecast {
     pub(crate) fn from_pairs(plan: &Plan, pairs: &[TestPair]) -> Self {
         let tried = || pairs.iter().filter(|pair| pair.extent.alias_of().is_none());
         let builtin = tried().filter(|pair| pair.subject.agent.is_builtin()).count();
-        Self::new(plan, builtin, tried().count() - builtin)
+        let devices = BTreeSet::from_iter(pairs.iter().map(|pair| &pair.spec.id)).len();
+        RunForecast { devices, ..Self::new(plan, builtin, tried().count() - builtin) }
     }
 
     fn new(plan: &Plan, builtin: usize, external: usize) -> Self {

@@ -1,6 +1,7 @@
 //! The complete set: the cases that every run of an agent on a device plays first. docs/hunting.md defines it.
 //!
-//! It depends only on the agent's metadata, the device's description, and the number of exchanges in the healthy runs. The cases come
+//! It depends only on the agent's metadata, the device's description, the number of exchanges in the healthy runs, and the lines that
+//! its cases reach. The cases come
 //! in rounds, the first of each kind before the second of any, so that `--cases N` meets every kind early.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
@@ -11,6 +12,7 @@ use fencelab_devices::{DeviceSpec, Power};
 
 use super::change::CaseChange;
 use super::defaults::default_plug;
+use super::follow_up::FollowUps;
 use super::sequence::{CaseTier, NextCase, PlannedCase};
 use super::single_faults;
 use super::space::SearchSpace;
@@ -64,6 +66,8 @@ pub(super) struct CaseSet {
     size: u64,
     /// The number of cases that other devices play.
     pub(super) shared: u64,
+    /// The source of the cases after all others, until it has none left.
+    pub(super) follow_ups: Option<FollowUps>,
 }
 
 impl CaseSet {
@@ -82,7 +86,15 @@ impl CaseSet {
             builder.starts.iter().filter(|_| has_silences).map(|start| (builder.case(start, &[]), None));
         let dialogues = dialogues.collect();
         let entries = healthy.into_iter().chain(in_rounds(builder.entries, property, space)).collect();
-        let mut set = CaseSet { entries, dialogues, property, left: BTreeMap::new(), size: 0, shared: 0 };
+        let mut set = CaseSet {
+            entries,
+            dialogues,
+            property,
+            left: BTreeMap::new(),
+            size: 0,
+            shared: 0,
+            follow_ups: None,
+        };
         set.count();
         set
     }
@@ -113,13 +125,14 @@ impl CaseSet {
 
     /// Returns whether cases are still to be handed out.
     pub(super) fn has_more(&self) -> bool {
-        !self.entries.is_empty() || !self.dialogues.is_empty()
+        !self.entries.is_empty() || !self.dialogues.is_empty() || self.follow_ups.is_some()
     }
 
     /// Returns the parts of which cases have not been judged.
     pub(super) fn missing(&self) -> BTreeSet<SetPart> {
         let parts = self.left.iter().filter(|(_, left)| **left > 0).map(|(part, _)| *part);
-        parts.chain((!self.dialogues.is_empty()).then_some(SetPart::Silences)).collect()
+        let silences = (!self.dialogues.is_empty()).then_some(SetPart::Silences);
+        parts.chain(silences).chain(self.follow_ups.as_ref().map(|_| SetPart::FollowUps)).collect()
     }
 
     /// Returns the next case. `is_running` says whether earlier ones have not ended.
@@ -134,6 +147,12 @@ impl CaseSet {
                 return NextCase::Wait;
             }
             self.add_silences();
+        }
+        while self.entries.is_empty() && self.follow_ups.is_some() {
+            if is_running {
+                return NextCase::Wait;
+            }
+            self.add_follow_ups(space);
         }
         let Some(SetEntry { part, mut case, plug, needs, .. }) = self.entries.pop_front() else {
             return NextCase::Done;
@@ -162,6 +181,18 @@ impl CaseSet {
     pub(super) fn take_back(&mut self, part: SetPart) {
         self.left.entry(part).and_modify(|left| *left = left.saturating_sub(1));
         self.size = self.size.saturating_sub(1);
+    }
+
+    fn add_follow_ups(&mut self, space: &SearchSpace) {
+        let Some(cases) = self.follow_ups.as_mut().and_then(|it| it.next_generation(space)) else {
+            self.follow_ups = None;
+            return;
+        };
+        let (part, needs) = (SetPart::FollowUps, RequiredRuns::Once);
+        *self.left.entry(part).or_default() += cases.len() as u64;
+        self.size += cases.len() as u64;
+        let entry = |case| SetEntry { part, kind: String::new(), is_shared: false, case, plug: None, needs };
+        self.entries.extend(cases.into_iter().map(entry));
     }
 
     fn add_silences(&mut self) {

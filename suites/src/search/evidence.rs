@@ -26,7 +26,7 @@ use crate::model::shell::{quoted_forms, shell_quote};
 use crate::model::suite::Suite;
 use crate::model::timeline::PlugTimeline;
 use crate::model::verdict::{Breach, CheckResult};
-use crate::model::{crash, fnv, protocol};
+use crate::model::{basis, crash, fnv, protocol};
 
 /// The number of bytes that a report keeps of each output of the agent.
 const OUTPUT_TAIL: usize = 4096;
@@ -107,7 +107,7 @@ impl FindingFacts<'_> {
             login: self.case.login,
             told: reported.collect(),
             condition,
-            basis: None,
+            basis: Some(basis::of_case(self.case, self.actual_spec)),
             place: None,
             agent: self.agent.to_string(),
             device: self.spec.id.clone(),

@@ -8,6 +8,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::model::fnv;
 use crate::model::run::AgentRun;
+use crate::model::source::RunTrace;
 use crate::model::timeline::ChangeCause;
 
 /// A request that reached the device in a healthy run.
@@ -45,8 +46,8 @@ pub(crate) fn fault_places(run: &AgentRun) -> Vec<HealthyExchange> {
     places
 }
 
-/// Returns the *mark* of a run: a checksum of its visible behaviour, without times and numbers. Two runs with
-/// the same mark took the same path through the agent, as far as can be seen from outside.
+/// Returns the *mark* of a run: a checksum of its visible behaviour, without times and numbers, and of the branches that it has
+/// taken. Two runs with the same mark took the same path through the agent, as far as can be seen.
 pub(crate) fn behaviour_mark(run: &AgentRun) -> u64 {
     let plain = |text: &str| -> String {
         text.chars()
@@ -76,7 +77,10 @@ pub(crate) fn behaviour_mark(run: &AgentRun) -> u64 {
         };
         format!("{power}{by}")
     }));
-    fnv::hash_words(words.iter().map(String::as_str))
+    let mark = fnv::hash_words(words.iter().map(String::as_str));
+    // The files have other numbers in another session.
+    let points = run.trace().into_iter().flat_map(RunTrace::points).map(|point| point.0 & 0xffff);
+    points.fold(mark, |mark, point| mark.wrapping_add(fnv::extend(0, &point.to_le_bytes())))
 }
 
 #[cfg(test)]

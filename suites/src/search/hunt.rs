@@ -48,7 +48,8 @@ struct HuntState<'a> {
     is_counted: bool,
     /// Whether the time does not cut the complete set short.
     completes_set: bool,
-    /// With `--first` in such a search: the position of the earliest finding so far. Later cases do not matter.
+    /// The position after which cases do not matter: with `--first` in such a search, that of the earliest finding so far, and in a
+    /// comparison that of the last worse case that is needed.
     last_position: AtomicU64,
     /// The number of cases that could not be played although there was time.
     unplayed: AtomicU64,
@@ -204,10 +205,11 @@ pub(crate) fn run(
         Some(SearchEnd::Budget) => Some("out of time"),
         Some(SearchEnd::Cases) => Some("the search reached its limit of cases first"),
         Some(SearchEnd::FirstFinding) => Some("the search ended at its first finding"),
+        Some(SearchEnd::Worse) => Some("the comparison ended early, because the agent is worse"),
         Some(SearchEnd::Interrupt | SearchEnd::Complete) | None => None,
     };
     let time = start.elapsed()
-        / saturating_u32(targets.iter().filter(|target| target.totals().0 > 0).count().max(1));
+        / saturating_u32(targets.iter().filter(|target| target.totals(plan).0 > 0).count().max(1));
     let budget = budget.or(further).unwrap_or_default();
     let mut search = HuntResults { troubles, trials, budget, case_limit, ended_by, ..HuntResults::default() };
     for target in targets {
@@ -221,7 +223,7 @@ pub(crate) fn run(
 impl HuntState<'_> {
     /// Returns the numbers of cases and findings so far.
     fn totals(&self) -> (u64, u64) {
-        self.targets.iter().map(HuntTarget::totals).fold((0, 0), |a, b| (a.0 + b.0, a.1 + b.1))
+        self.targets.iter().map(|target| target.totals(self.plan)).fold((0, 0), |a, b| (a.0 + b.0, a.1 + b.1))
     }
 
     fn last_position(&self) -> u64 {
@@ -243,7 +245,10 @@ impl HuntState<'_> {
             return target.has_more(self.last_position());
         }
         let has_first_finding = self.plan.first && self.totals().1 > 0;
-        !self.required.is_over() && !has_first_finding && target.has_required(self.completes_set)
+        !self.required.is_over()
+            && !has_first_finding
+            && target.has_required(self.completes_set)
+            && target.has_more(self.last_position())
     }
 
     /// Returns the cutoff that applies to a case.
@@ -270,6 +275,8 @@ impl HuntState<'_> {
             SearchEnd::Interrupt
         } else if self.plan.first && self.totals().1 > 0 {
             SearchEnd::FirstFinding
+        } else if self.last_position() < u64::MAX {
+            SearchEnd::Worse
         } else if self.completes_set && self.plan.budget == Some(Duration::ZERO) {
             SearchEnd::Complete
         } else if !self.is_counted || self.cutoff.is_over() {
@@ -463,6 +470,7 @@ fn play(
         return;
     }
     let case = &*played.actual_case(case);
+    let is_worse = hunt.plan.ends_when_worse() && breaches.iter().any(|breach| breach.class.is_failure());
     for breach in target.claim(task, case, breaches) {
         let take_back = |gap| target.withdraw(task, case, &breach, &gap);
         if !shrink::is_due_to_fault(executors.required, case, breach.property) {
@@ -479,6 +487,9 @@ fn play(
                 "the recorded dialogue shows that the device reported something false",
             ));
         }
+    }
+    if let Some(last) = is_worse.then(|| target.count_worse(task.position)).flatten() {
+        hunt.last_position.fetch_min(last, Ordering::SeqCst);
     }
 }
 
@@ -501,7 +512,7 @@ fn examine(
         target.key(task, breach.property),
     );
     target.add_finding(task, &least, finding);
-    if !breach.class.is_failure() {
+    if !hunt.plan.fails(breach.class) {
         return;
     }
     if hunt.plan.first && (hunt.is_counted || !hunt.is_timed(task)) {

@@ -187,7 +187,13 @@ fn load_versions(plan: &Plan, agent: &Agent, is_sandboxed: bool) -> Result<Agent
         }
         subject.map_err(|error| LoadFailure::Agent(error.to_string()))
     };
-    let subject = load(agent)?;
+    let subject = load(agent).map_err(|failure| match (failure, plan.earlier.get(agent)) {
+        // What both versions lack is no fault of the change.
+        (LoadFailure::Agent(_), Some(earlier)) if has_same_needs(plan, agent, earlier) => {
+            LoadFailure::Machine(MissingNeed::describe(&missing_needs(agent, &plan.environment)))
+        }
+        (failure, _) => failure,
+    })?;
     let earlier = plan.earlier.get(agent).map(load).transpose();
     let earlier = earlier.map_err(|(LoadFailure::Machine(error) | LoadFailure::Agent(error))| {
         LoadFailure::Agent(format!(
@@ -196,6 +202,12 @@ fn load_versions(plan: &Plan, agent: &Agent, is_sandboxed: bool) -> Result<Agent
         ))
     })?;
     Ok(AgentUnderTest { earlier: earlier.map(Arc::new), ..subject })
+}
+
+/// Returns whether this machine lacks something that both versions of an agent need.
+fn has_same_needs(plan: &Plan, agent: &Agent, earlier: &Agent) -> bool {
+    let [now, before] = [agent, earlier].map(|it| missing_needs(it, &plan.environment));
+    !now.is_empty() && MissingNeed::describe(&now) == MissingNeed::describe(&before)
 }
 
 /// Decides how much to test of an agent on a device. `pairs` are the earlier pairs, and those from index
@@ -276,6 +288,7 @@ mod tests {
             environment: crate::model::environment::AgentVariables::default(),
             library: Vec::new(),
             earlier: None,
+            lines: None,
         }
     }
 

@@ -15,7 +15,7 @@ use crate::model::environment::AgentVariables;
 use crate::model::expected::KnownFindings;
 use crate::model::finding::Finding;
 use crate::model::suite::Suite;
-use crate::model::verdict::Property;
+use crate::model::verdict::{BreachClass, Property};
 
 /// The settings of a test run: which agents, devices and suites, and within which limits.
 #[derive(Clone, Debug)]
@@ -30,6 +30,10 @@ pub struct Plan {
     pub subjects: Vec<Arc<AgentUnderTest>>,
     /// The earlier versions of agents. An agent that has one is judged only by how the two differ.
     pub earlier: std::collections::BTreeMap<Agent, Agent>,
+    /// Whether a comparison also fails for changed lines that no case reached, and for differences that only hardware can judge.
+    pub strict: bool,
+    /// Whether a comparison may leave out agents in which only the library has changed.
+    pub chooses_agents: bool,
     /// The suites to run.
     pub suites: Vec<Suite>,
     /// Only this property.
@@ -104,6 +108,8 @@ impl Plan {
             needs_all_agents: false,
             subjects: Vec::new(),
             earlier: std::collections::BTreeMap::new(),
+            strict: false,
+            chooses_agents: false,
             suites: Suite::ALL.to_vec(),
             property: None,
             action: None,
@@ -136,8 +142,22 @@ impl Plan {
         }
     }
 
+    /// Returns whether a finding of this class fails the run, unless it is expected.
+    pub(crate) fn fails(&self, class: BreachClass) -> bool {
+        class.is_failure() || self.strict && class == BreachClass::CheckOnHardware
+    }
+
+    /// Returns whether a comparison may end as soon as it is sure to fail.
+    pub(crate) fn ends_when_worse(&self) -> bool {
+        // The user's own list may excuse what is found.
+        !self.earlier.is_empty()
+            && self.completes_basics
+            && self.cases.is_none()
+            && (self.expected.is_empty() || self.expected.is_pinned())
+    }
+
     /// Returns whether it leaves out some cases of the complete set, or gives all of them something unusual.
-    pub(crate) fn is_narrowed(&self) -> bool {
+    pub fn is_narrowed(&self) -> bool {
         self.property.is_some()
             || self.action.is_some()
             || self.power.is_some()

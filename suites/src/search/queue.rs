@@ -185,6 +185,7 @@ impl CaseQueue {
                 HistoryMatch::New => return self.give(planned, None),
                 HistoryMatch::Broken(replay) => return self.give(planned, Some(replay)),
                 HistoryMatch::Rechecked(shown) => shown,
+                HistoryMatch::Passed(result) if result.is_seed => return self.give(planned, None),
                 HistoryMatch::Passed(result) => {
                     recall(&planned, &result);
                     result.to_feedback()

@@ -70,7 +70,10 @@ fn fault(kinds: Vec<&'static Entry>, protocol: String, states: Vec<String>) -> i
                 FaultArgument::Time { min, max } | FaultArgument::PhaseAndTime { min, max } => {
                     span = time_in_range(min, max, time, long);
                 }
-                FaultArgument::None | FaultArgument::State | FaultArgument::Edge => {}
+                FaultArgument::None
+                | FaultArgument::State
+                | FaultArgument::Edge
+                | FaultArgument::Structure => {}
             }
             let direction = direction.filter(|_| entry.group == FaultGroup::Network);
             let on = on.filter(|op| is_valid_scope(entry.group, *op));

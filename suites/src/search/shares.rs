@@ -79,6 +79,7 @@ mod tests {
                 environment,
                 library: Vec::new(),
                 earlier: None,
+                lines: None,
             })
         };
         let external = |name: &str| subject(Agent::External(PathBuf::from(name)));

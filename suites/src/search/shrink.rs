@@ -8,6 +8,7 @@ use fencelab_devices::fault::{Fault, FaultKind, FaultScope};
 
 use crate::check::{self, every_action};
 use crate::exec::executor::CaseExecutor;
+use crate::model::call_detail::CallDetail;
 use crate::model::case::{Case, LoginKind, OptionMode};
 use crate::model::case_runs::{PlayedCase, RequiredRuns};
 use crate::model::connection::{self, ConnectionDemand, ConnectionDetails};
@@ -17,6 +18,7 @@ use crate::model::finding::{Finding, Repetition};
 use crate::model::metadata::AgentMetadata;
 use crate::model::suite::Suite;
 use crate::model::verdict::{Breach, Property};
+use crate::search::cause_line::{self, FailingRun};
 use crate::search::evidence::FindingFacts;
 
 /// The number of smaller cases that are tried for a difference between versions that is no failure.
@@ -206,6 +208,10 @@ impl ReducedCase {
         };
         let (subject, property, class) = (Arc::clone(executor.subject()), breach.property, breach.class);
         let needs = RequiredRuns::for_property(property, &case);
+        let passes = |case: &Case, played: &PlayedCase| {
+            find_breach(played, case, &subject.metadata, property).is_none()
+        };
+        let place = cause_line::find(executor, &FailingRun { case: &case, run, class, passes: &passes });
         let repetition = (!subject.agent.is_builtin()).then(|| {
             Repetition::new(executor.spec(), &case, needs, &played, move |case, played| {
                 find_breach(played, case, &subject.metadata, property).is_some_and(|it| it.class == class)
@@ -230,7 +236,7 @@ impl ReducedCase {
             unusual,
             cases,
         };
-        Finding { fault_unverified: self.fault_unverified, repetition, ..facts.into_finding() }
+        Finding { fault_unverified: self.fault_unverified, repetition, place, ..facts.into_finding() }
     }
 }
 
@@ -262,7 +268,7 @@ fn with_fewer_options(case: &Case, base: &Case) -> Vec<Case> {
 
 /// Returns simpler versions of a case, the largest steps first: without a fault, without another unusual
 /// thing, with a wider scope, and with smaller numbers.
-fn simpler_cases(case: &Case, base: &Case) -> Vec<Case> {
+pub(super) fn simpler_cases(case: &Case, base: &Case) -> Vec<Case> {
     let mut simpler = with_fewer_faults(case);
     let mut put = |change: &dyn Fn(&mut Case)| {
         let mut other = case.clone();
@@ -282,9 +288,9 @@ fn simpler_cases(case: &Case, base: &Case) -> Vec<Case> {
     });
     put(&|other| other.impostor.clone_from(&base.impostor));
     put(&|other| other.as_service = base.as_service);
-    for detail in
-        case.details.iter().filter(|detail| !base.details.contains(detail) && !detail.ends_the_agent())
-    {
+    for detail in case.details.iter().filter(|detail| {
+        !base.details.contains(detail) && !detail.ends_the_agent() && **detail != CallDetail::Guessed
+    }) {
         put(&|other| other.details.remove(detail));
     }
     put(&|other| {

@@ -119,6 +119,8 @@ fn values(entry: &Entry, protocol: &str, states: &[String], timing: &TimeLimits)
         FaultArgument::Edge => {
             WordEdge::ALL.iter().map(|edge| entry.with(0, none, edge.name(), during)).collect()
         }
+        // Only the answers of a run tell which parts there are.
+        FaultArgument::Structure => Vec::new(),
         FaultArgument::State => states.iter().map(|state| entry.with(0, none, state, during)).collect(),
     }
 }

@@ -113,10 +113,11 @@ impl SearchSpace {
         let base = base_options(spec, subject, &plan.options);
         let protocol = spec.faces.first().map_or("", |face| face.protocol()).to_owned();
         let states: Vec<String> = spec.states().map(|state| state.name.clone()).collect();
-        // Cuts next to the state in an answer have a queue of their own.
-        let kinds = CATALOGUE
-            .iter()
-            .filter(|entry| entry.is_for(&protocol) && !matches!(entry.argument, FaultArgument::Edge));
+        // Cuts next to the state in an answer have a queue of their own, and changes of structure depend on the answers.
+        let kinds = CATALOGUE.iter().filter(|entry| {
+            entry.is_for(&protocol)
+                && !matches!(entry.argument, FaultArgument::Edge | FaultArgument::Structure)
+        });
         let kinds: Vec<&'static Entry> =
             kinds.filter(|entry| !is_about_cuts || entry.name == "split").collect();
         let mut space = SearchSpace {
@@ -219,6 +220,16 @@ impl SearchSpace {
             (self.base.get(*key) == Some(*value) && !self.given.contains_key(*key)) || *key == SWITCH
         };
         case.options.iter().filter(|pair| !is_usual(pair)).map(|(k, v)| (k.clone(), v.clone())).collect()
+    }
+
+    /// Returns whether the device's protocol has a fault, and the plan leaves faults to the search.
+    pub(crate) fn can_have(&self, fault: &Fault) -> bool {
+        !self.singles.is_empty() && fault.kind.is_for(&self.protocol)
+    }
+
+    /// Returns whether the search may choose the plugs.
+    pub(crate) fn may_guess_plugs(&self) -> bool {
+        self.dimensions.iter().flatten().any(|change| matches!(change, CaseChange::Asked(_)))
     }
 
     /// Returns the options that the user gave.

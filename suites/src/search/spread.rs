@@ -34,7 +34,7 @@ pub(super) fn create_targets(plan: &Plan, pairs: &[TestPair]) -> Vec<HuntTarget>
         }
         for (at, pair) in group.iter().enumerate() {
             if let Some(target) = target_of(pair) {
-                target.leave_out(&kinds_of_others(at, &devices));
+                target.share(&kinds_of_others(at, &devices), group.len());
             }
         }
     }

@@ -9,6 +9,7 @@ use super::baseline;
 use super::case_set::CaseSet;
 use super::directed::connections;
 use super::exchanges::{behaviour_mark, fault_places};
+use super::follow_up::FollowUps;
 use super::journal::{CaseHistory, Journal, JournalTarget};
 use super::open_cases::{BreachKind, OpenCases};
 use super::queue::{CaseQueue, CaseSource, HuntTask};
@@ -34,6 +35,8 @@ use crate::search::plan::Plan;
 
 /// The number of findings in one cell after which no further breach is examined there.
 const MAX_FINDINGS: usize = 24;
+/// The number of cases in which an agent is worse, after which a comparison has no more to learn.
+const WORSE_CASES: usize = 20;
 
 /// One agent on one device in a hunt. Several workers may play its cases at once.
 pub(crate) struct HuntTarget {
@@ -60,6 +63,8 @@ struct TargetState {
     known: Vec<BreachSignature>,
     /// The evidence of the changes from an earlier version that were found, or are being examined.
     changes: BTreeSet<String>,
+    /// The positions of the cases in which it is worse than that version.
+    worse: BTreeSet<u64>,
 }
 
 /// A finding, with the position of the case that led to it.
@@ -94,6 +99,11 @@ impl BreachSignature {
     fn explains(&self, other: &BreachSignature) -> bool {
         self.kind == other.kind && self.condition.is_subset(&other.condition)
     }
+}
+
+/// Returns whether findings of two classes count towards the same limit. Harmless ones must not crowd out those that fail a run.
+fn share_limit(one: BreachClass, other: BreachClass) -> bool {
+    one == other || one.is_failure() && other.is_failure()
 }
 
 fn breach_kind(case: &Case, property: Property, class: BreachClass) -> BreachKind {
@@ -188,7 +198,9 @@ impl HuntTarget {
                     fnv::extend(plan.seed, spec.id.as_bytes())
                 };
                 let sequence = CaseSequence::new(space.clone(), plan.property, is_builtin, seed);
-                CaseSource::Search(Box::new(CaseSet::new(space, plan.property)), Box::new(sequence))
+                let mut set = CaseSet::new(space, plan.property);
+                set.follow_ups = FollowUps::new(subject).filter(|_| plan.property.is_none());
+                CaseSource::Search(Box::new(set), Box::new(sequence))
             }
         });
         let limit = limit.filter(|_| plan.faults.is_none());
@@ -209,6 +221,7 @@ impl HuntTarget {
                 findings: Vec::new(),
                 known: Vec::new(),
                 changes: BTreeSet::new(),
+                worse: BTreeSet::new(),
             }),
         }
     }
@@ -218,9 +231,20 @@ impl HuntTarget {
         lock(&self.state).queue.set().map(CaseSet::shared_kinds).unwrap_or_default()
     }
 
-    /// Leaves these kinds to other devices.
-    pub(super) fn leave_out(&self, kinds: &BTreeSet<String>) {
-        lock(&self.state).queue.set_mut().into_iter().for_each(|set| set.leave_out(kinds));
+    /// Leaves these kinds to the agent's other devices, and shares the follow-ups among this number of devices.
+    pub(super) fn share(&self, kinds: &BTreeSet<String>, devices: usize) {
+        if let Some(set) = lock(&self.state).queue.set_mut() {
+            set.leave_out(kinds);
+            set.follow_ups.iter_mut().for_each(|follow_ups| follow_ups.devices = devices);
+        }
+    }
+
+    /// Notes that a case of a comparison is worse. Returns the position by which there are enough such cases to end the run.
+    pub(super) fn count_worse(&self, position: u64) -> Option<u64> {
+        let mut state = lock(&self.state);
+        state.worse.insert(position);
+        let enough = state.worse.iter().nth(WORSE_CASES - 1).copied();
+        enough.filter(|_| state.findings.iter().any(|it| it.finding.class.is_failure()))
     }
 
     /// Returns how many cases of the complete set have been judged, and its size.
@@ -250,9 +274,9 @@ impl HuntTarget {
     }
 
     /// Returns the numbers of cases and findings so far.
-    pub(crate) fn totals(&self) -> (u64, u64) {
+    pub(crate) fn totals(&self, plan: &Plan) -> (u64, u64) {
         let state = lock(&self.state);
-        (state.scores.cases, state.findings.iter().filter(|it| it.finding.class.is_failure()).count() as u64)
+        (state.scores.cases, state.findings.iter().filter(|it| plan.fails(it.finding.class)).count() as u64)
     }
 
     /// Returns whether cases up to position `last` are still to be handed out.
@@ -314,6 +338,10 @@ impl HuntTarget {
                 check::unknown_call(&played.actual_case(&planned.case), &played.spec, &played.run);
         }
         result.mark = mark;
+        let follow_ups = state.queue.set_mut().and_then(|set| set.follow_ups.as_mut());
+        if let Some(follow_ups) = follow_ups.filter(|_| matches!(planned.tier, CaseTier::Set(_))) {
+            result.is_seed = follow_ups.observe(task.position, &played.actual_case(&planned.case), played);
+        }
         if state.queue.wants_exchanges(planned) {
             result.places = Some(fault_places(&played.run));
         }
@@ -347,12 +375,12 @@ impl HuntTarget {
                 it.position < task.position
                     && it.property == breach.property
                     && !it.is_of_baseline
-                    && it.finding.class.is_failure() == breach.class.is_failure()
+                    && share_limit(it.finding.class, breach.class)
             };
             let is_new = state.findings.iter().filter(is_earlier).count() < MAX_FINDINGS
                 && !state.known.iter().any(|known| known.explains(&wrong))
                 // A new message or request shows in many cases, and is one change.
-                && (breach.class != BreachClass::Change || state.changes.insert(breach.evidence.clone()));
+                && (!matches!(breach.class, BreachClass::Change | BreachClass::CheckOnHardware) || state.changes.insert(breach.evidence.clone()));
             state.known.extend(is_new.then_some(wrong));
             is_new
         });
@@ -426,7 +454,7 @@ impl HuntTarget {
         findings.sort_by_key(|found| found.position);
         for found in findings.into_iter().filter(|found| found.position <= last) {
             // Breaches that were examined in parallel may exceed the limit, depending on their timing.
-            let is_alike = |it: &&Finding| it.class.is_failure() == found.finding.class.is_failure();
+            let is_alike = |it: &&Finding| share_limit(it.class, found.finding.class);
             let has_room =
                 |cell: &&mut ReportCell| cell.findings.iter().filter(is_alike).count() < MAX_FINDINGS;
             if let Some(cell) = cells.get_mut(&found.property).filter(has_room) {

@@ -1,12 +1,12 @@
 //! Turns the checkouts that the user has named into the agents of a plan.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 use std::sync::Arc;
 
 use fencelab_devices::DeviceSpec;
 use fencelab_suites::exec::checkout::{Checkout, CheckoutError};
-use fencelab_suites::{AgentChoice, AgentVariables, OmittedAgents, Report};
+use fencelab_suites::{AgentChoice, AgentVariables, OmittedAgents, Report, UnreachedLine};
 
 use super::args::SearchArgs;
 use crate::exit::{ExitKind, VerbError};
@@ -22,6 +22,8 @@ pub(crate) struct ChosenCheckout {
     pub(crate) names: Vec<String>,
     /// Whether the user has named these agents one by one.
     pub(super) is_named: bool,
+    /// The names of those that are left out because no device lists them.
+    pub(super) unlisted: Vec<String>,
 }
 
 /// The checkouts of a run. Their agents work only as long as this value exists.
@@ -33,6 +35,10 @@ pub(crate) struct RunCheckouts {
     pub(super) nothing_to_test: Option<String>,
     /// What keeps the run from passing, whatever its cases show.
     pub(super) troubles: Vec<String>,
+    /// The changed lines of the agents that have no device.
+    pub(super) unreached: Vec<UnreachedLine>,
+    /// The changed lines in the script of each other agent, by its name. They stay unreached if this machine cannot test it.
+    pub(super) own_changes: BTreeMap<String, Vec<UnreachedLine>>,
     /// The earlier versions that the agents are compared with.
     pub(super) earlier: Vec<Checkout>,
     /// The temporary folder of the run, which holds the prepared agents.
@@ -56,6 +62,7 @@ impl RunCheckouts {
             all.chosen.push(ChosenCheckout {
                 names: checkout.names(),
                 is_named: checkout.is_one_agent(),
+                unlisted: Vec::new(),
                 checkout,
             });
         }
@@ -94,14 +101,15 @@ impl RunCheckouts {
         &mut self,
         devices: &[Arc<DeviceSpec>],
         are_named: bool,
-        changed: Option<&str>,
+        search: &SearchArgs,
     ) -> Result<Vec<AgentChoice>, VerbError> {
         let listed: BTreeSet<&String> = devices.iter().flat_map(|spec| &spec.agents).collect();
+        let changed = search.changed.as_deref();
         let mut choices = Vec::new();
         let mut omitted = [NO_DEVICE, NOT_BUILT, REMOVED].map(|reason| (reason, BTreeSet::new()));
         let [(_, without_device), (_, not_built), (_, removed)] = &mut omitted;
         let mut is_any_touched = false;
-        for ChosenCheckout { checkout, names, is_named } in &mut self.chosen {
+        for ChosenCheckout { checkout, names, is_named, unlisted } in &mut self.chosen {
             if let Some(revision) = changed {
                 let touched = checkout.touched_since(revision).map_err(checkout_failure)?;
                 names.retain(|name| touched.changed.contains(name));
@@ -114,6 +122,7 @@ impl RunCheckouts {
                     if *is_named && changed.is_none() {
                         return Err(unlisted_agent(&name));
                     }
+                    unlisted.extend((!are_named).then(|| name.clone()));
                     // With a few named devices, nearly all agents of a tree have none.
                     without_device.extend((!are_named || changed.is_some()).then_some(name));
                 } else if !*is_named && checkout.needs_build(&name) {
@@ -133,12 +142,12 @@ impl RunCheckouts {
             self.omit(reason, agents);
         }
         if choices.is_empty() {
-            let Some(revision) = changed else {
+            let Some(revision) = changed.or(search.against.as_deref()) else {
                 let words = "none of these agents is built and has a device that lists it; name one agent and its device: \
                              FOLDER fence_NAME --device vendor/model (`fencelab list` shows the devices)";
                 return Err(VerbError::new(ExitKind::Input, words));
             };
-            let which = if is_any_touched { " that can be tested here" } else { "" };
+            let which = if is_any_touched || changed.is_none() { " that can be tested here" } else { "" };
             self.nothing_to_test = Some(format!("the change since {revision} touches no agent{which}"));
         }
         Ok(choices)
@@ -154,9 +163,15 @@ impl RunCheckouts {
 
     /// Adds to a report what was left out of the checkouts.
     pub(crate) fn annotate(&self, report: &mut Report) {
+        let untested =
+            report.omitted.iter().flat_map(|it| &it.agents).filter_map(|name| self.own_changes.get(name));
+        report.unreached.extend(untested.flatten().cloned());
         report.omitted.extend_from_slice(&self.omitted);
         report.troubles.extend_from_slice(&self.troubles);
-        report.nothing_to_test.clone_from(&self.nothing_to_test);
+        report.unreached.extend_from_slice(&self.unreached);
+        report.unreached.sort();
+        report.unreached.dedup();
+        report.nothing_to_test = self.nothing_to_test.clone().filter(|_| self.troubles.is_empty());
     }
 }
 

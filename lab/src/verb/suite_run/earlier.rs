@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::path::Path;
 
-use fencelab_suites::exec::checkout::Checkout;
+use fencelab_suites::exec::checkout::{Checkout, CheckoutDiff, CodeDifference};
 use fencelab_suites::{Agent, AgentChoice, Plan, Property, Suite, agents_for};
 
 use super::args::SearchArgs;
@@ -12,6 +12,7 @@ use crate::exit::{ExitKind, VerbError};
 use crate::terminal;
 
 const UNCHANGED: &str = "the same as in the earlier version";
+const HARMLESS: &str = "the same as in the earlier version, apart from comments and layout";
 
 /// Gives each agent of the plan its earlier version, and removes those that have not changed.
 pub(super) fn add_to_plan(
@@ -29,6 +30,7 @@ pub(super) fn add_to_plan(
         return Ok(());
     };
     let mut unchanged = BTreeSet::new();
+    let mut harmless = BTreeSet::new();
     let mut removed = BTreeSet::new();
     // The command of a finding must name the same version, also after the branch has moved.
     let mut again = against.clone();
@@ -40,6 +42,23 @@ pub(super) fn add_to_plan(
             let now = chosen.checkout.names();
             removed.extend(names.iter().filter(|name| !now.contains(name)).cloned());
         }
+        let diff = CheckoutDiff::new(&chosen.checkout, &earlier).map_err(checkout_failure)?;
+        for name in &chosen.unlisted {
+            if !names.contains(name) {
+                checkouts.troubles.push(format!(
+                    "{name} is new, and no device lists it, so it is not tested; name its device by --device, or add one by --corpus"
+                ));
+                continue;
+            }
+            let [agent, old] =
+                [&chosen.checkout, &earlier].map(|it| it.agent(name).map_err(checkout_failure));
+            // A compiled agent that is not built has nothing to compare. The report names it already.
+            if !chosen.checkout.needs_build(name)
+                && let CodeDifference::Own(lines) = diff.compare(&agent?, &old?)
+            {
+                checkouts.unreached.extend(lines);
+            }
+        }
         for name in &chosen.names {
             // A single program may have another name than its earlier version, such as `fence_mine.old`.
             let only = names.first().filter(|_| names.len() == 1 && chosen.checkout.is_one_agent());
@@ -49,17 +68,30 @@ pub(super) fn add_to_plan(
             };
             let agent = chosen.checkout.agent(name).map_err(checkout_failure)?;
             let old = earlier.agent(old_name).map_err(checkout_failure)?;
-            // An agent that the user has named may depend on files that are not known, so it is always played.
-            if !chosen.is_named && agent.has_same_code(&old) {
-                plan.agents.retain(|choice| found_agent(choice) != Some(&agent));
-                unchanged.insert(name.clone());
-            } else {
-                plan.earlier.insert(agent, old);
-            }
+            let left_out = match diff.compare(&agent, &old) {
+                // An agent that the user has named may depend on files that are not known, so it is played although they look the same.
+                CodeDifference::None if !chosen.is_named => &mut unchanged,
+                CodeDifference::Harmless
+                    if !chosen.is_named || plan.faults.is_none() && !plan.is_narrowed() =>
+                {
+                    &mut harmless
+                }
+                difference => {
+                    if let CodeDifference::Own(lines) = difference {
+                        checkouts.own_changes.insert(name.clone(), lines);
+                    }
+                    plan.earlier.insert(agent, old);
+                    continue;
+                }
+            };
+            plan.agents.retain(|choice| found_agent(choice) != Some(&agent));
+            left_out.insert(name.clone());
         }
         checkouts.earlier.push(earlier);
     }
     checkouts.omit(UNCHANGED, unchanged);
+    checkouts.omit(HARMLESS, harmless);
+    plan.chooses_agents = checkouts.chosen.iter().all(|chosen| !chosen.is_named);
     let lost = |name| {
         format!("{name} is only in the earlier version, so clusters that use it would lose their fencing")
     };
@@ -71,6 +103,7 @@ pub(super) fn add_to_plan(
             .get_or_insert(format!("no agent that can be tested here differs from {against}"));
     }
     plan.again.push(format!("--against={again}"));
+    plan.again.extend(search.strict.then(|| "--strict".to_owned()));
     // A recording fits one version, or neither, whatever the other one does.
     plan.suites.retain(|suite| *suite != Suite::Regression);
     if plan.suites.is_empty() {

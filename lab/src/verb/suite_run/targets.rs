@@ -73,7 +73,7 @@ impl TestTargets {
         let mut checkouts = RunCheckouts::take_from(&mut self.agents, search)?;
         if !checkouts.chosen.is_empty() {
             let are_named = !self.devices.is_empty();
-            plan.agents = checkouts.prepare(&devices, are_named, search.changed.as_deref())?;
+            plan.agents = checkouts.prepare(&devices, are_named, search)?;
             for choice in self.agents {
                 plan.agents.push(if are_named { choice } else { where_listed(&devices, choice)? });
             }

@@ -45,6 +45,15 @@ fn compare(
     new: (AgentRun, Option<BreachClass>),
     old: (AgentRun, Option<BreachClass>),
 ) -> Vec<Breach> {
+    compare_with(case, AgentMetadata::default(), new, old)
+}
+
+fn compare_with(
+    case: &Case,
+    metadata: AgentMetadata,
+    new: (AgentRun, Option<BreachClass>),
+    old: (AgentRun, Option<BreachClass>),
+) -> Vec<Breach> {
     let spec = DeviceSpec::load(
         &Path::new(env!("CARGO_MANIFEST_DIR")).join("../transcripts/corpus/generic/ipmi-2.0"),
     )
@@ -62,7 +71,7 @@ fn compare(
     let results = |class: Option<BreachClass>| {
         Vec::from_iter(class.map(|class| ("check", CheckResult::broken(property(class), class, "seen"))))
     };
-    let earlier = EarlierRuns { played: played(old.0), metadata: AgentMetadata::default() };
+    let earlier = EarlierRuns { played: played(old.0), metadata, repeated: None };
     let mut left = results(new.1);
     let behaviour = keep_differences(case, &played(new.0), &earlier, &mut left, results(old.1));
     left.into_iter()
@@ -106,14 +115,12 @@ fn an_old_leak_hides_no_new_one() {
 
 #[test]
 fn a_repair_is_not_blamed_for_the_leak_that_it_uncovers_but_for_the_lie() {
-    use BreachClass::{Change, Crash, Improvement, Leak, Lie};
+    use BreachClass::{Change, Crash, Leak, Lie};
     let left = |class| -> Vec<BreachClass> {
         let breaches = compare(&status(), (run(2), Some(class)), (run(1), Some(Crash)));
         breaches.iter().map(|breach| breach.class).collect()
     };
-    assert!(
-        left(Leak).contains(&Change) && left(Leak).iter().all(|class| [Change, Improvement].contains(class))
-    );
+    assert!(left(Leak).contains(&Change) && !left(Leak).iter().any(|class| class.is_failure()));
     assert_eq!(left(Lie), [Lie]);
 }
 
@@ -122,12 +129,12 @@ fn a_lost_success_is_worse_unless_it_was_luck() {
     let mut case = status();
     case.faults = Fault::parse_all("drop").unwrap();
     assert_eq!(classes(&case, run(1), shown_off(run(2))), [BreachClass::Refusal]);
-    assert_eq!(classes(&case, shown_off(run(2)), run(1)), [BreachClass::Improvement]);
-    assert_eq!(classes(&case, run(1), run(2)), [BreachClass::Change], "the device had not said off");
+    assert_eq!(classes(&case, shown_off(run(2)), run(1)), [BreachClass::CheckOnHardware]);
+    assert_eq!(classes(&case, run(1), run(2)), [BreachClass::CheckOnHardware], "the device had not said off");
     case.options.insert("strict".to_owned(), "1".to_owned());
     assert_eq!(
         classes(&case, run(1), shown_off(run(2))),
-        [BreachClass::Change],
+        [BreachClass::CheckOnHardware],
         "the earlier version lacks the option"
     );
 }
@@ -139,8 +146,8 @@ fn a_refused_request_is_worse_in_place_of_an_accepted_one() {
     let misspelt = [("rest", Unknown), ("power", Accepted)];
     let probing = [("version", Refused), ("reset", Accepted), ("power", Accepted), ("power", Accepted)];
     assert_eq!(classes(&status(), sends(&misspelt), sends(&right)), [BreachClass::Refusal]);
-    assert_eq!(classes(&status(), sends(&right), sends(&misspelt)), [BreachClass::Improvement]);
-    assert_eq!(classes(&status(), sends(&probing), sends(&right)), [BreachClass::Change]);
+    assert_eq!(classes(&status(), sends(&right), sends(&misspelt)), [BreachClass::CheckOnHardware]);
+    assert_eq!(classes(&status(), sends(&probing), sends(&right)), [BreachClass::CheckOnHardware]);
     assert_eq!(classes(&status(), sends(&probing[1..]), sends(&right)), [], "one more poll");
 }
 
@@ -151,7 +158,34 @@ fn a_reboot_that_no_longer_resets_is_worse() {
     assert_eq!(classes(&case, run(0), reset()), [BreachClass::Refusal]);
     assert_eq!(classes(&case, reset(), run(0)), [BreachClass::Improvement]);
     case.action = Action::Off;
-    assert_eq!(classes(&case, run(0), reset()), [BreachClass::Change]);
+    assert_eq!(classes(&case, run(0), reset()), [BreachClass::CheckOnHardware]);
+}
+
+#[test]
+fn a_cycle_that_no_longer_works_is_worse_although_its_success_counted_as_a_lie() {
+    let mut case = Case { action: Action::Reboot, ..status() };
+    let metadata = AgentMetadata {
+        parameters: [("method".to_owned(), Default::default())].into(),
+        ..Default::default()
+    };
+    case.options.insert("method".to_owned(), "cycle".to_owned());
+    let on = |exit| AgentRun {
+        pulses: 1,
+        ..AgentRun::for_test(PlugTimeline::new([("1".to_owned(), Power::Off)]), exit, Duration::ZERO)
+    };
+    let left = compare_with(&case, metadata, (on(1), None), (on(0), Some(BreachClass::Lie)));
+    assert_eq!(Vec::from_iter(left.iter().map(|breach| breach.class)), [BreachClass::Refusal]);
+}
+
+#[test]
+fn a_shorter_wait_and_another_list_must_be_checked_on_hardware() {
+    let after = |seconds| AgentRun { ended: Duration::from_secs(seconds), ..run(2) };
+    assert_eq!(classes(&status(), after(5), after(10)), [BreachClass::CheckOnHardware]);
+    assert_eq!(classes(&status(), after(10), after(5)), [BreachClass::Change]);
+    let listing = |text: &str| AgentRun { stdout: text.to_owned(), ..run(0) };
+    let list = Case { action: Action::List, ..status() };
+    assert_eq!(classes(&list, listing("1,a\n"), listing("1,a\n2,b\n")), [BreachClass::CheckOnHardware]);
+    assert_eq!(classes(&list, listing("2,b\n1,a\n"), listing("1,a\n2,b\n")), []);
 }
 
 #[test]

@@ -27,7 +27,7 @@ const POLL_INTERVAL: Duration = Duration::from_millis(20);
 /// A run that has ended.
 pub(super) struct EndedProcess {
     pub(super) output: ProcessOutput,
-    /// The notes, still without the files.
+    /// The notes, still without the files and the trace.
     pub(super) notes: ProcessNotes,
     pub(super) at: Duration,
 }
@@ -72,7 +72,7 @@ pub(super) async fn run(
     drop((group, leftovers));
     let _ = child.wait().await;
     let output = streams.finish(status.map_or(AgentExit::Killed, process::exit_from_status)).await;
-    EndedProcess { output, notes: ProcessNotes { files: Vec::new(), programs, signal }, at }
+    EndedProcess { output, notes: ProcessNotes { programs, signal, ..ProcessNotes::default() }, at }
 }
 
 /// Waits until the signal of the case is due. Returns `None` at once if the case has none.

@@ -69,6 +69,8 @@ fn write_templates(
     // One name may be the beginning of another.
     origin.shown_paths.sort_by_key(|(temporary, _)| std::cmp::Reverse(temporary.len()));
     origin.shown_paths.push(shown_as(&checkout.prepared, &checkout.label));
+    origin.templates = Some(needed.iter().map(|name| checkout.prepared.join(name)).collect());
+    origin.volatile = vec![checkout.prepared.display().to_string(), checkout.placeholders.version.clone()];
     let files = layout.libraries.keys().cloned().collect();
     origin.library = Some(OwnLibrary { folder: checkout.prepared.clone(), files });
     Ok(())

@@ -10,9 +10,10 @@
 # For the type checker only, as in `plan.py`, which stands before this file in the program.
 TYPE_CHECKING = False
 if TYPE_CHECKING:
-    from types import CodeType, TracebackType
+    from types import CodeType
     from typing import Any, Callable
 
+    from follow import LineFollower, become_script, hide_own_frames
     from plan import change_path, leading, plan
     from sdk import import_sdk, sdk_imports
     from shortcuts import quick_exit, take_shortcuts
@@ -78,6 +79,8 @@ def serve(script: str, is_sandboxed: bool, libraries: "list[str]") -> None:
 
     # The variables that shared libraries have read, with their values.
     variables_read: "dict[str, str | None]" = {}
+
+    follower = LineFollower()
 
     def warm() -> None:
         if not (sys.flags.isolated or getattr(sys.flags, "safe_path", False)):
@@ -165,6 +168,7 @@ def serve(script: str, is_sandboxed: bool, libraries: "list[str]") -> None:
             os.dup2(descriptor, number)
             os.close(descriptor)
         os.chdir(folder)
+        follower.begin_run()
         os.environ.clear()
         for variable in variables:
             name, _, value = variable.partition("=")
@@ -174,49 +178,26 @@ def serve(script: str, is_sandboxed: bool, libraries: "list[str]") -> None:
         for name, read in variables_read.items():
             if os.environ.get(name) != read:
                 raise RuntimeError("a shared library has read another value of " + name)
-        sys.argv = [script] + arguments
-        if hasattr(sys, "orig_argv"):
-            # Ours is: interpreter and flags, `-c`, its text, this file, the mode, the script.
-            sys.orig_argv = sys.orig_argv[:-5] + [script] + arguments
         random, logging = sys.modules.get("random"), sys.modules.get("logging")
         if random is not None:
             random.seed()
         if hasattr(logging, "_startTime"):
             logging._startTime = time.time_ns() if isinstance(logging._startTime, int) else time.time()  # type: ignore[union-attr]
-        main = sys.modules["__main__"]
-        name, annotations = "__main__", main.__dict__.get("__annotations__")
-        main.__dict__.clear()
-        main.__dict__.update(__name__=name, __doc__=None, __package__=None, __spec__=None, __file__=script,
-                             __builtins__=sys.modules["builtins"], __cached__=None,
-                             __loader__=sys.modules["_frozen_importlib_external"].SourceFileLoader(name, script))
-        if annotations is not None:
-            main.__dict__["__annotations__"] = {}
-        return main.__dict__
+        return become_script(script, arguments)
 
     def execute(code: "CodeType | None", source: bytes, namespace: "dict[str, Any]") -> int:
         """Returns the script's exit code. An unusual exit or an error is raised, for the interpreter to report."""
         try:
             if code is None:
                 code = compile(source, script, "exec", dont_inherit=True)
-            exec(code, namespace)
+            exec(follower.code_of(script) or code, namespace)
             return 0
         except SystemExit as end:
             if end.code is None or (isinstance(end.code, int) and 0 <= end.code <= 255):
                 return end.code or 0
             raise
         except BaseException as error:
-            trace = error.__traceback__
-            while trace is not None and trace.tb_frame.f_globals is globals():
-                trace = trace.tb_next
-            report = sys.excepthook
-
-            def hook(kind: type, value: BaseException, _: "TracebackType | None") -> None:
-                # The frames of this file are no part of the script's.
-                sys.excepthook = report
-                sys.last_traceback = trace
-                report(kind, value.with_traceback(trace), trace)
-
-            sys.excepthook = hook
+            hide_own_frames(error)
             raise
 
     # Process to number of run. A process is also a group, and nobody else's until it is waited for.

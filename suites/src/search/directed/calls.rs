@@ -66,6 +66,12 @@ fn callers(subject: &AgentUnderTest) -> Vec<CallSpelling> {
         CallSpelling::new("untidy-lines", &[CallDetail::Quoted, CallDetail::Untidy]),
         CallSpelling::new("pacemaker-3", &[CallDetail::Pacemaker(PacemakerVersion::Three)]),
     ];
+    if subject.earlier.is_some() {
+        // An old weakness in one part would hide a new one in another, also in a short run.
+        let parts = CallDetail::Untidy.parts().into_iter().chain([CallDetail::Quoted]);
+        let kinds = ["comments", "unknown-key", "repeated-key", "quoted"];
+        spellings.extend(kinds.into_iter().zip(parts).map(|(kind, part)| CallSpelling::new(kind, &[part])));
+    }
     let has = |name: &str| subject.metadata.parameters.contains_key(name);
     if has("plug") && has("port") && !has("port_as_ip") {
         spellings.push(CallSpelling::new("fixed-plug", &[two, CallDetail::FixedPlug]));

@@ -85,6 +85,9 @@ pub(crate) struct CaseResult {
     /// The exchanges at which faults are tried. Only the healthy runs with which a search begins have them.
     #[serde(default, skip_serializing_if = "is_default")]
     pub(crate) places: Option<Vec<HealthyExchange>>,
+    /// Whether it was the first to reach a line or a branch. A later session plays it again, for the coverage and the follow-ups.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub(crate) is_seed: bool,
     /// Whether the case was worked out from its number in a journal of version 1.
     #[serde(default, skip_serializing_if = "is_default")]
     pub(crate) imported: bool,

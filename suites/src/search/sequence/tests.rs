@@ -29,6 +29,7 @@ pub(in crate::search) fn space() -> SearchSpace {
         environment,
         library: Vec::new(),
         earlier: None,
+        lines: None,
     };
     let mut space =
         SearchSpace::new(&spec, &subject, &Plan::new(Vec::new()), &mut ImpostorIndex::default()).unwrap();

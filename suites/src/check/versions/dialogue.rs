@@ -1,0 +1,135 @@
+//! Compares what two versions of an agent send, print and wait for.
+//!
+//! The emulator cannot know which of two dialogues real firmware accepts, but the earlier one has run in the field.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use fencelab_devices::RequestLog;
+
+use super::behaviour::RunDifference;
+use crate::model::case::Action;
+use crate::model::run::{AgentExit, AgentRun, DeviceRequest};
+use crate::model::run_text::{self, SteadyLines, WAIT_TOLERANCE};
+use crate::model::verdict::BreachClass;
+
+/// The most characters of a line that the evidence quotes.
+const QUOTED_LENGTH: usize = 200;
+
+/// Two runs of each version. What differs between the two of one version is no difference.
+pub(super) struct VersionRuns<'a> {
+    pub(super) new: [&'a AgentRun; 2],
+    pub(super) old: [&'a AgentRun; 2],
+    pub(super) is_virtual: bool,
+}
+
+impl VersionRuns<'_> {
+    fn steady(&self, lines: impl Fn(&AgentRun) -> Vec<String>) -> [SteadyLines; 2] {
+        [self.new, self.old].map(|[first, second]| SteadyLines::new(lines(first), lines(second)))
+    }
+
+    /// Compares the bytes to the device. How often a request is repeated does not count, because the waits show that.
+    pub(super) fn compare_sent(&self, is_healthy: bool) -> Option<RunDifference> {
+        // In real time, an agent may close the connection before the device has read its last line.
+        let requests = |run: &AgentRun| {
+            let sent = run_text::sent(run).into_iter().zip(&run.requests);
+            sent.filter(|(_, request)| !request.may_be_logout()).map(|(line, _)| line).collect()
+        };
+        let [new, old] = if self.is_virtual { self.steady(run_text::sent) } else { self.steady(requests) };
+        let reordered = || {
+            let (early, late) = new.first_out_of_order(&old)?;
+            Some(format!("it now sends `{}` before `{}`", shortened(early), shortened(late)))
+        };
+        let evidence =
+            describe(["sends", "`"], new.not_in(&old).next(), old.not_in(&new).next()).or_else(reordered)?;
+        let [new, old] = [self.new[0], self.old[0]];
+        Some(
+            match refused_in_place(new, old).filter(|_| is_healthy && refused_in_place(old, new).is_none()) {
+                Some(what) => (BreachClass::Refusal, format!("it now sends {what}")),
+                None => (BreachClass::CheckOnHardware, evidence),
+            },
+        )
+    }
+
+    /// Compares standard output. Clusters read only that of a list.
+    pub(super) fn compare_printed(&self, action: Action) -> Option<RunDifference> {
+        let [new, old] = self.steady(run_text::printed);
+        let is_list = matches!(action, Action::List | Action::ListStatus);
+        let class = if is_list { BreachClass::CheckOnHardware } else { BreachClass::Change };
+        Some((class, describe(["prints", "\""], new.not_in(&old).next(), old.not_in(&new).next())?))
+    }
+
+    /// Compares the time before each request, and the whole time. A shorter wait may be too short for a real device.
+    pub(super) fn compare_waits(&self) -> Option<RunDifference> {
+        let [new, old] = [self.new[0], self.old[0]];
+        // A wait that is drawn at random says nothing, and neither does the time at which the lab gave up.
+        let is_regular = |[first, second]: [&AgentRun; 2]| {
+            first.took().abs_diff(second.took()) < WAIT_TOLERANCE / 2 && first.exit != AgentExit::Killed
+        };
+        if !self.is_virtual || !is_regular(self.new) || !is_regular(self.old) || new.exit != old.exit {
+            return None;
+        }
+        let [now, then] = [self.new, self.old].map(|runs| runs.map(run_text::waits));
+        let common =
+            new.requests.iter().zip(&old.requests).take_while(|(one, other)| one.kind == other.kind).count();
+        let shorter = (0..=common).find_map(|at| {
+            let longest = now.iter().filter_map(|waits| waits.get(at)).max()?;
+            let shortest = then.iter().filter_map(|waits| waits.get(at)).min()?;
+            (*longest + WAIT_TOLERANCE <= *shortest).then_some((at, *longest, *shortest))
+        });
+        let seconds = |time: Duration| format!("{:.1} s", time.as_secs_f64());
+        if let Some((at, now, then)) = shorter {
+            let after = at.checked_sub(1).and_then(|at| new.requests.get(at));
+            let after = after.map_or("its start".to_owned(), |it| format!("`{}`", shortened(&it.request)));
+            let evidence =
+                format!("after {after} it waits {}, and the earlier version {}", seconds(now), seconds(then));
+            return Some((BreachClass::CheckOnHardware, evidence));
+        }
+        let class = if new.took() < old.took() { BreachClass::CheckOnHardware } else { BreachClass::Change };
+        let evidence = format!(
+            "it ends after {}, and the earlier version after {}",
+            seconds(new.took()),
+            seconds(old.took())
+        );
+        (new.took().abs_diff(old.took()) >= WAIT_TOLERANCE).then_some((class, evidence))
+    }
+}
+
+fn describe([verb, quote]: [&str; 2], added: Option<&str>, dropped: Option<&str>) -> Option<String> {
+    let [added, dropped] =
+        [added, dropped].map(|line| line.map(|it| format!("{quote}{}{quote}", shortened(it))));
+    Some(match (added, dropped) {
+        (Some(added), Some(dropped)) => format!("it now {verb} {added}, and no longer {dropped}"),
+        (Some(added), None) => format!("it now {verb} {added}, too"),
+        (None, Some(dropped)) => format!("it no longer {verb} {dropped}"),
+        (None, None) => return None,
+    })
+}
+
+fn shortened(line: &str) -> String {
+    let line = line.trim();
+    line.chars().take(QUOTED_LENGTH).chain((line.chars().count() > QUOTED_LENGTH).then_some('…')).collect()
+}
+
+/// Describes a request that the device refuses, if it has taken the place of one that the device accepted. Beside the old ones, it
+/// may only ask whether the firmware is newer.
+fn refused_in_place(run: &AgentRun, other: &AgentRun) -> Option<String> {
+    let refused = requests_not_in(run, other).find(|request| request.outcome.is_error())?;
+    let accepted = requests_not_in(other, run).find(|request| !request.outcome.is_error())?;
+    // The log does not quote the errors of a console.
+    let answer = if refused.answer == RequestLog::OK { "an error" } else { &refused.answer };
+    Some(format!(
+        "`{}`, which the device refuses ({answer}), in place of `{}`",
+        refused.request, accepted.request
+    ))
+}
+
+/// Returns the requests of `run` that `other` lacks, without a logout at the end.
+fn requests_not_in<'a>(run: &'a AgentRun, other: &'a AgentRun) -> impl Iterator<Item = &'a DeviceRequest> {
+    let known: BTreeSet<&str> = other.requests.iter().map(|request| request.request.as_str()).collect();
+    let requests = match run.requests.split_last() {
+        Some((last, rest)) if last.may_be_logout() => rest,
+        _ => &run.requests,
+    };
+    requests.iter().filter(move |request| !known.contains(request.request.as_str()))
+}

@@ -1,0 +1,240 @@
+//! The ways in which a seed is varied. Their values come from the dialogue and from the agent's source.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use fencelab_devices::fault::{AnswerPart, Fault, FaultKind, RequestKind, StructureChange};
+use fencelab_transcript::{EventKind, MessageBody, Side};
+
+use super::Seed;
+use crate::exec::lines::FollowedAgent;
+use crate::model::call_detail::CallDetail;
+use crate::model::case::{Action, Case};
+use crate::model::metadata::{AgentMetadata, AgentParameter};
+use crate::model::protocol::is_secret_option;
+use crate::model::protocol::standard_options::{self, OptionRole};
+use crate::model::run::AgentRun;
+use crate::model::source::Statement;
+use crate::search::change::CaseChange;
+use crate::search::single_faults;
+use crate::search::space::SearchSpace;
+
+/// The most names of members, and the most words for plugs, that are taken from one dialogue.
+const WORDS_PER_SEED: usize = 12;
+/// The most exchanges of a seed that get faults of their own.
+const EXCHANGES_PER_SEED: u32 = 24;
+
+/// One way to vary a seed.
+pub(super) struct Variation {
+    /// What it does, in words that do not depend on the seed.
+    pub(super) name: String,
+    pub(super) changes: Vec<CaseChange>,
+    /// Whether the changed lines name one of its values.
+    pub(super) is_about_change: bool,
+}
+
+/// What the source of an agent says about the values that matter to it.
+pub(super) struct SourceWords {
+    /// The words in the constant texts of its script and of the changed lines.
+    known: BTreeSet<String>,
+    /// Those of the changed lines, and of the conditions around them.
+    of_change: BTreeSet<String>,
+    /// The values to try for each option.
+    options: BTreeMap<String, BTreeSet<String>>,
+    /// The words that it compares a plug with.
+    plugs: BTreeSet<String>,
+}
+
+impl SourceWords {
+    pub(super) fn new(agent: &FollowedAgent, metadata: &AgentMetadata) -> Self {
+        let changed = around_change(agent);
+        let statements =
+            Vec::from_iter(agent.sources.script.statements.iter().chain(changed.iter().copied()));
+        // The words that stand in one condition with the name of an option.
+        let beside = |option: &str| -> BTreeSet<String> {
+            let naming =
+                statements.iter().filter(|it| it.is_compound && it.texts.iter().any(|it| names(it, option)));
+            naming
+                .flat_map(|it| &it.texts)
+                .filter(|text| is_word(text) && !names(text, option))
+                .cloned()
+                .collect()
+        };
+        let mut options = BTreeMap::new();
+        for (name, parameter) in metadata.parameters.iter().filter(|(name, it)| may_be_guessed(name, it)) {
+            let long = parameter.long.as_deref().unwrap_or(name);
+            if statements.iter().flat_map(|it| &it.texts).any(|text| names(text, long) || names(text, name)) {
+                options.insert(name.clone(), option_values(name, parameter, beside(long)));
+            }
+        }
+        SourceWords {
+            known: words_of(&statements),
+            of_change: words_of(&changed),
+            options,
+            plugs: beside("plug"),
+        }
+    }
+}
+
+/// Returns the statements at which the change begins, and those that they are inside.
+fn around_change(agent: &FollowedAgent) -> Vec<&Statement> {
+    let mut statements = Vec::new();
+    let gates = agent.change.iter().flat_map(|change| &change.gates);
+    for (file, meaning) in gates.filter_map(|point| agent.sources.find(*point)) {
+        let mut depth = u32::MAX;
+        for statement in file.statements[..=meaning.statement].iter().rev() {
+            statements.extend((statement.depth < depth).then_some(statement));
+            depth = depth.min(statement.depth);
+        }
+    }
+    statements
+}
+
+fn names(text: &str, option: &str) -> bool {
+    text.trim_start_matches('-').replace('-', "_") == option.replace('-', "_")
+}
+
+fn is_word(text: &str) -> bool {
+    (1..=32).contains(&text.len())
+        && text.starts_with(|it: char| it.is_ascii_alphanumeric())
+        && text.chars().all(|it| it.is_ascii_alphanumeric() || "_-".contains(it))
+}
+
+fn split_words(text: &str) -> impl Iterator<Item = &str> {
+    text.split(|it: char| !it.is_ascii_alphanumeric() && !"_-".contains(it)).filter(|word| is_word(word))
+}
+
+fn words_of(statements: &[&Statement]) -> BTreeSet<String> {
+    let texts = statements.iter().flat_map(|it| &it.texts).map(|text| text.trim_start_matches('-'));
+    texts.flat_map(split_words).flat_map(|word| [word.to_owned(), word.replace('-', "_")]).collect()
+}
+
+/// Options that describe the call, or that could lead outside the test, keep the values that the suites give them.
+fn may_be_guessed(name: &str, parameter: &AgentParameter) -> bool {
+    let is_path = ["path", "dir", "log", "key"].iter().any(|word| name.contains(word));
+    let is_open = match standard_options::role(name, parameter) {
+        OptionRole::Generic | OptionRole::Session => true,
+        OptionRole::Call | OptionRole::Directed | OptionRole::Logging | OptionRole::Untouched => false,
+    };
+    is_open && !is_path && !parameter.deprecated && !is_secret_option(name)
+}
+
+fn option_values(name: &str, parameter: &AgentParameter, compared: BTreeSet<String>) -> BTreeSet<String> {
+    if standard_options::is_flag(name, parameter) {
+        return ["1".to_owned()].into();
+    }
+    let mut values = if parameter.choices.is_empty() {
+        compared.into_iter().chain(["2".to_owned()]).collect()
+    } else {
+        BTreeSet::from_iter(parameter.choices.iter().cloned())
+    };
+    values.retain(|value| Some(value) != parameter.default.as_ref());
+    values
+}
+
+/// Returns each word in the answers of a device once.
+pub(super) fn answered_words(run: &AgentRun) -> Vec<String> {
+    let texts = run.dialogue.iter().filter_map(|event| match &event.kind {
+        EventKind::Say { from: Side::Device, body: MessageBody::Text(text) } => Some(text.clone()),
+        EventKind::Say { from: Side::Device, body: MessageBody::Object { value, .. } } => {
+            Some(value.to_string())
+        }
+        _ => None,
+    });
+    let text = Vec::from_iter(texts).join(" ");
+    let mut seen = BTreeSet::new();
+    // A word with a digit may be a token or a time, and be another one in the next run.
+    let words = split_words(&text).filter(|word| !word.contains(|it: char| it.is_ascii_digit()));
+    words.filter(|word| seen.insert(*word)).map(str::to_owned).collect()
+}
+
+/// Lists the variations of a seed. While changed lines are to be reached, it is also crossed with the rest of the search space.
+pub(super) fn list(space: &SearchSpace, words: &SourceWords, seed: &Seed, is_aimed: bool) -> Vec<Variation> {
+    let case = &seed.case;
+    let mut list = Vec::new();
+    let mut add = |name: String, word: &str, changes: Vec<CaseChange>| {
+        if changes.iter().all(|change| change.applies_to(case.action)) {
+            list.push(Variation { name, changes, is_about_change: words.of_change.contains(word) });
+        }
+    };
+    let with_fault =
+        |fault: Fault| vec![CaseChange::Faults(case.faults.iter().cloned().chain([fault]).collect())];
+    let guessed = |change: CaseChange| vec![change, CaseChange::Detail(CallDetail::Guessed)];
+    let (known, others): (Vec<&String>, Vec<&String>) =
+        seed.answered.iter().partition(|it| words.known.contains(*it));
+    if case.action.is_offline() || case.details.iter().any(CallDetail::ends_the_agent) {
+        return list;
+    }
+    for (word, fault) in restructurings(&known).filter(|(_, it)| space.can_have(it) && case.faults.len() < 2)
+    {
+        add(fault.to_string(), word, with_fault(fault));
+    }
+    if space.may_guess_plugs() {
+        // The last words are those of the tables, after the banner and the login.
+        let of_dialogue = known
+            .iter()
+            .chain(&others.into_iter().rev().collect::<Vec<_>>())
+            .copied()
+            .take(WORDS_PER_SEED)
+            .cloned()
+            .collect::<Vec<_>>();
+        for word in words.plugs.iter().chain(&of_dialogue) {
+            add(format!("plug {word}"), word, guessed(CaseChange::Asked(vec![word.clone()])));
+        }
+    }
+    for (name, values) in words.options.iter().filter(|(name, _)| !space.given_options().contains_key(*name))
+    {
+        for value in values.iter().filter(|value| case.options.get(name) != Some(value)) {
+            let mut options = case.options.clone();
+            options.insert(name.clone(), value.clone());
+            add(format!("{name}={value}"), name, guessed(CaseChange::Options(options)));
+        }
+    }
+    if is_aimed {
+        for change in space.dimensions.iter().flatten() {
+            add(format!("{change:?}"), "", vec![change.clone()]);
+        }
+        for (_, fault) in space.singles.iter().filter(|(priority, _)| *priority == 0 && case.faults.len() < 2)
+        {
+            add(fault.to_string(), "", with_fault(fault.clone()));
+            let is_local = matches!(fault.kind, FaultKind::Close | FaultKind::Error(_) | FaultKind::Empty);
+            for exchange in (1..=seed.exchanges.min(EXCHANGES_PER_SEED)).filter(|_| is_local) {
+                let fault = single_faults::at_exchange(fault, exchange);
+                add(fault.to_string(), "", with_fault(fault));
+            }
+        }
+    }
+    list
+}
+
+/// Returns each change of structure for the members that the agent knows by name, and for the first and the last row.
+fn restructurings<'a>(members: &'a [&'a String]) -> impl Iterator<Item = (&'a str, Fault)> {
+    let of = |part: AnswerPart| {
+        StructureChange::ALL.map(|it| Fault::new(FaultKind::Restructure(it, part.clone())))
+    };
+    let members = members.iter().take(WORDS_PER_SEED);
+    let members =
+        members.flat_map(move |name| of(AnswerPart::Member((*name).clone())).map(|it| (name.as_str(), it)));
+    // A change of every answer mostly stops an agent at the first.
+    let rows = [AnswerPart::Row(1), AnswerPart::LastRow].into_iter().flat_map(of);
+    members.chain(rows.flat_map(|fault| [("", fault.clone().on(RequestKind::Status)), ("", fault)]))
+}
+
+/// Returns a case for each detail and each option of a case that has several. An old weakness in one must not hide a new one in another.
+pub(super) fn parts(space: &SearchSpace, case: &Case) -> Vec<Case> {
+    let plain = space.case(case.action, case.power, &[]);
+    let details = case.details.iter().filter(|detail| !plain.details.contains(detail));
+    let mut changes = Vec::from_iter(details.flat_map(CallDetail::parts).map(CaseChange::Detail));
+    for (name, value) in case.options.iter().filter(|(name, value)| plain.options.get(*name) != Some(value)) {
+        let mut options = plain.options.clone();
+        options.insert(name.clone(), value.clone());
+        changes.push(CaseChange::Options(options));
+    }
+    // A status that ends with 2 has not failed.
+    let has_failed = case.action != Action::Status || case.power == fencelab_devices::Power::On;
+    if changes.len() < 2 || !has_failed || case.details.contains(&CallDetail::Guessed) {
+        return Vec::new();
+    }
+    // One part alone may make no sense, such as half of the options of a session.
+    let guessed = CaseChange::Detail(CallDetail::Guessed);
+    changes.iter().map(|change| space.case(case.action, case.power, &[change, &guessed])).collect()
+}

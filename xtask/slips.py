@@ -1,0 +1,173 @@
+#!/usr/bin/env python3
+"""Makes seeded one-line slips in the installed agents of ClusterLabs and in their library, and compares each with the original.
+
+The slips exist only in a temporary folder. Each is compared as docs/examples/pull-request.yml does it, up to the first finding.
+"""
+
+import argparse
+import ast
+import json
+import random
+import re
+import shutil
+import subprocess
+import sys
+import tempfile
+import time
+from collections import Counter
+from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor
+from dataclasses import dataclass
+from pathlib import Path
+
+# One or more for each protocol that has an agent in Python.
+AGENTS = """ipmilan  eaton_snmp ifmib ibmblade  wti ilo_ssh drac5 rsa netio hds_cb  ilo  redfish  vmware_rest pve eps  zvmip
+    powerman amt  mpath sbd""".split()
+LIBRARIES = ["fencing.py", "fencing_snmp.py"]
+INSTALLED_LIBRARY = "/usr/share/fence"
+# The share of the slips that go into the library. Each of them costs as much as several others.
+LIBRARY_SHARE = 0.05
+# These only describe an agent, so a slip there cannot change what it does to a node.
+DESCRIBING_FUNCTIONS = {"usage", "metadata", "show_docs", "_encode_html_entities", "_join_wrap"}
+DESCRIBING_LINE = re.compile(r'\s*(logging\.|docs\b|all_opt\[[^]]*\]( = \{|\["(help|shortdesc|order)"\]))')
+SWAPS = [
+    ("==", "!="), (" not in ", " in "), (" and ", " or "), (">=", "<"), (" > ", " <= "), ("True", "False"),
+    ('"on"', '"off"'), (" + 1", " - 1"), ("--power-timeout", "--shell-timeout"), ("--login-timeout", "--shell-timeout"),
+]
+
+
+@dataclass(frozen=True)
+class Slip:
+    file: str
+    line: int
+    before: str
+    after: str
+
+
+def variations(node: ast.stmt, text: str) -> Iterator[str]:
+    """Returns the slips in the first line of a statement."""
+    indentation = text[: len(text) - len(text.lstrip())]
+    for one, other in SWAPS:
+        if one in text:
+            yield text.replace(one, other, 1)
+        elif other in text and other != " in ":
+            yield text.replace(other, one, 1)
+    if isinstance(node, (ast.If, ast.While)) and (head := re.fullmatch(r"(\s*(?:if|elif|while)) (.*):\s*", text)):
+        yield f"{head[1]} not ({head[2]}):"
+    if isinstance(node, (ast.Expr, ast.Assign, ast.AugAssign, ast.Raise, ast.Return, ast.Break, ast.Continue)):
+        yield indentation + "pass"
+    for part in ast.walk(node):
+        if isinstance(part, ast.Constant) and type(part.value) is int and part.lineno == node.lineno and text.isascii():
+            yield f"{text[: part.col_offset]}{part.value + 1}{text[part.end_col_offset :]}"
+
+
+def slips_of(tree: Path, file: str) -> list[Slip]:
+    source = (tree / file).read_text()
+    lines = source.split("\n")
+    found = set()
+    for function in ast.walk(ast.parse(source)):
+        if not isinstance(function, ast.FunctionDef) or function.name in DESCRIBING_FUNCTIONS:
+            continue
+        for node in ast.walk(function):
+            if not isinstance(node, ast.stmt) or node is function or DESCRIBING_LINE.match(lines[node.lineno - 1]):
+                continue
+            text = lines[node.lineno - 1]
+            found |= {Slip(file, node.lineno, text, after) for after in variations(node, text) if after != text}
+    return sorted(found, key=lambda slip: (slip.line, slip.after))
+
+
+def apply(tree: Path, slip: Slip) -> str:
+    lines = (tree / slip.file).read_text().split("\n")
+    lines[slip.line - 1] = slip.after
+    return "\n".join(lines)
+
+
+def changes_code(tree: Path, slip: Slip) -> bool:
+    """A slip must compile, and must not be in a comment or in the documentation of a function."""
+
+    def code(source: str) -> str:
+        parsed = ast.parse(source)
+        for node in ast.walk(parsed):
+            if isinstance(node, ast.FunctionDef) and ast.get_docstring(node) is not None:
+                node.body[0] = ast.Pass()
+        return ast.dump(parsed)
+
+    try:
+        return code(apply(tree, slip)) != code((tree / slip.file).read_text())
+    except SyntaxError:
+        return False
+
+
+def write_tree(tree: Path) -> None:
+    """Turns the installed agents back into a source tree."""
+    files = {f"agents/{name}/fence_{name}.py": Path(f"/usr/sbin/fence_{name}") for name in AGENTS}
+    files |= {f"lib/{name}.py": Path(INSTALLED_LIBRARY, name) for name in LIBRARIES}
+    for name, installed in files.items():
+        text = re.sub(r"\A#!\S+", "#!@PYTHON@", installed.read_text()).replace(INSTALLED_LIBRARY, "@FENCEAGENTSLIBDIR@")
+        (tree / name).parent.mkdir(parents=True, exist_ok=True)
+        (tree / name).write_text(text)
+
+
+def draw(tree: Path, seed: int, count: int) -> list[Slip]:
+    generator = random.Random(seed)
+    of_agents = [slips_of(tree, f"agents/{name}/fence_{name}.py") for name in AGENTS]
+    of_library = [slip for name in LIBRARIES for slip in slips_of(tree, f"lib/{name}.py")]
+    drawn: list[Slip] = []
+    while len(drawn) < count:
+        slip = generator.choice(of_library if generator.random() < LIBRARY_SHARE else generator.choice(of_agents))
+        if all((other.file, other.line) != (slip.file, slip.line) for other in drawn) and changes_code(tree, slip):
+            drawn.append(slip)
+    return drawn
+
+
+def compare(program: Path, original: Path, slip: Slip) -> tuple[str, str]:
+    """Returns what has failed the comparison, or `survives`, and the evidence."""
+    with tempfile.TemporaryDirectory() as folder:
+        tree, report = Path(folder, "tree"), Path(folder, "report.json")
+        shutil.copytree(original, tree)
+        (tree / slip.file).write_text(apply(original, slip))
+        command = [str(program), "test", str(tree), f"--against={original}", "--strict", "--first", f"--json={report}"]
+        ended = subprocess.run(command, cwd=folder, stdin=subprocess.DEVNULL, capture_output=True, text=True, check=False)
+        if not report.exists():
+            sys.exit(f"{slip}: fencelab ended with {ended.returncode} and wrote no report\n{ended.stderr}")
+        found = json.loads(report.read_text())
+    failing = [finding for finding in found["findings"] if finding["expected"] is None]
+    if ended.returncode == 0:
+        return "survives", "; ".join(finding["evidence"] for finding in found["findings"][:1])
+    if failing:
+        return "hardware" if failing[0]["class"] == "check-on-hardware" else "worse", failing[0]["evidence"]
+    if found["troubles"]:
+        return "untested", found["troubles"][0]
+    return ("unreached", found["unreached"][0]["gap"]) if found["unreached"] else ("untested", ended.stdout[-200:])
+
+
+def main() -> int:
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("program", type=lambda path: Path(path).resolve(), help="the path of fencelab")
+    parser.add_argument("--seed", type=int, default=1)
+    parser.add_argument("--count", type=int, default=200)
+    parser.add_argument("--jobs", type=int, default=3, help="comparisons at once; they wait while they confirm a finding")
+    parser.add_argument("--only", type=int, nargs="+", metavar="NUMBER", help="run only the slips of these numbers")
+    arguments = parser.parse_args()
+    with tempfile.TemporaryDirectory() as folder:
+        original = Path(folder)
+        write_tree(original)
+        slips = list(enumerate(draw(original, arguments.seed, arguments.count), 1))
+
+        def run(numbered: tuple[int, Slip]) -> str:
+            (number, slip), start = numbered, time.monotonic()
+            result, evidence = compare(arguments.program, original, slip)
+            place = f"{Path(slip.file).name}:{slip.line}"
+            print(f"{number} {result} {time.monotonic() - start:.0f} s {place}\n  - {slip.before.strip()}\n"
+                  f"  + {slip.after.strip()}\n  {evidence[:200]!r}", flush=True)
+            return result
+
+        with ThreadPoolExecutor(arguments.jobs) as pool:
+            results = Counter(pool.map(run, [it for it in slips if not arguments.only or it[0] in arguments.only]))
+    print(", ".join(f"{count} {result}" for result, count in results.most_common()))
+    # Nobody has taken out the slips that are equivalent, so this is stricter than the aim.
+    return 0 if results["survives"] * 10 <= results.total() else 1
+
+
+if __name__ == "__main__":
+    sys.exit(main())
