@@ -6,6 +6,7 @@ pub(crate) mod merge;
 pub(crate) mod order;
 #[cfg(test)]
 pub(crate) mod sample;
+mod source_merge;
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -36,7 +37,7 @@ pub(crate) struct RunOutcome {
 pub(crate) enum RunGrade {
     /// It passes, and everything was observed.
     Good,
-    /// It passes, with expected findings or checks that were not observed.
+    /// It passes, with expected findings, or with something that was not observed or that only hardware can judge.
     Partial,
     /// It does not pass.
     Bad,
@@ -45,7 +46,8 @@ pub(crate) enum RunGrade {
 impl RunOutcome {
     /// Returns whether the run has compared agents with their earlier versions.
     pub(crate) fn is_comparison(&self) -> bool {
-        self.report.cells.iter().any(|cell| cell.check == Property::SameBehaviour.name())
+        let compares = self.report.cells.iter().any(|cell| cell.check == Property::SameBehaviour.name());
+        compares || !self.report.unreached.is_empty()
     }
 
     /// Returns the grade and the headline of a comparison, such as `2 worse, 1 better`.
@@ -53,17 +55,24 @@ impl RunOutcome {
         if !self.is_comparison() {
             return None;
         }
-        let findings = self.report.findings();
+        let report = &self.report;
+        let findings = report.findings();
         let count = |class| findings.iter().filter(|finding| finding.class == class).count();
-        let worse = self.unexpected_count();
-        let first = match worse {
-            0 if !self.report.holds() => "not everything could be compared".to_owned(),
-            0 if findings.is_empty() => "no differences".to_owned(),
-            0 => "nothing is worse".to_owned(),
-            _ => format!("{worse} worse"),
+        let hardware = count(BreachClass::CheckOnHardware);
+        let unreached = BTreeSet::from_iter(report.unreached.iter().map(|it| (&it.path, it.line))).len();
+        let has_doubts = hardware + unreached > 0;
+        // A strict run fails for its doubts, although it may have compared everything.
+        let is_whole = report.holds()
+            || report.strict && has_doubts && report.troubles.is_empty() && report.not_observed.is_empty();
+        let (first, conjunction) = match self.failure_counts() {
+            (0, _) if !is_whole => ("not everything could be compared".to_owned(), "and"),
+            (0, _) if findings.is_empty() => ("no differences".to_owned(), "but"),
+            (0, _) => ("nothing is worse".to_owned(), "but"),
+            (worse, causes) => (format!("{worse} worse{}", of_causes(worse, causes)), "and"),
         };
         let excused = findings.iter().filter(|it| it.class.is_failure() && it.expected.is_some()).count();
         let others = [
+            (hardware, "to check on hardware"),
             (excused, "expected"),
             (count(BreachClass::Improvement), "better"),
             (count(BreachClass::Change), "changed"),
@@ -73,11 +82,21 @@ impl RunOutcome {
             .filter(|(number, _)| *number > 0)
             .map(|(number, what)| format!(", {number} {what}"))
             .collect();
-        Some((if self.report.holds() { RunGrade::Good } else { RunGrade::Bad }, first + &others))
+        let last = match unreached {
+            0 => String::new(),
+            1 => format!(", {conjunction} 1 changed line was not reached"),
+            _ => format!(", {conjunction} {unreached} changed lines were not reached"),
+        };
+        let grade = match (report.holds(), has_doubts) {
+            (true, false) => RunGrade::Good,
+            (true, true) => RunGrade::Partial,
+            (false, _) => RunGrade::Bad,
+        };
+        Some((grade, first + &others + &last))
     }
 
     /// Returns every cause with its findings. The gravest cause comes first, and at the same gravity the one
-    /// with the most ordinary condition. Within a cause, the simplest finding comes first.
+    /// with the most real and ordinary condition. Within a cause, the simplest finding comes first.
     pub(crate) fn causes(&self) -> impl Iterator<Item = (&FindingCause, Vec<&Finding>)> {
         let mut findings = self.report.findings();
         findings.sort_by_cached_key(|finding| order::rank(finding));
@@ -103,6 +122,19 @@ impl RunOutcome {
         })
     }
 
+    /// Like [`Self::unexpected`], but without the differences that fail only a strict run.
+    pub(crate) fn failures(&self) -> impl Iterator<Item = (&FindingCause, Vec<&Finding>)> {
+        self.unexpected().filter_map(|(cause, mut findings)| {
+            findings.retain(|finding| finding.class.is_failure());
+            (!findings.is_empty()).then_some((cause, findings))
+        })
+    }
+
+    /// Returns the number of unexpected failures, and the number of their causes.
+    fn failure_counts(&self) -> (usize, usize) {
+        self.failures().fold((0, 0), |(all, causes), (_, findings)| (all + findings.len(), causes + 1))
+    }
+
     /// Returns the result in a few words. It says that all holds only if everything that applies was observed.
     pub(crate) fn headline(&self) -> (RunGrade, String) {
         let report = &self.report;
@@ -122,7 +154,10 @@ impl RunOutcome {
                 (RunGrade::Bad, format!("a recording does not fit its device{also_known}"))
             }
             0 => (RunGrade::Bad, format!("not everything could be tested{also_known}")),
-            found => (RunGrade::Bad, counted(found, "finding") + &also_known),
+            found => (
+                RunGrade::Bad,
+                counted(found, "finding") + &of_causes(found, self.failure_counts().1) + &also_known,
+            ),
         }
     }
 
@@ -154,5 +189,47 @@ impl RunOutcome {
     /// Returns the number of expected findings.
     pub(crate) fn expected_count(&self) -> usize {
         self.report.findings().len() - self.unexpected_count()
+    }
+}
+
+/// Returns the number of causes for a headline, unless it is that of the findings.
+fn of_causes(findings: usize, causes: usize) -> String {
+    if causes == findings { String::new() } else { format!(" ({})", counted(causes, "cause")) }
+}
+
+#[cfg(test)]
+mod tests {
+    use fencelab_suites::ReachGap;
+
+    use super::*;
+
+    #[test]
+    fn no_differences_stands_alone_only_if_every_changed_line_was_reached() {
+        let mut outcome = sample::outcome("same-behaviour", Vec::new());
+        assert_eq!(outcome.headline(), (RunGrade::Good, "no differences".to_owned()));
+        let gaps = [(2, ReachGap::NeverTrue), (2, ReachGap::RemovedUnseen), (3, ReachGap::NeverRan)];
+        outcome.report.unreached = gaps.map(|(line, gap)| sample::unreached(line, gap)).to_vec();
+        let words = "no differences, but 2 changed lines were not reached".to_owned();
+        assert_eq!(outcome.headline(), (RunGrade::Partial, words.clone()));
+        outcome.report.strict = true;
+        assert_eq!(outcome.headline(), (RunGrade::Bad, words));
+        outcome.report.troubles.push("fence_x does not start".to_owned());
+        assert!(outcome.headline().1.starts_with("not everything could be compared, and 2 changed"));
+    }
+
+    #[test]
+    fn what_needs_hardware_is_counted_apart_from_what_is_worse() {
+        let headline = |findings: &[&Finding]| {
+            let mut outcome = sample::outcome("same-behaviour", findings.iter().copied().cloned().collect());
+            outcome.report.strict = true;
+            outcome.headline()
+        };
+        let lie = sample::finding(4);
+        let hardware = Finding { class: BreachClass::CheckOnHardware, ..lie.clone() };
+        assert_eq!(
+            headline(&[&hardware]),
+            (RunGrade::Bad, "nothing is worse, 1 to check on hardware".to_owned())
+        );
+        assert_eq!(headline(&[&lie, &lie, &hardware]).1, "2 worse (1 cause), 1 to check on hardware");
     }
 }

@@ -4,9 +4,11 @@
 //! render the results of other verbs, and `live` renders the page of the control interface.
 
 mod advice;
+pub(crate) mod annotations;
 mod bug_report;
 pub(crate) mod check;
 pub(crate) mod compare;
+mod dialogue_text;
 mod differences;
 pub(crate) mod fabric;
 mod finding_card;
@@ -16,21 +18,29 @@ pub(crate) mod html;
 pub(crate) mod job_summary;
 pub(crate) mod json;
 pub(crate) mod junit;
+pub(crate) mod lcov;
 pub(crate) mod live;
 mod markdown;
 mod marked_dialogue;
 mod matrix;
+mod misleading_line;
 pub(crate) mod ocf;
 mod offending_part;
 mod page;
+mod place;
 mod plugs;
 pub(crate) mod quorum;
+mod remarks;
+pub(crate) mod sarif;
 pub(crate) mod save;
 mod similarities;
+mod source_page;
+mod source_share;
 mod stylesheet;
 pub(crate) mod summary;
 pub(crate) mod table;
 mod timeline;
+mod unreached;
 
 /// Returns the short name of an agent, such as `fence_ilo4`, and whether it is `built-in` or `external`.
 pub(crate) fn agent_label(agent: &str) -> (String, &'static str) {

@@ -5,18 +5,21 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use fencelab_suites::{CaseCoverage, Finding, ReportCell, Verdict};
 
-use super::{RunOutcome, groups, order};
+use super::{RunOutcome, groups, order, source_merge};
 
 /// Merges outcomes into one, or returns `None` if there are none. A missing shard counts as a trouble,
 /// because its findings are unknown.
 pub(crate) fn merge(outcomes: Vec<RunOutcome>, command: String) -> Option<RunOutcome> {
     let missing_parts = missing_parts(&outcomes);
+    let sources = source_merge::unite_files(&outcomes);
+    let unreached = source_merge::still_unreached(&outcomes, &sources);
     let mut outcomes = outcomes.into_iter();
     let mut whole = outcomes.next()?;
     for other in outcomes {
         add(&mut whole, other);
     }
     let report = &mut whole.report;
+    (report.sources, report.unreached) = (sources, unreached);
     report.troubles.extend(missing_parts);
     report.coverage = CaseCoverage::merge(std::mem::take(&mut report.coverage));
     groups::assign(report);
@@ -71,6 +74,8 @@ fn add(whole: &mut RunOutcome, other: RunOutcome) {
     extend(&mut report.mended, other.report.mended);
     extend(&mut report.troubles, other.report.troubles);
     extend(&mut report.libraries, other.report.libraries);
+    extend(&mut report.unknown_coverage, other.report.unknown_coverage);
+    report.strict |= other.report.strict;
     extend(&mut report.omitted, other.report.omitted);
     report.nothing_to_test = report.nothing_to_test.take().and(other.report.nothing_to_test);
     extend(&mut whole.missing, other.missing);

@@ -1,6 +1,6 @@
-//! The order in which findings are shown: the gravest first, and of the same gravity the most ordinary condition first.
+//! The order in which findings are shown: the gravest first, of the same gravity the most real condition, and then the most ordinary one.
 
-use fencelab_suites::{Action, BreachClass, Finding, Property};
+use fencelab_suites::{Action, BreachClass, ConditionBasis, Finding, Property};
 
 /// A common condition of findings, in the words of the suites.
 struct CommonCondition {
@@ -56,6 +56,8 @@ pub(crate) fn rank(finding: &Finding) -> impl Ord + use<> {
     (
         finding.expected.is_some(),
         gravity(finding.class),
+        // An older report does not say, so its findings stand between the real and the merely possible ones.
+        finding.basis.unwrap_or(ConditionBasis::Documented),
         strangeness(&finding.condition),
         Property::ALL.iter().position(|property| property.name() == finding.check),
         Action::ALL.iter().position(|action| *action == finding.action),
@@ -72,6 +74,26 @@ fn gravity(class: BreachClass) -> usize {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::outcome::sample;
+
+    #[test]
+    fn harm_comes_before_reality_and_that_before_plainness() {
+        let findings = [
+            (BreachClass::Lie, ConditionBasis::Seen, "with names nested"),
+            (BreachClass::Lie, ConditionBasis::Documented, "with a wrong password"),
+            (BreachClass::Lie, ConditionBasis::Possible, "where the answer is damaged"),
+            (BreachClass::Crash, ConditionBasis::Seen, "on a healthy device"),
+        ];
+        let ranks = findings.map(|(class, basis, condition)| {
+            rank(&Finding {
+                class,
+                basis: Some(basis),
+                condition: condition.to_owned(),
+                ..sample::finding(4)
+            })
+        });
+        assert!(ranks.is_sorted_by(|a, b| a < b));
+    }
 
     #[test]
     fn what_every_cluster_meets_comes_before_what_is_exotic() {

@@ -7,13 +7,15 @@ use fencelab_suites::model::finding::AgentOutput;
 use fencelab_suites::model::timeline::PlugTimeline;
 use fencelab_suites::report::DeviceNote;
 use fencelab_suites::{
-    Action, AgentCall, BreachClass, Finding, LoginKind, OptionMode, Report, ReportCell, ReportedState, Suite,
-    Verdict,
+    Action, AgentCall, BreachClass, Finding, LoginKind, OptionMode, ReachGap, Report, ReportCell,
+    ReportedState, SourceCoverage, SourcePlace, StatementCoverage, Suite, UnreachedLine, Verdict,
 };
 use fencelab_transcript::{
     ActionMark, DeviceIdentity, LinkInfo, Side, Transcript, TranscriptEvent, TranscriptHeader,
 };
 use serde_json::json;
+
+use super::{RunOutcome, groups};
 
 /// Returns a false "off": the device and the agent reported plug 3 as off while it was on. Plug 1 is off, and
 /// all others are on.
@@ -98,4 +100,59 @@ pub(crate) fn report() -> Report {
         devices: vec![note],
         ..Report::default()
     }
+}
+
+/// Returns the outcome of a run with one cell, whose findings are grouped by cause.
+pub(crate) fn outcome(check: &str, findings: Vec<Finding>) -> RunOutcome {
+    let mut report = Report { cells: vec![cell(Suite::Properties, check, findings)], ..report() };
+    groups::assign(&mut report);
+    RunOutcome {
+        verb: "hunt",
+        by: String::new(),
+        shard: (1, 1),
+        report,
+        missing: Vec::new(),
+        started: String::from("2026-12-19T00:00:00Z"),
+        command: String::from("fencelab hunt"),
+    }
+}
+
+/// The source of the sample's agent.
+const SOURCE: [&str; 5] =
+    ["def read_state(word):", "\tif word == \"<b>\":", "\t\treturn \"on\"", "\treturn \"off\"", "# The end."];
+
+/// Returns the file of the sample's agent. The condition in line 2 was never true, and line 3, which was changed, never ran.
+pub(crate) fn source() -> SourceCoverage {
+    let statement = |line| StatementCoverage {
+        line,
+        function: (line > 1).then(|| String::from("read_state")),
+        ran: line != 3,
+        branches: if line == 2 { vec![false, true] } else { Vec::new() },
+        changed: line == 3,
+    };
+    SourceCoverage {
+        path: String::from("/opt/fence_mine"),
+        library: false,
+        agents: vec![String::from("/opt/fence_mine")],
+        text: SOURCE.join("\n"),
+        statements: (1..=4).map(statement).collect(),
+    }
+}
+
+/// Returns line 4 of that file as the place of a finding.
+pub(crate) fn place() -> SourcePlace {
+    SourcePlace {
+        path: String::from("/opt/fence_mine"),
+        line: 4,
+        function: Some(String::from("read_state")),
+        library: false,
+        checksum: String::from("5eed"),
+        context: (1..).zip(SOURCE.map(String::from)).skip(2).collect(),
+    }
+}
+
+/// Returns a line of that file as one that was not reached.
+pub(crate) fn unreached(line: u32, gap: ReachGap) -> UnreachedLine {
+    let text = (1..).zip(SOURCE).find(|(number, _)| *number == line).map_or("", |(_, text)| text.trim());
+    UnreachedLine { path: String::from("/opt/fence_mine"), line, gap, text: text.to_owned() }
 }

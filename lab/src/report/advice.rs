@@ -40,6 +40,14 @@ const TABLE: &[AgentAdvice] = &[
     ),
     row(
         "",
+        BreachClass::CheckOnHardware,
+        &[],
+        "be tried on a real device before this change is released",
+        "The agent treats the device differently than its earlier version did. An emulated device accepts both ways, so only a real \
+         one can show that the new way works.",
+    ),
+    row(
+        "",
         BreachClass::Improvement,
         &[],
         "stay as it is now",

@@ -1,10 +1,11 @@
-//! Lists the differences from an agent's earlier version that are no failures: improvements and changes.
+//! Lists the differences from an agent's earlier version that are no failures: what must be checked on hardware, improvements and
+//! changes.
 
 use std::collections::BTreeMap;
 
-use fencelab_suites::{BreachClass, Finding};
+use fencelab_suites::{BreachClass, Finding, Report};
 
-use super::agent_label;
+use super::{agent_label, place};
 use crate::outcome::RunOutcome;
 use crate::terminal::{TermPainter, TextRole, harmless, wrap_text};
 use crate::wording::counted;
@@ -16,14 +17,13 @@ const LISTED: usize = 8;
 pub(super) fn groups(outcome: &RunOutcome, class: BreachClass) -> Vec<Vec<&Finding>> {
     let mut groups: Vec<Vec<&Finding>> = Vec::new();
     let mut places = BTreeMap::new();
-    for (cause, findings) in outcome.causes().filter(|(cause, _)| cause.class == class) {
-        for finding in findings {
+    for (cause, findings) in outcome.causes() {
+        for finding in findings.into_iter().filter(|finding| finding.class == class) {
             // Changes under one condition have little in common, and one change shows under many.
-            let key = if class == BreachClass::Change {
-                (&finding.evidence, &finding.check)
-            } else {
-                (&cause.id, &finding.check)
-            };
+            let key = (
+                if class == BreachClass::Improvement { &cause.id } else { &finding.evidence },
+                &finding.check,
+            );
             let at = *places.entry(key).or_insert(groups.len());
             match groups.get_mut(at) {
                 Some(group) => group.push(finding),
@@ -34,10 +34,17 @@ pub(super) fn groups(outcome: &RunOutcome, class: BreachClass) -> Vec<Vec<&Findi
     groups
 }
 
-/// Renders the improvements and the changes for the terminal.
+/// Returns the title of the differences that only real hardware can judge.
+pub(super) fn hardware_title(report: &Report) -> &'static str {
+    if report.strict { "Check on hardware, which fails a strict run" } else { "Check on hardware" }
+}
+
+/// Renders the differences for the terminal.
 pub(super) fn render(outcome: &RunOutcome, verbose: bool, width: Option<u16>, pen: TermPainter) -> String {
     let mut parts = Vec::new();
+    let hardware_ink = if outcome.report.strict { TextRole::Bad } else { TextRole::Odd };
     for (class, title, ink) in [
+        (BreachClass::CheckOnHardware, hardware_title(&outcome.report), hardware_ink),
         (BreachClass::Improvement, "Better than the earlier version", TextRole::Good),
         (BreachClass::Change, "Different from the earlier version", TextRole::Odd),
     ] {
@@ -46,19 +53,22 @@ pub(super) fn render(outcome: &RunOutcome, verbose: bool, width: Option<u16>, pe
         let mut text = String::new();
         for (first, more) in groups.iter().take(listed).filter_map(|group| group.split_first()) {
             let more = if more.is_empty() { String::new() } else { format!(" (and {} more)", more.len()) };
-            let place = format!(
+            let case = format!(
                 "{} by {} on {}, {}{more}",
                 first.action,
                 agent_label(&first.agent).0,
                 first.device,
-                first.condition
+                place::condition(first)
             );
             text += &format!(
                 "{} {}\n",
                 pen.paint(ink, harmless(&first.id)),
-                wrap_text(&harmless(&place), 9, width)
+                wrap_text(&harmless(&case), 9, width)
             );
             text += &format!("         {}\n", wrap_text(&harmless(&first.evidence), 9, width));
+            if let Some(at) = &first.place {
+                text += &format!("         at {}\n", harmless(&place::describe(at)));
+            }
             if verbose {
                 text += &format!("         {}\n", harmless(&first.replay));
             }

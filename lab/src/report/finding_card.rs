@@ -5,7 +5,7 @@ use fencelab_suites::{AgentCall, Finding, Report};
 use maud::{Markup, html};
 
 use super::marked_dialogue::{self, LineRole, MarkedLine};
-use super::{advice, agent_label, bug_report, finding_text, page, plugs, timeline};
+use super::{advice, agent_label, bug_report, finding_text, page, place, plugs, source_page, timeline};
 use crate::highlight;
 
 /// How many answers of the device are listed; the dialogue has all.
@@ -29,7 +29,7 @@ pub(super) fn render(finding: &Finding, report: &Report, anchor: &str, open: boo
                 span.id.faint { (finding.id) }
             }
             p { (finding.evidence) }
-            (facts(finding))
+            (facts(finding, report))
             h4 { "True state of the plugs" }
             (timeline::render(finding))
             (evidence(finding))
@@ -44,16 +44,20 @@ pub(super) fn render(finding: &Finding, report: &Report, anchor: &str, open: boo
     }
 }
 
-fn facts(finding: &Finding) -> Markup {
+fn facts(finding: &Finding, report: &Report) -> Markup {
     let circumstances = finding_text::circumstances(finding);
     html! {
         dl {
+            @if let Some(at) = &finding.place {
+                dt { "decided at" } dd { (source_page::place_link(report, at)) pre.excerpt { (place::excerpt(at).join("\n")) } }
+            }
             dt { "agent said" } dd { (finding.said.exit)
                 @for words in [&finding.said.stdout, &finding.said.stderr] {
                     @if !words.trim().is_empty() { "; " code { (words.trim().lines().last().unwrap_or_default()) } }
                 } }
             dt { "true state" } dd { (plugs::describe(finding)) }
             dt { "agent should" } dd { b { (advice::for_finding(finding).should) } }
+            dt { "condition" } dd { (place::condition(finding)) }
             dt { "fault" } dd { @if finding.fault.is_empty() { "none: a healthy device shows it" } @else { code { (finding.fault) } }
                 @if finding.fault_unverified { " (the case was not played without it, so it may not be needed)" } }
             dt { "case" } dd { (finding.action) " of " @if finding.plugs.len() > 1 { "plugs " } @else { "plug " } (finding.plugs.join(", "))

@@ -3,11 +3,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use fencelab_suites::{AgentCall, BreachClass, Confirmation, Finding, OptionMode};
+use fencelab_suites::{AgentCall, BreachClass, Confirmation, Finding, OptionMode, SourcePlace};
 
-use super::marked_dialogue::{self, LineRole, MarkedLine};
-use super::{advice, agent_label, plugs};
-use crate::highlight;
+use super::{advice, agent_label, dialogue_text, marked_dialogue, place, plugs};
 use crate::terminal::{TermPainter, TextRole, harmless, wrap_text};
 use crate::wording::counted;
 
@@ -30,6 +28,11 @@ pub(crate) fn render(finding: &Finding, lines: usize, width: Option<u16>, pen: T
     if finding.class != BreachClass::Lie || ["regression", "every-action"].contains(&finding.check.as_str()) {
         field("seen", &prose(&harmless(&finding.evidence)));
     }
+    if let Some(at) = &finding.place {
+        let rows: Vec<String> =
+            [harmless(&place::describe(at))].into_iter().chain(place::excerpt(at)).collect();
+        field("decided at", &rows.join(&format!("\n{:INDENT$}", "")));
+    }
     field("agent said", &prose(&harmless(&agent_output(finding))));
     field("device said", &prose(&harmless(&describe_answers(finding))));
     field("true state", &prose(&harmless(&plugs::describe(finding))));
@@ -39,10 +42,11 @@ pub(crate) fn render(finding: &Finding, lines: usize, width: Option<u16>, pen: T
     field("neighbour", &prose(&harmless(finding.neighbour.as_deref().unwrap_or_default())));
     field("agent should", &prose(advice::for_finding(finding).should));
     field("case", &prose(&case(finding)));
+    field("condition", finding.basis.map(place::basis_name).unwrap_or_default());
     field("expected", &prose(&harmless(finding.expected.as_deref().unwrap_or_default())));
     field("called as", &harmless(&describe_call(&finding.call)));
     field("again", &harmless(&finding.replay));
-    text + &dialogue(finding, lines, width, pen)
+    text + &dialogue_text::render(finding, lines, width, pen)
 }
 
 /// Returns a headline such as `no-false-off (lie): off by fence_mine on apc/rpdu, where the device answers
@@ -149,75 +153,69 @@ fn describe_answers(finding: &Finding) -> String {
     if more > 0 { format!("{last}, after {more} earlier answers") } else { last }
 }
 
-/// Renders the part of the dialogue around its most important line.
-fn dialogue(finding: &Finding, most: usize, width: Option<u16>, pen: TermPainter) -> String {
-    let lines = marked_dialogue::lines(finding);
-    if lines.is_empty() || most == 0 {
-        return String::new();
-    }
-    let around = lines.iter().position(MarkedLine::is_marked).unwrap_or(lines.len());
-    let start = around.saturating_sub(most * 2 / 3).min(lines.len().saturating_sub(most));
-    let mut text = format!("  {}\n", pen.paint(TextRole::Faint, "dialogue"));
-    if start > 0 {
-        text += &format!("    … {start} lines before\n");
-    }
-    for line in lines.iter().skip(start).take(most) {
-        let ink = match line.sign {
-            LineRole::Plain => TextRole::Faint,
-            LineRole::Evidence => TextRole::Odd,
-            LineRole::Wrong => TextRole::Bad,
-        };
-        let sign = if line.is_marked() { ">" } else { " " };
-        let note = line.note.as_ref().map(|note| format!("   {}", pen.paint(ink, format_args!("<- {note}"))));
-        let words = if line.is_marked() { words(line, ink, pen) } else { shortened(&line.text, width) };
-        text += &format!("  {} {words}{}\n", pen.paint(ink, sign), note.unwrap_or_default());
-        if let Some(bytes) = line.offence.as_ref().and_then(|offence| offence.bytes.as_ref()) {
-            let (before, mark, after) = highlight::split_at_range(&bytes.hex, &bytes.mark);
-            text +=
-                &format!("                        {}: {before}[{}]{after}\n", bytes.of, pen.paint(ink, mark));
-        }
-    }
-    let after = lines.len().saturating_sub(start + most);
-    if after > 0 {
-        text += &format!("    … {after} lines after\n");
-    }
-    text
+/// The expected findings that were decided at one line, or else those of one property, with one reason.
+pub(super) struct ExpectedGroup<'a> {
+    pub(super) reason: &'a str,
+    pub(super) place: Option<&'a SourcePlace>,
+    checks: BTreeSet<&'a str>,
+    agents: BTreeSet<String>,
+    count: usize,
 }
 
-/// Cuts a line of the dialogue to the width of the terminal, so that a long banner does not hide the marked lines.
-fn shortened(line: &str, width: Option<u16>) -> String {
-    let room = width.map_or(usize::MAX, |width| usize::from(width).saturating_sub("  > ".len()));
-    if line.chars().count() <= room {
-        return line.to_owned();
+impl ExpectedGroup<'_> {
+    /// Returns the names of the properties.
+    pub(super) fn checks(&self) -> String {
+        Vec::from_iter(self.checks.iter().copied()).join(", ")
     }
-    line.chars().take(room.saturating_sub(1)).chain(['…']).collect()
+
+    /// Returns a text such as `×2 of fence_mine`.
+    pub(super) fn extent(&self) -> String {
+        format!("×{} of {}", self.count, Vec::from_iter(self.agents.iter().cloned()).join(", "))
+    }
 }
 
-/// Returns a line with its marked part in colour.
-fn words(line: &MarkedLine, ink: TextRole, pen: TermPainter) -> String {
-    let Some(offence) = &line.offence else { return line.text.clone() };
-    let head = line.text.strip_suffix(&line.words).unwrap_or_default();
-    let (before, mark, after) = highlight::split_at_range(&line.words, &offence.words);
-    if mark.is_empty() { line.text.clone() } else { format!("{head}{before}{}{after}", pen.paint(ink, mark)) }
-}
-
-/// Lists the expected findings, with each reason once.
-pub(crate) fn render_expected(findings: &[&Finding], width: Option<u16>, pen: TermPainter) -> String {
-    let mut kinds: BTreeMap<(&str, &str), (usize, BTreeSet<String>)> = BTreeMap::new();
+/// Groups the failures that were expected.
+pub(super) fn expected_groups<'a>(findings: &[&'a Finding]) -> Vec<ExpectedGroup<'a>> {
+    let mut groups = BTreeMap::new();
     for finding in findings.iter().filter(|finding| finding.class.is_failure()) {
-        if let Some(reason) = &finding.expected {
-            let (count, agents) = kinds.entry((&finding.check, reason)).or_default();
-            *count += 1;
-            agents.insert(agent_label(&finding.agent).0);
+        let Some(reason) = &finding.expected else { continue };
+        let place = finding.place.as_ref();
+        let key = place.map_or((&finding.check, 0), |place| (&place.checksum, place.line));
+        let group = groups.entry((key, reason)).or_insert_with(|| ExpectedGroup {
+            reason,
+            place,
+            checks: BTreeSet::new(),
+            agents: BTreeSet::new(),
+            count: 0,
+        });
+        group.checks.insert(&finding.check);
+        group.agents.insert(agent_label(&finding.agent).0);
+        group.count += 1;
+    }
+    let mut groups: Vec<ExpectedGroup<'a>> = groups.into_values().collect();
+    groups.sort_by_key(|group| group.place.map(|place| (place.library, &place.path, place.line)));
+    groups
+}
+
+/// Lists the expected findings, with each reason once for each line. With `verbose`, it shows the source, too.
+pub(crate) fn render_expected(
+    findings: &[&Finding],
+    verbose: bool,
+    width: Option<u16>,
+    pen: TermPainter,
+) -> String {
+    let mut text = String::new();
+    for group in expected_groups(findings) {
+        text += &format!(
+            "  {} {}\n",
+            pen.paint(TextRole::Odd, harmless(&group.checks())),
+            harmless(&group.extent())
+        );
+        if let Some(at) = group.place {
+            text += &format!("    at {}\n", harmless(&place::describe(at)));
+            text.extend(place::excerpt(at).iter().filter(|_| verbose).map(|row| format!("    {row}\n")));
         }
+        text += &format!("    {}\n", wrap_text(&harmless(group.reason), 4, width));
     }
-    if kinds.is_empty() {
-        return String::new();
-    }
-    let lines = kinds.into_iter().map(|((check, reason), (count, agents))| {
-        let agents = agents.into_iter().collect::<Vec<_>>().join(", ");
-        let reason = wrap_text(&harmless(reason), 4, width);
-        format!("  {} ×{count} of {agents}\n    {reason}\n", pen.paint(TextRole::Odd, check))
-    });
-    format!("\nExpected findings\n{}", lines.collect::<String>())
+    if text.is_empty() { text } else { format!("Expected findings\n{text}") }
 }

@@ -1,9 +1,9 @@
 //! Renders the outcome of a run as Markdown, for the summary of a CI job or a comment on a pull request.
 
-use fencelab_suites::{BreachClass, Finding};
+use fencelab_suites::{BreachClass, Finding, Report, SourcePlace};
 
 use super::markdown::{block, prose, span};
-use super::{agent_label, differences};
+use super::{agent_label, differences, finding_text, place, source_share, unreached};
 use crate::outcome::{RunGrade, RunOutcome};
 use crate::wording::{counted, counted_cases};
 
@@ -12,7 +12,7 @@ const LISTED: usize = 15;
 /// How many characters of a finding's evidence are shown.
 const EVIDENCE_LENGTH: usize = 500;
 
-/// Renders the verdict, the findings by cause, and what could not be tested.
+/// Renders the verdict, the changed lines that were not reached, the findings by cause, and what could not be tested.
 pub(crate) fn render(outcome: &RunOutcome) -> String {
     let report = &outcome.report;
     let (grade, headline) = outcome.headline();
@@ -24,19 +24,61 @@ pub(crate) fn render(outcome: &RunOutcome) -> String {
         counted(report.devices.len(), "device"),
         span(&outcome.command)
     );
-    let failures: Vec<Vec<&Finding>> = outcome.unexpected().map(|(_, findings)| findings).collect();
+    text += &unreached_lines(report);
+    let failures: Vec<Vec<&Finding>> = outcome.failures().map(|(_, findings)| findings).collect();
     text += &section(if outcome.is_comparison() { "Worse" } else { "Findings" }, &failures);
+    text += &section(
+        differences::hardware_title(report),
+        &differences::groups(outcome, BreachClass::CheckOnHardware),
+    );
     text += &section("Better", &differences::groups(outcome, BreachClass::Improvement));
     text += &section("Changed", &differences::groups(outcome, BreachClass::Change));
+    text += &expected(report);
     let omitted = report.omitted.iter().map(|it| format!("{}: {}", it.reason, it.agents.join(", ")));
     let gaps = report.troubles.iter().chain(&report.not_observed).chain(&report.nothing_to_test).cloned();
-    let gaps: Vec<String> = gaps.chain(omitted).collect();
-    if !gaps.is_empty() {
-        text += "\n### Not tested\n\n";
-        text.extend(gaps.iter().take(LISTED).map(|gap| format!("- {}\n", prose(gap))));
-        text += &more(gaps.len());
+    text += &list("Not tested", gaps.chain(omitted).map(|gap| with_details(&gap)).collect());
+    let closing = [source_share::sentences(report), outcome.coverage()];
+    text.extend(closing.into_iter().flatten().map(|sentences| format!("\n{}\n", prose(&sentences))));
+    text
+}
+
+/// Renders a list under a title. The entries are Markdown, and may have several lines.
+fn list(title: &str, entries: Vec<String>) -> String {
+    if entries.is_empty() {
+        return String::new();
     }
-    text + &outcome.coverage().map(|coverage| format!("\n{}\n", prose(&coverage))).unwrap_or_default()
+    let items = entries.iter().take(LISTED).map(|entry| format!("- {}\n", entry.replace('\n', "\n  ")));
+    format!("\n### {title}\n\n{}{}", items.collect::<String>(), more(entries.len()))
+}
+
+/// Renders the first line of a message as prose. Further lines, such as a traceback, keep their layout in a block.
+fn with_details(message: &str) -> String {
+    match message.trim_end().split_once('\n') {
+        Some((first, details)) => format!("{}\n{}", prose(first), block(details)),
+        None => prose(message.trim_end()),
+    }
+}
+
+fn unreached_lines(report: &Report) -> String {
+    let entries = report.unreached.iter().map(|line| {
+        let source = Some(&line.text).filter(|text| !text.is_empty());
+        let source = source.map(|text| format!(": {}", span(&place::source_line(text))));
+        format!("{} {}{}", span(&unreached::location(line)), line.gap.describe(), source.unwrap_or_default())
+    });
+    list(unreached::title(report), entries.collect())
+}
+
+/// Lists the failures that do not fail the run, such as known bugs of the shared library.
+fn expected(report: &Report) -> String {
+    let entries = finding_text::expected_groups(&report.findings()).into_iter().map(|group| {
+        let at = group.place.map(|at| format!(", at {}", location(at))).unwrap_or_default();
+        format!("{} {}{at}: {}", span(&group.checks()), prose(&group.extent()), prose(group.reason))
+    });
+    list("Expected", entries.collect())
+}
+
+fn location(at: &SourcePlace) -> String {
+    span(&format!("{}:{}", place::shown_path(&at.path), at.line)) + &prose(&place::surroundings(at))
 }
 
 /// Renders a list with the first finding of each group.
@@ -49,15 +91,23 @@ fn section(title: &str, groups: &[Vec<&Finding>]) -> String {
         let others = if others.is_empty() { String::new() } else { format!(" (and {} more)", others.len()) };
         let mut evidence: String = first.evidence.chars().take(EVIDENCE_LENGTH).collect();
         evidence.extend((evidence.len() < first.evidence.len()).then_some('…'));
+        let evidence = if evidence.contains('\n') {
+            format!("\n\n{}", block(&evidence))
+        } else {
+            format!(" {}", span(&evidence))
+        };
+        let source = first.place.as_ref().map(|at| {
+            format!("Decided at {}:\n\n{}\n\n", location(at), block(&place::excerpt(at).join("\n")))
+        });
         text += &format!(
-            "\n**{} {}** on {}, {}{others}. {} ({}): {}\n\n{}\n",
+            "\n**{} {}** on {}, {}{others}. {} ({}):{evidence}\n\n{}{}\n",
             prose(&agent_label(&first.agent).0),
             first.action,
             prose(&first.device),
-            prose(&first.condition),
+            prose(&place::condition(first)),
             span(&first.check),
             first.class,
-            span(&evidence),
+            source.unwrap_or_default(),
             block(&first.replay)
         );
     }
@@ -74,10 +124,10 @@ fn more(all: usize) -> String {
 
 #[cfg(test)]
 mod tests {
-    use fencelab_suites::Suite;
+    use fencelab_suites::ReachGap;
 
     use super::*;
-    use crate::outcome::{groups, sample};
+    use crate::outcome::sample;
 
     #[test]
     fn the_summary_sorts_findings_by_their_weight_and_keeps_text_as_text() {
@@ -90,44 +140,46 @@ mod tests {
             ..sample::finding(4)
         };
         let findings = vec![
-            finding(BreachClass::Change, "it prints `\n# x"),
+            finding(BreachClass::Change, "it prints\n```\n# x"),
             finding(BreachClass::Improvement, "it works now"),
-            finding(BreachClass::Refusal, "it fails now"),
+            finding(BreachClass::CheckOnHardware, "it sends other bytes"),
+            Finding { place: Some(sample::place()), ..finding(BreachClass::Refusal, "it fails now") },
+            Finding {
+                place: Some(SourcePlace { library: true, line: 9, ..sample::place() }),
+                expected: Some("it is known".to_owned()),
+                ..finding(BreachClass::Crash, "")
+            },
         ];
-        let mut report = sample::report();
-        report.cells = vec![sample::cell(Suite::Properties, "same-behaviour", findings)];
+        let mut outcome = sample::outcome("same-behaviour", findings);
+        let report = &mut outcome.report;
+        report.sources.push(sample::source());
+        report.unreached.push(sample::unreached(3, ReachGap::NeverRan));
+        report.troubles.push("fence_z wrote:\n    def (:\n    SyntaxError: invalid syntax".to_owned());
         report.troubles.push("fence_x lacks *a module*".to_owned());
         report.omitted.push(fencelab_suites::OmittedAgents {
             reason: "no device".to_owned(),
             agents: vec!["fence_y".to_owned()],
         });
-        groups::assign(&mut report);
-        let command = "fencelab test .".to_owned();
-        let outcome = RunOutcome {
-            verb: "test",
-            by: String::new(),
-            shard: (1, 1),
-            report,
-            missing: Vec::new(),
-            started: String::new(),
-            command,
-        };
         let text = render(&outcome);
         let at = |words: &str| text.find(words).unwrap_or_else(|| panic!("{words:?} is missing: {text}"));
         let order = [
-            "## ✗ fencelab: 1 worse, 1 better, 1 changed\n",
+            "## ✗ fencelab: 1 worse, 1 to check on hardware, 1 expected, 1 better, 1 changed, and 1 changed line was not reached\n",
+            "- `/opt/fence_mine:3` was changed, and never ran: `return \"on\"`\n",
             "### Worse",
             "fails now",
+            "Decided at `/opt/fence_mine:4` in read_state:\n\n```\n  3 |",
+            "### Check on hardware",
+            "other bytes",
             "### Better",
             "works now",
-            "### Changed",
+            "### Changed\n",
+            "\n````\nit prints\n```\n# x\n````\n",
+            "### Expected",
+            "at `/opt/fence_mine:9` in read_state, in the shared library: it is known",
+            "- fence_z wrote:\n  ```\n      def (:\n      SyntaxError: invalid syntax\n  ```\n",
+            "\nCoverage of fence_mine: 66 %",
         ];
         assert!(order.map(at).is_sorted() && at("### Not tested") < at("- no device: fence_y"), "{text}");
-        assert!(
-            at("### Not tested") < at(r"lacks \*a module\*")
-                && at(r"with \<b\>names") > 0
-                && !text.contains("\n# x"),
-            "{text}"
-        );
+        assert!(at("### Not tested") < at(r"lacks \*a module\*") && at(r"with \<b\>names") > 0, "{text}");
     }
 }

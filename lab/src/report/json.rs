@@ -16,7 +16,7 @@ use crate::output;
 
 /// The version of the format. The first number changes when a field changes its meaning or is removed, the
 /// second when one is added.
-const FORMAT: &str = "1.7";
+const FORMAT: &str = "1.8";
 
 /// The top level of a JSON report. Unknown fields are ignored, and those that older reports lack have a
 /// default. `holds`, `cases` and `in_common` follow from the other fields, and are only for other programs.

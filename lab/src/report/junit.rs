@@ -2,10 +2,10 @@
 //! agent and check.
 
 use fencelab_host::terminal::harmless_page;
-use fencelab_suites::{Finding, ReportCell, Verdict};
+use fencelab_suites::{Finding, Report, ReportCell, Verdict};
 use quick_junit::{NonSuccessKind, Report as JunitReport, TestCase, TestCaseStatus, TestSuite};
 
-use super::{advice, plugs};
+use super::{advice, place, plugs, unreached};
 use crate::exit::{ExitKind, OrExit, VerbError};
 use crate::outcome::{RunOutcome, order};
 
@@ -41,8 +41,24 @@ pub(crate) fn render(outcome: &RunOutcome) -> Result<String, VerbError> {
         }
         suites.push(suite);
     }
+    suites.extend(unreached_lines(&outcome.report));
     junit.add_test_suites(suites);
     junit.to_string().map(|text| harmless_page(&text)).or_exit(ExitKind::System)
+}
+
+/// Returns a case for each changed line that was not reached. It fails in a strict run, and is skipped in any other.
+fn unreached_lines(report: &Report) -> Option<TestSuite> {
+    let mut suite = TestSuite::new("unreached lines");
+    for line in &report.unreached {
+        let mut status = if report.strict {
+            TestCaseStatus::non_success(NonSuccessKind::Failure)
+        } else {
+            TestCaseStatus::skipped()
+        };
+        status.set_message(unreached::message(line));
+        suite.add_test_case(TestCase::new(unreached::location(line), status));
+    }
+    (!report.unreached.is_empty()).then_some(suite)
 }
 
 fn case(cell: &ReportCell) -> TestCase {
@@ -85,12 +101,17 @@ fn case(cell: &ReportCell) -> TestCase {
 /// Describes a finding as plain text.
 fn describe(finding: &Finding) -> String {
     let fault = if finding.fault.is_empty() { "none" } else { &finding.fault };
+    let source = finding
+        .place
+        .as_ref()
+        .map(|at| format!("decided at: {}\n{}\n", place::describe(at), place::excerpt(at).join("\n")));
+    let source = source.unwrap_or_default();
     format!(
-        "{}: {}\nfinding {}, {}\nfault: {fault}\ncase: {} of a plug that is {}\ntrue state: {}\nagent said: {}\nagent should: {}\nagain: {}\n\n{}",
+        "{}: {}\nfinding {}, {}\n{source}fault: {fault}\ncase: {} of a plug that is {}\ntrue state: {}\nagent said: {}\nagent should: {}\nagain: {}\n\n{}",
         finding.check,
         finding.evidence,
         finding.id,
-        finding.condition,
+        place::condition(finding),
         finding.action,
         finding.power,
         plugs::describe(finding),
@@ -103,4 +124,24 @@ fn describe(finding: &Finding) -> String {
             .collect::<Vec<_>>()
             .join("\n"),
     )
+}
+
+#[cfg(test)]
+mod tests {
+    use fencelab_suites::ReachGap;
+
+    use super::*;
+    use crate::outcome::sample;
+
+    #[test]
+    fn a_failure_names_its_line_and_an_unreached_line_fails_only_a_strict_run() {
+        let finding = Finding { place: Some(sample::place()), ..sample::finding(4) };
+        let mut outcome = sample::outcome("same-behaviour", vec![finding]);
+        outcome.report.unreached.push(sample::unreached(3, ReachGap::NeverRan));
+        let lenient = render(&outcome).unwrap();
+        assert!(lenient.contains("decided at: /opt/fence_mine:4 in read_state\n  3 |"), "{lenient}");
+        outcome.report.strict = true;
+        let failures = |text: &str| text.matches("<failure").count();
+        assert_eq!([failures(&lenient), failures(&render(&outcome).unwrap())], [1, 2]);
+    }
 }

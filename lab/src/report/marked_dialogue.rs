@@ -1,6 +1,7 @@
 //! Marks the important lines in the dialogue of a finding: what the device reported about the plug, and how
 //! the agent ended.
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use fencelab_devices::Power;
@@ -8,8 +9,9 @@ use fencelab_devices::spec::claims::REPORTED_KEY;
 use fencelab_suites::{Action, BreachClass, Finding, ReportedState};
 use fencelab_transcript::{ActionMark, EventKind, Side, TranscriptEvent};
 
+use super::misleading_line::{self, LastWord};
 use super::offending_part;
-use crate::dialogue;
+use crate::dialogue::{self, DialogueLine};
 use crate::highlight::AnswerHighlight;
 use crate::protocol::message;
 
@@ -30,9 +32,9 @@ pub(crate) struct MarkedLine {
     pub(crate) at: Option<Duration>,
     /// The sender.
     pub(crate) side: Option<Side>,
-    /// The description of the event.
+    /// The description of the event. That of a message of HTTP has several rows.
     pub(crate) words: String,
-    /// The whole line, with time and sender.
+    /// The whole line, with time and sender. Further rows are indented to stand below the first.
     pub(crate) text: String,
     /// Whether the event may report a power state, as far as a single event shows that.
     may_report_state: bool,
@@ -51,10 +53,17 @@ pub(crate) fn lines(finding: &Finding) -> Vec<MarkedLine> {
     };
     let events = &transcript.events;
     let has_notes = events.iter().any(|event| event.extra.contains_key(REPORTED_KEY));
-    let mut lines: Vec<MarkedLine> = dialogue::lines(events)
-        .into_iter()
+    // A body may arrive apart from its head, so the whole session is shown in one way.
+    let over_http: BTreeSet<u32> =
+        events.iter().filter(|it| dialogue::is_http(it)).map(|it| it.session).collect();
+    let described = dialogue::lines(events);
+    let mut lines: Vec<MarkedLine> = described
+        .iter()
         .zip(events)
         .map(|(line, event)| {
+            let rows = line.screen.as_ref().filter(|_| over_http.contains(&line.session));
+            let words = rows.map_or_else(|| line.text.clone(), |rows| rows.join("\n").trim_end().to_owned());
+            let indented = words.replace('\n', &format!("\n{:20}", ""));
             let who = match line.side {
                 Some(Side::Agent) => "agent  →",
                 Some(Side::Device) => "device ←",
@@ -63,8 +72,8 @@ pub(crate) fn lines(finding: &Finding) -> Vec<MarkedLine> {
             MarkedLine {
                 at: Some(line.at),
                 side: line.side,
-                text: format!("{:>10.6} {who} {}", line.at.as_secs_f64(), line.text),
-                words: line.text,
+                text: format!("{:>10.6} {who} {indented}", line.at.as_secs_f64()),
+                words,
                 may_report_state: if has_notes {
                     event.extra.contains_key(REPORTED_KEY)
                 } else {
@@ -77,7 +86,7 @@ pub(crate) fn lines(finding: &Finding) -> Vec<MarkedLine> {
         })
         .collect();
     let end = events.iter().position(is_end).unwrap_or(events.len());
-    mark_answers(finding, events, end, &mut lines);
+    mark_answers(finding, events.get(..end).unwrap_or(events), &described, &mut lines);
     if let Some(line) = lines.get_mut(end) {
         line.sign = LineRole::Wrong;
         line.note = Some(first_clause(&finding.evidence));
@@ -97,20 +106,21 @@ fn is_end(event: &TranscriptEvent) -> bool {
     matches!(&event.kind, EventKind::Mark(mark) if mark.phase == ActionMark::END)
 }
 
-fn is_about_power(event: &TranscriptEvent) -> bool {
-    message(event).is_none_or(|(protocol, value)| protocol.is_about_power(value))
-}
-
 fn is_answer(event: &TranscriptEvent) -> bool {
     matches!(event.kind, EventKind::Say { from: Side::Device, .. })
 }
 
 /// Marks each answer that is untrue about a requested plug, and each that is faulty or unreadable. If there
-/// is none, it marks the last relevant answer before the agent ended.
-fn mark_answers(finding: &Finding, events: &[TranscriptEvent], end: usize, lines: &mut [MarkedLine]) {
-    let mut last: Option<(u8, usize)> = None;
+/// is none, it marks the line that the agent went by. `events` are those before the agent ended.
+fn mark_answers(
+    finding: &Finding,
+    events: &[TranscriptEvent],
+    described: &[DialogueLine],
+    lines: &mut [MarkedLine],
+) {
+    let mut reporting = BTreeSet::new();
     let mut marked = false;
-    for (index, event) in events.iter().enumerate().take(end).filter(|(_, event)| is_answer(event)) {
+    for (index, event) in events.iter().enumerate().filter(|(_, event)| is_answer(event)) {
         let Some(line) = lines.get_mut(index) else { continue };
         let reported = reported_in(finding, event, line);
         let untrue = reported.iter().find(|reported| is_untrue(finding, reported));
@@ -128,22 +138,33 @@ fn mark_answers(finding: &Finding, events: &[TranscriptEvent], end: usize, lines
                 trouble,
             );
             marked = true;
-        } else {
-            let rank = if reported.is_empty() { u8::from(is_about_power(event)) } else { 2 };
-            last = last.max(Some((rank, index)));
+        } else if !reported.is_empty() {
+            reporting.insert(index);
         }
     }
     // A leaked secret has nothing to do with the answers of the device.
     if marked || finding.class == BreachClass::Leak {
         return;
     }
-    let Some((_, index)) = last else { return };
+    let Some((index, last_word)) = misleading_line::find(events, described, &reporting, &finding.plugs)
+    else {
+        return;
+    };
     if let (Some(event), Some(line)) = (events.get(index), lines.get_mut(index)) {
-        let reported = reported_in(finding, event, line).pop();
-        let note = reported.map_or_else(
-            || String::from("the last answer, and it says nothing about the plug"),
-            describe_report,
-        );
+        let mut all = reported_in(finding, event, line);
+        // Of several plugs that were asked for, any may be the one that the agent has overlooked. A list is about all of them.
+        all.drain(..all.len().saturating_sub(finding.plugs.len().max(1)));
+        let reported = all.last().copied();
+        let note = match (reported, last_word) {
+            (Some(_), _) => all.iter().map(|it| describe_report(it)).collect::<Vec<_>>().join(", and "),
+            (None, LastWord::Garbage) => "these bytes are no text".to_owned(),
+            (None, LastWord::Refusal) => "an error, and no state of the plug".to_owned(),
+            (None, LastWord::Silence) => "this got no answer".to_owned(),
+            (None, LastWord::State | LastWord::NoState) => {
+                "the last answer about power, and it names no state of the plug".to_owned()
+            }
+            (None, LastWord::Unrelated) => "the last answer, and it says nothing about the plug".to_owned(),
+        };
         let plug =
             reported.map(|reported| reported.plug.as_str()).or(finding.plugs.first().map(String::as_str));
         line.mark(event, LineRole::Evidence, plug, note);
@@ -278,6 +299,15 @@ mod tests {
         finding.told[0].power = None;
         let (sign, note) = marks(&finding).remove(0);
         assert_eq!((sign, note.as_str()), (LineRole::Evidence, "names neither on nor off for plug 3"));
+    }
+
+    #[test]
+    fn an_answer_about_several_requested_plugs_is_noted_for_each() {
+        let mut finding = sample::finding(8);
+        finding.plugs.push(String::from("1"));
+        finding.told.push(ReportedState { plug: String::from("1"), ..finding.told[0].clone() });
+        finding.told[0].power = Some(Power::On);
+        assert_eq!(marks(&finding)[0].1, "says that plug 3 is on, and says that plug 1 is off");
     }
 
     #[test]

@@ -41,6 +41,7 @@ code, pre, .mono { font-family: ui-monospace, 'SF Mono', Menlo, 'DejaVu Sans Mon
 table.squares { table-layout: fixed; min-width: 1080px; font-size: 14px; }
 .squares td { white-space: normal; overflow-wrap: anywhere; padding: 4px 6px 4px 10px; }
 .squares .tag { display: inline-block; line-height: 1.3; }
+.squares thead th { width: 140px; }
 .squares thead th.square { width: 62px; min-width: 0; font-size: 11px; }
 .squares th.square, .squares td.square { padding-left: 1px; padding-right: 1px; }
 .legend.signs { margin-top: 8px; font-size: 13px; }
@@ -98,6 +99,17 @@ dt { color: var(--faint); } dd { margin: 0; overflow-wrap: anywhere; }
 .dialogue tr.offends mark { background: var(--bad); }
 .dialogue .bytes { color: var(--ink); white-space: normal; overflow-wrap: anywhere; }
 .dialogue td { white-space: pre-wrap; overflow-wrap: anywhere; } .dialogue td.at, .dialogue td.at + td { white-space: nowrap; }
+.place { overflow-wrap: anywhere; } td.wide .tag, h3 .tag { white-space: nowrap; font-weight: 400; }
+pre.excerpt { background: var(--soft); border-radius: 8px; padding: 6px 10px; margin: 4px 0; white-space: pre-wrap; }
+.card.file { border-left-color: var(--line); }
+.source { border: 1px solid var(--line); border-radius: 8px; padding: 4px 0; tab-size: 4; }
+.source div { white-space: pre-wrap; overflow-wrap: anywhere; position: relative; min-height: 1.5em; padding-left: 64px; scroll-margin-top: 30vh; }
+.source i { position: absolute; left: 0; width: 52px; padding-right: 6px; text-align: right; font-style: normal; color: var(--faint); user-select: none; }
+.source .ran i { background: var(--good-soft); } .source .never { background: var(--bad-soft); } .source .half { background: var(--odd-soft); }
+.source .changed { box-shadow: inset 4px 0 0 var(--on); } .source .changed i { left: 4px; width: 48px; }
+.source em, .source .pill { margin-left: 14px; font: 600 12px system-ui, 'DejaVu Sans', sans-serif; white-space: nowrap; user-select: none; }
+.source .never em { color: var(--bad); } .source .half em { color: var(--odd); } .source div em.change { color: var(--on); }
+.source div:target { outline: 2px solid var(--ink); outline-offset: -2px; }
 .copied { position: relative; }
 .copied pre { background: var(--soft); border-radius: 8px; padding: 9px 76px 9px 13px; white-space: pre-wrap; overflow-wrap: anywhere; margin: 4px 0; }
 .copied pre.again::before { content: '$ '; color: var(--faint); }

@@ -1,12 +1,12 @@
-//! Renders the outcome of a run for the terminal: the findings first, the gravest with its dialogue, and one
-//! line of counts at the end. The saved files and the page have all details.
+//! Renders the outcome of a run for the terminal: changed lines that were not reached, the findings, the gravest with its
+//! dialogue, and one line of counts at the end. The saved files and the page have all details.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 
 use fencelab_suites::{Finding, FindingCause, Report, SearchEnd};
 
-use super::{agent_label, differences, finding_text, similarities, table};
+use super::{agent_label, differences, finding_text, place, similarities, source_share, table, unreached};
 use crate::outcome::RunOutcome;
 use crate::terminal::{TermPainter, TextRole, harmless, wrap_text};
 use crate::wording::{counted, counted_cases};
@@ -35,7 +35,7 @@ pub(crate) fn render(
     view: SummaryOptions,
 ) -> String {
     let SummaryOptions { width, pen, verbose } = view;
-    let groups: Vec<(&FindingCause, Vec<&Finding>)> = outcome.unexpected().collect();
+    let groups: Vec<(&FindingCause, Vec<&Finding>)> = outcome.failures().collect();
     let all: Vec<&Finding> = groups.iter().flat_map(|(_, findings)| findings).copied().collect();
     // Runs under one fault are shown one by one, so lists and tables say nothing more.
     let is_search = outcome.report.trials.is_empty();
@@ -45,7 +45,7 @@ pub(crate) fn render(
     } else {
         all.clone()
     };
-    let mut parts: Vec<String> = Vec::new();
+    let mut parts = vec![unreached::render(&outcome.report, verbose, width, pen)];
     for finding in in_full {
         let mut text = finding_text::render(finding, DIALOGUE, width, pen);
         if let Some(path) = saved.get(finding.replay.as_str()) {
@@ -64,23 +64,28 @@ pub(crate) fn render(
         parts.push(table::render(outcome, verbose, width, pen));
     }
     parts.push(differences::render(outcome, verbose, width, pen));
-    parts.push(finding_text::render_expected(&outcome.report.findings(), width, pen).trim_start().to_owned());
+    parts.push(finding_text::render_expected(&outcome.report.findings(), verbose, width, pen));
     parts.extend(verbose.then(|| table::checks(outcome, width)));
     parts.push(baseline.to_owned());
     let coverage = outcome.coverage().map(|it| wrap_text(&it, 0, width) + "\n");
-    let end = [search_end(&outcome.report), coverage, Some(table::totals_line(outcome, pen))];
+    let share = source_share::sentences(&outcome.report).map(|it| wrap_text(&harmless(&it), 0, width) + "\n");
+    let end = [share, search_end(&outcome.report), coverage, Some(table::totals_line(outcome, pen))];
     parts.push(table::notes(outcome, width, pen) + &end.into_iter().flatten().collect::<String>());
     parts.retain(|part| !part.is_empty());
     parts.join("\n")
 }
 
-/// Returns a line that says what ended a search that was limited by cases.
+/// Returns a line that says what ended a search that was limited by cases, or a comparison that ended early.
 fn search_end(report: &Report) -> Option<String> {
-    let cases = counted_cases(report.case_limit.filter(|limit| *limit > 0)?);
+    let limit = report.case_limit.filter(|limit| *limit > 0);
+    let cases = counted_cases(limit.or((report.ended_by == Some(SearchEnd::Worse)).then_some(0))?);
     Some(match report.ended_by? {
         SearchEnd::Cases | SearchEnd::Complete => format!("The search ended at its limit of {cases}.\n"),
         SearchEnd::FirstFinding => {
             format!("The search ended at its first finding, within its limit of {cases}.\n")
+        }
+        SearchEnd::Worse => {
+            String::from("The comparison ended early, because the agent is worse in many cases.\n")
         }
         SearchEnd::Budget => format!("The time budget ended the search before its limit of {cases}.\n"),
         SearchEnd::Interrupt => format!("The search was interrupted before its limit of {cases}.\n"),
@@ -91,20 +96,24 @@ fn search_end(report: &Report) -> Option<String> {
 /// ones.
 fn other_causes(groups: &[(&FindingCause, Vec<&Finding>)], width: Option<u16>, pen: TermPainter) -> String {
     let rest: Vec<&[&Finding]> = groups.iter().skip(1).map(|(_, found)| found.as_slice()).collect();
-    let place = |finding: &Finding| (finding.agent.clone(), finding.device.clone());
-    let places: BTreeSet<_> =
-        groups.iter().flat_map(|(_, found)| found).map(|finding| place(finding)).collect();
+    let pair = |finding: &Finding| (finding.agent.clone(), finding.device.clone());
+    let pairs: BTreeSet<_> =
+        groups.iter().flat_map(|(_, found)| found).map(|finding| pair(finding)).collect();
     let mut text = String::new();
     for found in rest.iter().take(LISTED) {
         let Some((first, more)) = found.split_first() else { continue };
         let more = if more.is_empty() { String::new() } else { format!(" (and {} more)", more.len()) };
         // If all findings are of one agent on one device, the first finding has named both already.
-        let place = if places.len() == 1 {
+        let pair = if pairs.len() == 1 {
             String::new()
         } else {
             format!(" by {} on {}", agent_label(&first.agent).0, first.device)
         };
-        let words = format!("{}: {}{place}, {}{more}", first.class, first.action, first.condition);
+        let line = first.place.as_ref().map(|it| format!("at {}", place::describe_briefly(it)));
+        let details = [first.crash_site().filter(|it| !it.is_empty()).map(str::to_owned), line];
+        let details: String = details.into_iter().flatten().map(|detail| format!("; {detail}")).collect();
+        let words =
+            format!("{}: {}{pair}, {}{details}{more}", first.class, first.action, place::condition(first));
         text += &format!(
             "{} {}\n",
             pen.paint(TextRole::Bad, harmless(&first.id)),
@@ -121,11 +130,13 @@ fn other_causes(groups: &[(&FindingCause, Vec<&Finding>)], width: Option<u16>, p
 
 #[cfg(test)]
 mod tests {
-    use fencelab_suites::{BreachClass, CaseCoverage, Property, Suite, Verdict};
+    use fencelab_suites::{
+        BreachClass, CaseCoverage, ConditionBasis, Property, ReachGap, SourcePlace, Verdict,
+    };
 
     use super::super::json;
     use super::*;
-    use crate::outcome::{groups, merge, sample};
+    use crate::outcome::{merge, sample};
 
     /// An outcome with as many findings as there are conditions, read back from its own JSON.
     fn outcome(conditions: &[&str]) -> RunOutcome {
@@ -136,21 +147,7 @@ mod tests {
             finding.replay = String::from("fencelab test acme/pdu --suite properties --fault 'drop'");
             finding
         });
-        let mut report = sample::report();
-        let check = Property::NoFalseOff.name();
-        report.cells = vec![sample::cell(Suite::Properties, check, findings.collect())];
-        groups::assign(&mut report);
-        let started = String::from("2026-12-19T00:00:00Z");
-        let command = String::from("fencelab hunt");
-        RunOutcome {
-            verb: "hunt",
-            by: String::new(),
-            shard: (1, 1),
-            report,
-            missing: Vec::new(),
-            started,
-            command,
-        }
+        sample::outcome(Property::NoFalseOff.name(), findings.collect())
     }
 
     const EXOTIC: &str = "with names nested, under pacemaker-fenced";
@@ -181,7 +178,63 @@ mod tests {
         let lines: usize = text.lines().map(|line| line.chars().count().div_ceil(80).max(1)).sum();
         assert!(lines <= 40, "{lines} lines: {text}");
         assert!(
-            text.ends_with("23 findings: 0 checks held, 1 broken; 40 cases in 0.0 s, seed 1\n"),
+            text.ends_with("23 findings (3 causes): 0 checks held, 1 broken; 40 cases in 0.0 s, seed 1\n"),
+            "{text}"
+        );
+    }
+
+    #[test]
+    fn each_cause_names_its_line_and_says_how_real_it_is() {
+        let at = |line, library, basis, condition: &str| Finding {
+            id: format!("{line:08}"),
+            place: Some(SourcePlace { line, library, ..sample::place() }),
+            basis: Some(basis),
+            condition: condition.to_owned(),
+            ..sample::finding(4)
+        };
+        let known =
+            Finding { expected: Some("it is known".to_owned()), ..at(9, true, ConditionBasis::Seen, "x") };
+        let findings = vec![
+            at(7, true, ConditionBasis::Possible, SILENCE),
+            at(4, false, ConditionBasis::Seen, EXOTIC),
+            Finding { check: "heals".to_owned(), ..known.clone() },
+            known,
+        ];
+        let mut outcome = sample::outcome("no-false-off", findings);
+        outcome.report.sources.push(sample::source());
+        let text = render(
+            &outcome,
+            &BTreeMap::new(),
+            "",
+            SummaryOptions { width: None, pen: TermPainter::plain(), verbose: false },
+        );
+        for part in [
+            "\n  decided at   /opt/fence_mine:4 in read_state\n                 3 |         return \"on\"\n               > 4 |     return \"off\"\n",
+            "\n  condition    seen on hardware\n",
+            "lets nobody in (merely possible); at fence_mine:7 in read_state, in the shared library\n",
+            "\n  heals, no-false-off ×2 of fence_mine\n    at /opt/fence_mine:9 in read_state, in the shared library\n",
+            "\nCoverage of fence_mine: 66 % of 3 statements",
+        ] {
+            assert!(text.contains(part), "{part:?} is missing: {text}");
+        }
+    }
+
+    #[test]
+    fn unreached_lines_come_first_and_what_needs_hardware_is_not_called_worse() {
+        let hardware = Finding { class: BreachClass::CheckOnHardware, ..sample::finding(4) };
+        let better = Finding {
+            class: BreachClass::Improvement,
+            expected: Some("better".to_owned()),
+            ..sample::finding(4)
+        };
+        let mut outcome = sample::outcome("same-behaviour", vec![better, hardware]);
+        outcome.report.strict = true;
+        outcome.report.unreached.push(sample::unreached(3, ReachGap::NeverRan));
+        let text = shown(&outcome, false);
+        let at = |words: &str| text.find(words).unwrap_or_else(|| panic!("{words:?} is missing: {text}"));
+        let order = ["/opt/fence_mine:3 was changed, and never ran", "\nCheck on hardware", "\nBetter than"];
+        assert!(
+            at("Changed lines") == 0 && order.map(at).is_sorted() && !text.contains("agent said"),
             "{text}"
         );
     }
@@ -213,7 +266,11 @@ mod tests {
 
     #[test]
     fn a_report_is_the_same_when_it_is_read_back() {
-        let whole = outcome(&[SILENCE, EXOTIC]);
+        let mut whole = outcome(&[SILENCE, EXOTIC]);
+        whole.report.sources.push(sample::source());
+        whole.report.unreached.push(sample::unreached(3, ReachGap::NeverRan));
+        let finding = &mut whole.report.cells[0].findings[0];
+        (finding.place, finding.basis) = (Some(sample::place()), Some(ConditionBasis::Seen));
         let text = json::render(&whole).unwrap();
         let again = json::parse(text.as_bytes(), "r.json").unwrap();
         assert_eq!(json::render(&again).unwrap(), text);

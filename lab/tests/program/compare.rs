@@ -175,3 +175,56 @@ fn a_missing_part_is_named() {
     let output = run(fencelab().args(["merge", &one, "Cargo.toml"]));
     assert_eq!(output.status.code(), Some(3), "{}", all_output(&output));
 }
+
+/// Writes the report of a strict comparison in which only one of the two changed lines of `agent` ran.
+fn shard_that_ran(folder: &Path, agent: &str, line: u32) -> String {
+    let statement = |number: u32| json!({"line": number, "ran": number == line, "changed": true});
+    let whole = json!({
+        "format": "1.8", "findings": [], "strict": true,
+        "table": [{"agent": agent, "device": "apc/rpdu", "suite": "properties", "check": "same-behaviour",
+            "result": "pass", "cases": 3, "judged": 3}],
+        "sources": [{"path": agent, "agents": [agent], "text": "a\nb\n", "statements": [statement(1), statement(2)]}],
+        "unreached": [{"path": agent, "line": 3 - line, "gap": "never-ran", "text": "x"}],
+        "unknown-coverage": [{"agent": "fence_c", "reason": "it is compiled"}],
+    });
+    let path = folder.join(format!("{line}.json"));
+    std::fs::write(&path, whole.to_string()).unwrap();
+    path.display().to_string()
+}
+
+#[test]
+fn shards_reach_changed_lines_together_and_github_is_told_of_the_rest() {
+    let folder = tempfile::tempdir().unwrap();
+    let agent = folder.path().join("fence_a").display().to_string();
+    let [first, second] = [1, 2].map(|line| shard_that_ran(folder.path(), &agent, line));
+    let read = |name: &str| std::fs::read_to_string(folder.path().join(name)).unwrap();
+    let merge = |files: &[&String], on_github: &str| {
+        let mut merge = fencelab();
+        merge
+            .arg("merge")
+            .args(files)
+            .args(["--lcov", "a.info", "--sarif", "a.sarif"])
+            .current_dir(folder.path());
+        let output =
+            run(merge.env("GITHUB_ACTIONS", on_github).env_remove("GITHUB_WORKSPACE").env_remove("COLUMNS"));
+        (output.status.code(), all_output(&output))
+    };
+
+    let (code, text) = merge(&[&first], "true");
+    assert!(
+        code == Some(1) && text.contains("\nno differences, but 1 changed line was not reached: "),
+        "{text}"
+    );
+    let token = text.lines().next().and_then(|line| line.strip_prefix("::stop-commands::")).unwrap();
+    assert!(text.contains(&format!("\n::{token}::\n::error file=fence_a,line=2,")), "{text}");
+    assert!(read("a.info").contains("SF:fence_a\n") && read("a.info").contains("DA:2,0\n"));
+    assert!(read("a.sarif").contains(r#""uri": "fence_a""#));
+
+    let (code, text) = merge(&[&first, &second], "false");
+    assert!(code == Some(0) && text.contains("\nno differences: ") && !text.contains("::"), "{text}");
+    assert!(
+        text.contains("fence_a: 100 % of 2 statements. Coverage is unknown for fence_c (it is compiled)."),
+        "{text}"
+    );
+    assert!(read("a.info").contains("DA:2,1\n"));
+}

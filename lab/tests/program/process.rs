@@ -13,6 +13,7 @@ use serde_json::Value;
 pub(crate) fn fencelab() -> Command {
     let mut command = Command::new(env!("CARGO_BIN_EXE_fencelab"));
     for name in [
+        "GITHUB_ACTIONS",
         "FENCELAB_CORPUS",
         "FENCELAB_USER",
         "FENCELAB_PASSWORD",

@@ -182,6 +182,8 @@ impl CommandRunner {
     fn command(&self, folder: &Path, arguments: &str) -> Command {
         let mut command = Command::new(&self.program);
         command.args(arguments.split(' ')).current_dir(folder).stdin(Stdio::null()).kill_on_drop(true);
+        // The planted bug must not become an annotation of the job that runs the demo.
+        command.env_remove("GITHUB_ACTIONS");
         // The user's own logins and devices must not change the demo.
         for (name, _) in std::env::vars_os() {
             if name.as_encoded_bytes().starts_with(b"FENCELAB_") && name != "FENCELAB_LOG" {

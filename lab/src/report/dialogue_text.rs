@@ -1,0 +1,125 @@
+//! Renders the part of a finding's dialogue that matters, for the terminal.
+
+use std::ops::Range;
+
+use fencelab_suites::Finding;
+
+use super::marked_dialogue::{self, LineRole, MarkedLine};
+use crate::highlight;
+use crate::terminal::{TermPainter, TextRole};
+
+/// Renders at most `most` events around the most important one.
+pub(super) fn render(finding: &Finding, most: usize, width: Option<u16>, pen: TermPainter) -> String {
+    let lines = marked_dialogue::lines(finding);
+    if lines.is_empty() || most == 0 {
+        return String::new();
+    }
+    let shown = window(&lines, most);
+    let mut text = format!("  {}\n", pen.paint(TextRole::Faint, "dialogue"));
+    if shown.start > 0 {
+        text += &format!("    … {} lines before\n", shown.start);
+    }
+    text.extend(lines.iter().take(shown.end).skip(shown.start).map(|line| event(line, most, width, pen)));
+    if shown.end < lines.len() {
+        text += &format!("    … {} lines after\n", lines.len() - shown.end);
+    }
+    text
+}
+
+/// Chooses the events to show. Messages of HTTP take several rows each, so fewer of them are shown, but always the first marked one
+/// with the one before it.
+fn window(lines: &[MarkedLine], most: usize) -> Range<usize> {
+    let around = lines.iter().position(MarkedLine::is_marked).unwrap_or(lines.len());
+    let start = around.saturating_sub(most * 2 / 3).min(lines.len().saturating_sub(most));
+    let mut shown = start..lines.len().min(start + most);
+    let rows = |shown: &Range<usize>| -> usize {
+        lines.iter().take(shown.end).skip(shown.start).map(|line| line.text.lines().count().min(most)).sum()
+    };
+    while rows(&shown) > most * 3 / 2 {
+        if shown.start + 1 < around.min(shown.end) {
+            shown.start += 1;
+        } else if shown.end > around + 1 {
+            shown.end -= 1;
+        } else {
+            break;
+        }
+    }
+    shown
+}
+
+/// Renders one event, in at most `most` rows. Its note stands beside the first.
+fn event(line: &MarkedLine, most: usize, width: Option<u16>, pen: TermPainter) -> String {
+    let ink = match line.sign {
+        LineRole::Plain => TextRole::Faint,
+        LineRole::Evidence => TextRole::Odd,
+        LineRole::Wrong => TextRole::Bad,
+    };
+    let sign = pen.paint(ink, if line.is_marked() { ">" } else { " " });
+    let fit = |row: &str| if line.is_marked() { row.to_owned() } else { shortened(row, width) };
+    let rows: Vec<&str> = line.text.lines().collect();
+    let first = match rows.as_slice() {
+        [_] if line.is_marked() => highlighted(line, ink, pen),
+        rows => fit(rows.first().copied().unwrap_or_default()),
+    };
+    let note = line.note.as_ref().map(|note| format!("   {}", pen.paint(ink, format_args!("<- {note}"))));
+    let mut text = format!("  {sign} {first}{}\n", note.unwrap_or_default());
+    for row in rows.iter().take(most).skip(1) {
+        text += format!("  {sign} {}", fit(row)).trim_end();
+        text.push('\n');
+    }
+    if rows.len() > most {
+        text += &format!("{:24}… {} more lines of this message\n", "", rows.len() - most);
+    }
+    if let Some(bytes) = line.offence.as_ref().and_then(|offence| offence.bytes.as_ref()) {
+        let (before, mark, after) = highlight::split_at_range(&bytes.hex, &bytes.mark);
+        text += &format!("{:24}{}: {before}[{}]{after}\n", "", bytes.of, pen.paint(ink, mark));
+    }
+    text
+}
+
+/// Cuts a line of the dialogue to the width of the terminal, so that a long banner does not hide the marked lines.
+fn shortened(line: &str, width: Option<u16>) -> String {
+    let room = width.map_or(usize::MAX, |width| usize::from(width).saturating_sub("  > ".len()));
+    if line.chars().count() <= room {
+        return line.to_owned();
+    }
+    line.chars().take(room.saturating_sub(1)).chain(['…']).collect()
+}
+
+/// Returns a line with its marked part in colour.
+fn highlighted(line: &MarkedLine, ink: TextRole, pen: TermPainter) -> String {
+    let Some(offence) = &line.offence else { return line.text.clone() };
+    let head = line.text.strip_suffix(&line.words).unwrap_or_default();
+    let (before, mark, after) = highlight::split_at_range(&line.words, &offence.words);
+    if mark.is_empty() { line.text.clone() } else { format!("{head}{before}{}{after}", pen.paint(ink, mark)) }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::time::Duration;
+
+    use fencelab_transcript::{Side, TranscriptEvent};
+
+    use super::*;
+    use crate::outcome::sample;
+
+    #[test]
+    fn http_has_a_row_for_each_header_and_still_fits_a_screen() {
+        let say = |side, text: &str| TranscriptEvent::say_text(Duration::ZERO, 1, side, text);
+        let exchange = |status: &str| {
+            [
+                say(Side::Agent, "GET /plug HTTP/1.1\r\nHost: pdu\r\nAccept: */*\r\n\r\n"),
+                say(Side::Device, &format!("HTTP/1.1 {status}\r\nServer: \x1b[2J\r\n\r\n{{}}")),
+            ]
+        };
+        let mut finding = sample::finding(4);
+        finding.told.clear();
+        let statuses = ["200 OK"; 20].into_iter().chain(["503 Busy"]);
+        finding.transcript.as_mut().unwrap().events.splice(1..3, statuses.flat_map(exchange));
+        let text = render(&finding, 24, Some(80), TermPainter::plain());
+        let marked = "  >   0.000000 device ← HTTP/1.1 503 Busy   <- an error, and no state of the plug\n  \
+                      >                     Server: \\u{1b}[2J\n  >\n  >                     {}\n";
+        assert!(text.contains(marked) && text.contains("\n                        Host: pdu\n"), "{text}");
+        assert!(text.lines().count() <= 40 && text.contains("end off plug 3"), "{text}");
+    }
+}
