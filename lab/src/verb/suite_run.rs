@@ -102,6 +102,7 @@ pub(super) fn publish(
     let view = SummaryOptions { width: terminal::width(), pen, verbose: reports.verbose };
     let mut text = fault_runs::render(&outcome.report, pen);
     text += &report::summary::render(outcome, &saved.unwrap_or_default(), comparison, view);
+    let text = report::annotations::add_in_github_job(text, outcome);
     failures.extend(output::to_stdout(text.as_bytes()).err());
     failures.extend(write(outcome, reports));
     if outcome.report.nothing_to_test.is_none() && !outcome.report.cells.iter().any(ReportCell::is_observed) {
@@ -214,5 +215,11 @@ fn write(outcome: &RunOutcome, reports: &ReportArgs) -> Vec<VerbError> {
         .markdown
         .as_ref()
         .map(|path| output::to_file(path, report::job_summary::render(outcome).as_bytes()));
-    [json, junit, html, markdown].into_iter().flatten().filter_map(Result::err).collect()
+    let sarif =
+        reports.sarif.as_ref().map(|path| output::to_file(path, report::sarif::render(outcome).as_bytes()));
+    let lcov = reports
+        .lcov
+        .as_ref()
+        .map(|path| output::to_file(path, report::lcov::render(&outcome.report).as_bytes()));
+    [json, junit, html, markdown, sarif, lcov].into_iter().flatten().filter_map(Result::err).collect()
 }

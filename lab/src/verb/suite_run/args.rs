@@ -60,6 +60,12 @@ pub(crate) struct SearchArgs {
     /// A path with a slash names another checkout or program instead. The exit code is 1 only for what is worse.
     #[arg(long, value_name = "REV|PATH", conflicts_with = "baseline")]
     pub(crate) against: Option<String>,
+    /// With --against: also fail for changed lines that no case reached, and for differences that must be checked on hardware.
+    #[arg(long, requires = "against")]
+    pub(crate) strict: bool,
+    /// Stop at the first finding.
+    #[arg(long)]
+    pub(crate) first: bool,
     /// The folder for findings: each is saved as a transcript of the dialogue, and as a text for a bug report.
     #[arg(long, value_name = "DIR", default_value = "fencelab-findings")]
     pub(crate) findings: PathBuf,
@@ -117,6 +123,12 @@ pub(crate) struct ReportArgs {
     /// Write a summary in Markdown to this file, for a CI job or a pull request.
     #[arg(long, value_name = "FILE")]
     pub(crate) markdown: Option<PathBuf>,
+    /// Write the causes and the unreached lines as SARIF 2.1.0 to this file, for editors and code scanning.
+    #[arg(long, value_name = "FILE")]
+    pub(crate) sarif: Option<PathBuf>,
+    /// Write the lines and branches of the agents that ran to this file, in the format of LCOV (docs/coverage.md).
+    #[arg(long, value_name = "FILE")]
+    pub(crate) lcov: Option<PathBuf>,
     /// Show a finding of each cause in full, and also the agents and checks without findings.
     #[arg(long, short)]
     pub(crate) verbose: bool,
@@ -140,6 +152,8 @@ impl SearchArgs {
         plan.seed = self.seed;
         plan.cases = self.cases;
         plan.real_time = self.real_time;
+        plan.strict = self.strict;
+        plan.first = self.first;
         if let Some(jobs) = self.jobs {
             plan.concurrency = jobs as usize;
         }
@@ -180,7 +194,7 @@ impl SearchArgs {
 impl ReportArgs {
     /// Checks before the work starts that the report files can be written.
     pub(crate) fn check(&self) -> Result<(), VerbError> {
-        [&self.junit, &self.html, &self.json, &self.markdown]
+        [&self.junit, &self.html, &self.json, &self.markdown, &self.sarif, &self.lcov]
             .into_iter()
             .flatten()
             .try_for_each(|path| check_file(path))
