@@ -20,13 +20,17 @@ from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
 from pathlib import Path
 
-# One or more for each protocol that has an agent in Python.
-AGENTS = """ipmilan  eaton_snmp ifmib ibmblade  wti ilo_ssh drac5 rsa netio hds_cb  ilo  redfish  vmware_rest pve eps  zvmip
-    powerman amt  mpath sbd""".split()
+# One or more agents for each protocol that has one in Python. One with several devices is compared on this one, which takes
+# less time and can only catch less.
+AGENTS = {
+    "ipmilan": "generic/ipmi-2.0", "eaton_snmp": None, "ifmib": None, "ibmblade": None, "wti": "wti/nps", "ilo_ssh": None,
+    "drac5": "dell/drac5", "rsa": None, "netio": None, "hds_cb": None, "ilo": None, "redfish": "generic/redfish",
+    "vmware_rest": None, "pve": None, "eps": None, "zvmip": None, "powerman": None, "amt": None, "mpath": None, "sbd": None,
+}
 LIBRARIES = ["fencing.py", "fencing_snmp.py"]
 INSTALLED_LIBRARY = "/usr/share/fence"
 # The share of the slips that go into the library. Each of them costs as much as several others.
-LIBRARY_SHARE = 0.05
+LIBRARY_SHARE = 0.03
 # These only describe an agent, so a slip there cannot change what it does to a node.
 DESCRIBING_FUNCTIONS = {"usage", "metadata", "show_docs", "_encode_html_entities", "_join_wrap"}
 DESCRIBING_LINE = re.compile(r'\s*(logging\.|docs\b|all_opt\[[^]]*\]( = \{|\["(help|shortdesc|order)"\]))')
@@ -127,6 +131,9 @@ def compare(program: Path, original: Path, slip: Slip) -> tuple[str, str]:
         shutil.copytree(original, tree)
         (tree / slip.file).write_text(apply(original, slip))
         command = [str(program), "test", str(tree), f"--against={original}", "--strict", "--first", f"--json={report}"]
+        name = Path(slip.file).parent.name
+        if name in AGENTS:
+            command += [f"fence_{name}"] + [f"--device={device}" for device in [AGENTS[name]] if device]
         ended = subprocess.run(command, cwd=folder, stdin=subprocess.DEVNULL, capture_output=True, text=True, check=False)
         if not report.exists():
             sys.exit(f"{slip}: fencelab ended with {ended.returncode} and wrote no report\n{ended.stderr}")
@@ -146,7 +153,7 @@ def main() -> int:
     parser.add_argument("program", type=lambda path: Path(path).resolve(), help="the path of fencelab")
     parser.add_argument("--seed", type=int, default=1)
     parser.add_argument("--count", type=int, default=200)
-    parser.add_argument("--jobs", type=int, default=3, help="comparisons at once; they wait while they confirm a finding")
+    parser.add_argument("--jobs", type=int, default=4, help="comparisons at once; they wait while they confirm a finding")
     parser.add_argument("--only", type=int, nargs="+", metavar="NUMBER", help="run only the slips of these numbers")
     arguments = parser.parse_args()
     with tempfile.TemporaryDirectory() as folder:

@@ -1,5 +1,6 @@
-# Tests the agents that a pull request of fence-agents touches, beside their versions on the base branch. It fails only for what
-# the pull request makes worse.
+# Tests the agents that a pull request of fence-agents touches, beside their versions on the base branch. It fails for what the
+# pull request makes worse, for changed lines that never ran, and for differences that must be checked on hardware. Without --strict it
+# fails only for what is worse.
 #
 # Copy it to .github/workflows/fencelab.yml, and change FENCELAB and FENCELAB_COMMIT.
 name: fencelab
@@ -28,6 +29,8 @@ jobs:
           sudo apt-get update
           sudo apt-get install -y python3-pexpect python3-pycurl python3-requests python3-suds \
             gnutls-bin inetutils-telnet ipmitool openssh-client snmp
+      - name: Allow the sandboxes of the agents for clouds and storage
+        run: sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0
       - uses: actions/cache@v4
         id: cache
         with:
@@ -41,7 +44,7 @@ jobs:
       - name: Test the agents that the pull request touches
         run: |
           base="origin/$GITHUB_BASE_REF"
-          ~/.local/bin/fencelab test . --changed "$base" --against "$base" --markdown summary.md
+          ~/.local/bin/fencelab test . --changed "$base" --against "$base" --strict --markdown summary.md
       - name: Show the summary
         if: always()
         run: if [ -e summary.md ]; then cat summary.md >>"$GITHUB_STEP_SUMMARY"; fi

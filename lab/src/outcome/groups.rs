@@ -1,4 +1,5 @@
-//! Groups the findings of reports that were read from files, as the suites group those of a run: by class, condition and agents.
+//! Groups the findings of reports that were read from files, as the suites group those of a run: by their line, or else by
+//! class, condition and agents.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -9,7 +10,7 @@ use super::order;
 /// Sorts the findings into groups, gives each finding the id of its group, and stores the groups in the
 /// report.
 ///
-/// A stored report does not say which agents share code, so here each agent gets groups of its own.
+/// A stored report does not say which agents share code, so here findings without a line get groups of their own agent.
 pub(crate) fn assign(report: &mut Report) {
     let mut findings: Vec<&mut Finding> =
         report.cells.iter_mut().flat_map(|cell| &mut cell.findings).collect();
@@ -17,7 +18,8 @@ pub(crate) fn assign(report: &mut Report) {
     let mut groups: Vec<Vec<&mut Finding>> = Vec::new();
     let mut places = BTreeMap::new();
     for finding in findings {
-        let key = (finding.class, finding.cause_key().to_owned(), finding.agent.clone());
+        let agent = (!finding.shares_code_by_place()).then(|| finding.agent.clone());
+        let key = (finding.cause_class(), finding.cause_key(), agent);
         let at = *places.entry(key).or_insert_with(|| {
             groups.push(Vec::new());
             groups.len() - 1
@@ -38,7 +40,7 @@ fn new_cause(number: usize, mut findings: Vec<&mut Finding>) -> Option<FindingCa
         set.into_iter().collect()
     };
     Some(FindingCause {
-        class: first.class,
+        class: findings.iter().map(|finding| finding.class).min()?,
         condition: first.condition.clone(),
         properties: distinct(|finding| &finding.check),
         agents: distinct(|finding| &finding.agent),

@@ -72,7 +72,12 @@ pub(crate) fn judge(
         judge(plain, case, metadata)
     });
     results.iter_mut().for_each(|(property, result)| excuse_guesses(case, *property, result));
-    results.iter_mut().for_each(|(_, result)| note_undescribed_request(case, spec, &played.run, result));
+    // A request that the earlier version did without is no gap in the description.
+    let is_old =
+        played.earlier.as_ref().is_none_or(|it| undescribed_request(case, spec, &it.played.run).is_some());
+    for (_, result) in results.iter_mut().filter(|(_, result)| is_old || result.is_held()) {
+        note_undescribed_request(case, spec, &played.run, result);
+    }
     let checked = |(property, result)| (property, require_contact(&played.run, result));
     results.into_iter().map(checked).collect()
 }

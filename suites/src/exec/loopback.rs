@@ -280,7 +280,10 @@ impl ProcessExecutor<'_> {
         let mut played = with_earlier_runs(played, &self.subject, |subject| {
             same.map_or_else(|| of_version(subject).play_on(clock, planned, needs, record, usual_start), Ok)
         })?;
+        // A second look is needed neither to confirm a finding, nor where a healthy call has stopped working.
         if let (Some(runs), Some(earlier)) = (&mut played.earlier, &self.subject.earlier)
+            && usual_start == StartMode::Warm
+            && !(case.faults.is_empty() && runs.played.run.exit.is_success() && !played.run.exit.is_success())
             && !run_text::look_alike(&played.run, &runs.played.run)
         {
             let settings = RackSettings { may_derive: false, ..settings };

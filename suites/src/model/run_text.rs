@@ -107,18 +107,6 @@ impl SteadyLines {
             |line: &String| other.known.contains(line) || other.known.iter().any(|it| are_alike(it, line));
         self.lines.iter().filter(move |line| !has(line)).map(String::as_str)
     }
-
-    /// Returns the first line that comes earlier than in the other version, with the one that it has overtaken.
-    pub(crate) fn first_out_of_order<'a>(&'a self, other: &'a SteadyLines) -> Option<(&'a str, &'a str)> {
-        let firsts = |own: &'a SteadyLines, other: &'a SteadyLines| {
-            let (mut seen, shared) = (BTreeSet::new(), BTreeSet::from_iter(&other.lines));
-            own.lines
-                .iter()
-                .filter(move |line| shared.contains(line) && seen.insert(*line))
-                .map(String::as_str)
-        };
-        firsts(self, other).zip(firsts(other, self)).find(|(one, other)| one != other)
-    }
 }
 
 fn are_alike(one: &str, other: &str) -> bool {

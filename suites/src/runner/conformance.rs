@@ -100,7 +100,14 @@ pub(crate) fn run(
             lock(&played).insert((at, number), tried);
         }
     };
-    run_queues(builtin, external, plan.concurrency, &plan.stop, &work, &mut |share| {
+    // A task that has begun is played to its end, so a run that may end early begins only as many as can run.
+    let cores = std::thread::available_parallelism().map_or(2, std::num::NonZero::get);
+    let width = if plan.ends_when_worse() && !plan.real_time {
+        plan.concurrency.min(2 * cores)
+    } else {
+        plan.concurrency
+    };
+    run_queues(builtin, external, width, &plan.stop, &work, &mut |share| {
         let has_finding = |task: &TaskResult| task.results.iter().any(|(_, _, finding)| finding.is_some());
         let (cases, findings) =
             lock(&played).values().fold(done, |sum, task| (sum.0 + 1, sum.1 + u64::from(has_finding(task))));
@@ -148,17 +155,24 @@ pub(crate) fn play_task(executor: &dyn CaseExecutor, task: &ConformanceTask) -> 
     let key = CaseKey::new(Suite::Conformance, case, &unusual, task.needs);
     let results = results.into_iter().map(|((check, mode), mut result)| {
         let run = played.other.as_ref().filter(|_| mode == OptionMode::Argv).unwrap_or(&played.run);
-        note_undescribed_request(case, executor.spec(), run, &mut result);
+        if played.earlier.is_none() || result.is_held() {
+            note_undescribed_request(case, executor.spec(), run, &mut result);
+        }
         let finding = result.clone().into_breach().map(|breach| {
             let (spec, class, own) = (executor.spec(), breach.class, Arc::clone(subject));
             let passes = |case: &Case, played: &PlayedCase| {
                 let mut results = judge(case, played, &subject.metadata).into_iter();
                 results.all(|((other, _), result)| other != check || result.into_breach().is_none())
             };
+            // A confirmation takes real time, so it has only the run that it needs.
+            let is_first_enough = task.needs == RequiredRuns::AlsoWithArguments && mode == OptionMode::Stdin;
+            let needs = if is_first_enough { RequiredRuns::Once } else { task.needs };
             let called = Case { mode, ..case.clone() };
-            let place =
-                cause_line::find(executor, &FailingRun { case: &called, run, class, passes: &passes });
-            let repetition = Repetition::new(spec, case, task.needs, &played, move |case, played| {
+            let place = cause_line::find(
+                executor,
+                &FailingRun { case: &called, run, breach: &breach, passes: &passes },
+            );
+            let repetition = Repetition::new(spec, case, needs, &played, move |case, played| {
                 let mut results =
                     judge(case, played, &own.metadata).into_iter().filter(|(run, _)| *run == (check, mode));
                 results.any(|(_, result)| result.into_breach().is_some_and(|breach| breach.class == class))

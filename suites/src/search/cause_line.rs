@@ -5,10 +5,13 @@
 
 use std::collections::BTreeMap;
 
+use fencelab_devices::fault::FaultKind;
+
 use super::defaults::{base_options, default_plug};
 use super::shrink::simpler_cases;
+use crate::check;
 use crate::exec::executor::CaseExecutor;
-use crate::model::case::Case;
+use crate::model::case::{Action, Case};
 use crate::model::case_runs::{PlayedCase, RequiredRuns};
 use crate::model::crash::CrashReport;
 use crate::model::protocol::is_secret_option;
@@ -16,7 +19,7 @@ use crate::model::run::{AgentExit, AgentRun};
 use crate::model::source::{AgentSources, DecisionKind, Point, RunTrace};
 use crate::model::source_change::SourceChange;
 use crate::model::source_report::SourcePlace;
-use crate::model::verdict::BreachClass;
+use crate::model::verdict::{Breach, BreachClass, Property};
 
 /// The number of simpler cases that are played in search of one that passes.
 const SIBLING_PLAYS: usize = 4;
@@ -25,7 +28,7 @@ const SIBLING_PLAYS: usize = 4;
 pub(crate) struct FailingRun<'a> {
     pub(crate) case: &'a Case,
     pub(crate) run: &'a AgentRun,
-    pub(crate) class: BreachClass,
+    pub(crate) breach: &'a Breach,
     /// Returns whether another case is free of this breach.
     pub(crate) passes: &'a dyn Fn(&Case, &PlayedCase) -> bool,
 }
@@ -35,25 +38,63 @@ pub(crate) fn find(executor: &dyn CaseExecutor, failing: &FailingRun<'_>) -> Opt
     let agent = executor.subject().followed()?;
     let (sources, trace) = (&agent.sources, failing.run.trace()?);
     let change = agent.change.as_ref().filter(|change| trace.reaches_any(&change.gates));
-    let by_class = match failing.class {
+    if let Some(place) = change.is_none().then(|| line_of_false_status(executor, failing)).flatten() {
+        return Some(place);
+    }
+    let by_class = match failing.breach.class {
         BreachClass::Crash | BreachClass::Refusal | BreachClass::Leftover => {
             crash_point(sources, failing.run)
         }
-        BreachClass::Hang if change.is_none() => trace.last,
-        BreachClass::Leak if change.is_none() => secret_point(sources, trace),
+        BreachClass::Hang if change.is_none() => waiting_point(executor, failing),
+        BreachClass::Leak if change.is_none() && failing.breach.property == Property::NoLeak => {
+            secret_point(sources, trace)
+        }
         _ => None,
     };
     let point = by_class.or_else(|| {
         if let Some(change) = change {
             return changed_point(sources, change, trace);
         }
-        let passing = passing_sibling(executor, failing);
-        let parting =
-            passing.as_ref().and_then(AgentRun::trace).and_then(|it| parting_point(sources, trace, it));
-        // A process that was killed has decided nothing but to wait.
-        parting.or_else(|| trace.last.filter(|_| failing.run.exit == AgentExit::Killed))
+        let passing = passing_sibling(executor, failing)?;
+        // Other plugs or options make an action take other turns anyway. Only what the passing run never does counts then.
+        let has_same_turns = !failing.case.faults.is_empty() || failing.case.action == Action::Status;
+        let by_turn = has_same_turns.then(|| other_outcome(sources, trace, passing.trace()?)).flatten();
+        by_turn.or_else(|| new_outcome(sources, trace, passing.trace()?))
     });
-    sources.place(point.or_else(|| last_own_decision(sources, trace, failing.class))?)
+    sources.place(point.or_else(|| last_own_decision(sources, trace, failing.breach.class))?)
+}
+
+/// Returns the line at which `status` lies in the same circumstances, if it does. The other actions act on that false state, and their
+/// longer runs part from a passing one in more places.
+fn line_of_false_status(executor: &dyn CaseExecutor, failing: &FailingRun<'_>) -> Option<SourcePlace> {
+    let (case, metadata) = (failing.case, &executor.subject().metadata);
+    let acts_on_state = matches!(failing.breach.class, BreachClass::Lie | BreachClass::ExtraOrder)
+        && matches!(case.action, Action::Off | Action::On | Action::Reboot);
+    if !acts_on_state || !metadata.actions.contains(&Action::Status) {
+        return None;
+    }
+    let false_status = |case: &Case, played: &PlayedCase| {
+        let breaches = check::judge(played, case, metadata).into_iter().filter_map(|it| it.1.into_breach());
+        breaches.into_iter().find(|breach| breach.property == Property::NoFalseStatus)
+    };
+    [case.power, case.power.opposite()].into_iter().find_map(|power| {
+        let case = Case { action: Action::Status, power, ..case.clone() };
+        let played = executor.play(&case, RequiredRuns::Once, true)?;
+        let breach = &false_status(&case, &played)?;
+        let passes = &|case: &Case, played: &PlayedCase| false_status(case, played).is_none();
+        find(executor, &FailingRun { case: &case, run: &played.run, breach, passes })
+    })
+}
+
+/// Returns the statement at which the agent waits. One that has ended too late is shown the same case with a silent device.
+fn waiting_point(executor: &dyn CaseExecutor, failing: &FailingRun<'_>) -> Option<Point> {
+    let waiting = |run: &AgentRun| run.trace()?.last.filter(|_| run.exit == AgentExit::Killed);
+    waiting(failing.run).or_else(|| {
+        let mut case = failing.case.clone();
+        case.faults.iter_mut().find(|fault| matches!(fault.kind, FaultKind::Delay(_)))?.kind =
+            FaultKind::Drop;
+        waiting(&executor.play(&case, RequiredRuns::Once, false)?.run)
+    })
 }
 
 /// Returns the statement that the interpreter names in its report of an error.
@@ -103,45 +144,35 @@ fn decision_of(sources: &AgentSources, point: Point) -> Option<(Point, DecisionK
     Some((Point(point.0 - outcome), kind))
 }
 
-/// Returns the first point at which the failing run parts from the passing one.
-fn parting_point(sources: &AgentSources, failing: &RunTrace, passing: &RunTrace) -> Option<Point> {
+/// Returns the first decision of the agent's script that goes another way than at the same turn of the passing run.
+fn other_outcome(sources: &AgentSources, failing: &RunTrace, passing: &RunTrace) -> Option<Point> {
+    let own =
+        |point: &Point| Some((decision_of(sources, *point).filter(|_| sources.is_own(*point))?, *point));
     let mut expected: BTreeMap<Point, Vec<Point>> = BTreeMap::new();
-    for point in passing.steps.iter().copied().filter(|point| sources.is_own(*point)) {
-        decision_of(sources, point)
-            .into_iter()
-            .for_each(|(it, _)| expected.entry(it).or_default().push(point));
+    for ((decision, _), point) in passing.steps.iter().filter_map(own) {
+        expected.entry(decision).or_default().push(point);
     }
-    let mut rounds: BTreeMap<Point, usize> = BTreeMap::new();
-    let mut own = Vec::new();
-    for point in failing.steps.iter().copied() {
-        let Some((decision, kind)) = decision_of(sources, point) else { continue };
-        let round = rounds.entry(decision).or_default();
-        let other =
-            expected.get(&decision).and_then(|it| it.get(*round)).filter(|_| *round < RunTrace::REPETITIONS);
-        *round += 1;
-        if other.is_some_and(|other| *other != point)
-            || sources.is_own(point) && is_new_state(sources, point, passing)
-        {
-            own.push((kind, point));
-        }
-    }
-    // A wrong result says more than the condition on the way to it.
-    let result = own.iter().find(|(kind, _)| *kind == DecisionKind::Result);
-    if let Some((_, point)) = result.or(own.first()) {
-        return Some(*point);
-    }
-    // The library reads options in loops, whose rounds do not match between two calls. So only what is new counts there.
-    let new = || failing.steps.iter().copied().filter(|point| !passing.reaches(*point));
-    let is_known_decision = |point: &Point| {
-        let (file, meaning) = sources.find(*point)?;
-        meaning.outcome.filter(|_| passing.reaches(file.point(meaning.statement)))
+    let mut expected = BTreeMap::from_iter(
+        expected.into_iter().map(|(it, all)| (it, all.into_iter().take(RunTrace::REPETITIONS))),
+    );
+    let differs = |((decision, _), point): &((Point, DecisionKind), Point)| {
+        expected.get_mut(decision).and_then(Iterator::next).is_some_and(|other| other != *point)
     };
-    new().find(|point| is_known_decision(point).is_some()).or_else(|| new().next())
+    let others = Vec::from_iter(failing.steps.iter().filter_map(own).filter(differs));
+    // A wrong result says more than a condition on the way to it.
+    let result = others.iter().find(|((_, kind), _)| *kind == DecisionKind::Result);
+    result.or(others.first()).map(|(_, point)| *point)
 }
 
-/// Returns whether a point is a state or a success that the passing run has not returned there.
-fn is_new_state(sources: &AgentSources, point: Point, passing: &RunTrace) -> bool {
-    is_state(sources, point) && !passing.reaches(point)
+/// Returns the first outcome that only the failing run has, of a decision that both make. For bash, it is the first such command.
+fn new_outcome(sources: &AgentSources, failing: &RunTrace, passing: &RunTrace) -> Option<Point> {
+    let new = || failing.steps.iter().copied().filter(|point| !passing.reaches(*point));
+    let is_shared = |point: &Point| {
+        let found = sources.find(*point).filter(|(_, meaning)| meaning.outcome.is_some());
+        found.is_some_and(|(file, meaning)| passing.reaches(file.point(meaning.statement)))
+    };
+    let own = || new().filter(|point| sources.is_own(*point));
+    own().find(is_shared).or_else(|| new().find(is_shared)).or_else(|| own().next())
 }
 
 fn is_state(sources: &AgentSources, point: Point) -> bool {

@@ -91,5 +91,9 @@ pub(super) fn list(
             && plan.power.is_none_or(|only| only == power)
             && plan.property.is_none_or(|only| only == case.property || is_at_risk(only))
     };
-    LISTERS.iter().flat_map(|list| list(space, spec, subject)).filter(is_wanted).collect()
+    let mut cases =
+        Vec::from_iter(LISTERS.iter().flat_map(|list| list(space, spec, subject)).filter(is_wanted));
+    // A run of one action begins with the rules that are about this action alone.
+    cases.sort_by_key(|case| plan.action.is_some() && can_exercise(case.property, Action::Off, spec));
+    cases.into()
 }

@@ -211,7 +211,8 @@ impl ReducedCase {
         let passes = |case: &Case, played: &PlayedCase| {
             find_breach(played, case, &subject.metadata, property).is_none()
         };
-        let place = cause_line::find(executor, &FailingRun { case: &case, run, class, passes: &passes });
+        let place =
+            cause_line::find(executor, &FailingRun { case: &case, run, breach: &breach, passes: &passes });
         let repetition = (!subject.agent.is_builtin()).then(|| {
             Repetition::new(executor.spec(), &case, needs, &played, move |case, played| {
                 find_breach(played, case, &subject.metadata, property).is_some_and(|it| it.class == class)

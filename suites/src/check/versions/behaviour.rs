@@ -67,6 +67,7 @@ fn compare_success(
     // A fix may cost a success that was a lie, but not one on a healthy device.
     if has_worked(case, old, is_steady)
         && (is_steady || !has_lied)
+        && !(case.uses_cycle() && has_worked(case, new, is_steady))
         && let Err(what) = check_contract(case, new)
     {
         return Some((
@@ -103,10 +104,13 @@ fn has_worked(case: &Case, run: &AgentRun, is_steady: bool) -> bool {
         Action::Monitor | Action::List | Action::ListStatus | Action::Diag => is_steady && run.made_contact,
         Action::Metadata | Action::Manpage | Action::ValidateAll => case.details.is_empty(),
     };
+    // A reset leaves the plug on, so the contract does not count it. For a cluster it has worked.
+    let has_reset =
+        case.action == Action::Reboot && case.uses_cycle() && run.pulses > 0 && run.exit.is_success();
     is_founded
         && case.login == LoginKind::Right
         && case.impostor.is_none()
-        && check_contract(case, run).is_ok()
+        && (has_reset || check_contract(case, run).is_ok())
 }
 
 /// Compares what the agent did to the plugs.

@@ -36,12 +36,8 @@ impl VersionRuns<'_> {
             sent.filter(|(_, request)| !request.may_be_logout()).map(|(line, _)| line).collect()
         };
         let [new, old] = if self.is_virtual { self.steady(run_text::sent) } else { self.steady(requests) };
-        let reordered = || {
-            let (early, late) = new.first_out_of_order(&old)?;
-            Some(format!("it now sends `{}` before `{}`", shortened(early), shortened(late)))
-        };
-        let evidence =
-            describe(["sends", "`"], new.not_in(&old).next(), old.not_in(&new).next()).or_else(reordered)?;
+        let evidence = describe(["sends", "`"], new.not_in(&old).next(), old.not_in(&new).next());
+        let evidence = evidence.or_else(|| self.compare_order().filter(|_| self.is_virtual))?;
         let [new, old] = [self.new[0], self.old[0]];
         Some(
             match refused_in_place(new, old).filter(|_| is_healthy && refused_in_place(old, new).is_none()) {
@@ -49,6 +45,21 @@ impl VersionRuns<'_> {
                 None => (BreachClass::CheckOnHardware, evidence),
             },
         )
+    }
+
+    /// Compares the order of the kinds of requests. An agent may send several of one kind at once, so their own order says nothing.
+    fn compare_order(&self) -> Option<String> {
+        let kinds = |run: &AgentRun| {
+            let mut kinds = Vec::from_iter(run.requests.iter().map(|request| request.kind.name()));
+            kinds.dedup();
+            kinds
+        };
+        let [[now, now_again], [then, then_again]] = [self.new, self.old].map(|runs| runs.map(kinds));
+        let is_killed = [self.new[0], self.old[0]].iter().any(|run| run.exit == AgentExit::Killed);
+        (now == now_again && then == then_again && now != then && !is_killed).then(|| {
+            let [now, then] = [now, then].map(|kinds| shortened(&kinds.join(", ")));
+            format!("its requests are now {now}, and were {then}")
+        })
     }
 
     /// Compares standard output. Clusters read only that of a list.

@@ -171,7 +171,7 @@ fn a_cycle_that_no_longer_works_is_worse_although_its_success_counted_as_a_lie()
     case.options.insert("method".to_owned(), "cycle".to_owned());
     let on = |exit| AgentRun {
         pulses: 1,
-        ..AgentRun::for_test(PlugTimeline::new([("1".to_owned(), Power::Off)]), exit, Duration::ZERO)
+        ..AgentRun::for_test(PlugTimeline::new([("1".to_owned(), Power::On)]), exit, Duration::ZERO)
     };
     let left = compare_with(&case, metadata, (on(1), None), (on(0), Some(BreachClass::Lie)));
     assert_eq!(Vec::from_iter(left.iter().map(|breach| breach.class)), [BreachClass::Refusal]);

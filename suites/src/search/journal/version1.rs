@@ -130,7 +130,8 @@ fn entries(
         }
         let OldEntry { mark, places, held, deceived, broke, .. } = line;
         let places = (planned.number < starts).then_some(places);
-        let result = CaseResult { broke, held, deceived, mark, places, imported: true, ..CaseResult::default() };
+        let result =
+            CaseResult { broke, held, deceived, mark, places, imported: true, ..CaseResult::default() };
         sequence.learn(planned.number, Some(result.to_feedback()));
         entries.push(target.entry(StoredCase::new(&planned, &usual), result));
     }
