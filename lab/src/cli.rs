@@ -5,7 +5,8 @@ use clap::{CommandFactory, Parser, Subcommand};
 use crate::exit::{ExitKind, VerbError};
 use crate::verb::{
     beat, bench, blackbox, check, compare, completions, contribute, demo, emulate, export, fmt, hunt, import,
-    keep_machine, lab, learn, lint, list, man, merge, ocf, quorum, record, replay, show, stack, test, verify,
+    keep_machine, lab, learn, lint, list, man, merge, ocf, quorum, record, replay, reproduce, show, stack,
+    test, verify,
 };
 
 /// The text below the options of `fencelab --help`.
@@ -92,6 +93,8 @@ pub(crate) enum Verb {
     Blackbox(blackbox::BlackboxArgs),
     /// Compare the JSON reports of two runs: what is new, what is fixed.
     Compare(compare::CompareArgs),
+    /// Turn a finding into one Python file that shows it without fencelab.
+    Reproduce(reproduce::ReproduceArgs),
     /// Merge the JSON reports of several machines or runs into one report.
     Merge(merge::MergeArgs),
     /// List the devices, the agents that can be tested, and all faults.
@@ -137,6 +140,7 @@ pub(crate) fn run(verb: Verb) -> Result<ExitKind, VerbError> {
         Verb::Stack(args) => stack::run(args),
         Verb::Blackbox(args) => blackbox::run(&args),
         Verb::Compare(args) => compare::run(args),
+        Verb::Reproduce(args) => reproduce::run(&args),
         Verb::Merge(args) => merge::run(args),
         Verb::List(args) => list::run(args),
         Verb::Completions(args) => completions::run(args, &Cli::command()),

@@ -14,7 +14,7 @@ const GROUPS: [(&str, &[&str]); 7] = [
     ("Add a device", &["record", "learn", "import", "verify", "contribute"]),
     ("Use real hardware", &["lab", "beat"]),
     ("Measure and test a cluster", &["check", "bench", "ocf", "quorum", "stack", "blackbox"]),
-    ("Work with reports", &["compare", "merge"]),
+    ("Work with reports", &["reproduce", "compare", "merge"]),
     ("Work with transcripts", &["show", "replay", "lint", "fmt", "export"]),
     ("Set up", &["completions", "man"]),
 ];

@@ -31,6 +31,7 @@ mod progress;
 mod protocol;
 mod ready;
 mod report;
+mod reproducer;
 mod scratch;
 mod signals;
 mod terminal;

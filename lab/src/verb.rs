@@ -25,6 +25,7 @@ pub(crate) mod ocf;
 pub(crate) mod quorum;
 pub(crate) mod record;
 pub(crate) mod replay;
+pub(crate) mod reproduce;
 pub(crate) mod show;
 pub(crate) mod stack;
 mod suite_run;

@@ -49,6 +49,7 @@ pub(crate) fn scripts() -> anyhow::Result<()> {
         "suites/src/exec/testability",
         "suites/src/exec/warm",
         "benches/src",
+        "lab/src/reproducer/parts",
         "lab/tests/peers/clients/power",
         "suites/cluster",
         "stack/cib/agents.py",
@@ -63,6 +64,7 @@ pub(crate) fn scripts() -> anyhow::Result<()> {
     for sources in [
         "suites/src/exec/library/probe.py suites/src/exec/testability",
         "python/fencelab benches/src/static_server.py",
+        "lab/src/reproducer/parts",
         "suites/src/exec/warm/plan.py suites/src/exec/warm/shortcuts.py suites/src/exec/warm/server.py \
          suites/src/exec/lines/follow.py",
         "suites/src/exec/lines/instrument.py",

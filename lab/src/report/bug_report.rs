@@ -28,6 +28,19 @@ pub(crate) fn render(finding: &Finding, report: &Report) -> String {
     text
 }
 
+/// Returns the last section of a saved bug report. `folder` is where it is saved, as a word for a shell.
+pub(crate) fn reproducer_hint(finding: &Finding, folder: &str) -> String {
+    if finding.agent.starts_with("builtin:") || finding.truth.witnessed.is_some() {
+        return String::new();
+    }
+    let command = format!("fencelab reproduce {folder} {id} -o reproduce-{id}.py", id = finding.id);
+    format!(
+        "\n## Without fencelab\n\nThis command writes a Python file to attach to this report. The file needs only the \
+         standard library, and fails until the agent is fixed.\n\n{}\n",
+        block(&command)
+    )
+}
+
 fn title(finding: &Finding, agent: &str) -> String {
     let does = match finding.class {
         BreachClass::Lie => match finding.action {
@@ -46,7 +59,9 @@ fn title(finding: &Finding, agent: &str) -> String {
         BreachClass::ExtraOrder => "gives an order that is not needed",
         BreachClass::Leftover => "leaves something behind",
         BreachClass::Improvement => "does better than in the earlier version",
-        BreachClass::CheckOnHardware => "differs from the earlier version in a way that only hardware can judge",
+        BreachClass::CheckOnHardware => {
+            "differs from the earlier version in a way that only hardware can judge"
+        }
         BreachClass::Change => "does something else than in the earlier version",
     };
     format!("{}: {} {does} ({})", prose(agent), finding.action, prose(&finding.condition))

@@ -1,14 +1,19 @@
-//! Saves findings to a folder: for each, the dialogue as a transcript and the text of a bug report.
+//! Saves findings to a folder: for each, the dialogue as a transcript, the text of a bug report, and the finding as JSON.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
-use fencelab_suites::Finding;
+use anyhow::Context;
+use fencelab_base::input::InputKind;
+use fencelab_suites::{Finding, shell_quote};
 
 use super::{agent_label, bug_report};
 use crate::exit::{ExitKind, OrExit, VerbError};
 use crate::outcome::RunOutcome;
-use crate::output;
+use crate::{input, output};
+
+/// The end of the name of a file that holds one finding, for `fencelab reproduce`.
+const FINDING_SUFFIX: &str = ".finding.json";
 
 /// Saves every unexpected finding. Returns the paths of the transcripts by each finding's replay command,
 /// which is unique.
@@ -30,11 +35,29 @@ pub(crate) fn save_all<'a>(
         }
         let path = folder.join(format!("{name}.jsonl"));
         transcript.save(&path).or_exit(ExitKind::System)?;
-        let text = bug_report::render(finding, &outcome.report);
+        let json = serde_json::to_vec(finding)
+            .context("cannot write a finding as JSON")
+            .or_exit(ExitKind::System)?;
+        output::to_file(&folder.join(format!("{name}{FINDING_SUFFIX}")), &json)?;
+        let text = bug_report::render(finding, &outcome.report)
+            + &bug_report::reproducer_hint(finding, &shell_quote(&folder.to_string_lossy()));
         output::to_file(&folder.join(format!("{name}.md")), text.as_bytes())?;
         saved.insert(finding.replay.as_str(), path);
     }
     Ok(saved)
+}
+
+/// Reads the findings that [`save_all`] has saved in a folder.
+pub(crate) fn load_all(folder: &Path) -> Result<Vec<Finding>, VerbError> {
+    let mut findings = Vec::new();
+    for entry in std::fs::read_dir(folder).map_err(|error| input::unreadable(folder, error))? {
+        let path = entry.map_err(|error| input::unreadable(folder, error))?.path();
+        if path.to_string_lossy().ends_with(FINDING_SUFFIX) {
+            let finding = serde_json::from_slice(&output::read(&path, InputKind::Report)?);
+            findings.push(finding.map_err(|error| input::unreadable(&path, format!("{error}; remove it")))?);
+        }
+    }
+    Ok(findings)
 }
 
 /// Returns a stable file name for a finding. It begins with the id, so that a shell can complete it.

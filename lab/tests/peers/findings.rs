@@ -1,9 +1,10 @@
-//! Every command in `docs/findings` shows its finding in ClusterLabs' agents.
+//! Every command in `docs/findings` shows its finding in ClusterLabs' agents, and so does the reproducer of each finding.
 
+use std::path::Path;
 use std::process::Command;
 use std::sync::Mutex;
 
-use crate::process::{all_output, run, workspace};
+use crate::process::{all_output, fencelab, run, workspace};
 
 /// Returns the commands of a page, which stand on lines of their own or in backticks.
 fn commands(page: &str) -> impl Iterator<Item = String> {
@@ -27,30 +28,51 @@ fn commands_in(folder: &str) -> Vec<String> {
     all
 }
 
-#[test]
-fn every_command_shows_its_finding() {
-    // `cargo xtask campaign agents` puts the newest agents on the path, and names the pages about them.
-    let (folder, least, jobs) = match std::env::var_os("FENCELAB_NEWEST_AGENTS") {
-        Some(_) => ("docs/findings/newest", 20, 2),
-        None => ("docs/findings", 60, 5),
-    };
-    let all = commands_in(folder);
-    assert!(all.len() > least, "{all:?}");
-    let open = Mutex::new(all);
+/// Runs a command of the documentation in a folder, and returns the ids of its findings.
+fn find(line: &str, folder: &Path) -> Result<Vec<String>, String> {
+    let script = line.replacen("fencelab", "\"$0\"", 1);
+    let output =
+        run(Command::new("sh").args(["-c", &script, env!("CARGO_BIN_EXE_fencelab")]).current_dir(folder));
+    if output.status.code() != Some(1) || !all_output(&output).contains("agent should") {
+        return Err(all_output(&output));
+    }
+    let files = std::fs::read_dir(folder.join("fencelab-findings")).map_err(|error| error.to_string())?;
+    let names = files.map(|file| file.unwrap().file_name().into_string().unwrap());
+    Ok(names.filter(|name| name.ends_with(".md")).map(|name| name[..8].to_owned()).collect())
+}
+
+/// Writes the reproducer of a finding that is saved in `folder`, as `bug.py`.
+fn write_reproducer(folder: &Path, id: &str, options: &[&str]) -> Result<(), String> {
+    let arguments = ["reproduce", "fencelab-findings", id, "-o", "bug.py", "--force"];
+    let output = run(fencelab().args(arguments).args(options).current_dir(folder));
+    if output.status.success() && output.stderr.is_empty() { Ok(()) } else { Err(all_output(&output)) }
+}
+
+/// Runs `bug.py` without any package of Python, and checks its exit code and the beginning of its last line.
+fn expect_verdict(folder: &Path, agent: &[&str], code: i32, verdict: &str) -> Result<(), String> {
+    let output = run(Command::new("python3").args(["-I", "-S", "bug.py"]).args(agent).current_dir(folder));
+    let text = all_output(&output);
+    let is_expected =
+        output.status.code() == Some(code) && text.lines().last().is_some_and(|it| it.starts_with(verdict));
+    if is_expected { Ok(()) } else { Err(format!("expected {verdict:?}, but got:\n{text}")) }
+}
+
+/// Checks all items side by side, each in a folder of its own, and reports all that fail.
+fn check_all<T: Send + std::fmt::Debug>(
+    items: Vec<T>,
+    jobs: usize,
+    check: impl Fn(&T, &Path) -> Result<(), String> + Sync,
+) {
+    let open = Mutex::new(items);
     let wrong = Mutex::new(Vec::new());
     let next = || open.lock().unwrap().pop();
-    // Agents mostly wait, except while they load an SDK.
     std::thread::scope(|scope| {
         for _ in 0..jobs {
             scope.spawn(|| {
-                while let Some(line) = next() {
+                while let Some(item) = next() {
                     let folder = tempfile::tempdir().unwrap();
-                    let script = line.replacen("fencelab", "\"$0\"", 1);
-                    let output = run(Command::new("sh")
-                        .args(["-c", &script, env!("CARGO_BIN_EXE_fencelab")])
-                        .current_dir(&folder));
-                    if output.status.code() != Some(1) || !all_output(&output).contains("agent should") {
-                        wrong.lock().unwrap().push(format!("{line}\n{}", all_output(&output)));
+                    if let Err(error) = check(&item, folder.path()) {
+                        wrong.lock().unwrap().push(format!("{item:?}\n{error}"));
                     }
                 }
             });
@@ -58,4 +80,156 @@ fn every_command_shows_its_finding() {
     });
     let wrong = wrong.into_inner().unwrap();
     assert!(wrong.is_empty(), "{}", wrong.join("\n"));
+}
+
+#[test]
+fn every_command_and_every_reproducer_shows_its_finding() {
+    // `cargo xtask campaign agents` puts the newest agents on the path, and names the pages about them. Most of those need the
+    // sandbox, and so have no reproducer.
+    let is_newest = std::env::var_os("FENCELAB_NEWEST_AGENTS").is_some();
+    // Agents mostly wait, except while they load an SDK.
+    let (pages, least, jobs) =
+        if is_newest { ("docs/findings/newest", 20, 2) } else { ("docs/findings", 60, 6) };
+    let all = commands_in(pages);
+    assert!(all.len() > least, "{all:?}");
+    check_all(all, jobs, |line, folder| {
+        let ids = find(line, folder)?;
+        if ids.is_empty() {
+            return Err(String::from("no finding was saved"));
+        }
+        ids.iter().filter(|_| !is_newest).try_for_each(|id| {
+            write_reproducer(folder, id, &["--no-check"])?;
+            expect_verdict(folder, &[], 1, "BUG: ")
+        })
+    });
+}
+
+/// A finding, and Python that mends its agent when it runs before the agent's `main`.
+#[derive(Debug)]
+struct Fix {
+    agent: &'static str,
+    /// The arguments of `fencelab test`.
+    case: &'static str,
+    code: &'static str,
+    /// How the mended agent ends.
+    exit: i32,
+}
+
+const FIXES: [Fix; 6] = [
+    // SNMP. The mended agent asks for plugs of which the finding's dialogue has nothing.
+    Fix {
+        agent: "fence_apc_snmp",
+        case: "apc/masterswitch --property no-false-off --action off --power on --plug 1,5,8 --fault ''",
+        code: "def afresh(old):\n def new(*given):\n  globals()['port_id'] = None\n  return old(*given)\n return new\n\
+               get_power_status, set_power_status = afresh(get_power_status), afresh(set_power_status)",
+        exit: 0,
+    },
+    // ipmitool. It asks more often, and the trouble has passed by then.
+    Fix {
+        agent: "fence_ipmilan",
+        case: "generic/shared-nic --property every-action --action status --power on --fault 'error(node-busy)@exchange=11'",
+        code: "old = get_power_status\nget_power_status = lambda *given: old(*given) or old(*given)",
+        exit: 0,
+    },
+    // Telnet. It gets past the login.
+    Fix {
+        agent: "fence_apc",
+        case: "apc/rpdu-cli --property no-crash --action status --power on --shape variant=latin-1-banner --fault ''",
+        code: "import fencing\nold = fencing.fspawn.__init__\n\
+               fencing.fspawn.__init__ = lambda *given: old(*given, codec_errors='replace')",
+        exit: 0,
+    },
+    // SSH. It fails honestly.
+    Fix {
+        agent: "fence_virsh",
+        case: "libvirt/virsh --property honest-monitor --action monitor --power on --login no-rights --fault ''",
+        code: "old = get_outlets_status\nget_outlets_status = lambda *given: old(*given) or sys.exit(1)",
+        exit: 1,
+    },
+    // HTTPS. It sends an order, and waits for it.
+    Fix {
+        agent: "fence_vmware_rest",
+        case: "vmware/vcenter-rest --property no-false-off --action off --power on --plug node3 --fault state-unknown",
+        code: "state['SUSPENDED'] = 'on'",
+        exit: 0,
+    },
+    // A hang. It gives up earlier.
+    Fix {
+        agent: "fence_redfish",
+        case: "generic/redfish --property bounded --action status --power on --fault drop@status \
+               --option login_timeout=1 --option shell_timeout=1 --option power_timeout=1",
+        code: "import functools\nrequests.get = functools.partial(requests.get, timeout=3)",
+        exit: 1,
+    },
+];
+
+/// Copies an installed agent into a folder, with further code before its start.
+fn write_changed_agent(folder: &Path, agent: &str, code: &str) {
+    let source = std::fs::read_to_string(Path::new("/usr/sbin").join(agent)).unwrap();
+    let (definitions, start) = source.split_at(source.rfind("if __name__").unwrap());
+    let path = folder.join("changed.py");
+    std::fs::write(&path, format!("{definitions}{code}\n{start}")).unwrap();
+    // Another thread may fork while this one has the file open, and a file that is open for writing cannot be run.
+    assert!(run(Command::new("install").arg(path).arg(folder.join(agent))).status.success());
+}
+
+#[test]
+fn a_reproducer_passes_after_a_fix() {
+    check_all(FIXES.into(), FIXES.len(), |Fix { agent, case, code, exit }, folder| {
+        let ids = find(&format!("fencelab test {case} --agent {agent}"), folder)?;
+        write_reproducer(folder, &ids[0], &["--no-check"])?;
+        write_changed_agent(folder, agent, code);
+        let verdict = format!("PASS: the finding did not show. The agent ended with exit code {exit}.");
+        expect_verdict(folder, &[&format!("./{agent}")], 0, &verdict)
+    });
+}
+
+#[test]
+fn a_reproducer_passes_nothing_that_it_has_not_understood() {
+    let temporary = tempfile::tempdir().unwrap();
+    let folder = temporary.path();
+    let case = "generic/ipmi-2.0 --agent fence_ipmilan --property no-false-off --action off --power on --fault empty";
+    let ids = find(&format!("fencelab test {case}"), folder).unwrap();
+    write_reproducer(folder, &ids[0], &[]).unwrap();
+    let other_request =
+        "get_power_status = lambda _, options: run_command(options, 'ipmitool sel list') and None";
+    for (code, reason) in [
+        ("sys.exit(1)", "the agent has not reached the device"),
+        (other_request, "the table has no answer to 'ipmitool sel list'"),
+        (
+            "old = get_power_status\nget_power_status = lambda *given: old(*given) / 0",
+            "the finding did not show, but",
+        ),
+    ] {
+        write_changed_agent(folder, "fence_ipmilan", code);
+        expect_verdict(folder, &["./fence_ipmilan"], 2, &format!("CANNOT TELL: {reason}")).unwrap();
+    }
+}
+
+#[test]
+fn a_finding_without_a_reproducer_is_refused_and_text_stays_text() {
+    let temporary = tempfile::tempdir().unwrap();
+    let folder = temporary.path();
+    let case =
+        "ibm/ipdu --agent fence_ipdu --property no-false-off --action off --power on --plug 25 --fault ''";
+    let id = find(&format!("fencelab test {case}"), folder).unwrap().remove(0);
+    let mut files = std::fs::read_dir(folder.join("fencelab-findings")).unwrap().map(|it| it.unwrap().path());
+    let path = files.find(|path| path.extension().is_some_and(|end| end == "json")).unwrap();
+    let saved: serde_json::Value = serde_json::from_slice(&std::fs::read(&path).unwrap()).unwrap();
+    let reproduce_with = |field: &str, value: serde_json::Value| {
+        let mut finding = saved.clone();
+        finding[field] = value;
+        std::fs::write(&path, finding.to_string()).unwrap();
+        write_reproducer(folder, &id, &[])
+    };
+
+    reproduce_with("evidence", "\\\"\"\"\nraise SystemExit(7)\n\"\"\"\nraise SystemExit(7) #".into())
+        .unwrap();
+    let text = std::fs::read_to_string(folder.join("bug.py")).unwrap();
+    assert!(text.contains("raise SystemExit(7)") && !text.contains("import ssl"), "{text}");
+    let error = reproduce_with("property", "parity".into()).unwrap_err();
+    assert!(error.contains("has no reproducer: the property parity compares several runs"), "{error}");
+    // With the plug off, the agent's success is true.
+    let error = reproduce_with("truth", serde_json::json!({"initial": {"25": "off"}})).unwrap_err();
+    assert!(error.contains("the file does not show it (PASS"), "{error}");
 }

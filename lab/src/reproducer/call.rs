@@ -1,0 +1,221 @@
+//! Rewrites the call of a finding, so that it leads to the played device and has a made-up password.
+
+use anyhow::{bail, ensure};
+use fencelab_suites::model::call_detail::{AddressForm, CertificateKind, PasswordStyle};
+use fencelab_suites::{CallDetail, Finding};
+use fencelab_transcript::{EventKind, MessageBody};
+
+/// The beginnings of the variables that are kept. Others could load code into the agent, or name a proxy.
+const KEPT_VARIABLES: [&str; 4] = ["HA_", "OCF_", "PCMK_", "PYTHONPATH="];
+
+/// The call of a reproducer. Its texts have the placeholders `{host}`, `{port}`, `{password}` and `{folder}`.
+pub(super) struct PreparedCall {
+    pub(super) arguments: Vec<String>,
+    pub(super) input: Vec<String>,
+    pub(super) environment: Vec<(String, String)>,
+    /// The address of loopback at which the device listens.
+    pub(super) host: &'static str,
+    pub(super) password: &'static str,
+    /// Whether the finding is about the characters of the password.
+    pub(super) is_login_unusual: bool,
+    /// Whether SNMP 3 was lowered to messages that are neither signed nor encrypted.
+    pub(super) is_lowered: bool,
+}
+
+impl PreparedCall {
+    /// Returns the value of an option.
+    pub(super) fn option(&self, name: &str) -> Option<&str> {
+        let mut options = self.input.iter().chain(&self.arguments).filter_map(|line| line.split_once('='));
+        options.rfind(|(key, _)| plain_key(key) == name).map(|(_, value)| value.trim_matches('"'))
+    }
+
+    /// Returns an option as the reproducer gives it, or `None` if it is left out.
+    fn rewrite(&mut self, line: &str, finding: &Finding) -> anyhow::Result<Option<String>> {
+        let Some((key, value)) = line.split_once('=') else { return Ok(Some(line.to_owned())) };
+        let quote = if value.starts_with('"') { "\"" } else { "" };
+        let value = value.trim_matches('"');
+        let name = plain_key(key);
+        let is_address = finding.call_details.contains(&CallDetail::Address(AddressForm::InPlug));
+        let value = match name.as_str() {
+            "ip" | "ipaddr" => address(value, finding),
+            "plug" | "port" if is_address => address(value, finding),
+            "ipport" => "{port}",
+            "snmp_sec_level" if value.starts_with("auth") => {
+                self.is_lowered = true;
+                "noAuthNoPriv"
+            }
+            "password_script" | "passwd_script" | "snmp_priv_passwd_script" => {
+                let key = key.trim_end_matches("script").trim_end_matches(['_', '-']);
+                return Ok(Some(format!("{key}={{password}}")));
+            }
+            // These led to fencelab's own stand-ins.
+            _ if name.ends_with("_path") && (value.starts_with("../") || value == format!("<{name}>")) => {
+                return Ok(None);
+            }
+            "exec" if value == "<exec>" => {
+                return Ok(first_program(finding).map(|program| format!("{key}={{folder}}/{program}")));
+            }
+            _ if leads_outside(&name)
+                || (value.contains("://") && !mask_addresses(value).contains("://{host}")) =>
+            {
+                bail!("its option {name} names a program or another host")
+            }
+            _ if value.strip_prefix('<').and_then(|it| it.strip_suffix('>')).is_some_and(is_name) => {
+                "{password}"
+            }
+            _ => return Ok(Some(mask_addresses(line))),
+        };
+        Ok(Some(format!("{key}={quote}{value}{quote}")))
+    }
+}
+
+/// Returns the call for a finding, or the reason why a reproducer cannot make it.
+pub(super) fn prepare(finding: &Finding) -> anyhow::Result<PreparedCall> {
+    let mut call = PreparedCall {
+        arguments: Vec::new(),
+        input: Vec::new(),
+        environment: Vec::new(),
+        host: "127.0.0.1",
+        password: "Made0up0pass",
+        is_login_unusual: false,
+        is_lowered: false,
+    };
+    for detail in finding.call_details.iter() {
+        match detail {
+            CallDetail::Password(style) => {
+                call.is_login_unusual = true;
+                call.password = match style {
+                    PasswordStyle::Blanks => "Made up pass 1",
+                    PasswordStyle::Quotes => r#"Made'up\z"pw""#,
+                    PasswordStyle::Signs => "Made=#&+%41<:$w",
+                    PasswordStyle::NonAscii => "Made0up0äb€ж",
+                };
+            }
+            CallDetail::Address(AddressForm::Ipv6 | AddressForm::Ipv6InBrackets) => call.host = "::1",
+            CallDetail::Certificate(CertificateKind::Right | CertificateKind::Untrusted) => {}
+            CallDetail::Certificate(_)
+            | CallDetail::KeyFile(_)
+            | CallDetail::PasswordScript
+            | CallDetail::ClosedPort
+            | CallDetail::Terminated
+            | CallDetail::KilledAtLimit => bail!("a reproducer cannot make the call `{detail}`"),
+            _ => {}
+        }
+    }
+    let has_tls = finding.transcript.as_ref().is_some_and(|it| it.header.link.transport == "tls");
+    if has_tls && !finding.call_details.contains(&CallDetail::Certificate(CertificateKind::Untrusted)) {
+        // Some agents verify the certificate unless they are told not to.
+        let trusted = |name: &str| (name.to_owned(), String::from("{folder}/test.pem"));
+        call.environment.extend(["SSL_CERT_FILE", "REQUESTS_CA_BUNDLE"].map(trusted));
+    }
+    let mut words = finding.call.command.iter().peekable();
+    // An agent that finds its tools on the path is shown inside `fencelab emulate DEVICE --run`.
+    if finding.call.command.iter().take(2).eq(["fencelab", "emulate"]) {
+        words.find(|word| *word == "--run");
+    }
+    if words.next_if(|word| *word == "env").is_some() {
+        while let Some(word) = words.next_if(|word| word.contains('=')) {
+            let kept = word.split_once('=').filter(|_| KEPT_VARIABLES.iter().any(|it| word.starts_with(it)));
+            call.environment.extend(kept.map(|(name, value)| (name.to_owned(), value.to_owned())));
+        }
+    }
+    ensure!(words.next().is_some(), "the report does not say how the agent was called; run it again");
+    for word in words {
+        ensure!(word.starts_with("--"), "a reproducer cannot tell what the argument {word:?} means");
+        let argument = call.rewrite(word, finding)?;
+        call.arguments.extend(argument);
+    }
+    for line in finding.call.stdin.iter().flat_map(|text| text.split(['\n', '\r'])) {
+        let line = call.rewrite(line, finding)?;
+        call.input.extend(line);
+    }
+    let has_address = call.input.iter().chain(&call.arguments).any(|line| line.contains("{host}"))
+        || call.option("ip") == Some("localhost");
+    ensure!(
+        has_address || finding.action.is_offline(),
+        "the agent takes no address, and finds its device only in fencelab's sandbox"
+    );
+    Ok(call)
+}
+
+/// Returns whether an option can make an agent run a program, or reach another host than its device.
+pub(super) fn leads_outside(name: &str) -> bool {
+    let is_tool = name.ends_with("_path") && name != "api_path";
+    is_tool || name.ends_with("script") || name.contains("proxy") || name.contains("sudo") || name == "exec"
+}
+
+/// Returns the name of the program that the agent runs in place of a connection.
+fn first_program(finding: &Finding) -> Option<&str> {
+    finding.transcript.as_ref()?.events.iter().find_map(|event| match &event.kind {
+        EventKind::Say { body: MessageBody::Object { value, .. }, .. } => value["program"].as_str(),
+        _ => None,
+    })
+}
+
+fn plain_key(key: &str) -> String {
+    key.trim().trim_start_matches('-').replace('-', "_")
+}
+
+fn is_name(text: &str) -> bool {
+    !text.is_empty() && text.chars().all(|letter| letter.is_ascii_lowercase() || "_-".contains(letter))
+}
+
+/// Returns the address of the played device, in the form that the finding has. Whatever the report says, it is on loopback.
+fn address(value: &str, finding: &Finding) -> &'static str {
+    match value {
+        _ if finding.call_details.contains(&CallDetail::Address(AddressForm::Name)) => "localhost",
+        _ if value.starts_with('[') => "[{host}]",
+        _ if value.matches(':').count() == 1 => "{host}:{port}",
+        _ => "{host}",
+    }
+}
+
+/// Replaces the addresses of emulated devices, which differ from run to run, by placeholders.
+pub(super) fn mask_addresses(text: &str) -> String {
+    let mut masked = String::new();
+    let mut rest = text;
+    while let Some((before, found)) = rest.find("127.").and_then(|at| rest.split_at_checked(at)) {
+        let digits = |text: &str, signs: &str| {
+            text.find(|letter: char| !letter.is_ascii_digit() && !signs.contains(letter))
+                .unwrap_or(text.len())
+        };
+        let (address, after) = found.split_at(digits(found, "."));
+        let is_ours = !before.ends_with(|letter: char| letter.is_ascii_digit() || letter == '.')
+            && address.parse::<std::net::Ipv4Addr>().is_ok_and(|address| address.octets()[1] >= 64);
+        let port = after.strip_prefix(':').map(|port| port.split_at(digits(port, "")));
+        let (mask, after) = match port {
+            Some((port, after)) if is_ours && !port.is_empty() => ("{host}:{port}", after),
+            _ if is_ours => ("{host}", after),
+            _ => (address, after),
+        };
+        masked.extend([before, mask]);
+        rest = after;
+    }
+    masked + rest
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::outcome::sample;
+
+    fn input(lines: &[&str]) -> anyhow::Result<Vec<String>> {
+        let mut finding = sample::finding(8);
+        finding.call.stdin = lines.iter().map(ToString::to_string).collect();
+        prepare(&finding).map(|call| call.input)
+    }
+
+    #[test]
+    fn the_call_leads_to_loopback_whatever_the_report_says() {
+        let lines = input(&["ip=192.0.2.1", "plug=3\nipaddr=192.0.2.2:80", "password=<password>"]).unwrap();
+        assert_eq!(lines, ["ip={host}", "plug=3", "ipaddr={host}:{port}", "password={password}"]);
+        let error = input(&["ip=192.0.2.1", "telnet_path=/bin/false"]).unwrap_err();
+        assert!(error.to_string().contains("telnet_path"), "{error}");
+    }
+
+    #[test]
+    fn only_the_addresses_of_emulated_devices_are_masked() {
+        let masked = mask_addresses("https://127.70.1.2:443/ 127.70.1.2: 127.0.0.1 1.3.127.70.1.2");
+        assert_eq!(masked, "https://{host}:{port}/ {host}: 127.0.0.1 1.3.127.70.1.2");
+    }
+}

@@ -1,0 +1,89 @@
+//! Selects the Python code that a reproducer needs.
+//!
+//! Each file in `parts` has a docstring and imports of one line each, and then definitions with two empty lines between them.
+//! A definition is needed if a needed one names it.
+
+use std::collections::BTreeSet;
+
+const PARTS: [&str; 9] = [
+    include_str!("parts/rules.py"),
+    include_str!("parts/device.py"),
+    include_str!("parts/consoles.py"),
+    include_str!("parts/web.py"),
+    include_str!("parts/snmp.py"),
+    include_str!("parts/hypervisors.py"),
+    include_str!("parts/tools.py"),
+    include_str!("parts/streams.py"),
+    include_str!("parts/run.py"),
+];
+
+/// The parts that other parts import. In a reproducer, all of them are one file.
+const OWN_MODULES: [&str; 5] = ["finding", "device", "run", "streams", "tools"];
+
+/// The imports and the definitions of a reproducer.
+pub(super) struct SelectedCode {
+    pub(super) imports: String,
+    pub(super) definitions: String,
+}
+
+/// Returns all that the code `start` needs.
+pub(super) fn needed_by(start: &str) -> SelectedCode {
+    let mut imports = BTreeSet::new();
+    let mut definitions = Vec::new();
+    for part in PARTS {
+        let mut rest = part;
+        while let Some((line, after)) = rest.split_once('\n') {
+            match line.split(' ').collect::<Vec<_>>().as_slice() {
+                ["from", module, ..] if OWN_MODULES.contains(module) || *module == "__future__" => {}
+                [kind @ ("from" | "import"), ..] => _ = imports.insert((*kind == "from", line)),
+                _ if line.is_empty() || line.starts_with("\"\"\"") => {}
+                _ => break,
+            }
+            rest = after;
+        }
+        definitions.extend(rest.trim_end().split("\n\n\n"));
+    }
+    let mut named: BTreeSet<&str> = words(start).collect();
+    let mut chosen = BTreeSet::new();
+    while let Some(next) = definitions.iter().find(|it| named.contains(name(it)) && !chosen.contains(*it)) {
+        chosen.insert(*next);
+        named.extend(words(next));
+    }
+    definitions.retain(|definition| chosen.contains(definition));
+    let definitions = definitions.join("\n\n\n");
+    let is_used = |(is_from, line): &(bool, &str)| match line.rsplit(' ').next() {
+        Some(last) if *is_from => named.contains(last),
+        last => last.is_some_and(|module| {
+            words(module).all(|word| named.contains(word)) && definitions.contains(&format!("{module}."))
+        }),
+    };
+    let imports: Vec<&str> = imports.into_iter().filter(is_used).map(|(_, line)| line).collect();
+    SelectedCode { imports: imports.join("\n"), definitions }
+}
+
+fn words(code: &str) -> impl Iterator<Item = &str> {
+    code.split(|letter: char| !letter.is_alphanumeric() && letter != '_').filter(|word| !word.is_empty())
+}
+
+fn name(definition: &str) -> &str {
+    let line = definition.lines().find(|line| !line.starts_with('#')).unwrap_or_default();
+    words(line).find(|word| !["def", "class"].contains(word)).unwrap_or_default()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_what_is_needed_is_selected() {
+        let code = needed_by("main(over_udp(answer_snmp), [false_success])");
+        for needed in ["def ber_items(", "class Device:", "def goal_of_action(", "SNMP_TAGS = {"] {
+            assert!(code.definitions.contains(needed), "{needed}");
+        }
+        for other in ["def answer_snmp_3(", "TEST_CERTIFICATE", "def false_reboot("] {
+            assert!(!code.definitions.contains(other), "{other}");
+        }
+        assert!(code.imports.contains("import socket") && !code.imports.contains("import ssl"));
+        assert!(!code.imports.contains("from device"));
+    }
+}

@@ -1,0 +1,154 @@
+//! Runs the agent of a finding on the healthy device. These dialogues have what a fixed agent goes on to ask.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use fencelab_devices::{DeviceSpec, Power, SiteVariation};
+use fencelab_suites::model::timeline::{ChangeCause, PlugChange, PlugTimeline};
+use fencelab_suites::{Action, AgentChoice, FaultRun, Finding, OptionMode, Plan, Property, Suite, run_plan};
+use fencelab_transcript::{EventKind, Transcript};
+
+use super::call::leads_outside;
+
+/// One call of the agent without a fault.
+#[derive(Clone, PartialEq)]
+pub(super) struct FurtherCase {
+    action: Action,
+    plugs: Vec<String>,
+    power: Power,
+    shape: String,
+}
+
+/// What was said in a run, and what the plugs did.
+pub(super) struct FurtherRun {
+    pub(super) transcript: Transcript,
+    pub(super) timeline: PlugTimeline,
+}
+
+/// Returns the calls that are worth making: that of the finding without its trouble, and the orders for each plug alone.
+pub(super) fn cases(finding: &Finding, shape: &SiteVariation) -> Vec<FurtherCase> {
+    let power = if finding.power == "off" { Power::Off } else { Power::On };
+    let mut calls = vec![(finding.action, finding.plugs.clone(), power)];
+    if matches!(finding.action, Action::ListStatus | Action::Monitor) {
+        // These ask what a list asks, if they get that far.
+        calls.push((Action::List, finding.plugs.clone(), power));
+    }
+    for plug in finding.plugs.iter().filter(|plug| finding.truth.initial.contains_key(*plug)) {
+        let mut add = |action, power| calls.push((action, vec![plug.clone()], power));
+        match finding.action.final_power() {
+            Some(goal) => {
+                add(finding.action, goal.opposite());
+                // The order alone may go wrong in the same way, before the agent has seen the new state.
+                if finding.fault.is_empty() {
+                    add(Action::Status, goal);
+                }
+            }
+            None if finding.action == Action::Reboot => {
+                add(Action::Off, Power::On);
+                add(Action::On, Power::Off);
+            }
+            None => {}
+        }
+    }
+    let without_quirk = SiteVariation { quirk: None, ..shape.clone() };
+    let shapes = [without_quirk.to_string(), SiteVariation { variant: None, ..without_quirk }.to_string()];
+    let is_plain = finding.fault.is_empty()
+        && finding.call_details.is_empty()
+        && options(finding).count() == finding.options.len();
+    let own =
+        FurtherCase { action: finding.action, plugs: finding.plugs.clone(), power, shape: shape.to_string() };
+    let mut cases = Vec::new();
+    for shape in shapes.iter().filter(|_| !finding.action.is_offline()) {
+        for (action, plugs, power) in calls.iter().cloned() {
+            let case = FurtherCase { action, plugs, power, shape: shape.clone() };
+            let is_known = cases.contains(&case) || (is_plain && case == own);
+            if !is_known {
+                cases.push(case);
+            }
+        }
+    }
+    cases
+}
+
+/// Returns the options of a finding that are kept. A flag that is switched off may be its very cause.
+fn options(finding: &Finding) -> impl Iterator<Item = (String, String)> {
+    let options = finding.options.iter().filter_map(|option| option.split_once('='));
+    let is_kept = |(key, value): &(&str, &str)| {
+        let key = key.trim().replace('-', "_");
+        !["0", "no", "off", "false"].contains(value)
+            && !["ip", "ipaddr"].contains(&key.as_str())
+            && !leads_outside(&key)
+            && !value.contains(['\n', '\r'])
+    };
+    options.filter(is_kept).map(|(key, value)| (key.to_owned(), value.to_owned()))
+}
+
+/// Plays the further cases. One that cannot be played, as when the agent is not on this machine, is left out.
+pub(super) fn play(finding: &Finding, spec: &Arc<DeviceSpec>, shape: &SiteVariation) -> Vec<FurtherRun> {
+    let mut plan = Plan::new(vec![Arc::clone(spec)]);
+    plan.agents = vec![AgentChoice::Path(finding.agent.clone().into())];
+    plan.suites = vec![Suite::Properties];
+    // Every action can be played for this property, and it holds on a healthy device. So no time goes into reducing a finding.
+    plan.property = Some(Property::Bounded);
+    plan.faults = Some(Vec::new());
+    plan.budget = Some(Duration::ZERO);
+    plan.impostor.clone_from(&finding.impostor);
+    plan.by_name = finding.by_name;
+    plan.call = (OptionMode::Stdin, finding.login, false);
+    plan.options = options(finding).collect();
+    plan.seed = finding.seed;
+    plan.warm = false;
+    if let Some(path) = finding.call.command.iter().find_map(|word| word.strip_prefix("PYTHONPATH=")) {
+        plan.environment.set("PYTHONPATH", path);
+    }
+    let trials = cases(finding, shape).into_iter().flat_map(|case| {
+        let FurtherCase { action, plugs, power, shape } = case;
+        let plan = Plan { action: Some(action), plugs, power: Some(power), shape, ..plan.clone() };
+        run_plan(&plan, &mut |_| {}).trials
+    });
+    trials.filter_map(read_trial).collect()
+}
+
+fn read_trial(trial: FaultRun) -> Option<FurtherRun> {
+    let transcript = trial.transcript?;
+    let before = transcript.events.iter().find_map(|event| match &event.kind {
+        EventKind::Mark(mark) => Some(&mark.before),
+        _ => None,
+    })?;
+    let initial = before.iter().filter_map(|(plug, state)| Some((plug.clone(), power(state.as_str()?)?)));
+    let mut timeline = PlugTimeline::new(initial);
+    timeline.changes = ordered_changes(&trial.timeline);
+    Some(FurtherRun { transcript, timeline })
+}
+
+fn power(word: &str) -> Option<Power> {
+    [Power::On, Power::Off].into_iter().find(|power| power.to_string() == word)
+}
+
+/// Reads the changes from the text of [`PlugTimeline::describe`], which is all that a run without a finding keeps of them.
+fn ordered_changes(timeline: &str) -> Vec<PlugChange> {
+    let mut changes = Vec::new();
+    for (plug, states) in timeline.split("; ").filter_map(|part| part.rsplit_once(": ")) {
+        let read = |change: &str| {
+            let (state, seconds) = change.strip_suffix("s (command)")?.split_once(" at ")?;
+            let at = Duration::try_from_secs_f64(seconds.parse().ok()?).ok()?;
+            Some(PlugChange { at, plug: plug.to_owned(), power: power(state)?, by: ChangeCause::Command })
+        };
+        changes.extend(states.split(", ").filter_map(read));
+    }
+    changes.sort_by_key(|change| change.at);
+    changes
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_description_of_a_timeline_reads_back() {
+        let timeline = PlugTimeline::new(["1:1", "1:2", "a", "b"].map(|plug| (plug.to_owned(), Power::On)))
+            .with_change(Duration::from_millis(250), "1:2", Power::Off, ChangeCause::Command)
+            .with_change(Duration::from_millis(1500), "1:2", Power::On, ChangeCause::Command);
+        assert_eq!(ordered_changes(&timeline.describe()), timeline.changes);
+    }
+}

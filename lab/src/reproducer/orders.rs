@@ -1,0 +1,86 @@
+//! Joins the timeline of the plugs to a dialogue: which request has caused each change, and in which states each was answered.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use fencelab_devices::fault::FaultKind;
+use fencelab_devices::{Fault, PlugDelays, Power};
+use fencelab_suites::model::timeline::{PlugChange, PlugTimeline};
+
+use super::exchanges::{Exchange, Switch};
+
+/// How far two times may differ and still be one. A timeline may be rounded to milliseconds.
+const TOLERANCE: Duration = Duration::from_millis(3);
+
+/// Fills in the switches and the states of all exchanges.
+pub(super) fn apply_timeline(
+    dialogue: &mut [Exchange],
+    timeline: &PlugTimeline,
+    delays: PlugDelays,
+    faults: &[Fault],
+) {
+    let late = faults.iter().find_map(|fault| match fault.kind {
+        FaultKind::DoneLate(late) => Some(late),
+        _ => None,
+    });
+    let mut caused = Vec::new();
+    for change in &timeline.changes {
+        let at = change.at.saturating_sub(timeline.started);
+        let usual = match change.power {
+            Power::Off => [delays.off, delays.soft_off],
+            Power::On => [delays.on, delays.off.saturating_add(delays.cycle)],
+        };
+        let delays = usual.map(|delay| delay.saturating_add(late.unwrap_or_default()));
+        let Some(position) = find_order(dialogue, change, at, &delays) else { continue };
+        let Some(order) = dialogue.get_mut(position) else { continue };
+        let delay = at.saturating_sub(order.at).saturating_add(TOLERANCE);
+        let hundredths = u32::try_from(delay.as_millis() / 10).unwrap_or(u32::MAX);
+        order.switches.push(Switch { plug: change.plug.clone(), power: change.power, hundredths });
+        caused.push((position, at, change));
+    }
+    for (position, exchange) in dialogue.iter_mut().enumerate() {
+        exchange.states =
+            timeline.initial.iter().map(|(plug, power)| (plug.clone(), power.to_string())).collect();
+        let mut turning = BTreeSet::new();
+        for (_, at, change) in caused.iter().filter(|(order, ..)| *order < position) {
+            if *at <= exchange.at.saturating_add(TOLERANCE / 3) {
+                exchange.states.insert(change.plug.clone(), change.power.to_string());
+            } else if turning.insert(&change.plug) {
+                exchange.states.insert(change.plug.clone(), format!("turning {}", change.power));
+            }
+        }
+    }
+}
+
+/// Returns the position of the request that has caused a change at the time `at`.
+///
+/// A transcript does not mark orders. The delay of the plug gives their time, but on a virtual clock several requests share one
+/// instant. Of those, an order is one that neither reports a state, nor belongs to the login or the logout, nor only reads.
+fn find_order(
+    dialogue: &[Exchange],
+    change: &PlugChange,
+    at: Duration,
+    delays: &[Duration],
+) -> Option<usize> {
+    let login = dialogue.iter().position(|exchange| !exchange.tells.is_empty()).unwrap_or(0);
+    let rank = |(position, exchange): &(usize, &Exchange)| {
+        let is_due = |delay: &Duration| exchange.at.saturating_add(*delay).abs_diff(at) <= TOLERANCE;
+        let is_login = dialogue.iter().take(login).any(|earlier| earlier.request == exchange.request);
+        let only_reads = exchange.request.starts_with("GET ") || exchange.request.starts_with("get");
+        (
+            delays.iter().rev().position(is_due),
+            !only_reads,
+            !is_login,
+            exchange.tells.is_empty(),
+            exchange.switches.iter().all(|switch| switch.plug == change.plug),
+            position + 1 < dialogue.len(),
+        )
+    };
+    let earlier =
+        dialogue.iter().enumerate().filter(|(_, exchange)| exchange.at <= at.saturating_add(TOLERANCE));
+    let (last, order) = earlier.max_by_key(rank)?;
+    // Each repetition of an order starts the delay anew, but the first one alone would have had the effect.
+    let is_same = |it: &&Exchange| (&it.request, &it.answer) == (&order.request, &order.answer);
+    let repetitions = dialogue.iter().take(last).rev().take_while(|it| is_same(it) && it.switches.is_empty());
+    Some(last - repetitions.count())
+}

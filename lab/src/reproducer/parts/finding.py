@@ -1,0 +1,21 @@
+"""The names that fencelab writes at the top of a reproducer. This file only gives them types for the other parts."""
+
+from __future__ import annotations
+
+from typing import Any
+
+AGENT: str
+ARGUMENTS: list[str]
+INPUT: list[str]
+ENVIRONMENT: dict[str, str]
+HOST: str
+PASSWORD: str
+TOOLS: list[str]
+ACTION: str
+ASKED: list[str]
+SEPARATOR: str
+TIME_LIMIT: float
+SILENCE_LIMIT: float
+MUST_REACH: str
+PLUGS: dict[str, str]
+TABLE: list[dict[str, Any]]

@@ -1,0 +1,121 @@
+"""Runs the agent against the played device, and turns the result into an exit code."""
+
+from __future__ import annotations
+
+import contextlib
+import os
+import shutil
+import signal
+import subprocess
+import sys
+import tempfile
+import time
+import traceback
+from collections.abc import Callable
+from pathlib import Path
+from typing import NamedTuple
+
+from device import Device
+from finding import AGENT, ARGUMENTS, ENVIRONMENT, INPUT, MUST_REACH, PASSWORD, SILENCE_LIMIT, TIME_LIMIT, TOOLS
+
+
+class AgentRun(NamedTuple):
+    """What the agent did. It has no exit code if it had to be killed."""
+
+    code: int | None
+    stdout: str
+    stderr: str
+    started: float
+    ended: float
+
+
+def run_agent(agent: str, device: Device) -> AgentRun:
+    """Calls the agent as a cluster would, and kills it with all its tools when its time is over."""
+    folder = device.folder
+
+    def fill_in(text: str) -> str:
+        return device.fill_in(text).replace("{folder}", str(folder)).replace("{password}", PASSWORD)
+
+    # Few variables are passed on, so that no proxy can lead the agent away from this machine.
+    variables = {name: fill_in(value) for name, value in ENVIRONMENT.items()}
+    variables.update({name: os.environ[name] for name in ["PYTHONPATH"] if name in os.environ})
+    variables.update(HOME=str(folder), TMPDIR=str(folder), LANG="C.UTF-8")
+    variables["PATH"] = os.pathsep.join([str(folder), os.environ.get("PATH", os.defpath)])
+    lines = [fill_in(line) for line in INPUT]
+    arguments = [fill_in(argument) for argument in ARGUMENTS]
+    for tool in TOOLS:
+        if arguments:
+            arguments.append(f"--{tool}-path={folder / tool}")
+        else:
+            lines.append(f"{tool}_path={folder / tool}")
+    (folder / "stdin").write_text("".join(line + "\n" for line in lines), encoding="utf-8")
+    with (folder / "stdin").open() as stdin, (folder / "out").open("w") as out, (folder / "err").open("w") as err:
+        command = [agent, *arguments]
+        process = subprocess.Popen(
+            command, stdin=stdin, stdout=out, stderr=err, cwd=folder, env=variables, start_new_session=True
+        )
+    started = device.last_request = time.monotonic()
+    try:
+        while process.poll() is None:
+            if time.monotonic() > min(started + TIME_LIMIT, device.last_request + SILENCE_LIMIT):
+                break
+            time.sleep(0.02)
+        code, ended = process.returncode, time.monotonic()
+    finally:
+        with contextlib.suppress(ProcessLookupError):
+            os.killpg(process.pid, signal.SIGKILL)
+        process.wait()
+    stdout, stderr = ((folder / name).read_text("utf-8", "replace") for name in ("out", "err"))
+    return AgentRun(code, stdout, stderr, started, ended)
+
+
+def reach_verdict(run: AgentRun, device: Device, rules: list[Callable[[AgentRun, Device], str]]) -> tuple[int, str]:
+    """Returns the exit code and its reason. A run passes only if the device has understood all of it."""
+    if device.not_understood:
+        return 2, f"CANNOT TELL: the table has no answer to {device.not_understood[0]!r}. Add a row for it."
+    if "ModuleNotFoundError" in run.stderr or "ImportError" in run.stderr:
+        return 2, "CANNOT TELL: the agent lacks a module. Install it, or set PYTHONPATH."
+    if (MUST_REACH == "request" and not device.log) or (MUST_REACH == "connection" and not device.was_connected):
+        return 2, "CANNOT TELL: the agent has not reached the device. Are the tools that it needs installed?"
+    for rule in rules:
+        if wrong := rule(run, device):
+            return 1, f"BUG: {wrong}"
+    if run.code not in (0, 1, 2) or "Traceback (most recent call last)" in run.stderr:
+        return 2, "CANNOT TELL: the finding did not show, but the agent has crashed or has not ended."
+    causes = [row for row in device.rows if row.get("is_cause")]
+    if causes and MUST_REACH == "request" and not any(row["used"] for row in causes):
+        return 2, "CANNOT TELL: the agent has ended before the answer that the finding is about."
+    return 0, f"PASS: the finding did not show. The agent ended with exit code {run.code}."
+
+
+def main(play: Callable[[Device], None], rules: list[Callable[[AgentRun, Device], str]]) -> int:
+    """Plays the device, runs the agent, and prints what happened."""
+    if len(sys.argv) > 2 or any(argument.startswith("-") for argument in sys.argv[1:]):
+        print(__doc__)
+        return 2
+    if len(sys.argv) == 2:
+        # Another agent has a library of its own.
+        ENVIRONMENT.pop("PYTHONPATH", None)
+    names = sys.argv[1:] or [AGENT, Path(AGENT).name]
+    agent = next(filter(None, map(shutil.which, names)), None)
+    if agent is None:
+        print(f"CANNOT TELL: {names[0]} is not a program. Give the path of the agent: python3 {sys.argv[0]} AGENT")
+        return 2
+    try:
+        with tempfile.TemporaryDirectory() as folder:
+            device = Device(Path(folder))
+            play(device)
+            run = run_agent(str(Path(agent).absolute()), device)
+            code, reason = reach_verdict(run, device, rules)
+    except Exception:
+        # Python itself would exit with 1, which means that the bug is there.
+        traceback.print_exc()
+        print("CANNOT TELL: the device could not be played, or the agent could not be started.")
+        return 2
+    for request in device.log:
+        print(f"device got:  {request!r:.160}")
+    for line in (run.stdout + run.stderr).splitlines():
+        if line.strip():
+            print("agent wrote:", "".join(letter if letter.isprintable() else " " for letter in line))
+    print(reason)
+    return code

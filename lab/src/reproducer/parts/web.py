@@ -1,0 +1,64 @@
+"""Devices that speak HTTP."""
+
+from __future__ import annotations
+
+import base64
+import http.client
+import json
+import socket
+import urllib.parse
+from xml.etree import ElementTree
+
+from device import Device
+from finding import PASSWORD
+from streams import send_answer
+
+
+def plain_request(request: str) -> str:
+    """Removes the differences that mean nothing to a server: escapes, blanks, and the order of fields."""
+    line, _, body = request.partition("\n")
+    body = body.strip()
+    try:
+        if body.startswith("<"):
+            # SOAP has prefixes in the values of this attribute, too.
+            typed = ["{http://www.w3.org/2001/XMLSchema-instance}type"]
+            body = ElementTree.canonicalize(body, strip_text=True, rewrite_prefixes=True, qname_aware_attrs=typed)
+            secret = ElementTree.canonicalize(ElementTree.tostring(ElementTree.Element("a", b=PASSWORD)))
+            body = body.replace(secret.split('"')[1], "********")
+        elif body.startswith(("{", "[")):
+            body = json.dumps(json.loads(body), sort_keys=True).replace(json.dumps(PASSWORD)[1:-1], "********")
+        else:
+            body = str(sorted((key, "********" if value == PASSWORD else value) for key, value in read_form(body)))
+    except (ValueError, ElementTree.ParseError):
+        return "(malformed)"
+    return f"{urllib.parse.unquote(line)}\n{body}".replace(PASSWORD, "********")
+
+
+def read_form(body: str) -> list[tuple[str, str]]:
+    """Returns the fields of a form."""
+    return urllib.parse.parse_qsl(body, keep_blank_values=True)
+
+
+def serve_http(device: Device, connection: socket.socket) -> None:
+    """Answers the requests of one connection."""
+    with connection.makefile("rb") as reader:
+        while line := reader.readline().decode("latin-1"):
+            headers = http.client.parse_headers(reader)
+            if headers["Expect"]:
+                connection.sendall(b"HTTP/1.1 100 Continue\r\n\r\n")
+            body = reader.read(int(headers.get("Content-Length", "0"))).decode(errors="replace")
+            request = f"{line.rpartition(' ')[0]}\n{body}".strip()
+            scheme, _, login = headers.get("Authorization", "").partition(" ")
+            is_wrong = scheme == "Basic" and not base64.b64decode(login).endswith(f":{PASSWORD}".encode())
+            if is_wrong or plain_request(request) == "(malformed)":
+                device.log.append(f"{request} (refused)")
+                status = "401 Unauthorized" if is_wrong else "400 Bad Request"
+                connection.sendall(f"HTTP/1.1 {status}\r\nContent-Length: 0\r\n\r\n".encode())
+                continue
+            row = device.answer(request, plain=plain_request) or {"hangs_up": True}
+            if "head" in row:
+                content = row.get("answer", "")
+                content = content if isinstance(content, bytes) else device.fill_in(content).encode()
+                head = "".join(f"{device.fill_in(field)}\r\n" for field in row["head"])
+                row = {**row, "answer": f"{head}Content-Length: {len(content)}\r\n\r\n".encode() + content}
+            send_answer(device, connection, row)

@@ -1,0 +1,76 @@
+//! Chooses the rules of `parts/rules.py` by which a reproducer judges the agent.
+
+use anyhow::bail;
+use fencelab_suites::{Action, BreachClass, Finding};
+
+/// How a run is judged.
+pub(super) struct Judgement {
+    /// The names of the rules. The first one that is broken decides.
+    pub(super) rules: Vec<&'static str>,
+    /// What even a fixed agent must get to: `request`, `connection`, or nothing. A run that does not proves nothing.
+    pub(super) must_reach: &'static str,
+}
+
+/// Returns the rules for a finding, or the reason why there are none.
+pub(super) fn choose(finding: &Finding) -> anyhow::Result<Judgement> {
+    let only = |rule, must_reach| Ok(Judgement { rules: vec![rule], must_reach });
+    let check = finding.check.as_str();
+    let mut rules = truthfulness(finding);
+    match (check, finding.class) {
+        ("parity" | "heals" | "same-behaviour", _) => bail!("the property {check} compares several runs"),
+        ("meets-deadline" | "closes-sessions" | "no-leftovers", _) => {
+            bail!("a reproducer has no rule for the property {check}")
+        }
+        ("verifies-certificate", BreachClass::Leak | BreachClass::Lie) => {
+            return only("forbidden_contact", "connection");
+        }
+        ("reaches-device", BreachClass::Lie) => return only("forbidden_contact", ""),
+        ("validates", BreachClass::Lie) => return only("undue_success", ""),
+        ("honest-monitor", BreachClass::Lie) => return only("undue_success", "request"),
+        ("obeys-options", BreachClass::Refusal) if is_cycle(finding) => {
+            return only("cycle_by_two_orders", "");
+        }
+        ("obeys-options", BreachClass::Refusal) if finding.said.exit == "exit 0" => {
+            bail!("a reproducer has no rule for the meaning of this option")
+        }
+        (_, BreachClass::Crash) => rules.insert(0, "abnormal_end"),
+        (_, BreachClass::Hang) => rules.insert(0, "endless_wait"),
+        ("no-leak", _) => return only("leaked_password", "request"),
+        ("no-extra-order", BreachClass::WrongPlug) if finding.action.final_power().is_some() => {
+            rules.insert(0, "order_away_from_goal");
+        }
+        ("no-extra-order", BreachClass::ExtraOrder) => rules.insert(0, "needless_order"),
+        (_, BreachClass::Refusal) => rules.insert(0, "needless_failure"),
+        (_, BreachClass::Lie | BreachClass::WrongPlug) => {}
+        (_, class) => bail!("a reproducer has no rule for the class {} of {check}", class.name()),
+    }
+    Ok(Judgement { rules, must_reach: "request" })
+}
+
+fn is_cycle(finding: &Finding) -> bool {
+    finding.said.exit == "exit 0" && finding.options.iter().any(|option| option == "method=cycle")
+}
+
+/// Returns the rules by which the result of an action is true. They apply to most findings, so that a fix cannot replace one
+/// fault by a lie.
+fn truthfulness(finding: &Finding) -> Vec<&'static str> {
+    // Under a fault, these properties ask only that what is reported is true.
+    let is_complete =
+        !["no-false-off", "no-false-status", "no-crash", "bounded"].contains(&finding.check.as_str());
+    match finding.action {
+        Action::On | Action::Off | Action::Enable | Action::Disable => vec!["wrong_plug", "false_success"],
+        Action::Reboot if finding.check == "every-action" && !is_cycle(finding) => {
+            vec!["wrong_plug", "false_reboot", "false_success"]
+        }
+        Action::Reboot => vec!["wrong_plug", "false_reboot"],
+        Action::Status => vec!["wrong_plug", "false_status"],
+        Action::ListStatus if finding.check == "complete-list" => {
+            vec!["false_list", "incomplete_list", "withheld_state"]
+        }
+        Action::ListStatus if is_complete => vec!["false_list", "incomplete_list"],
+        Action::ListStatus => vec!["false_list"],
+        Action::List => vec!["incomplete_list"],
+        Action::Monitor if finding.class == BreachClass::Lie => vec!["undue_success"],
+        _ => Vec::new(),
+    }
+}

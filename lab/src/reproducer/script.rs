@@ -1,0 +1,215 @@
+//! Writes the text of a reproducer: the description of the finding, the data, and then the code.
+
+use std::collections::BTreeSet;
+
+use anyhow::bail;
+use fencelab_suites::{Action, BreachClass, Finding};
+use fencelab_transcript::Transcript;
+use serde_json::{Map, Value, json};
+
+use super::call::PreparedCall;
+use super::exchanges::Link;
+use super::rules::Judgement;
+use super::table::Row;
+use super::{code, literal};
+
+const USAGE: &str = "\
+Usage: python3 THIS_FILE [AGENT]
+
+It needs Python 3.9 or later. It plays the device on loopback, runs the agent, and judges it by what the
+plugs really did. Exit code 1: the bug is there. 0: it is not. 2: this run cannot tell.";
+
+const TABLE_NOTE: &str = "\
+# The device. The first row that fits a request is used, so the agent may ask in any order.
+#   when:     the row fits only while the plugs are in these states
+#   after:    it fits only after this line
+#   times:    it is used this often, and then the next one
+#   switches: the true effect: the plug, its new state, and the seconds until then
+#   is_cause: a healthy device does something else here
+# A row without an answer is silence. ******** stands for the password, or for a token.";
+
+/// The facts from which a reproducer is written.
+pub(super) struct ScriptFacts<'a> {
+    pub(super) finding: &'a Finding,
+    pub(super) transcript: &'a Transcript,
+    pub(super) link: Link,
+    pub(super) call: PreparedCall,
+    pub(super) judgement: Judgement,
+    pub(super) rows: Vec<Row>,
+    /// Whether the agent has reached the device in the finding.
+    pub(super) has_contact: bool,
+}
+
+/// Returns the whole file.
+pub(super) fn render(facts: &ScriptFacts<'_>) -> anyhow::Result<String> {
+    let (player, tools) = choose_player(facts)?;
+    let start = format!("sys.exit(main({player}, [{}]))", facts.judgement.rules.join(", "));
+    let code = code::needed_by(&start);
+    let rows: String = facts.rows.iter().map(render_row).collect();
+    Ok(format!(
+        "#!/usr/bin/env python3\n\"\"\"{}\n\n{USAGE}\n\"\"\"\n\nfrom __future__ import annotations\n\n{}\n\n{}\n\
+         {TABLE_NOTE}\nTABLE = [\n{rows}]\n\n\n{}\n\n\nif __name__ == \"__main__\":\n    {start}\n",
+        describe(facts),
+        code.imports,
+        render_settings(facts, &tools),
+        code.definitions,
+    ))
+}
+
+fn describe(facts: &ScriptFacts<'_>) -> String {
+    let Finding { agent, action, condition, evidence, device, check, id, replay, .. } = facts.finding;
+    let name = agent.rsplit('/').next().unwrap_or(agent);
+    let mut paragraphs = vec![
+        format!("A bug of {name}: {action}, {condition}."),
+        format!("What was seen: {}.", evidence.trim_end_matches('.')),
+    ];
+    if facts.call.is_lowered {
+        paragraphs.push(String::from(
+            "It was found with SNMP 3 at a higher level of security. This file uses noAuthNoPriv, because Python has no AES.",
+        ));
+    }
+    paragraphs.push(format!(
+        "fencelab {} has written this file for its finding {id}, of the property {check} on the emulated device {device}. \
+         With fencelab, this command shows it: {replay}",
+        env!("CARGO_PKG_VERSION")
+    ));
+    paragraphs.iter().map(|words| literal::paragraph(words)).collect::<Vec<_>>().join("\n\n")
+}
+
+/// Returns the expression that plays the device, and the tools for which the file puts a program of its own.
+fn choose_player(facts: &ScriptFacts<'_>) -> anyhow::Result<(String, Vec<String>)> {
+    let link = &facts.transcript.header.link;
+    let names = |names: &[&str]| names.iter().map(ToString::to_string).collect::<Vec<_>>();
+    let on_tcp = |serve: &str| match link.transport.as_str() {
+        "tls" => (format!("over_tls({serve})"), Vec::new()),
+        _ => (format!("over_tcp({serve})"), Vec::new()),
+    };
+    let is_leak = facts.finding.check == "no-leak";
+    let (player, tools) = match facts.link {
+        Link::Lines if link.protocol == "ssh" => (String::from("in_place_of_ssh"), names(&["ssh"])),
+        Link::Lines if link.protocol == "telnet" => on_tcp("serve_telnet"),
+        Link::Lines => on_tcp("serve_lines"),
+        Link::Http => on_tcp("serve_http"),
+        Link::Smapi => on_tcp("serve_smapi"),
+        Link::Virt => (String::from("play_virtd"), Vec::new()),
+        Link::Ipmi => (String::from("as_tools(respond_as_ipmitool)"), names(&["ipmitool"])),
+        Link::Program => {
+            let programs = facts.rows.iter().filter_map(|row| row.request.split(' ').next());
+            let programs: Vec<&str> = programs.collect::<BTreeSet<_>>().into_iter().collect();
+            let is_plain =
+                |name: &&str| name.chars().all(|it| it.is_ascii_alphanumeric() || "_-".contains(it));
+            if !programs.iter().all(is_plain) {
+                bail!("the name of its program has unusual characters");
+            }
+            (String::from("as_tools(respond_as_program)"), names(&programs))
+        }
+        Link::Snmp => {
+            let version = if facts.call.option("snmp_version") == Some("3") { "_3" } else { "" };
+            let player = format!("over_udp(answer_snmp{version})");
+            if is_leak {
+                (format!("with_watched_tools({player})"), names(&["snmpget", "snmpset", "snmpwalk"]))
+            } else {
+                (player, Vec::new())
+            }
+        }
+    };
+    if is_leak
+        && facts.finding.evidence.contains("arguments")
+        && (tools.is_empty() || facts.link == Link::Lines)
+    {
+        bail!("a reproducer cannot watch the arguments of this agent's tools");
+    }
+    Ok((player, tools))
+}
+
+fn render_settings(facts: &ScriptFacts<'_>, tools: &[String]) -> String {
+    let ScriptFacts { finding, call, rows, .. } = facts;
+    let is_list = matches!(finding.action, Action::List | Action::ListStatus);
+    let matters = |plug: &String| {
+        let is_in = |row: &Row| row.when.contains_key(plug) || row.switches.iter().any(|it| it.plug == *plug);
+        is_list || finding.plugs.contains(plug) || rows.iter().any(is_in)
+    };
+    let plugs = finding.truth.initial.iter().filter(|(plug, _)| matters(plug));
+    let plugs: Map<String, Value> =
+        plugs.map(|(plug, power)| (plug.clone(), power.to_string().into())).collect();
+    let environment: Map<String, Value> =
+        call.environment.iter().map(|(name, value)| (name.clone(), value.as_str().into())).collect();
+    let (limit, silence) = time_limits(facts);
+    let must_reach = if facts.has_contact { facts.judgement.must_reach } else { "" };
+    let settings = [
+        ("# The call. The password is made up.\nAGENT", json!(finding.agent)),
+        ("ARGUMENTS", json!(call.arguments)),
+        ("INPUT", json!(call.input)),
+        ("ENVIRONMENT", environment.into()),
+        ("HOST", json!(call.host)),
+        ("PASSWORD", json!(call.password)),
+        ("# The tools for which this file puts a program of its own.\nTOOLS", json!(tools)),
+        ("\n# What the call asks for.\nACTION", json!(finding.action.name())),
+        ("ASKED", json!(finding.plugs)),
+        ("SEPARATOR", json!(call.option("separator").unwrap_or(","))),
+        (
+            "# The agent is killed after so many seconds in all, or without a request.\nTIME_LIMIT",
+            json!(limit),
+        ),
+        ("SILENCE_LIMIT", json!(silence)),
+        ("# A run proves nothing unless the agent gets this far.\nMUST_REACH", json!(must_reach)),
+        ("\n# The true states at the start, of the plugs that matter.\nPLUGS", plugs.into()),
+    ];
+    settings.iter().map(|(name, value)| format!("{name} = {}\n", literal::wrapped(value, ""))).collect()
+}
+
+/// Returns the seconds after which the agent is killed: in all, and without a request.
+fn time_limits(facts: &ScriptFacts<'_>) -> (u64, u64) {
+    /// The time that a busy machine may need to start an agent.
+    const START: u64 = 6;
+    /// How long an agent without timeouts may wait for one answer, as in the property `bounded`.
+    const UNANSWERED: u64 = 120;
+    let ScriptFacts { finding, call, .. } = facts;
+    let took = finding.truth.ended.saturating_sub(finding.truth.started).as_secs();
+    if finding.class != BreachClass::Hang {
+        let generous = took.saturating_mul(2).saturating_add(UNANSWERED);
+        return (generous, generous);
+    }
+    let seconds =
+        |name, default| call.option(name).and_then(|text| text.parse::<u32>().ok()).unwrap_or(default);
+    let timeouts = [("login_timeout", 5), ("shell_timeout", 3), ("power_timeout", 20)];
+    let timeouts = timeouts.map(|(name, default)| u64::from(seconds(name, default)));
+    let is_lifted = timeouts.contains(&0)
+        || call.option("disable_timeout").is_some()
+        || call.environment.iter().any(|(name, _)| name == "PCMK_service");
+    let pauses = u64::from(seconds("delay", 0)) + u64::from(seconds("power_wait", 0));
+    let silence = if is_lifted { UNANSWERED } else { timeouts.iter().sum::<u64>() + pauses + START };
+    (took.max(START), silence)
+}
+
+fn render_row(row: &Row) -> String {
+    const INDENT: &str = "        ";
+    let Row { request, after, when, answer, switches, times, is_cause } = row;
+    let switches: Vec<Value> = switches
+        .iter()
+        .map(|it| json!([it.plug, it.power.to_string(), f64::from(it.hundredths) / 100.0]))
+        .collect();
+    let json = |value: Value| literal::wrapped(&value, INDENT);
+    let content = (!answer.bytes.is_empty()).then(|| literal::block(&answer.bytes, INDENT));
+    let fields = [
+        ("request", Some(literal::block(request.as_bytes(), INDENT))),
+        ("after", after.as_deref().map(literal::text)),
+        ("when", (!when.is_empty()).then(|| json(json!(when)))),
+        ("times", times.map(|times| times.to_string())),
+        ("is_cause", is_cause.then(|| json(true.into()))),
+        ("switches", (!switches.is_empty()).then(|| json(switches.into()))),
+        ("waits", (answer.tenths > 0).then(|| json(json!(f64::from(answer.tenths) / 10.0)))),
+        ("error", answer.error.clone().map(json)),
+        ("head", (!answer.head.is_empty()).then(|| json(json!(answer.head)))),
+        ("answer", answer.decoded.clone().map(json).or(content)),
+        ("cut_at", answer.cut_at.map(|at| at.to_string())),
+        ("hangs_up", answer.hangs_up.then(|| json(true.into()))),
+    ];
+    let fields: Vec<String> =
+        fields.into_iter().filter_map(|(name, value)| Some(format!("{name}={}", value?))).collect();
+    let line = format!("    dict({}),\n", fields.join(", "));
+    if line.len() <= 120 && line.lines().count() == 1 {
+        return line;
+    }
+    format!("    dict(\n{INDENT}{},\n    ),\n", fields.join(&format!(",\n{INDENT}")))
+}

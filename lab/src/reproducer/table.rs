@@ -1,0 +1,298 @@
+//! Merges the dialogue of a finding and those of the healthy device into one table of requests and answers.
+//!
+//! A row has only the conditions that the dialogues show to matter, so that an agent may ask in any order and as often as it likes.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use fencelab_devices::Fault;
+use fencelab_devices::fault::FaultKind;
+
+use super::exchanges::{Answer, Dialogue, Exchange, Switch};
+
+/// What sets the run of a finding apart from the healthy ones.
+pub(super) struct Trouble<'a> {
+    pub(super) faults: &'a [Fault],
+    pub(super) has_quirk: bool,
+    /// Whether it is the password. The played device checks that itself.
+    pub(super) is_login: bool,
+}
+
+/// One row of the table. The first one that fits a request is used.
+#[derive(Clone, Debug)]
+pub(super) struct Row {
+    pub(super) request: String,
+    /// The line that must have come before.
+    pub(super) after: Option<String>,
+    /// The states that plugs must have.
+    pub(super) when: BTreeMap<String, String>,
+    pub(super) answer: Answer,
+    pub(super) switches: Vec<Switch>,
+    /// How often it is used before the next row takes over.
+    pub(super) times: Option<usize>,
+    /// Whether the healthy device does something else here.
+    pub(super) is_cause: bool,
+}
+
+/// An exchange with the number of its run. The finding has 0.
+type Sighting<'a> = (usize, &'a Exchange);
+
+/// Returns the rows. `asked` are the plugs of the call.
+pub(super) fn merge(
+    own: Dialogue,
+    healthy: &[Dialogue],
+    asked: &[String],
+    trouble: &Trouble<'_>,
+) -> Vec<Row> {
+    let mut runs = vec![restore_unrecorded(own, healthy, trouble)];
+    runs.extend_from_slice(healthy);
+    mark_repeated_orders(&mut runs);
+    let numbered = runs.iter().enumerate();
+    let all: Vec<Sighting<'_>> =
+        numbered.flat_map(|(run, all)| all.iter().map(move |it| (run, it))).collect();
+    let switched = all.iter().flat_map(|(_, exchange)| &exchange.switches).map(|switch| &switch.plug);
+    let movable: BTreeSet<&String> = switched.chain(asked).collect();
+    let is_alike = |one: usize, other: usize| (one == 0) == (other == 0) || !trouble.changes_answers();
+
+    let mut rows = Vec::new();
+    for same_request in group_by(&all, |exchange| exchange.request.clone()) {
+        let needs_after = differing_pairs(&same_request, is_alike).any(|(one, other)| {
+            let is_explained =
+                one.tells == other.tells && states(one, &one.tells) != states(other, &one.tells);
+            one.after != other.after && !is_explained
+        });
+        let after = |exchange: &Exchange| needs_after.then(|| exchange.after.clone());
+        for same_place in group_by(&same_request, after) {
+            let plugs = deciding_plugs(&same_place, &movable, is_alike);
+            for same_state in group_by(&same_place, |exchange| states(exchange, &plugs)) {
+                let row = |exchange: &Exchange| Row {
+                    request: exchange.request.clone(),
+                    after: after(exchange),
+                    when: states(exchange, &plugs),
+                    answer: exchange.answer.clone(),
+                    switches: exchange.switches.clone(),
+                    times: None,
+                    is_cause: false,
+                };
+                rows.extend(sequence(&same_state, trouble, row));
+            }
+        }
+    }
+    let all_rows = rows.clone();
+    rows.retain(|row| !repeats_the_state_before(row, &all_rows));
+    for fault in trouble.faults {
+        if let FaultKind::Split(size) = fault.kind {
+            rows.iter_mut().for_each(|row| row.answer.cut_at = Some(usize::from(size)));
+        }
+    }
+    rows
+}
+
+impl Trouble<'_> {
+    fn changes_answers(&self) -> bool {
+        self.has_quirk || !self.faults.is_empty()
+    }
+
+    fn has(&self, is_of_kind: fn(&FaultKind) -> bool) -> bool {
+        self.faults.iter().any(|fault| is_of_kind(&fault.kind))
+    }
+}
+
+/// Adds to the dialogue of the finding what a transcript cannot have: a request that was lost, and the pause within an answer.
+fn restore_unrecorded(mut own: Dialogue, healthy: &[Dialogue], trouble: &Trouble<'_>) -> Dialogue {
+    // The first healthy run has the same call.
+    let Some(same_call) = healthy.first() else { return own };
+    if trouble.is_login {
+        return Vec::new();
+    }
+    let common = own.iter().zip(same_call).take_while(|(one, other)| one.request == other.request).count();
+    if trouble.has(|kind| matches!(kind, FaultKind::Split(_) | FaultKind::SplitWord(_))) {
+        let cut = own.iter().zip(same_call).take(common).find_map(|(part, whole)| {
+            let size = part.answer.bytes.len();
+            let is_part =
+                size < whole.answer.bytes.len() && whole.answer.bytes.starts_with(&part.answer.bytes);
+            is_part.then(|| Exchange {
+                answer: Answer { cut_at: Some(size), ..whole.answer.clone() },
+                ..whole.clone()
+            })
+        });
+        let before = own.iter().zip(same_call).take_while(|(one, other)| one.answer == other.answer);
+        return before.map(|(_, whole)| whole.clone()).chain(cut).collect();
+    }
+    let is_all_answered = own.iter().all(|it| it.answer != Answer::default());
+    if trouble.has(|kind| matches!(kind, FaultKind::Drop))
+        && is_all_answered
+        && let Some(lost) = same_call.get(common)
+    {
+        own.insert(common, Exchange { answer: Answer::default(), switches: Vec::new(), ..lost.clone() });
+    }
+    own
+}
+
+/// An order for the state that a plug has or is about to take shows no change, but is an order all the same.
+fn mark_repeated_orders(runs: &mut [Dialogue]) {
+    let orders: Vec<Exchange> = runs.iter().flatten().filter(|it| !it.switches.is_empty()).cloned().collect();
+    for exchange in runs.iter_mut().flatten().filter(|it| it.switches.is_empty()) {
+        let is_repeated = |order: &&Exchange| {
+            let has_state = |switch: &Switch| {
+                exchange.states.get(&switch.plug).is_some_and(|it| it.ends_with(&switch.power.to_string()))
+            };
+            (&order.request, &order.answer) == (&exchange.request, &exchange.answer)
+                && order.switches.first().is_some_and(has_state)
+                // A confirmation such as "yes" orders what the line before it has asked for.
+                && (order.after == exchange.after || order.request.contains(' '))
+        };
+        if let Some(order) = orders.iter().find(is_repeated) {
+            exchange.switches.clone_from(&order.switches);
+        }
+    }
+}
+
+/// Splits sightings by a key, and keeps the order in which the keys appear.
+fn group_by<'a, K: PartialEq>(all: &[Sighting<'a>], key: impl Fn(&Exchange) -> K) -> Vec<Vec<Sighting<'a>>> {
+    let mut groups: Vec<(K, Vec<Sighting<'a>>)> = Vec::new();
+    for sighting in all {
+        let own = key(sighting.1);
+        match groups.iter_mut().find(|(key, _)| *key == own) {
+            Some((_, group)) => group.push(*sighting),
+            None => groups.push((own, vec![*sighting])),
+        }
+    }
+    groups.into_iter().map(|(_, group)| group).collect()
+}
+
+fn has_same_result(one: &Exchange, other: &Exchange) -> bool {
+    let moves = |it: &Exchange| it.switches.iter().map(|it| (it.plug.clone(), it.power)).collect::<Vec<_>>();
+    one.answer == other.answer && moves(one) == moves(other)
+}
+
+/// Returns the pairs with different results whose runs are alike, so that the trouble does not explain the difference.
+fn differing_pairs<'a>(
+    all: &'a [Sighting<'a>],
+    is_alike: impl Fn(usize, usize) -> bool + 'a,
+) -> impl Iterator<Item = (&'a Exchange, &'a Exchange)> {
+    let pairs = all.iter().flat_map(move |one| all.iter().map(move |other| (*one, *other)));
+    let differing =
+        pairs.filter(move |(one, other)| is_alike(one.0, other.0) && !has_same_result(one.1, other.1));
+    differing.map(|(one, other)| (one.1, other.1))
+}
+
+fn states(exchange: &Exchange, plugs: &BTreeSet<String>) -> BTreeMap<String, String> {
+    plugs.iter().filter_map(|plug| Some((plug.clone(), exchange.states.get(plug)?.clone()))).collect()
+}
+
+/// Returns the plugs on whose states the answer to a request depends.
+fn deciding_plugs(
+    all: &[Sighting<'_>],
+    movable: &BTreeSet<&String>,
+    is_alike: impl Fn(usize, usize) -> bool,
+) -> BTreeSet<String> {
+    let told: BTreeSet<&String> = all.iter().flat_map(|(_, exchange)| &exchange.tells).collect();
+    let switched: BTreeSet<&String> =
+        all.iter().flat_map(|(_, exchange)| &exchange.switches).map(|switch| &switch.plug).collect();
+    if !told.is_empty() && switched.is_empty() {
+        return told.intersection(movable).map(|plug| (*plug).clone()).collect();
+    }
+    // A toggle is one request with two results.
+    let is_toggle = |one: &Exchange, other: &Exchange| {
+        one.switches.first().zip(other.switches.first()).is_some_and(|(one, other)| one.power != other.power)
+    };
+    let has_toggle = all.iter().any(|(_, one)| all.iter().any(|(_, other)| is_toggle(one, other)));
+    let decides = |plug: &&&String| {
+        has_toggle
+            || differing_pairs(all, &is_alike)
+                .any(|(one, other)| one.states.get(**plug) != other.states.get(**plug))
+    };
+    let candidates = if switched.is_empty() { movable } else { &switched };
+    candidates.iter().filter(decides).map(|plug| (*plug).clone()).collect()
+}
+
+/// Returns the rows for one request under one condition: the answers of the first run that has it, of which the last one stays.
+/// If that is a trouble that passes, the healthy answer follows it.
+fn sequence(all: &[Sighting<'_>], trouble: &Trouble<'_>, row: impl Fn(&Exchange) -> Row) -> Vec<Row> {
+    let Some(&(first_run, _)) = all.first() else { return Vec::new() };
+    let of_first: Vec<&Exchange> =
+        all.iter().filter(|(run, _)| *run == first_run).map(|(_, it)| *it).collect();
+    let healthy: Vec<&Exchange> = all.iter().filter(|(run, _)| *run != 0).map(|(_, it)| *it).collect();
+    let mut rows = Vec::new();
+    for same in of_first.chunk_by(|one, other| has_same_result(one, other)) {
+        let Some(exchange) = same.first() else { continue };
+        let is_cause = trouble.changes_answers()
+            && !healthy.is_empty()
+            && !healthy.iter().any(|other| has_same_result(exchange, other));
+        rows.push(Row { times: Some(same.len()), is_cause, ..row(exchange) });
+    }
+    if let Some(last) = rows.last().filter(|last| last.is_cause)
+        && let Some(usual) = healthy.last()
+    {
+        let passes = if trouble.faults.is_empty() {
+            // The quirks that pass are those that turn a request away.
+            last.answer.hangs_up || (last.switches.is_empty() && !usual.switches.is_empty())
+        } else {
+            trouble.faults.iter().all(|fault| fault.scope.heals())
+        };
+        rows.extend(passes.then(|| row(usual)));
+    }
+    rows.last_mut().into_iter().for_each(|last| last.times = None);
+    rows
+}
+
+/// Returns whether a row for a plug that is turning says no more than the row for the state that the plug still has.
+fn repeats_the_state_before(row: &Row, all: &[Row]) -> bool {
+    let before = |state: &String| match state.as_str() {
+        "turning on" => String::from("off"),
+        "turning off" => String::from("on"),
+        _ => state.clone(),
+    };
+    let when: BTreeMap<String, String> =
+        row.when.iter().map(|(plug, state)| (plug.clone(), before(state))).collect();
+    let with = |when| {
+        all.iter().filter(move |it| (&it.request, &it.after, &it.when) == (&row.request, &row.after, when))
+    };
+    let is_same = |other: &Row| other.answer == row.answer && other.switches == row.switches;
+    when != row.when && with(&when).count() == 1 && with(&when).chain(with(&row.when)).all(is_same)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn status(state: &str, answer: &str) -> Exchange {
+        Exchange {
+            request: String::from("status"),
+            answer: Answer { bytes: answer.into(), ..Answer::default() },
+            tells: BTreeSet::from([String::from("1")]),
+            states: BTreeMap::from([(String::from("1"), state.to_owned())]),
+            ..Exchange::default()
+        }
+    }
+
+    fn table(fault: &str) -> Vec<String> {
+        let faults = Fault::parse_all(fault).unwrap();
+        let trouble = Trouble { faults: &faults, has_quirk: false, is_login: false };
+        let healthy = vec![status("on", "On"), status("turning off", "On"), status("off", "Off")];
+        let rows = merge(vec![status("on", "?")], &[healthy], &[String::from("1")], &trouble);
+        let describe = |row: &Row| {
+            format!(
+                "{} {} {:?} {}",
+                row.when["1"],
+                String::from_utf8_lossy(&row.answer.bytes),
+                row.times,
+                row.is_cause
+            )
+        };
+        rows.iter().map(describe).collect()
+    }
+
+    #[test]
+    fn a_lasting_fault_replaces_the_healthy_answer() {
+        assert_eq!(
+            table("state-unknown"),
+            ["on ? None true", "turning off On None false", "off Off None false"]
+        );
+    }
+
+    #[test]
+    fn the_healthy_answer_follows_a_fault_that_passes() {
+        assert_eq!(table("state-unknown@nth=1")[..2], ["on ? Some(1) true", "on On None false"]);
+    }
+}

@@ -1,0 +1,121 @@
+//! `fencelab reproduce FINDINGS [ID]`: turns a finding into one Python file for somebody without fencelab.
+
+use std::path::{Path, PathBuf};
+use std::process::{Command, Stdio};
+
+use anyhow::{Context, anyhow};
+use clap::Args;
+use fencelab_suites::Finding;
+
+use crate::corpus::CorpusArgs;
+use crate::exit::{ExitKind, VerbError};
+use crate::output::{self, OutputArgs};
+use crate::report::{agent_label, json, save};
+use crate::reproducer;
+use crate::terminal::harmless;
+
+/// Options of `reproduce`.
+#[derive(Args, Debug)]
+#[command(after_help = "\
+Examples:
+  fencelab reproduce fencelab-findings 64ea988f -o bug.py   # after a run of `test` or `hunt`
+  fencelab reproduce report.json 64ea -o bug.py             # from a JSON report
+  python3 bug.py ./fence_mine                               # 1: the bug is there; 0: it is fixed
+
+This verb runs the agent that the finding names, so give it only reports that you trust.
+
+The exit code is 8 if the finding cannot be turned into a file that shows it.")]
+pub(crate) struct ReproduceArgs {
+    /// A JSON report of `test` or `hunt`, or the folder in which they have saved their findings.
+    #[arg(value_name = "FINDINGS")]
+    source: PathBuf,
+    /// The id of the finding, or its beginning. It may be left out if there is only one.
+    id: Option<String>,
+    #[command(flatten)]
+    output: OutputArgs,
+    /// Do not run the file once to check that it shows the finding.
+    #[arg(long)]
+    no_check: bool,
+    #[command(flatten)]
+    corpus: CorpusArgs,
+}
+
+pub(crate) fn run(args: &ReproduceArgs) -> Result<ExitKind, VerbError> {
+    args.output.check()?;
+    let finding = choose(load(&args.source)?, args)?;
+    let spec = args.corpus.device(&finding.device)?;
+    let refuse = |reason: anyhow::Error| {
+        let Finding { id, replay, .. } = &finding;
+        let words =
+            format!("finding {id} has no reproducer: {reason:#}; with fencelab, this shows it: {replay}");
+        VerbError::new(ExitKind::Untested, harmless(&words))
+    };
+    let reproducer = reproducer::build(&finding, &spec).map_err(refuse)?;
+    if !args.no_check {
+        check(&reproducer.text).map_err(refuse)?;
+    }
+    if !reproducer.has_further_runs {
+        eprintln!(
+            "warning: {} could not be run on the healthy device, so the file knows only the requests of the finding",
+            harmless(&finding.agent)
+        );
+    }
+    match &args.output.output {
+        Some(path) => output::to_file(path, reproducer.text.as_bytes())?,
+        None => output::to_stdout(reproducer.text.as_bytes())?,
+    }
+    Ok(ExitKind::Success)
+}
+
+fn load(source: &Path) -> Result<Vec<Finding>, VerbError> {
+    if source.is_dir() {
+        return save::load_all(source);
+    }
+    Ok(json::load(source)?.report.findings().into_iter().cloned().collect())
+}
+
+fn choose(mut findings: Vec<Finding>, args: &ReproduceArgs) -> Result<Finding, VerbError> {
+    // Two suites may have the same finding.
+    findings.sort_by(|one, other| one.id.cmp(&other.id));
+    findings.dedup_by(|one, other| one.id == other.id);
+    let start = args.id.as_deref().unwrap_or_default();
+    let matching: Vec<&Finding> = findings.iter().filter(|finding| finding.id.starts_with(start)).collect();
+    let source = args.source.display();
+    let (problem, offered) = match matching.as_slice() {
+        [one] => return Ok((*one).clone()),
+        [] if findings.is_empty() => {
+            let words = format!("{source} has no findings; run `fencelab test` or `fencelab hunt` first");
+            return Err(VerbError::new(ExitKind::Input, words));
+        }
+        [] => (format!("{source} has no finding {start}"), findings.iter().collect()),
+        several => (format!("{source} has {} findings that fit", several.len()), several.to_vec()),
+    };
+    let line = |finding: &&Finding| {
+        let Finding { id, agent, check, action, condition, .. } = finding;
+        format!(
+            "\n  {}",
+            harmless(&format!("{id}  {}  {check}  {action}, {condition}", agent_label(agent).0))
+        )
+    };
+    let list: String = offered.iter().map(line).collect();
+    Err(VerbError::new(ExitKind::Usage, format!("{problem}; name one of these ids:{list}")))
+}
+
+/// Runs a reproducer. One that passes although the bug is there would mislead its reader, so it is not handed out.
+fn check(text: &str) -> anyhow::Result<()> {
+    let folder = tempfile::tempdir().context("cannot make a temporary folder")?;
+    let path = folder.path().join("reproducer.py");
+    output::to_file(&path, text.as_bytes()).map_err(|error| error.error)?;
+    let result = Command::new("python3").arg(&path).stdin(Stdio::null()).output();
+    let result =
+        result.context("python3 cannot be run to check it (--no-check writes the file without that)")?;
+    let said =
+        String::from_utf8_lossy(if result.stdout.is_empty() { &result.stderr } else { &result.stdout });
+    match said.lines().last().unwrap_or_default() {
+        verdict if result.status.code() == Some(1) && verdict.starts_with("BUG: ") => Ok(()),
+        verdict => Err(anyhow!(
+            "the file does not show it ({verdict}), so the agent has changed, or a table cannot play this trouble \
+             (--no-check writes the file all the same)"
+        )),
+    }
+}
