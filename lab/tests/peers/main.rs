@@ -10,6 +10,7 @@ mod findings;
 mod hardware;
 mod hunt;
 mod learn;
+mod lines;
 #[path = "../manual/peers.rs"]
 mod manual;
 #[path = "../program/process.rs"]

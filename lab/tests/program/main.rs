@@ -19,6 +19,7 @@ mod hardware;
 mod hunt;
 mod journal;
 mod leftovers;
+mod lines;
 #[path = "../manual/program.rs"]
 mod manual;
 mod marks;

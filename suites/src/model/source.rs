@@ -3,7 +3,7 @@
 //! A *point* is a statement, or one outcome of a decision in a statement. The points of a file are numbered in the order of its
 //! statements: each statement, and then the outcomes of its decisions.
 
-use std::collections::{BTreeSet, HashMap};
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
@@ -237,17 +237,21 @@ impl RunTrace {
 
 impl FromIterator<Point> for RunTrace {
     fn from_iter<T: IntoIterator<Item = Point>>(points: T) -> Self {
-        let mut counts: HashMap<Point, usize> = HashMap::new();
+        // A run has tens of thousands of points, but only a few files, whose points are numbered without gaps.
+        let mut counts: BTreeMap<u32, Vec<u8>> = BTreeMap::new();
         let mut trace = RunTrace::default();
         for point in points {
-            let count = counts.entry(point).or_default();
-            *count += 1;
-            if *count <= Self::REPETITIONS {
+            let (of_file, index) = (counts.entry(point.0 >> 16).or_default(), (point.0 & 0xffff) as usize);
+            of_file.resize(of_file.len().max(index + 1), 0);
+            if of_file[index] == 0 {
+                trace.reached.push(point);
+            }
+            if usize::from(of_file[index]) < Self::REPETITIONS {
+                of_file[index] += 1;
                 trace.steps.push(point);
             }
             trace.last = Some(point);
         }
-        trace.reached = counts.into_keys().collect();
         trace.reached.sort_unstable();
         trace
     }

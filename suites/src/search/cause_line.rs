@@ -55,11 +55,13 @@ pub(crate) fn find(executor: &dyn CaseExecutor, failing: &FailingRun<'_>) -> Opt
         if let Some(change) = change {
             return changed_point(sources, change, trace);
         }
-        let passing = passing_sibling(executor, failing)?;
         // Other plugs or options make an action take other turns anyway. Only what the passing run never does counts then.
-        let has_same_turns = !failing.case.faults.is_empty() || failing.case.action == Action::Status;
-        let by_turn = has_same_turns.then(|| other_outcome(sources, trace, passing.trace()?)).flatten();
-        by_turn.or_else(|| new_outcome(sources, trace, passing.trace()?))
+        let has_same_turns =
+            !failing.case.faults.is_empty() || failing.breach.property == Property::NoFalseStatus;
+        passing_siblings(executor, failing).find_map(|passing| {
+            let by_turn = has_same_turns.then(|| other_outcome(sources, trace, passing.trace()?)).flatten();
+            by_turn.or_else(|| new_outcome(sources, trace, passing.trace()?, has_same_turns))
+        })
     });
     sources.place(point.or_else(|| last_own_decision(sources, trace, failing.breach.class))?)
 }
@@ -122,8 +124,8 @@ fn changed_point(sources: &AgentSources, change: &SourceChange, trace: &RunTrace
     trace.steps.iter().copied().filter(|point| change.gates.contains(point)).max_by_key(rank)
 }
 
-/// Plays simpler cases until one passes, and returns its run.
-fn passing_sibling(executor: &dyn CaseExecutor, failing: &FailingRun<'_>) -> Option<AgentRun> {
+/// Plays simpler cases one by one, and returns the runs of those that pass.
+fn passing_siblings(executor: &dyn CaseExecutor, failing: &FailingRun<'_>) -> impl Iterator<Item = AgentRun> {
     let (case, spec) = (failing.case, executor.spec());
     let plug = default_plug(&spec.plant.plugs).map_or(&case.plug, |(name, _)| name);
     let mut plain = Case::healthy(&case.device, &case.agent, case.action, plug, case.power);
@@ -132,9 +134,9 @@ fn passing_sibling(executor: &dyn CaseExecutor, failing: &FailingRun<'_>) -> Opt
     siblings.dedup();
     siblings.truncate(SIBLING_PLAYS);
     siblings.push(Case { power: case.power.opposite(), ..case.clone() });
-    siblings.iter().find_map(|sibling| {
-        let played = executor.play(sibling, RequiredRuns::Once, true)?;
-        (failing.passes)(sibling, &played).then_some(played.run)
+    siblings.into_iter().filter_map(move |sibling| {
+        let played = executor.play(&sibling, RequiredRuns::Once, true)?;
+        (failing.passes)(&sibling, &played).then_some(played.run)
     })
 }
 
@@ -165,8 +167,17 @@ fn other_outcome(sources: &AgentSources, failing: &RunTrace, passing: &RunTrace)
 }
 
 /// Returns the first outcome that only the failing run has, of a decision that both make. For bash, it is the first such command.
-fn new_outcome(sources: &AgentSources, failing: &RunTrace, passing: &RunTrace) -> Option<Point> {
-    let new = || failing.steps.iter().copied().filter(|point| !passing.reaches(*point));
+fn new_outcome(
+    sources: &AgentSources,
+    failing: &RunTrace,
+    passing: &RunTrace,
+    with_results: bool,
+) -> Option<Point> {
+    // Without a fault or a false status, a result differs only because the plug does.
+    let counts = |point: &Point| {
+        with_results || decision_of(sources, *point).is_none_or(|it| it.1 != DecisionKind::Result)
+    };
+    let new = || failing.steps.iter().copied().filter(|point| !passing.reaches(*point)).filter(counts);
     let is_shared = |point: &Point| {
         let found = sources.find(*point).filter(|(_, meaning)| meaning.outcome.is_some());
         found.is_some_and(|(file, meaning)| passing.reaches(file.point(meaning.statement)))

@@ -1,0 +1,138 @@
+//! The lines of Python agents: coverage beside Python's own tracer, follow-ups, the bugs of the library, and changes of a source tree.
+
+use std::collections::BTreeSet;
+use std::os::unix::fs::PermissionsExt;
+use std::path::Path;
+use std::process::Command;
+
+use serde_json::Value;
+
+use crate::process::{all_output, fencelab, run, workspace};
+
+const LIBRARY: &str = "/usr/share/fence";
+
+/// Runs the program in a folder, and returns its exit code, its output and its report.
+fn test_in(folder: &Path, words: &str) -> (Option<i32>, String, Value) {
+    let output = run(fencelab().args(words.split(' ')).args(["--json", "r.json"]).current_dir(folder));
+    let text = all_output(&output);
+    let report = std::fs::read(folder.join("r.json")).unwrap_or_else(|error| panic!("{error}: {text}"));
+    (output.status.code(), text, serde_json::from_slice(&report).unwrap())
+}
+
+fn write(path: &Path, text: &str) {
+    std::fs::create_dir_all(path.parent().unwrap()).unwrap();
+    std::fs::write(path, text).unwrap();
+    std::fs::set_permissions(path, std::fs::Permissions::from_mode(0o755)).unwrap();
+}
+
+fn replace(path: &Path, old: &str, new: &str) {
+    let text = std::fs::read_to_string(path).unwrap();
+    assert!(text.contains(old), "{} has no {old:?}", path.display());
+    write(path, &text.replacen(old, new, 1));
+}
+
+/// Returns a folder with `fence_new`, a sound agent that uses the installed library.
+fn with_new_agent() -> tempfile::TempDir {
+    let folder = tempfile::tempdir().unwrap();
+    std::fs::copy(workspace().join("suites/tests/liars/fence_on_library"), folder.path().join("fence_new"))
+        .unwrap();
+    folder
+}
+
+/// Returns a folder with two equal source trees, `old` and `new`, of these installed agents.
+fn with_trees(agents: &[&str]) -> tempfile::TempDir {
+    let folder = tempfile::tempdir().unwrap();
+    let agents =
+        agents.iter().map(|it| (format!("/usr/sbin/fence_{it}"), format!("agents/{it}/fence_{it}.py")));
+    let libraries =
+        ["fencing.py", "fencing_snmp.py"].map(|it| (format!("{LIBRARY}/{it}"), format!("lib/{it}.py")));
+    for (installed, file) in agents.chain(libraries) {
+        let text = std::fs::read_to_string(installed).unwrap().replace(LIBRARY, "@FENCEAGENTSLIBDIR@");
+        ["old", "new"].iter().for_each(|tree| write(&folder.path().join(tree).join(&file), &text));
+    }
+    folder
+}
+
+#[test]
+fn the_statements_that_ran_are_those_that_the_tracer_of_python_sees() {
+    let folder = tempfile::tempdir().unwrap();
+    let (_, text, report) = test_in(folder.path(), "test fence_wti wti/nps --action metadata --fault=");
+    let trace = "echo action=metadata | /usr/bin/python3 -m trace --count -C . /usr/sbin/fence_wti";
+    let traced = run(Command::new("sh").args(["-c", trace]).current_dir(&folder));
+    assert!(traced.status.success(), "{}", all_output(&traced));
+    let library = report["sources"].as_array().unwrap().iter().find(|it| it["library"] == true).expect(&text);
+    let counts = std::fs::read_to_string(folder.path().join("fencing.cover")).unwrap();
+    let has_count =
+        |line: &&str| line.split_once(':').is_some_and(|(it, _)| it.trim().parse::<u32>().is_ok());
+    let seen =
+        BTreeSet::from_iter((1..).zip(counts.lines()).filter(|(_, line)| has_count(line)).map(|it| it.0));
+    let lines = |ran: bool| -> BTreeSet<u64> {
+        let statements = library["statements"].as_array().unwrap().iter().filter(|it| it["ran"] == ran);
+        statements.map(|it| it["line"].as_u64().unwrap()).collect()
+    };
+    assert!(lines(true).len() > 150 && lines(false).len() > 300, "{text}");
+    assert_eq!(Vec::from_iter(lines(true).difference(&seen)), Vec::<&u64>::new(), "these did not run");
+    assert_eq!(Vec::from_iter(lines(false).intersection(&seen)), Vec::<&u64>::new(), "these did run");
+}
+
+#[test]
+fn the_bugs_of_the_library_do_not_fail_a_sound_agent_but_its_own_lie_does() {
+    let folder = with_new_agent();
+    let (code, text, report) = test_in(folder.path(), "test ./fence_new apc/rpdu-cli");
+    assert_eq!(code, Some(0), "{text}");
+    let findings = report["findings"].as_array().unwrap();
+    assert!(findings.len() > 3 && findings.iter().all(|it| it["place"]["library"] == true), "{text}");
+
+    replace(
+        &folder.path().join("fence_new"),
+        "[options[\"--plug\"]][1]",
+        "[options[\"--plug\"]][1] and \"on\"",
+    );
+    let (code, text, report) =
+        test_in(folder.path(), "test ./fence_new apc/rpdu-cli --suite properties --action on --cases 40");
+    assert_eq!(code, Some(1), "{text}");
+    assert_eq!(report["findings"][0]["place"]["function"], "get_state", "{text}");
+}
+
+#[test]
+fn a_follow_up_finds_the_lie_about_a_missing_row() {
+    let folder = with_new_agent();
+    let agent = folder.path().join("fence_new");
+    replace(&agent, "outlets:\n        fencing.fail(fencing.EC_STATUS)", "outlets:\n        return \"off\"");
+    let (_, text, report) =
+        test_in(folder.path(), "test ./fence_new apc/rpdu-cli --suite properties --action status --power on");
+    let is_it = |finding: &&Value| finding["fault-class"] == "restructure" && finding["class"] == "lie";
+    let finding = report["findings"].as_array().unwrap().iter().find(is_it).expect(&text);
+    assert_eq!([&finding["basis"], &finding["place"]["function"]], ["possible", "get_state"], "{text}");
+}
+
+#[test]
+fn a_change_of_the_library_is_tested_by_the_agents_that_reach_it() {
+    let folder = with_trees(&["eaton_snmp", "eps", "hds_cb", "ifmib", "netio", "rsa"]);
+    let library = folder.path().join("new/lib/fencing.py.py");
+    replace(&library, "\nimport ", "\n# A comment.\nimport ");
+    let (code, text, report) = test_in(folder.path(), "test ./new --against ./old --strict");
+    assert!(code == Some(0) && report["cases"] == 0, "{text}");
+
+    replace(
+        &library,
+        "def _login_telnet(options, re_login_string):\n",
+        "def _login_telnet(options, re_login_string):\n\tfail(EC_STATUS)\n",
+    );
+    let (code, text, report) = test_in(folder.path(), "test ./new --against ./old --first");
+    assert_eq!(code, Some(1), "{text}");
+    assert_eq!(report["findings"][0]["place"]["function"], "_login_telnet", "{text}");
+    let omitted = report["omitted"].as_array().unwrap().iter();
+    let left_out = omitted.filter(|it| it["reason"].as_str().unwrap().contains("only the library"));
+    let left_out = Vec::from_iter(left_out.flat_map(|it| it["agents"].as_array().unwrap()));
+    assert!(left_out.len() == 2 && !left_out.contains(&&"fence_netio".into()), "{text}");
+}
+
+#[test]
+fn a_new_agent_without_a_device_does_not_pass() {
+    let folder = with_trees(&["eps"]);
+    let copy = std::fs::read_to_string(folder.path().join("new/agents/eps/fence_eps.py")).unwrap();
+    write(&folder.path().join("new/agents/other/fence_other.py"), &copy);
+    let (code, text, _) = test_in(folder.path(), "test ./new --against ./old");
+    assert!(code == Some(8) && text.contains("fence_other is new"), "{text}");
+}
