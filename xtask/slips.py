@@ -25,12 +25,13 @@ from pathlib import Path
 AGENTS = {
     "ipmilan": "generic/ipmi-2.0", "eaton_snmp": None, "ifmib": None, "ibmblade": None, "wti": "wti/nps", "ilo_ssh": None,
     "drac5": "dell/drac5", "rsa": None, "netio": None, "hds_cb": None, "ilo": None, "redfish": "generic/redfish",
-    "vmware_rest": None, "pve": None, "eps": None, "zvmip": None, "powerman": None, "amt": None, "mpath": None, "sbd": None,
+    "vmware_rest": None, "zvmip": None, "powerman": None, "amt": None, "mpath": None, "sbd": None,
+    "alom": None, "rsb": None, "hpblade": None, "brocade": None, "ilo_moonshot": None,
 }
 LIBRARIES = ["fencing.py", "fencing_snmp.py"]
 INSTALLED_LIBRARY = "/usr/share/fence"
 # The share of the slips that go into the library. Each of them costs as much as several others.
-LIBRARY_SHARE = 0.03
+LIBRARY_SHARE = 0.02
 # These only describe an agent, so a slip there cannot change what it does to a node.
 DESCRIBING_FUNCTIONS = {"usage", "metadata", "show_docs", "_encode_html_entities", "_join_wrap"}
 DESCRIBING_LINE = re.compile(r'\s*(logging\.|docs\b|all_opt\[[^]]*\]( = \{|\["(help|shortdesc|order)"\]))')

@@ -57,6 +57,11 @@ pub(crate) fn build(finding: &Finding, spec: &Arc<DeviceSpec>) -> anyhow::Result
         same_link.filter_map(|run| read(&run.transcript, &run.timeline, &[]).ok()).collect();
     let has_further_runs = !healthy.is_empty() || further_runs::cases(finding, &shape).is_empty();
     let has_contact = !own.is_empty();
+    ensure!(
+        has_contact || has_further_runs,
+        "{} cannot be run here, and it has not reached the device, so nothing is known that a fixed agent would ask",
+        finding.agent
+    );
     let trouble =
         table::Trouble { faults: &faults, has_quirk: shape.quirk.is_some(), is_login: call.is_login_unusual };
     let rows = table::merge(own, &healthy, &finding.plugs, &trouble);

@@ -1,9 +1,11 @@
 //! Runs the agent of a finding on the healthy device. These dialogues have what a fixed agent goes on to ask.
 
+use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
 use fencelab_devices::{DeviceSpec, Power, SiteVariation};
+use fencelab_suites::exec::checkout::Checkout;
 use fencelab_suites::model::timeline::{ChangeCause, PlugChange, PlugTimeline};
 use fencelab_suites::{Action, AgentChoice, FaultRun, Finding, OptionMode, Plan, Property, Suite, run_plan};
 use fencelab_transcript::{EventKind, Transcript};
@@ -86,7 +88,12 @@ fn options(finding: &Finding) -> impl Iterator<Item = (String, String)> {
 /// Plays the further cases. One that cannot be played, as when the agent is not on this machine, is left out.
 pub(super) fn play(finding: &Finding, spec: &Arc<DeviceSpec>, shape: &SiteVariation) -> Vec<FurtherRun> {
     let mut plan = Plan::new(vec![Arc::clone(spec)]);
-    plan.agents = vec![AgentChoice::Path(finding.agent.clone().into())];
+    // The label of a checkout's agent is no file, and its program exists only as long as the checkout does.
+    let path = PathBuf::from(&finding.agent);
+    let checkout =
+        Checkout::is_needed_for(&path).then(|| Checkout::open(&path, &plan.environment).ok()).flatten();
+    let prepared = checkout.as_ref().and_then(|checkout| checkout.agent(checkout.names().first()?).ok());
+    plan.agents = vec![prepared.map_or(AgentChoice::Path(path), AgentChoice::Exact)];
     plan.suites = vec![Suite::Properties];
     // Every action can be played for this property, and it holds on a healthy device. So no time goes into reducing a finding.
     plan.property = Some(Property::Bounded);

@@ -68,6 +68,8 @@ fn the_statements_that_ran_are_those_that_the_tracer_of_python_sees() {
         BTreeSet::from_iter((1..).zip(counts.lines()).filter(|(_, line)| has_count(line)).map(|it| it.0));
     let lines = |ran: bool| -> BTreeSet<u64> {
         let statements = library["statements"].as_array().unwrap().iter().filter(|it| it["ran"] == ran);
+        // That tracer has stopped when the interpreter calls this function.
+        let statements = statements.filter(|it| it["function"] != "atexit_handler");
         statements.map(|it| it["line"].as_u64().unwrap()).collect()
     };
     assert!(lines(true).len() > 150 && lines(false).len() > 300, "{text}");
@@ -125,7 +127,40 @@ fn a_change_of_the_library_is_tested_by_the_agents_that_reach_it() {
     let omitted = report["omitted"].as_array().unwrap().iter();
     let left_out = omitted.filter(|it| it["reason"].as_str().unwrap().contains("only the library"));
     let left_out = Vec::from_iter(left_out.flat_map(|it| it["agents"].as_array().unwrap()));
-    assert!(left_out.len() == 2 && !left_out.contains(&&"fence_netio".into()), "{text}");
+    assert!(left_out.len() == 2 && left_out.contains(&&"fence_ifmib".into()), "{text}");
+}
+
+#[test]
+fn a_change_is_not_taken_for_harmless_or_unreached_because_it_looks_so() {
+    let folder = with_trees(&["rsa"]);
+    let [old, new] = ["old", "new"].map(|tree| folder.path().join(tree).join("agents/rsa/fence_rsa.py"));
+    let function = "def get_power_status(conn, options):\n";
+    let compare = || test_in(folder.path(), "test ./new --against ./old --action status --power on --fault=");
+    // The import never runs, but makes `re` a local name.
+    replace(&new, function, &format!("{function}\tif conn is None:\n\t\timport re\n"));
+    replace(&old, function, &format!("{function}\tif conn is None:\n\t\tpass\n"));
+    let (code, text, _) = compare();
+    assert!(code == Some(1) && text.contains("UnboundLocalError"), "{text}");
+
+    let arms = |first: &str, second: &str| {
+        format!("\tmatch 1:\n\t\tcase 0:\n\t\t\tpass\n{first}\t\tcase 1:\n{second}\t\t\tpass\n")
+    };
+    let lie = "\t\t\treturn \"off\"\n";
+    replace(&new, "\tif conn is None:\n\t\timport re\n", &arms("", lie));
+    replace(&old, "\tif conn is None:\n\t\tpass\n", &arms(lie, ""));
+    let (code, text, _) = compare();
+    assert!(code == Some(1) && text.contains("no-false-status"), "{text}");
+}
+
+#[test]
+fn a_changed_library_that_no_tested_agent_loads_is_unreached() {
+    let folder = with_trees(&["eps"]);
+    for (tree, value) in [("old", 1), ("new", 2)] {
+        write(&folder.path().join(tree).join("lib/helper.py.py"), &format!("VALUE = {value}\n"));
+        write(&folder.path().join(tree).join("agents/other/fence_other.py"), "#!@PYTHON@\nimport helper\n");
+    }
+    let (code, text, report) = test_in(folder.path(), "test ./new --against ./old --strict");
+    assert!(code == Some(1) && report["unreached"][0]["text"] == "VALUE = 2", "{text}");
 }
 
 #[test]

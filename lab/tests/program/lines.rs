@@ -65,7 +65,7 @@ fn a_value_that_is_new_in_each_run_is_no_difference() {
 
 #[test]
 fn an_agent_that_fails_on_a_healthy_device_ends_the_comparison_at_once() {
-    let run = compare(&[("\"olStatus $plug\"", "\"olState $plug\"")], "").expect(1, "ended early");
+    let run = compare(&[("\"olStatus $plug\"", "\"olState $plug\"")], "--seed 1").expect(1, "ended early");
     assert!(run.report["cases"].as_u64().unwrap() < 20, "{}", run.text);
     assert_eq!(run.report["findings"][0]["place"]["function"], "read_state");
 }

@@ -14,7 +14,7 @@ use tempfile::TempDir;
 
 use crate::exec::parallel::lock;
 use crate::exec::process::{self, ProgramCall};
-use crate::exec::warm::shebang::python_command;
+use crate::exec::warm::shebang::{self, python_command};
 use crate::model::agent::Agent;
 use crate::model::environment::AgentVariables;
 use crate::model::source::{AgentSources, Point, RunTrace, SourceFile, Statement};
@@ -150,7 +150,7 @@ impl SourceStore {
                     self.compile(python, path, number, volatile, environment).map_err(|it| fail(&it))?
                 }
                 None => {
-                    bash::statements(&volatile.iter().fold(text.clone(), |text, it| text.replace(it, "")))
+                    bash::statements(&volatile.iter().fold(text.clone(), |text, it| text.replace(it, "\0")))
                 }
             };
             // Readers know the template, and not the temporary copy in which its placeholders are filled in.
@@ -194,6 +194,13 @@ fn language_of(script: &Path) -> Result<Option<Vec<String>>, String> {
 }
 
 impl FollowedAgent {
+    /// Returns whether two agents are started by the same command. The line that names it is no statement.
+    pub(crate) fn has_same_interpreter(&self, other: &FollowedAgent) -> bool {
+        let command =
+            |agent: &FollowedAgent| agent.paths.first().and_then(|script| shebang::command(script, ""));
+        command(self) == command(other)
+    }
+
     /// Creates the files for a run in its folder, and adds the variables that lead the agent to them.
     pub(super) fn prepare(&self, folder: &Path, env: &mut BTreeMap<String, String>) -> io::Result<()> {
         std::fs::write(folder.join(TRACE_FILE), "")?;

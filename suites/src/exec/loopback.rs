@@ -242,11 +242,12 @@ impl ProcessExecutor<'_> {
             address_left_out,
         };
         let mut rack = CaseRack::new(self, &spec, case, settings);
-        let run = rack.run(match needs {
+        let first_start = match needs {
             RequiredRuns::WithToolsWatched => StartMode::Traced,
             RequiredRuns::WithSurvivorsWatched => StartMode::Watched,
             _ => usual_start,
-        })?;
+        };
+        let run = rack.run(first_start)?;
         let retry = match needs {
             RequiredRuns::RetryWithoutFaults => Some(self.retry(&mut rack, &spec, case, usual_start)?),
             RequiredRuns::Repeated => Some(self.rules.repeat(REPETITIONS, case, || rack.run(usual_start))?),
@@ -288,7 +289,7 @@ impl ProcessExecutor<'_> {
         {
             let settings = RackSettings { may_derive: false, ..settings };
             let again =
-                |it: &ProcessExecutor<'_>| CaseRack::new(it, &played.spec, case, settings).run(usual_start);
+                |it: &ProcessExecutor<'_>| CaseRack::new(it, &played.spec, case, settings).run(first_start);
             // In this order, a clock that the two runs of the tested version agree on has not moved between any of the four.
             let old = again(&of_version(Arc::clone(earlier)))?;
             runs.repeated = Some([again(self)?, old]);

@@ -27,9 +27,22 @@ pub(crate) fn sent(run: &AgentRun) -> Vec<String> {
             _ => {}
         }
     }
-    let raw = streams.values().flat_map(|text| text.split_inclusive('\n'));
-    lines.extend(raw.map(|line| line.replace('\r', "\\r").replace('\n', "\\n").replace('\0', "\\0")));
+    for text in streams.values() {
+        let text =
+            text.replace("\r\n", "\\r\n").replace('\n', "\\n\n").replace('\r', "\\r\n").replace('\0', "\\0");
+        lines.extend(text.lines().map(str::to_owned));
+    }
     lines.iter().map(|line| mask(line, is_lab_address)).collect()
+}
+
+/// Returns the calls of the tools that were given the address of the device, if they were watched. Their options may matter to a real one.
+pub(crate) fn tool_calls(run: &AgentRun) -> Vec<String> {
+    let calls = run.children.iter().flatten().map(|words| words.join(" "));
+    let calls = calls.map(|call| if run.secret.is_empty() { call } else { call.replace(&run.secret, "***") });
+    calls
+        .filter(|call| words(call).into_iter().any(is_lab_address))
+        .map(|call| without_places(&call))
+        .collect()
 }
 
 /// Returns the lines of standard output.
@@ -37,14 +50,20 @@ pub(crate) fn printed(run: &AgentRun) -> Vec<String> {
     run.stdout.lines().map(without_places).collect()
 }
 
-/// Replaces the words that say where an agent runs: the paths of its files, and the addresses that the lab has chosen.
+/// Replaces the words that say where an agent runs: the paths of its files, addresses in its memory, and those that the lab has chosen.
 pub(crate) fn without_places(line: &str) -> String {
-    mask(line, |word| word.starts_with('/') && word.matches('/').count() > 1 || is_lab_address(word))
+    mask(line, |word| {
+        word.starts_with('/') && word.matches('/').count() > 1 || is_lab_address(word) || is_pointer(word)
+    })
+}
+
+fn is_pointer(word: &str) -> bool {
+    word.strip_prefix("0x").is_some_and(|digits| digits.len() > 8 && u64::from_str_radix(digits, 16).is_ok())
 }
 
 fn is_lab_address(word: &str) -> bool {
-    let address = word.split([':', '/']).next().and_then(|it| it.parse::<std::net::Ipv4Addr>().ok());
-    address.is_some_and(|address| address.is_loopback())
+    let mut addresses = word.split([':', '/', '@']).filter_map(|it| it.parse::<std::net::Ipv4Addr>().ok());
+    addresses.any(|address| address.is_loopback())
 }
 
 fn mask(line: &str, is_masked: impl Fn(&str) -> bool) -> String {
@@ -76,6 +95,7 @@ pub(crate) fn look_alike(one: &AgentRun, other: &AgentRun) -> bool {
         && one.took().abs_diff(other.took()) < WAIT_TOLERANCE
         && printed(one) == printed(other)
         && sent(one) == sent(other)
+        && tool_calls(one) == tool_calls(other)
 }
 
 /// The lines of one version, without the words that differ between two of its runs.

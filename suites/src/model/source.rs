@@ -20,11 +20,17 @@ pub(crate) struct Point(pub(crate) u32);
 #[derive(Clone, Debug, Default, Deserialize)]
 pub(crate) struct Statement {
     pub(crate) line: u32,
+    /// In bash, the number of lines after the first.
+    #[serde(default)]
+    pub(crate) further_lines: u32,
     /// The number of statements that it is inside.
     pub(crate) depth: u32,
     pub(crate) function: Option<String>,
     /// What it does. Comments, layout and the spelling of constants do not change this text.
     pub(crate) shape: String,
+    /// For the definition of a function, what its statements decide for all of it, such as which names are local.
+    #[serde(default)]
+    pub(crate) scope: String,
     /// Whether it has statements inside.
     pub(crate) is_compound: bool,
     /// Its constant texts.

@@ -16,6 +16,8 @@ pub(crate) struct SourceChange {
     /// Those, and a statement on the way to each place where one was removed. Both versions do the same in a run that reaches
     /// none of them.
     pub(crate) gates: BTreeSet<Point>,
+    /// The statements before the places where others were removed.
+    pub(crate) before_removed: BTreeSet<Point>,
     /// What the cases must reach.
     goals: Vec<Goal>,
 }
@@ -63,6 +65,15 @@ impl SourceChange {
         let keys = |file: &Arc<SourceFile>| Vec::from_iter(file.statements.iter().map(key));
         let steps =
             similar::capture_diff_slices(Algorithm::Myers, &old.map(keys).unwrap_or_default(), &keys(new));
+        let is_known = |it: &Statement| {
+            old.is_some_and(|old| {
+                old.statements.iter().any(|was| was.scope == it.scope && key(was) == key(it))
+            })
+        };
+        for (at, pair) in new.statements.windows(2).enumerate() {
+            // A new local name changes what the function does before it gets to the new statement.
+            self.gates.extend((!pair[0].scope.is_empty() && !is_known(&pair[0])).then(|| new.point(at + 1)));
+        }
         for (tag, removed, added) in steps.iter().map(similar::DiffOp::as_tag_tuple) {
             if tag == DiffTag::Equal {
                 continue;
@@ -74,7 +85,9 @@ impl SourceChange {
                 // What has taken its place is a goal already, and so are the former callers of a function that is gone.
                 let is_gone = new.statements.iter().all(|it| it.function != statement.function);
                 if added.is_empty() && !is_gone {
-                    let line = added.start.checked_sub(1).map_or(1, |before| new.statements[before].line);
+                    let before = added.start.checked_sub(1);
+                    self.before_removed.extend(before.map(|before| new.point(before)));
+                    let line = before.map_or(1, |before| new.statements[before].line);
                     let line = UnreachedLine {
                         path: new.path.clone(),
                         line,

@@ -10,11 +10,12 @@ use crate::exec::loopback::ProcessEnvironment;
 use crate::exec::parallel::{lock, run_queues};
 use crate::exec::substitutes::ImpostorIndex;
 use crate::model::agent::Agent;
+use crate::model::case::{Action, Case};
 use crate::model::case_runs::RequiredRuns;
 use crate::model::origin::OmittedAgents;
-use crate::model::source::Point;
+use crate::model::source::{Point, RunTrace};
 use crate::model::source_change::SourceChange;
-use crate::model::verdict::CheckResult;
+use crate::model::verdict::BreachClass;
 use crate::search::executors;
 use crate::search::pair::{TestExtent, TestPair};
 use crate::search::plan::Plan;
@@ -45,8 +46,7 @@ pub(super) fn follow_lines(plan: &Plan, pairs: &mut [TestPair]) {
             subject.earlier.as_deref().map(|it| AgentUnderTest { lines: Some(follow(it)), ..it.clone() });
         if let (Ok(own), Some(old)) = (&mut own, earlier.as_ref().and_then(AgentUnderTest::followed)) {
             own.change = Some(SourceChange::between(&own.sources, &old.sources));
-            // The first line is a comment that chooses the interpreter.
-            own.is_whole &= old.is_whole && own.sources.script.line(1) == old.sources.script.line(1);
+            own.is_whole &= old.is_whole && own.has_same_interpreter(old);
         }
         let new = AgentUnderTest { lines: Some(own), earlier: earlier.map(Arc::new), ..(*subject).clone() };
         lock(&followed).insert(subject.agent.clone(), Arc::new(new));
@@ -65,8 +65,8 @@ struct Probe {
     /// The index of its pair.
     at: usize,
     protocol: String,
-    /// Whether the two versions differ in these runs already.
-    differs: bool,
+    /// The gravest difference between the two versions in these runs.
+    difference: Option<BreachClass>,
     /// How near the runs come to each changed statement. The nearest has the greatest value.
     nearness: BTreeMap<Point, usize>,
 }
@@ -111,7 +111,10 @@ pub(super) fn choose_for_library(
         return;
     }
     let agents = BTreeSet::from_iter(chosen.iter().map(|at| pairs[*at].subject.agent.clone()));
-    for (at, mut pair) in std::mem::take(pairs).into_iter().enumerate() {
+    let mut numbered = Vec::from_iter(std::mem::take(pairs).into_iter().enumerate());
+    // The most telling one comes first, because a failure ends the comparison.
+    numbered.sort_by_key(|(at, _)| chosen.iter().position(|other| other == at));
+    for (at, mut pair) in numbered {
         if chosen.contains(&at) {
             pair.extent = TestExtent::Full;
         } else if only_library(&pair) {
@@ -130,20 +133,23 @@ fn probe(plan: &Plan, at: usize, pair: &TestPair, processes: &ProcessEnvironment
     let executor = executors::for_agent(Some(processes), Arc::clone(spec), Arc::clone(subject), &plan.stop)?;
     let replay = Plan { faults: Some(Vec::new()), ..plan.clone() };
     let space = SearchSpace::new(spec, subject, &replay, &mut ImpostorIndex::default()).ok()?;
-    let mut differs = subject.earlier.as_ref()?.metadata != subject.metadata;
-    let (mut reached, mut works) = (BTreeSet::new(), false);
-    for case in space.one_for_each_action() {
+    let (mut reached, mut works, mut difference) = (BTreeSet::new(), false, None);
+    let others = [Action::Metadata, Action::Monitor, Action::ListStatus].into_iter();
+    let others = others
+        .filter(|it| subject.metadata.actions.contains(it))
+        .map(|action| Case { action, ..space.base_case() });
+    for case in space.one_for_each_action().into_iter().chain(others) {
         let played = executor.play(&case, RequiredRuns::Once, true)?;
         works |= played.earlier.as_ref()?.played.run.made_contact;
-        differs |= check::judge(&played, &case, &subject.metadata)
-            .iter()
-            .any(|it| matches!(it.1, CheckResult::Broken(_)));
-        reached.extend(played.run.trace()?.points());
+        let breaches =
+            check::judge(&played, &case, &subject.metadata).into_iter().filter_map(|it| it.1.into_breach());
+        difference = breaches.map(|breach| breach.class).chain(difference).min();
+        reached.extend(played.run.trace().into_iter().flat_map(RunTrace::points));
     }
     let agent = subject.followed()?;
     let nearness =
         agent.change.as_ref()?.gates.iter().map(|gate| (*gate, nearness(agent, subject, &reached, *gate)));
-    works.then(|| Probe { at, protocol: space.protocol.clone(), differs, nearness: nearness.collect() })
+    works.then(|| Probe { at, protocol: space.protocol.clone(), difference, nearness: nearness.collect() })
 }
 
 /// Returns how near runs have come to a statement: by the calls between them, and then by the options of its function that the
@@ -174,17 +180,20 @@ fn nearness(
     (CALL_DEPTH + 1 - calls) * OPTIONS + options.min(OPTIONS - 1)
 }
 
-/// Takes the probe that adds most, again and again: one that differs, one that comes nearer to a statement, or one of another protocol.
-fn choose(mut probes: Vec<Probe>) -> BTreeSet<usize> {
+/// Takes the probe that adds most, again and again: one that is worse, one that comes nearer to a statement, or one of another protocol.
+fn choose(mut probes: Vec<Probe>) -> Vec<usize> {
     let mut chosen: Vec<Probe> = Vec::new();
     while chosen.len() < CHOSEN {
         let value = |probe: &Probe| {
             let best = |goal: &Point| chosen.iter().filter_map(|it| it.nearness.get(goal)).max().copied();
             let gain: usize =
                 probe.nearness.iter().map(|(goal, it)| it.saturating_sub(best(goal).unwrap_or(0))).sum();
+            // A harmless difference, such as a new option, may show in every agent, and says nothing about this one.
+            let difference =
+                probe.difference.filter(|class| class.is_failure() || *class == BreachClass::CheckOnHardware);
             let is_new_protocol = chosen.iter().all(|other| other.protocol != probe.protocol);
             let reaches: usize = probe.nearness.values().map(|it| it / OPTIONS).sum();
-            (probe.differs, gain, reaches, is_new_protocol, std::cmp::Reverse(probe.at))
+            (difference.map(std::cmp::Reverse), gain, reaches, is_new_protocol, std::cmp::Reverse(probe.at))
         };
         let Some(best) = (0..probes.len()).max_by_key(|at| value(&probes[*at])) else { break };
         chosen.push(probes.swap_remove(best));

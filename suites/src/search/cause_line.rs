@@ -3,7 +3,7 @@
 //! The failing run is compared with that of a simpler case that passes, and the line is the first at which the two decide
 //! differently. The agent's own script comes before its library, because a library mostly passes on what the script tells it.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use fencelab_devices::fault::FaultKind;
 
@@ -118,10 +118,13 @@ fn secret_point(sources: &AgentSources, trace: &RunTrace) -> Option<Point> {
 
 /// Returns the last changed statement of a run. One in a function says more than a constant that every run sets.
 fn changed_point(sources: &AgentSources, change: &SourceChange, trace: &RunTrace) -> Option<Point> {
-    let rank = |point: &Point| {
-        (change.changed.contains(point), sources.statement(*point).is_some_and(|it| it.function.is_some()))
+    let is_in_function = |point: &Point| sources.statement(*point).is_some_and(|it| it.function.is_some());
+    let last_of = |points: &BTreeSet<Point>| {
+        trace.steps.iter().copied().filter(|point| points.contains(point)).max_by_key(is_in_function)
     };
-    trace.steps.iter().copied().filter(|point| change.gates.contains(point)).max_by_key(rank)
+    // The statement before a removed one marks its place, even if it is in a branch that this run has not taken.
+    let removed = || last_of(&change.before_removed).or(change.before_removed.first().copied());
+    last_of(&change.changed).or_else(removed).or_else(|| last_of(&change.gates))
 }
 
 /// Plays simpler cases one by one, and returns the runs of those that pass.

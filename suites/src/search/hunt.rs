@@ -4,7 +4,7 @@
 //! Two kinds of workers run in parallel. Those for built-in agents play thousands of cases a second. Those for external agents are
 //! many, because an agent that has to run in real time mostly sleeps.
 
-use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering};
 use std::sync::{Condvar, Mutex};
 use std::time::{Duration, Instant};
 
@@ -51,6 +51,8 @@ struct HuntState<'a> {
     /// The position after which cases do not matter: with `--first` in such a search, that of the earliest finding so far, and in a
     /// comparison that of the last worse case that is needed.
     last_position: AtomicU64,
+    /// Whether `--first` has its finding.
+    has_first: AtomicBool,
     /// The number of cases that could not be played although there was time.
     unplayed: AtomicU64,
     /// The end of the search for new findings.
@@ -148,6 +150,7 @@ pub(crate) fn run(
         is_counted: case_limit.is_some(),
         completes_set: case_limit.is_none() && (plan.completes_basics || further.is_some()),
         last_position: AtomicU64::new(u64::MAX),
+        has_first: AtomicBool::new(false),
         unplayed: AtomicU64::new(0),
         cutoff: CaseCutoff::new(deadline, &plan.stop),
         last: CaseCutoff::new(deadline, &plan.stop),
@@ -244,9 +247,8 @@ impl HuntState<'_> {
         if !self.cutoff.is_over() {
             return target.has_more(self.last_position());
         }
-        let has_first_finding = self.plan.first && self.totals().1 > 0;
         !self.required.is_over()
-            && !has_first_finding
+            && !self.has_first.load(Ordering::SeqCst)
             && target.has_required(self.completes_set)
             && target.has_more(self.last_position())
     }
@@ -273,7 +275,7 @@ impl HuntState<'_> {
     fn ended_by(&self) -> SearchEnd {
         if self.plan.stop.is_requested() {
             SearchEnd::Interrupt
-        } else if self.plan.first && self.totals().1 > 0 {
+        } else if self.has_first.load(Ordering::SeqCst) {
             SearchEnd::FirstFinding
         } else if self.last_position() < u64::MAX {
             SearchEnd::Worse
@@ -511,10 +513,13 @@ fn examine(
         target.replay_options(&least),
         target.key(task, breach.property),
     );
+    // Whether the list applies to this agent is decided later. Going on is safe either way.
+    let may_be_expected = target.subject.earlier.is_none() && hunt.plan.expected.reason(&finding).is_some();
     target.add_finding(task, &least, finding);
-    if !hunt.plan.fails(breach.class) {
+    if !hunt.plan.fails(breach.class) || may_be_expected {
         return;
     }
+    hunt.has_first.fetch_or(hunt.plan.first, Ordering::SeqCst);
     if hunt.plan.first && (hunt.is_counted || !hunt.is_timed(task)) {
         hunt.last_position.fetch_min(task.position, Ordering::SeqCst);
     } else if hunt.plan.first {

@@ -26,6 +26,7 @@ const EXCEPTIONS: &[(&str, &str)] = &[
     ("suites/src/exec/agent_runner.rs", "files in a new temporary folder"),
     ("suites/src/exec/checkout/prepare.rs", "files in a new temporary folder"),
     ("suites/src/exec/connection.rs", "files in a new temporary folder"),
+    ("suites/src/exec/lines", "files in a new temporary folder"),
     (
         "suites/src/exec/sandbox",
         "settings of the kernel, and files in private mounts and new temporary folders",

@@ -220,6 +220,7 @@ fn sans_io_crates_name_no_clock_and_no_socket() {
 /// is above them stand in a layer of their own.
 const LAYERS: [&[&str]; 5] = [
     &[
+        "basis",
         "credentials",
         "duration",
         "error",
@@ -295,8 +296,9 @@ fn no_protocol_of_a_device_uses_another_one_that_does_not_carry_it() {
 
 #[test]
 fn the_program_and_the_suites_name_protocols_only_in_their_tables() {
-    // The demo types commands as a user does.
-    const TABLES: [&str; 3] = ["lab/src/protocol", "suites/src/model/protocol", "lab/src/verb/demo"];
+    // The demo types commands as a user does, and a reproducer has a player of its own for each protocol.
+    const TABLES: [&str; 4] =
+        ["lab/src/protocol", "suites/src/model/protocol", "lab/src/verb/demo", "lab/src/reproducer"];
     let files = [files("lab/src", ".rs"), files("suites/src", ".rs")].concat();
     let is_test = |file: &str| file.ends_with("/tests.rs") || file.ends_with("/sample.rs");
     for file in

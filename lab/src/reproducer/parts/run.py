@@ -112,6 +112,7 @@ def main(play: Callable[[Device], None], rules: list[Callable[[AgentRun, Device]
         traceback.print_exc()
         print("CANNOT TELL: the device could not be played, or the agent could not be started.")
         return 2
+    print("agent:      ", agent)
     for request in device.log:
         print(f"device got:  {request!r:.160}")
     for line in (run.stdout + run.stderr).splitlines():

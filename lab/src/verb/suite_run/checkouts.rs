@@ -22,8 +22,8 @@ pub(crate) struct ChosenCheckout {
     pub(crate) names: Vec<String>,
     /// Whether the user has named these agents one by one.
     pub(super) is_named: bool,
-    /// The names of those that are left out because no device lists them.
-    pub(super) unlisted: Vec<String>,
+    /// The names of those that are left out because no device lists them, or because they are not built.
+    pub(super) left_out: Vec<String>,
 }
 
 /// The checkouts of a run. Their agents work only as long as this value exists.
@@ -35,10 +35,10 @@ pub(crate) struct RunCheckouts {
     pub(super) nothing_to_test: Option<String>,
     /// What keeps the run from passing, whatever its cases show.
     pub(super) troubles: Vec<String>,
-    /// The changed lines of the agents that have no device.
+    /// The changed lines of the agents that are left out.
     pub(super) unreached: Vec<UnreachedLine>,
-    /// The changed lines in the script of each other agent, by its name. They stay unreached if this machine cannot test it.
-    pub(super) own_changes: BTreeMap<String, Vec<UnreachedLine>>,
+    /// The changed lines of each other agent, by its name. They stay unreached if this machine cannot test it.
+    pub(super) changes: BTreeMap<String, Vec<UnreachedLine>>,
     /// The earlier versions that the agents are compared with.
     pub(super) earlier: Vec<Checkout>,
     /// The temporary folder of the run, which holds the prepared agents.
@@ -62,7 +62,7 @@ impl RunCheckouts {
             all.chosen.push(ChosenCheckout {
                 names: checkout.names(),
                 is_named: checkout.is_one_agent(),
-                unlisted: Vec::new(),
+                left_out: Vec::new(),
                 checkout,
             });
         }
@@ -109,7 +109,7 @@ impl RunCheckouts {
         let mut omitted = [NO_DEVICE, NOT_BUILT, REMOVED].map(|reason| (reason, BTreeSet::new()));
         let [(_, without_device), (_, not_built), (_, removed)] = &mut omitted;
         let mut is_any_touched = false;
-        for ChosenCheckout { checkout, names, is_named, unlisted } in &mut self.chosen {
+        for ChosenCheckout { checkout, names, is_named, left_out } in &mut self.chosen {
             if let Some(revision) = changed {
                 let touched = checkout.touched_since(revision).map_err(checkout_failure)?;
                 names.retain(|name| touched.changed.contains(name));
@@ -122,10 +122,11 @@ impl RunCheckouts {
                     if *is_named && changed.is_none() {
                         return Err(unlisted_agent(&name));
                     }
-                    unlisted.extend((!are_named).then(|| name.clone()));
+                    left_out.extend((!are_named).then(|| name.clone()));
                     // With a few named devices, nearly all agents of a tree have none.
                     without_device.extend((!are_named || changed.is_some()).then_some(name));
                 } else if !*is_named && checkout.needs_build(&name) {
+                    left_out.push(name.clone());
                     not_built.insert(name);
                 } else {
                     let agent = checkout.agent(&name).map_err(checkout_failure)?;
@@ -164,11 +165,13 @@ impl RunCheckouts {
     /// Adds to a report what was left out of the checkouts.
     pub(crate) fn annotate(&self, report: &mut Report) {
         let untested =
-            report.omitted.iter().flat_map(|it| &it.agents).filter_map(|name| self.own_changes.get(name));
-        report.unreached.extend(untested.flatten().cloned());
+            report.omitted.iter().flat_map(|it| &it.agents).filter_map(|name| self.changes.get(name));
+        // Of a library that another agent has loaded, the run knows what was reached.
+        let is_untested = |line: &&UnreachedLine| report.sources.iter().all(|file| file.path != line.path);
+        let lines = Vec::from_iter(untested.flatten().chain(&self.unreached).filter(is_untested).cloned());
+        report.unreached.extend(lines);
         report.omitted.extend_from_slice(&self.omitted);
         report.troubles.extend_from_slice(&self.troubles);
-        report.unreached.extend_from_slice(&self.unreached);
         report.unreached.sort();
         report.unreached.dedup();
         report.nothing_to_test = self.nothing_to_test.clone().filter(|_| self.troubles.is_empty());

@@ -43,19 +43,20 @@ pub(super) fn add_to_plan(
             removed.extend(names.iter().filter(|name| !now.contains(name)).cloned());
         }
         let diff = CheckoutDiff::new(&chosen.checkout, &earlier).map_err(checkout_failure)?;
-        for name in &chosen.unlisted {
+        for name in &chosen.left_out {
             if !names.contains(name) {
                 checkouts.troubles.push(format!(
-                    "{name} is new, and no device lists it, so it is not tested; name its device by --device, or add one by --corpus"
+                    "{name} is new and is not tested, because no device lists it or it is not built; build it, and name its device by --device or add one by --corpus"
                 ));
+                continue;
+            }
+            if chosen.checkout.needs_build(name) {
+                checkouts.unreached.extend(diff.compare_unbuilt(name));
                 continue;
             }
             let [agent, old] =
                 [&chosen.checkout, &earlier].map(|it| it.agent(name).map_err(checkout_failure));
-            // A compiled agent that is not built has nothing to compare. The report names it already.
-            if !chosen.checkout.needs_build(name)
-                && let CodeDifference::Own(lines) = diff.compare(&agent?, &old?)
-            {
+            if let CodeDifference::Lines(lines) = diff.compare(&agent?, &old?) {
                 checkouts.unreached.extend(lines);
             }
         }
@@ -77,8 +78,8 @@ pub(super) fn add_to_plan(
                     &mut harmless
                 }
                 difference => {
-                    if let CodeDifference::Own(lines) = difference {
-                        checkouts.own_changes.insert(name.clone(), lines);
+                    if let CodeDifference::Lines(lines) = difference {
+                        checkouts.changes.insert(name.clone(), lines);
                     }
                     plan.earlier.insert(agent, old);
                     continue;

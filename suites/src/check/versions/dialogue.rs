@@ -36,8 +36,13 @@ impl VersionRuns<'_> {
             sent.filter(|(_, request)| !request.may_be_logout()).map(|(line, _)| line).collect()
         };
         let [new, old] = if self.is_virtual { self.steady(run_text::sent) } else { self.steady(requests) };
-        let evidence = describe(["sends", "`"], new.not_in(&old).next(), old.not_in(&new).next());
-        let evidence = evidence.or_else(|| self.compare_order().filter(|_| self.is_virtual))?;
+        let [added, dropped] = [new.not_in(&old).collect::<Vec<_>>(), old.not_in(&new).collect()];
+        let is_race = dropped.is_empty() && may_be_cut_off(&added, self.new)
+            || added.is_empty() && may_be_cut_off(&dropped, self.old);
+        let evidence =
+            describe(["sends", "`"], added.first().copied(), dropped.first().copied()).filter(|_| !is_race);
+        let in_order = || self.compare_order().filter(|_| self.is_virtual && !is_race);
+        let evidence = evidence.or_else(in_order).or_else(|| self.compare_tools())?;
         let [new, old] = [self.new[0], self.old[0]];
         Some(
             match refused_in_place(new, old).filter(|_| is_healthy && refused_in_place(old, new).is_none()) {
@@ -45,6 +50,12 @@ impl VersionRuns<'_> {
                 None => (BreachClass::CheckOnHardware, evidence),
             },
         )
+    }
+
+    fn compare_tools(&self) -> Option<String> {
+        let [new, old] = self.steady(run_text::tool_calls);
+        let (now, then) = new.not_in(&old).next().zip(old.not_in(&new).next())?;
+        describe(["runs", "`"], Some(now), Some(then))
     }
 
     /// Compares the order of the kinds of requests. An agent may send several of one kind at once, so their own order says nothing.
@@ -104,6 +115,19 @@ impl VersionRuns<'_> {
         );
         (new.took().abs_diff(old.took()) >= WAIT_TOLERANCE).then_some((class, evidence))
     }
+}
+
+/// Returns whether these lines are only the last that a failing agent has written. It ends its tool at once, so chance decides whether
+/// they arrive.
+fn may_be_cut_off(lines: &[&str], runs: [&AgentRun; 2]) -> bool {
+    let is_last = |line: &&str| {
+        runs.iter().any(|run| {
+            let sent = run_text::sent(run);
+            let last_request = run.requests.len().checked_sub(1).and_then(|at| sent.get(at));
+            [last_request, sent.last()].into_iter().flatten().any(|last| last == line)
+        })
+    };
+    runs[0].exit == AgentExit::Code(1) && !lines.is_empty() && lines.iter().all(is_last)
 }
 
 fn describe([verb, quote]: [&str; 2], added: Option<&str>, dropped: Option<&str>) -> Option<String> {

@@ -30,7 +30,8 @@ pub(super) fn compare(new: &AgentMetadata, old: &AgentMetadata) -> Vec<RunDiffer
         .keys()
         .filter(|name| is_needed(old, name) && new.parameters.contains_key(*name) && !is_needed(new, name));
     note(BreachClass::Improvement, "no longer requires", optional.cloned().collect());
-    let mut changed: Vec<String> = entries_not_in(new, old);
+    note(BreachClass::Change, "now has", entries_not_in(new, old));
+    let mut changed = Vec::new();
     for (name, parameter) in &new.parameters {
         let Some(then) =
             old.parameters.get(name).map(|old| &old.default).filter(|then| **then != parameter.default)
@@ -41,7 +42,8 @@ pub(super) fn compare(new: &AgentMetadata, old: &AgentMetadata) -> Vec<RunDiffer
             .map(|it| it.as_ref().map_or("none".to_owned(), |it| format!("`{it}`")));
         changed.push(format!("the default {now} for {name} in place of {then}"));
     }
-    note(BreachClass::Change, "now has", changed);
+    // Every cluster that has not set the option gets the new value.
+    note(BreachClass::CheckOnHardware, "now has", changed);
     differences
 }
 

@@ -31,7 +31,7 @@ fn asking(mut run: AgentRun, requests: &[(&str, RequestOutcome)]) -> AgentRun {
         outcome,
         ..DeviceRequest::for_test(request)
     };
-    run.requests = requests.iter().map(request).collect();
+    (run.requests, run.ended) = (requests.iter().map(request).collect(), Duration::ZERO);
     run
 }
 
@@ -224,7 +224,7 @@ fn metadata_may_gain_but_not_lose() {
     let lost = "its metadata no longer has the option delay".to_owned();
     assert_eq!(evidence(printing(""), delay("0")), Some((BreachClass::Refusal, lost)));
     let changed = "its metadata now has the default `5` for delay in place of `0`".to_owned();
-    assert_eq!(evidence(delay("5"), delay("0")), Some((BreachClass::Change, changed)));
+    assert_eq!(evidence(delay("5"), delay("0")), Some((BreachClass::CheckOnHardware, changed)));
     assert_eq!(classes(&case, delay("0"), printing("")), [BreachClass::Change]);
     assert_eq!(classes(&case, delay("0"), delay("0")), []);
     let port = |default: u16| {

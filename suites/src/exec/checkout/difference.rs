@@ -16,10 +16,8 @@ pub enum CodeDifference {
     None,
     /// Only comments, layout and the spelling of constants differ.
     Harmless,
-    /// Its own script does the same, but a library may not.
-    Library,
-    /// Its own script differs in these lines, or it may read files that are not known.
-    Own(Vec<UnreachedLine>),
+    /// These lines of its script and its libraries differ, or it may read files that are not known.
+    Lines(Vec<UnreachedLine>),
 }
 
 /// A reader of the differences between two checkouts. It reads a library once for all agents.
@@ -44,36 +42,43 @@ impl<'a> CheckoutDiff<'a> {
         if new.has_same_code(old) {
             return CodeDifference::None;
         }
-        let unknown = || {
-            let path = new.with_source_paths(new.program().unwrap_or(Path::new("")).display().to_string());
-            CodeDifference::Own(vec![UnreachedLine {
-                path,
-                line: 1,
-                gap: ReachGap::NotFollowed,
-                text: String::new(),
-            }])
+        let templates = |agent: &Agent| agent.origin().and_then(|origin| origin.templates.clone());
+        let (libraries, old_libraries) =
+            (templates(new).unwrap_or_default(), templates(old).unwrap_or_default());
+        let earlier = |file: &Path| {
+            old_libraries.iter().find(|it| it.file_name() == file.file_name()).map(PathBuf::as_path)
         };
-        let files = |agent: &Agent| {
-            let templates = agent.origin()?.templates.clone()?;
-            Some([agent.program()?.to_owned()].into_iter().chain(templates).collect::<Vec<_>>())
-        };
-        let (Some(new_files), Some(old_files)) = (files(new), files(old)) else {
-            return match self.changed_lines((new, old), new.program().zip(old.program())) {
-                Some(None) if self.has_same_other_files(new) => CodeDifference::Harmless,
-                Some(lines) => CodeDifference::Own(lines.unwrap_or_default()),
-                None => unknown(),
-            };
-        };
-        let mut changes =
-            new_files.iter().zip(&old_files).map(|it| self.changed_lines((new, old), Some((it.0, it.1))));
-        match changes.next().flatten() {
-            None => unknown(),
-            Some(Some(lines)) => CodeDifference::Own(lines),
-            Some(None) if new_files.len() == old_files.len() && changes.all(|it| it == Some(None)) => {
-                CodeDifference::Harmless
-            }
-            Some(None) => CodeDifference::Library,
+        let libraries = libraries.iter().map(|file| (file.as_path(), earlier(file)));
+        let mut changed = Vec::new();
+        for (file, old_file) in
+            new.program().map(|script| (script, old.program())).into_iter().chain(libraries)
+        {
+            let unknown = || Some(vec![not_followed(new.with_source_paths(file.display().to_string()))]);
+            changed.extend(
+                self.changed_lines((new, old), old_file.map(|old| (file, old))).unwrap_or_else(unknown),
+            );
         }
+        let is_all_known = || templates(new).and(templates(old)).is_some() || self.has_same_other_files(new);
+        if changed.is_empty() && is_all_known() {
+            CodeDifference::Harmless
+        } else {
+            CodeDifference::Lines(changed.concat())
+        }
+    }
+
+    /// Compares the sources of an agent that is not built, and returns its place if they differ.
+    pub fn compare_unbuilt(&self, name: &str) -> Option<UnreachedLine> {
+        let sources = |checkout: &Checkout| {
+            let folder = checkout.layout.agents.get(name)?.file.parent()?;
+            let mut files = BTreeMap::new();
+            read_folder(&checkout.layout.root, folder, &mut files)?;
+            files.retain(|file, _| file.extension().is_some_and(|it| it == "c" || it == "h"));
+            Some(files)
+        };
+        let file = &self.new.layout.agents.get(name)?.file;
+        sources(self.new)
+            .is_none_or(|it| Some(it) != sources(self.old))
+            .then(|| not_followed(self.new.label.join(file).display().to_string()))
     }
 
     /// Returns the changed lines of a file, with `Some(None)` if it does the same. Returns `None` if that cannot be told.
@@ -85,7 +90,7 @@ impl<'a> CheckoutDiff<'a> {
         let (new_path, old_path) = paths?;
         let steady = |agent: &Agent, path: &Path| {
             let text = String::from_utf8(std::fs::read(path).ok()?).ok()?;
-            Some(agent.origin()?.volatile.iter().fold(text, |text, it| text.replace(it, "")))
+            Some(agent.origin()?.volatile.iter().fold(text, |text, it| text.replace(it, "\0")))
         };
         let texts = steady(new, new_path).zip(steady(old, old_path))?;
         if texts.0 == texts.1 {
@@ -116,6 +121,10 @@ impl<'a> CheckoutDiff<'a> {
             && self.new.environment.is_empty()
             && others(self.new).is_some_and(|it| Some(it) == others(self.old))
     }
+}
+
+fn not_followed(path: String) -> UnreachedLine {
+    UnreachedLine { path, line: 1, gap: ReachGap::NotFollowed, text: String::new() }
 }
 
 /// Reads all files below a folder. Returns `None` if one cannot be read, or if the folder is too large to be an agent's own.

@@ -11,6 +11,8 @@ use crate::model::sources;
 
 /// Lines that only give a script its structure. bash reports none of them.
 const STRUCTURE: [&str; 12] = ["then", "else", "fi", "do", "done", "esac", "{", "}", "(", ")", ";;", "in"];
+/// How often a shell notes one line.
+const NOTES_PER_LINE: u32 = 64;
 /// The most bytes that are read of a trace, because a loop may never end.
 const TRACE_LIMIT: u64 = 16 << 20;
 
@@ -37,9 +39,12 @@ pub(super) fn prepare(folder: &Path, trace: &Path, env: &mut BTreeMap<String, St
         Some(own) => format!("BASH_ENV={}\n. \"$BASH_ENV\"", shell_quote(&own)),
         None => "unset BASH_ENV".to_owned(),
     };
-    // A script that traces itself must not show the trap.
-    let trap = shell_quote(&format!("{{ {note}; }} 2>/dev/null"));
-    std::fs::write(start, format!("{before}\nset -o functrace\ntrap {trap} DEBUG\n"))
+    // A loop would otherwise spend most of its time here. The length of its path tells one file from another.
+    let is_frequent =
+        format!("((++__fencelab_counts[LINENO + ${{#BASH_SOURCE}} * 65536] > {NOTES_PER_LINE}))");
+    // A script that traces itself must not show the note.
+    let trap = shell_quote(&format!("{is_frequent} || {{ {note}; }} 2>/dev/null"));
+    std::fs::write(start, format!("{before}\n__fencelab_counts=(0)\nset -o functrace\ntrap {trap} DEBUG\n"))
 }
 
 /// Returns the points of a trace. `paths` are those of the files of `sources`.
@@ -60,8 +65,7 @@ pub(super) fn points(
         let at = file.statement_at(line)?;
         // bash also reports the first line of a function that is called, which is no command.
         let statement = &file.statements[at];
-        let lines = u32::try_from(statement.shape.lines().count()).ok()?;
-        (line < statement.line + lines).then(|| file.point(at))
+        (line <= statement.line + statement.further_lines).then(|| file.point(at))
     })
 }
 
@@ -70,6 +74,8 @@ pub(super) fn statements(text: &str) -> Vec<Statement> {
     let mut statements = Vec::new();
     // The open function, with the indentation of its closing brace.
     let mut function: Option<(String, usize)> = None;
+    // The lines without a command since the last statement. They decide when the next one runs, so they are part of its shape.
+    let mut structure = String::new();
     let mut lines = (1..).zip(text.lines());
     while let Some((line, first)) = lines.next() {
         let mut scanner = LineScanner::default();
@@ -88,18 +94,23 @@ pub(super) fn statements(text: &str) -> Vec<Statement> {
             let function = opened.clone().or_else(|| Some(function.clone()?.0));
             statements.push(Statement {
                 line,
+                further_lines: u32::try_from(shape.matches('\n').count()).unwrap_or_default(),
                 function,
                 names: texts.clone(),
                 texts,
-                shape,
+                shape: std::mem::take(&mut structure) + &shape,
                 ..Statement::default()
             });
-        } else if let Some(name) = opened {
+            continue;
+        }
+        structure.extend((!shape.is_empty()).then(|| format!("{shape}\n")));
+        if let Some(name) = opened {
             function = Some((name, indentation));
         } else if shape == "}" {
             function = function.filter(|(_, of_brace)| *of_brace != indentation);
         }
     }
+    statements.last_mut().into_iter().for_each(|last| last.shape += &structure);
     statements
 }
 
@@ -191,5 +202,15 @@ mod tests {
         assert_eq!(Vec::from_iter(found.iter().map(|it| it.line)), [4, 7, 10, 12, 15, 17, 18]);
         assert_eq!([0, 1].map(|at| found[at].function.as_deref()), [Some("ask"), None]);
         assert!(!found[0].shape.contains("why"));
+    }
+
+    #[test]
+    fn a_line_without_a_command_is_no_comment() {
+        let shapes = |script: &str| Vec::from_iter(statements(script).into_iter().map(|it| it.shape));
+        let script = "case $1 in\nOn)\na\n;;\nesac\nwhile b; do\nc\ndone <x\n";
+        assert_eq!(shapes(script), shapes(&script.replace("\na\n", "\n\n# Why.\n  a\n")));
+        for (old, new) in [("On)", "Off)"), (";;", ";&"), ("<x", "<y")] {
+            assert_ne!(shapes(script), shapes(&script.replace(old, new)), "{new}");
+        }
     }
 }

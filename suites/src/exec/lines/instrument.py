@@ -34,6 +34,20 @@ def header_of(node: Any) -> Iterator[Any]:
             yield from value if isinstance(value, list) else [value]
 
 
+def scope_of(function: ast.AST) -> str:
+    """Returns what a statement changes for its whole function, even if it never runs: it may bind a name, or yield."""
+    facts = set()
+    for node in ast.walk(function):
+        if isinstance(node, (ast.Global, ast.Nonlocal, ast.Yield, ast.YieldFrom)):
+            facts.add(type(node).__name__ + repr(getattr(node, "names", "")))
+        elif isinstance(node, ast.Name) and not isinstance(node.ctx, ast.Load):
+            facts.add(node.id)
+        else:
+            # Imports, definitions, handlers and patterns have these.
+            facts |= {str(getattr(node, field, "")) for field in ("name", "asname", "rest")}
+    return " ".join(sorted(facts))
+
+
 class Instrumenter(ast.NodeTransformer):
     def __init__(self, number: int, volatile: List[str]) -> None:
         self.next_point = (number << 16) + 1
@@ -69,12 +83,13 @@ class Instrumenter(ast.NodeTransformer):
         inner = [it for part in parts if isinstance(part, ast.AST) for it in ast.walk(part)]
         shape = " ".join(ast.dump(part) if isinstance(part, ast.AST) else repr(part) for part in parts)
         for text in self.volatile:
-            shape = shape.replace(text, "")
+            shape = shape.replace(text, "\0")
         self.statements.append({
             "line": node.lineno,
             "depth": depth,
             "function": function,
             "shape": " ".join((role, type(node).__name__, shape)),
+            "scope": scope_of(node) if isinstance(node, FUNCTIONS) else "",
             "is_compound": hasattr(node, "body"),
             "texts": sorted({ascii(text)[1:-1] for text in map(text_of, inner) if text and len(text) <= 200}),
             "names": sorted({getattr(it, "id", None) or getattr(it, "attr", "") for it in inner} - {""}),
@@ -100,8 +115,8 @@ class Instrumenter(ast.NodeTransformer):
                     inner_note = self.statement(handler, name, depth + 1, function)
                     handler.body.insert(0, inner_note)
             elif name == "cases":
-                for case in parts:
-                    case.body = self.block(case.body, name, depth + 1, function)
+                for number, case in enumerate(parts):
+                    case.body = self.block(case.body, "case %d" % number, depth + 1, function)
             elif parts:
                 setattr(node, name, self.block(parts, name, depth + 1, function))
         return note
