@@ -72,8 +72,9 @@ pub(super) fn add_to_plan(
             let left_out = match diff.compare(&agent, &old) {
                 // An agent that the user has named may depend on files that are not known, so it is played although they look the same.
                 CodeDifference::None if !chosen.is_named => &mut unchanged,
+                // A user who names a case wants to see it.
                 CodeDifference::Harmless
-                    if !chosen.is_named || plan.faults.is_none() && !plan.is_narrowed() =>
+                    if plan.faults.is_none() && !(chosen.is_named && plan.is_narrowed()) =>
                 {
                     &mut harmless
                 }

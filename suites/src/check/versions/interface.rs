@@ -57,16 +57,9 @@ pub(super) fn compare_ports(
         |metadata: &AgentMetadata| metadata.parameters.get("ipport")?.default.as_ref()?.parse::<u16>().ok();
     let (now, then) = port(new).zip(port(old))?;
     let is_right = |port| spec.faces.iter().any(|face| face.default_port() == port);
-    let class = match (is_right(now), is_right(then)) {
-        (false, true) => BreachClass::Refusal,
-        (true, false) => BreachClass::Improvement,
-        _ => return None,
-    };
-    let right = if is_right(now) { now } else { then };
-    Some((
-        class,
-        format!("its default port is now {now} in place of {then}, and the device listens on {right}"),
-    ))
+    let evidence =
+        format!("its default port is now {now} in place of {then}, and the device listens on {then}");
+    (is_right(then) && !is_right(now)).then_some((BreachClass::Refusal, evidence))
 }
 
 /// Names the actions, the options and the choices of options that `one` has and `other` lacks.

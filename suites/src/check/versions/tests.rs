@@ -231,7 +231,7 @@ fn metadata_may_gain_but_not_lose() {
         printing(&format!(r#"<parameter name="ipport"><content default="{default}"/></parameter>"#))
     };
     assert_eq!(classes(&case, port(63), port(623)), [BreachClass::Refusal]);
-    assert_eq!(classes(&case, port(623), port(63)), [BreachClass::Improvement]);
+    assert_eq!(classes(&case, port(623), port(63)), [BreachClass::CheckOnHardware]);
     let zone = |attributes: &str| printing(&format!(r#"<parameter name="zone" {attributes}/>"#));
     assert_eq!(classes(&case, zone(r#"required="1""#), zone(r#"required="0""#)), [BreachClass::Refusal]);
     assert_eq!(classes(&case, zone(r#"required="1""#), printing("")), [BreachClass::Refusal]);
