@@ -1,6 +1,7 @@
 //! Handles the signals that end the program, and sets up the runtime and the limit of open files.
 
 use std::path::PathBuf;
+use std::sync::LazyLock;
 
 use fencelab_suites::StopHandle;
 use tokio::signal::unix::{SignalKind, signal};
@@ -48,17 +49,28 @@ impl ShutdownSignals {
 
 /// Returns whether this program was started by `nohup` or the like, and must survive its terminal.
 fn is_hangup_ignored() -> bool {
-    let status = std::fs::read_to_string("/proc/self/status").unwrap_or_default();
-    let mask =
-        status.lines().find_map(|line| u64::from_str_radix(line.strip_prefix("SigIgn:")?.trim(), 16).ok());
-    // SIGHUP is signal 1, and has the lowest bit.
-    mask.is_some_and(|mask| mask & 1 == 1)
+    static AT_START: LazyLock<bool> = LazyLock::new(|| {
+        let status = std::fs::read_to_string("/proc/self/status").unwrap_or_default();
+        let mask = status
+            .lines()
+            .find_map(|line| u64::from_str_radix(line.strip_prefix("SigIgn:")?.trim(), 16).ok());
+        // SIGHUP is signal 1, and has the lowest bit.
+        mask.is_some_and(|mask| mask & 1 == 1)
+    });
+    *AT_START
 }
 
 /// From now on, SIGINT, SIGTERM or SIGHUP stops the run, which then reports what it has found. A second
 /// signal ends the program at once.
 pub(crate) fn ask_to_stop(stop: StopHandle) -> Result<(), VerbError> {
-    stop_on_signal("the report shows what was found so far", move || stop.request())
+    stop_on_signal("the report shows what was found so far", move || stop.request())?;
+    if is_hangup_ignored() {
+        // Agents would inherit that, and their tools would outlive their terminals. A handler is not inherited.
+        let runtime = runtime()?;
+        let _entered = runtime.enter();
+        drop(signal(SignalKind::hangup()).or_exit(ExitKind::System)?);
+    }
+    Ok(())
 }
 
 /// Like [`ask_to_stop`], for any work. `outcome` tells the user what becomes of the part that is done.

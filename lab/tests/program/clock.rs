@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 
-use crate::process::workspace;
+use crate::process::{all_output, run, workspace};
 use crate::sample_agent::{AgentFolder, FIX, NO_ORDER, RunResult};
 
 const OFF: &str = "test ./fence_mine apc/rpdu-cli --suite properties --action off --power on";
@@ -87,6 +87,16 @@ fn a_line_that_is_written_slowly_reaches_the_device_in_one_piece() {
     let run = AgentFolder::new(&[FIX, ("printf '%s\\r\\n' \"$1\" >&3", computing)])
         .run("r.json", &format!("{OFF} --fault not-done"));
     assert!(run.text.contains("agent  → olOff 3\\r\\n"), "{}", run.text);
+}
+
+#[test]
+fn an_agent_does_not_inherit_nohup() {
+    let check = "\n[[ $(trap -p HUP) ]] && fail 'SIGHUP is ignored'\nlog_in\n";
+    let shop = AgentFolder::new(&[FIX, ("\nlog_in\n", check)]);
+    let mut nohup = std::process::Command::new("nohup");
+    nohup.arg(env!("CARGO_BIN_EXE_fencelab")).args(format!("{OFF} --cases 1").split(' '));
+    let output = run(nohup.current_dir(shop.path()));
+    assert!(output.status.success(), "{}", all_output(&output));
 }
 
 #[test]
