@@ -1,7 +1,8 @@
 #!/usr/bin/env python3
-"""Makes seeded one-line slips in the installed agents of ClusterLabs and in their library, and compares each with the original.
+"""Makes seeded one-line slips in the installed agents of ClusterLabs and in their library.
 
-The slips exist only in a temporary folder. Each is compared as docs/examples/pull-request.yml does it, up to the first finding.
+The slips exist only in a temporary folder. Each is compared with the original as docs/examples/pull-request.yml
+does it, up to the first finding.
 """
 
 import argparse
@@ -20,13 +21,13 @@ from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
 from pathlib import Path
 
-# One or more agents for each protocol that has one in Python. One with several devices is compared on this one, which takes
-# less time and can only catch less.
+# One or more agents for each protocol that has one in Python. One with several devices is compared on the device that
+# is named here, which takes less time and can only catch less.
 AGENTS = {
-    "ipmilan": "generic/ipmi-2.0", "eaton_snmp": None, "ifmib": None, "ibmblade": None, "wti": "wti/nps", "ilo_ssh": None,
-    "drac5": "dell/drac5", "rsa": None, "netio": None, "hds_cb": None, "ilo": None, "redfish": "generic/redfish",
-    "vmware_rest": None, "zvmip": None, "powerman": None, "amt": None, "mpath": None, "sbd": None,
-    "alom": None, "rsb": None, "hpblade": None, "brocade": None, "ilo_moonshot": None,
+    "ipmilan": "generic/ipmi-2.0", "eaton_snmp": None, "ifmib": None, "ibmblade": None, "wti": "wti/nps",
+    "ilo_ssh": None, "drac5": "dell/drac5", "rsa": None, "netio": None, "hds_cb": None, "ilo": None,
+    "redfish": "generic/redfish", "vmware_rest": None, "zvmip": None, "powerman": None, "amt": None, "mpath": None,
+    "sbd": None, "alom": None, "rsb": None, "hpblade": None, "brocade": None, "ilo_moonshot": None,
 }
 LIBRARIES = ["fencing.py", "fencing_snmp.py"]
 INSTALLED_LIBRARY = "/usr/share/fence"
@@ -43,6 +44,8 @@ SWAPS = [
 
 @dataclass(frozen=True)
 class Slip:
+    """One line of a file, before and after the mistake."""
+
     file: str
     line: int
     before: str
@@ -67,6 +70,7 @@ def variations(node: ast.stmt, text: str) -> Iterator[str]:
 
 
 def slips_of(tree: Path, file: str) -> list[Slip]:
+    """Returns all slips in the functions of a file."""
     source = (tree / file).read_text()
     lines = source.split("\n")
     found = set()
@@ -82,6 +86,7 @@ def slips_of(tree: Path, file: str) -> list[Slip]:
 
 
 def apply(tree: Path, slip: Slip) -> str:
+    """Returns the text of the file with the slip."""
     lines = (tree / slip.file).read_text().split("\n")
     lines[slip.line - 1] = slip.after
     return "\n".join(lines)
@@ -114,6 +119,7 @@ def write_tree(tree: Path) -> None:
 
 
 def draw(tree: Path, seed: int, count: int) -> list[Slip]:
+    """Draws slips in different lines. Each agent is as likely as any other."""
     generator = random.Random(seed)
     of_agents = [slips_of(tree, f"agents/{name}/fence_{name}.py") for name in AGENTS]
     of_library = [slip for name in LIBRARIES for slip in slips_of(tree, f"lib/{name}.py")]
@@ -135,7 +141,7 @@ def compare(program: Path, original: Path, slip: Slip) -> tuple[str, str]:
         name = Path(slip.file).parent.name
         if name in AGENTS:
             command += [f"fence_{name}"] + [f"--device={device}" for device in [AGENTS[name]] if device]
-        ended = subprocess.run(command, cwd=folder, stdin=subprocess.DEVNULL, capture_output=True, text=True, check=False)
+        ended = subprocess.run(command, cwd=folder, input="", capture_output=True, text=True, check=False)
         if not report.exists():
             sys.exit(f"{slip}: fencelab ended with {ended.returncode} and wrote no report\n{ended.stderr}")
         found = json.loads(report.read_text())
@@ -150,11 +156,12 @@ def compare(program: Path, original: Path, slip: Slip) -> tuple[str, str]:
 
 
 def main() -> int:
+    """Prints the result of each slip, and fails if more than one of ten survives."""
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("program", type=lambda path: Path(path).resolve(), help="the path of fencelab")
     parser.add_argument("--seed", type=int, default=1)
     parser.add_argument("--count", type=int, default=200)
-    parser.add_argument("--jobs", type=int, default=4, help="comparisons at once; they wait while they confirm a finding")
+    parser.add_argument("--jobs", type=int, default=4, help="the number of comparisons at once")
     parser.add_argument("--only", type=int, nargs="+", metavar="NUMBER", help="run only the slips of these numbers")
     arguments = parser.parse_args()
     with tempfile.TemporaryDirectory() as folder:
