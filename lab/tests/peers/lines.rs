@@ -97,6 +97,20 @@ fn the_bugs_of_the_library_do_not_fail_a_sound_agent_but_its_own_lie_does() {
 }
 
 #[test]
+fn the_leak_of_the_library_does_not_excuse_that_of_an_agent() {
+    let folder = tempfile::tempdir().unwrap();
+    let agent = folder.path().join("fence_new");
+    write(&agent, &std::fs::read_to_string("/usr/sbin/fence_ifmib").unwrap());
+    let words =
+        "test ./fence_new generic/if-mib --property no-leak --action status --suite properties --cases 2";
+    let (code, text, report) = test_in(folder.path(), words);
+    assert!(code == Some(0) && report["findings"][0]["place"]["library"] == true, "{text}");
+    replace(&agent, "\tshow_docs(options, docs)\n", "\tshow_docs(options, docs)\n\tprint(options)\n");
+    let (code, text, _) = test_in(folder.path(), words);
+    assert_eq!(code, Some(1), "{text}");
+}
+
+#[test]
 fn a_follow_up_finds_the_lie_about_a_missing_row() {
     let folder = with_new_agent();
     let agent = folder.path().join("fence_new");

@@ -47,7 +47,7 @@ pub(crate) fn find(executor: &dyn CaseExecutor, failing: &FailingRun<'_>) -> Opt
         }
         BreachClass::Hang if change.is_none() => waiting_point(executor, failing),
         BreachClass::Leak if change.is_none() && failing.breach.property == Property::NoLeak => {
-            secret_point(sources, trace)
+            secret_point(sources, failing, trace)
         }
         _ => None,
     };
@@ -107,13 +107,23 @@ fn crash_point(sources: &AgentSources, run: &AgentRun) -> Option<Point> {
 }
 
 /// Returns the last statement that has used a secret option, and not only asked whether it is there.
-fn secret_point(sources: &AgentSources, trace: &RunTrace) -> Option<Point> {
-    let is_secret = |text: &String| is_secret_option(&text.trim_start_matches('-').replace('-', "_"));
-    let uses_secret = |point: &Point| {
-        let statement = sources.statement(*point).filter(|it| !it.is_compound);
-        statement.is_some_and(|it| it.function.is_some() && it.texts.iter().any(is_secret))
+fn secret_point(sources: &AgentSources, failing: &FailingRun<'_>, trace: &RunTrace) -> Option<Point> {
+    let last_use = |prefix: &str, is_candidate: &dyn Fn(Point) -> bool| {
+        let is_secret = |text: &String| {
+            text.starts_with(prefix) && is_secret_option(&text.trim_start_matches('-').replace('-', "_"))
+        };
+        trace.steps.iter().copied().filter(|point| is_candidate(*point)).rfind(|point| {
+            let statement = sources.statement(*point).filter(|it| !it.is_compound);
+            statement.is_some_and(|it| it.function.is_some() && it.texts.iter().any(is_secret))
+        })
     };
-    trace.steps.iter().copied().rfind(uses_secret)
+    // A library that uses the secret later must not take the blame for a script that has shown it.
+    let AgentRun { stdout, stderr, secret, .. } = failing.run;
+    let is_printed = !failing.case.is_verbose() && [stdout, stderr].iter().any(|it| it.contains(secret));
+    let is_own = |point| sources.is_own(point);
+    last_use("--", &is_own)
+        .or_else(|| last_use("", &|point| !is_printed || is_own(point)))
+        .or_else(|| last_own_decision(sources, trace, BreachClass::Leak))
 }
 
 /// Returns the last changed statement of a run. One in a function says more than a constant that every run sets.
