@@ -5,6 +5,8 @@ use fencelab_suites::model::call_detail::{AddressForm, CertificateKind, Password
 use fencelab_suites::{CallDetail, Finding};
 use fencelab_transcript::{EventKind, MessageBody};
 
+use super::sandbox::{Played, Sandbox};
+
 /// The beginnings of the variables that are kept. Others could load code into the agent, or name a proxy.
 const KEPT_VARIABLES: [&str; 4] = ["HA_", "OCF_", "PCMK_", "PYTHONPATH="];
 
@@ -30,11 +32,19 @@ impl PreparedCall {
     }
 
     /// Returns an option as the reproducer gives it, or `None` if it is left out.
-    fn rewrite(&mut self, line: &str, finding: &Finding) -> anyhow::Result<Option<String>> {
+    fn rewrite(
+        &mut self,
+        line: &str,
+        finding: &Finding,
+        sandbox: Option<&Sandbox>,
+    ) -> anyhow::Result<Option<String>> {
         let Some((key, value)) = line.split_once('=') else { return Ok(Some(line.to_owned())) };
         let quote = if value.starts_with('"') { "\"" } else { "" };
         let value = value.trim_matches('"');
         let name = plain_key(key);
+        if let Some(value) = sandbox.and_then(|sandbox| sandbox.value_of(&name)) {
+            return Ok(Some(format!("{key}={quote}{value}{quote}")));
+        }
         let is_address = finding.call_details.contains(&CallDetail::Address(AddressForm::InPlug));
         let value = match name.as_str() {
             "ip" | "ipaddr" => address(value, finding),
@@ -70,7 +80,7 @@ impl PreparedCall {
 }
 
 /// Returns the call for a finding, or the reason why a reproducer cannot make it.
-pub(super) fn prepare(finding: &Finding) -> anyhow::Result<PreparedCall> {
+pub(super) fn prepare(finding: &Finding, sandbox: Option<&Sandbox>) -> anyhow::Result<PreparedCall> {
     let mut call = PreparedCall {
         arguments: Vec::new(),
         input: Vec::new(),
@@ -108,6 +118,7 @@ pub(super) fn prepare(finding: &Finding) -> anyhow::Result<PreparedCall> {
         let trusted = |name: &str| (name.to_owned(), String::from("{folder}/test.pem"));
         call.environment.extend(["SSL_CERT_FILE", "REQUESTS_CA_BUNDLE"].map(trusted));
     }
+    call.environment.extend(sandbox.iter().flat_map(|sandbox| sandbox.environment.clone()));
     let mut words = finding.call.command.iter().peekable();
     // An agent that finds its tools on the path is shown inside `fencelab emulate DEVICE --run`.
     if finding.call.command.iter().take(2).eq(["fencelab", "emulate"]) {
@@ -122,18 +133,19 @@ pub(super) fn prepare(finding: &Finding) -> anyhow::Result<PreparedCall> {
     ensure!(words.next().is_some(), "the report does not say how the agent was called; run it again");
     for word in words {
         ensure!(word.starts_with("--"), "a reproducer cannot tell what the argument {word:?} means");
-        let argument = call.rewrite(word, finding)?;
+        let argument = call.rewrite(word, finding, sandbox)?;
         call.arguments.extend(argument);
     }
     for line in finding.call.stdin.iter().flat_map(|text| text.split(['\n', '\r'])) {
-        let line = call.rewrite(line, finding)?;
+        let line = call.rewrite(line, finding, sandbox)?;
         call.input.extend(line);
     }
     let has_address = call.input.iter().chain(&call.arguments).any(|line| line.contains("{host}"))
         || call.option("ip") == Some("localhost");
+    let is_led = sandbox.is_some_and(|sandbox| sandbox.played != Played::AsUsual);
     ensure!(
-        has_address || finding.action.is_offline(),
-        "the agent takes no address, and finds its device only in fencelab's sandbox"
+        has_address || is_led || finding.action.is_offline(),
+        "the agent takes no address, and a reproducer cannot lead it to its device"
     );
     Ok(call)
 }
@@ -202,7 +214,7 @@ mod tests {
     fn input(lines: &[&str]) -> anyhow::Result<Vec<String>> {
         let mut finding = sample::finding(8);
         finding.call.stdin = lines.iter().map(ToString::to_string).collect();
-        prepare(&finding).map(|call| call.input)
+        prepare(&finding, None).map(|call| call.input)
     }
 
     #[test]

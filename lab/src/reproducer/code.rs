@@ -5,7 +5,7 @@
 
 use std::collections::BTreeSet;
 
-const PARTS: [&str; 9] = [
+const PARTS: [&str; 12] = [
     include_str!("parts/rules.py"),
     include_str!("parts/device.py"),
     include_str!("parts/consoles.py"),
@@ -13,12 +13,15 @@ const PARTS: [&str; 9] = [
     include_str!("parts/snmp.py"),
     include_str!("parts/hypervisors.py"),
     include_str!("parts/tools.py"),
+    include_str!("parts/disks.py"),
+    include_str!("parts/clouds.py"),
+    include_str!("parts/sandbox.py"),
     include_str!("parts/streams.py"),
     include_str!("parts/run.py"),
 ];
 
 /// The parts that other parts import. In a reproducer, all of them are one file.
-const OWN_MODULES: [&str; 5] = ["finding", "device", "run", "streams", "tools"];
+const OWN_MODULES: [&str; 7] = ["finding", "device", "run", "sandbox", "streams", "tools", "web"];
 
 /// The imports and the definitions of a reproducer.
 pub(super) struct SelectedCode {

@@ -12,6 +12,9 @@ use super::exchanges::{Exchange, Switch};
 /// How far two times may differ and still be one. A timeline may be rounded to milliseconds.
 const TOLERANCE: Duration = Duration::from_millis(3);
 
+/// The beginnings of requests that change no plug. EC2 reads by POST, and its metadata service gives tokens for PUT.
+const READING: [&str; 4] = ["GET ", "get", "POST /\nAction=Describe", "PUT /latest/api/token"];
+
 /// Fills in the switches and the states of all exchanges.
 pub(super) fn apply_timeline(
     dialogue: &mut [Exchange],
@@ -66,7 +69,7 @@ fn find_order(
     let rank = |(position, exchange): &(usize, &Exchange)| {
         let is_due = |delay: &Duration| exchange.at.saturating_add(*delay).abs_diff(at) <= TOLERANCE;
         let is_login = dialogue.iter().take(login).any(|earlier| earlier.request == exchange.request);
-        let only_reads = exchange.request.starts_with("GET ") || exchange.request.starts_with("get");
+        let only_reads = READING.iter().any(|start| exchange.request.starts_with(start));
         (
             delays.iter().rev().position(is_due),
             !only_reads,

@@ -39,12 +39,25 @@ pub(super) fn choose(finding: &Finding) -> anyhow::Result<Judgement> {
         ("no-extra-order", BreachClass::WrongPlug) if finding.action.final_power().is_some() => {
             rules.insert(0, "order_away_from_goal");
         }
+        ("no-extra-order", BreachClass::ExtraOrder) if finding.action == Action::Reboot => {
+            rules.splice(0..0, ["needless_order", "second_cycle"]);
+        }
         ("no-extra-order", BreachClass::ExtraOrder) => rules.insert(0, "needless_order"),
         (_, BreachClass::Refusal) => rules.insert(0, "needless_failure"),
         (_, BreachClass::Lie | BreachClass::WrongPlug) => {}
         (_, class) => bail!("a reproducer has no rule for the class {} of {check}", class.name()),
     }
     Ok(Judgement { rules, must_reach: "request" })
+}
+
+/// Adds the rules for disks, where a node that is on may still have lost a disk, or have got only one.
+pub(super) fn add_for_disks(judgement: &mut Judgement, finding: &Finding) {
+    if judgement.rules.contains(&"wrong_plug") {
+        judgement.rules.push("stray_access");
+    }
+    if finding.action == Action::On && finding.check == "every-action" {
+        judgement.rules.push("partial_unfencing");
+    }
 }
 
 fn is_cycle(finding: &Finding) -> bool {

@@ -10,6 +10,7 @@ use serde_json::{Map, Value, json};
 use super::call::PreparedCall;
 use super::exchanges::Link;
 use super::rules::Judgement;
+use super::sandbox::{Played, Sandbox};
 use super::table::Row;
 use super::{code, literal};
 
@@ -38,11 +39,13 @@ pub(super) struct ScriptFacts<'a> {
     pub(super) rows: Vec<Row>,
     /// Whether the agent has reached the device in the finding.
     pub(super) has_contact: bool,
+    pub(super) sandbox: Option<&'a Sandbox>,
 }
 
 /// Returns the whole file.
 pub(super) fn render(facts: &ScriptFacts<'_>) -> anyhow::Result<String> {
     let (player, tools) = choose_player(facts)?;
+    let player = if facts.sandbox.is_some() { format!("in_sandbox({player})") } else { player };
     let start = format!("sys.exit(main({player}, [{}]))", facts.judgement.rules.join(", "));
     let code = code::needed_by(&start);
     let rows: String = facts.rows.iter().map(render_row).collect();
@@ -68,6 +71,12 @@ fn describe(facts: &ScriptFacts<'_>) -> String {
             "It was found with SNMP 3 at a higher level of security. This file uses noAuthNoPriv, because Python has no AES.",
         ));
     }
+    if facts.sandbox.is_some() {
+        paragraphs.push(String::from(
+            "The agent runs in new user, mount and network namespaces, where it reaches no network, no disk and not the real /run. \
+             That needs Linux, and no root. Without them, the agent is not started.",
+        ));
+    }
     paragraphs.push(format!(
         "fencelab {} has written this file for its finding {id}, of the property {check} on the emulated device {device}. \
          With fencelab, this command shows it: {replay}",
@@ -85,7 +94,17 @@ fn choose_player(facts: &ScriptFacts<'_>) -> anyhow::Result<(String, Vec<String>
         _ => (format!("over_tcp({serve})"), Vec::new()),
     };
     let is_leak = facts.finding.check == "no-leak";
+    let played = facts.sandbox.map(|sandbox| sandbox.played);
+    // The agent would complain about the option for a tool that it does not use.
+    let is_used = |tool: &&String| {
+        let mut options = facts.call.input.iter().chain(&facts.call.arguments);
+        options.any(|option| option.contains(&format!("{{folder}}/{tool}")))
+    };
+    let used_tools = || facts.sandbox.iter().flat_map(|it| &it.tools).filter(is_used).cloned().collect();
     let (player, tools) = match facts.link {
+        _ if played == Some(Played::Reservations) => (String::from("play_reservations"), used_tools()),
+        _ if played == Some(Played::Sbd) => (String::from("as_tools(respond_as_sbd)"), used_tools()),
+        _ if played == Some(Played::Service) => (String::from("play_service"), Vec::new()),
         Link::Lines if link.protocol == "ssh" => (String::from("in_place_of_ssh"), names(&["ssh"])),
         Link::Lines if link.protocol == "telnet" => on_tcp("serve_telnet"),
         Link::Lines => on_tcp("serve_lines"),
@@ -125,9 +144,10 @@ fn choose_player(facts: &ScriptFacts<'_>) -> anyhow::Result<(String, Vec<String>
 fn render_settings(facts: &ScriptFacts<'_>, tools: &[String]) -> String {
     let ScriptFacts { finding, call, rows, .. } = facts;
     let is_list = matches!(finding.action, Action::List | Action::ListStatus);
+    let has_disks = facts.sandbox.is_some_and(|sandbox| sandbox.played == Played::Reservations);
     let matters = |plug: &String| {
         let is_in = |row: &Row| row.when.contains_key(plug) || row.switches.iter().any(|it| it.plug == *plug);
-        is_list || finding.plugs.contains(plug) || rows.iter().any(is_in)
+        is_list || has_disks || finding.plugs.contains(plug) || rows.iter().any(is_in)
     };
     let plugs = finding.truth.initial.iter().filter(|(plug, _)| matters(plug));
     let plugs: Map<String, Value> =
@@ -155,7 +175,8 @@ fn render_settings(facts: &ScriptFacts<'_>, tools: &[String]) -> String {
         ("# A run proves nothing unless the agent gets this far.\nMUST_REACH", json!(must_reach)),
         ("\n# The true states at the start, of the plugs that matter.\nPLUGS", plugs.into()),
     ];
-    settings.iter().map(|(name, value)| format!("{name} = {}\n", literal::wrapped(value, ""))).collect()
+    let settings = settings.iter().chain(facts.sandbox.iter().flat_map(|sandbox| &sandbox.settings));
+    settings.map(|(name, value)| format!("{name} = {}\n", literal::wrapped(value, ""))).collect()
 }
 
 /// Returns the seconds after which the agent is killed: in all, and without a request.

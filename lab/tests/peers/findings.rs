@@ -82,10 +82,24 @@ fn check_all<T: Send + std::fmt::Debug>(
     assert!(wrong.is_empty(), "{}", wrong.join("\n"));
 }
 
+/// Words of the commands in `docs/findings/newest` that have no reproducer, each with a part of the reason.
+const REFUSED: [(&str, &str); 11] = [
+    ("--property parity", "compares several runs"),
+    ("--property no-leftovers", "no rule for the property"),
+    ("variant=backup-tags", "contain the time"),
+    ("--call password=quotes", "outside the arguments"),
+    ("azure/resource-manager", "cannot play the host"),
+    ("aliyun/ecs", "cannot play the host"),
+    ("ovh/soapi", "cannot play the host"),
+    ("google/compute-engine", "cannot make the file"),
+    ("kubevirt/api", "cannot make the file"),
+    ("openstack/nova-services", "cannot make the file"),
+    ("openstack/nova", "only behind a proxy or at its usual port"),
+];
+
 #[test]
 fn every_command_and_every_reproducer_shows_its_finding() {
-    // `cargo xtask campaign agents` puts the newest agents on the path, and names the pages about them. Most of those need the
-    // sandbox, and so have no reproducer.
+    // `cargo xtask campaign agents` puts the newest agents on the path, and names the pages about them.
     let is_newest = std::env::var_os("FENCELAB_NEWEST_AGENTS").is_some();
     // Agents mostly wait, except while they load an SDK.
     let (pages, least, jobs) =
@@ -97,9 +111,16 @@ fn every_command_and_every_reproducer_shows_its_finding() {
         if ids.is_empty() {
             return Err(String::from("no finding was saved"));
         }
-        ids.iter().filter(|_| !is_newest).try_for_each(|id| {
-            write_reproducer(folder, id, &["--no-check"])?;
-            expect_verdict(folder, &[], 1, "BUG: ")
+        let refusal = REFUSED.iter().find(|(words, _)| is_newest && line.contains(words));
+        ids.iter().try_for_each(|id| match (write_reproducer(folder, id, &["--no-check"]), refusal) {
+            (Ok(()), None) => expect_verdict(folder, &[], 1, "BUG: "),
+            // This agent has no other action that could show the healthy device.
+            (Err(error), None) if line.contains("vmware/vmrun") && error.trim().starts_with("warning: ") => {
+                expect_verdict(folder, &[], 1, "BUG: ")
+            }
+            (Ok(()), Some(_)) => Err(String::from("it has a reproducer now, so take it out of REFUSED")),
+            (Err(error), Some((_, reason))) if error.contains(reason) => Ok(()),
+            (Err(error), _) => Err(error),
         })
     });
 }
@@ -204,6 +225,42 @@ fn a_reproducer_passes_nothing_that_it_has_not_understood() {
         write_changed_agent(folder, "fence_ipmilan", code);
         expect_verdict(folder, &["./fence_ipmilan"], 2, &format!("CANNOT TELL: {reason}")).unwrap();
     }
+}
+
+#[test]
+fn a_storage_agent_is_reproduced_in_namespaces_or_not_started() {
+    let temporary = tempfile::tempdir().unwrap();
+    let folder = temporary.path();
+    let case = "scsi/multipath --agent fence_scsi --property every-action --action on --power off \
+                --fault 'error(denied)@on,nth=2'";
+    let ids = find(&format!("fencelab test {case}"), folder).unwrap();
+    // This also checks that the file shows the bug.
+    write_reproducer(folder, &ids[0], &[]).unwrap();
+
+    // The mended agent repeats a command that has failed. It crashes if it sees anything of this machine.
+    let mended = "import socket\n\
+                  assert os.statvfs('/dev/sda').f_flag & os.ST_NODEV and not os.path.exists('/dev/loop0')\n\
+                  assert sorted(os.listdir('/run')) == ['cluster.dev', 'cluster.key']\n\
+                  assert not {'eth', 'ens', 'enp'} & {name[:3] for _, name in socket.if_nameindex()}\n\
+                  assert 'CapEff:\\t0000000000000000' in open('/proc/self/status').read()\n\
+                  old = run_cmd\n\
+                  def run_cmd(*given):\n result = old(*given)\n return old(*given) if result['rc'] else result";
+    write_changed_agent(folder, "fence_scsi", mended);
+    let passed = "PASS: the finding did not show. The agent ended with exit code 0.";
+    expect_verdict(folder, &["./fence_scsi"], 0, passed).unwrap();
+
+    let unplayed =
+        "set_status = lambda _, options: run_cmd(options, 'sg_persist -n -o -C -d /dev/sda') and sys.exit(1)";
+    write_changed_agent(folder, "fence_scsi", unplayed);
+    expect_verdict(folder, &["./fence_scsi"], 2, "CANNOT TELL: the table has no answer").unwrap();
+
+    // The limit holds only inside the namespace that `unshare` makes.
+    let mark = folder.join("started");
+    write_changed_agent(folder, "fence_scsi", &format!("open('{}', 'w')\nsys.exit(1)", mark.display()));
+    let script = "echo 0 > /proc/sys/user/max_user_namespaces && python3 bug.py ./fence_scsi";
+    let output = run(Command::new("unshare").args(["-Ur", "sh", "-c", script]).current_dir(folder));
+    assert!(all_output(&output).contains("CANNOT TELL: there is no sandbox"), "{}", all_output(&output));
+    assert_eq!((output.status.code(), mark.exists()), (Some(2), false));
 }
 
 #[test]

@@ -24,6 +24,8 @@ class Device:
         self.orders: list[list[tuple[float, str, str]]] = []
         self.tool_calls: list[list[str]] = []
         self.not_understood: list[str] = []
+        # Why this run cannot pass, even if no rule is broken.
+        self.doubt = ""
         self.log: list[str] = []
         self.last_request = time.monotonic()
 

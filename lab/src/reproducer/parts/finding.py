@@ -19,3 +19,10 @@ SILENCE_LIMIT: float
 MUST_REACH: str
 PLUGS: dict[str, str]
 TABLE: list[dict[str, Any]]
+BLOCK_DEVICES: list[str]
+FILES: dict[str, str]
+SERVICE_NAMES: list[str]
+SERVICE_PORT: int
+NODE: str
+NODE_KEYS: dict[str, str]
+DISKS: list[dict[str, Any]]

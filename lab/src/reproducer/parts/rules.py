@@ -104,6 +104,15 @@ def needless_order(run: AgentRun, device: Device) -> str:
     return ""
 
 
+def second_cycle(run: AgentRun, device: Device) -> str:
+    """One reboot takes the power from a plug once."""
+    for plug in ASKED:
+        states = device.history(plug)
+        if list(zip(states, states[1:])).count(("on", "off")) > 1:
+            return f"reboot has begun a second power cycle of plug {plug}."
+    return ""
+
+
 def cycle_by_two_orders(run: AgentRun, device: Device) -> str:
     """An agent that accepts method=cycle must not order off and on."""
     if len(device.orders) > len(ASKED):

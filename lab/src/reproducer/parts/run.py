@@ -44,6 +44,8 @@ def run_agent(agent: str, device: Device) -> AgentRun:
     lines = [fill_in(line) for line in INPUT]
     arguments = [fill_in(argument) for argument in ARGUMENTS]
     for tool in TOOLS:
+        if any(line.endswith(f"={folder / tool}") for line in lines + arguments):
+            continue
         if arguments:
             arguments.append(f"--{tool}-path={folder / tool}")
         else:
@@ -82,6 +84,8 @@ def reach_verdict(run: AgentRun, device: Device, rules: list[Callable[[AgentRun,
             return 1, f"BUG: {wrong}"
     if run.code not in (0, 1, 2) or "Traceback (most recent call last)" in run.stderr:
         return 2, "CANNOT TELL: the finding did not show, but the agent has crashed or has not ended."
+    if device.doubt:
+        return 2, f"CANNOT TELL: {device.doubt}."
     causes = [row for row in device.rows if row.get("is_cause")]
     if causes and MUST_REACH == "request" and not any(row["used"] for row in causes):
         return 2, "CANNOT TELL: the agent has ended before the answer that the finding is about."

@@ -20,22 +20,27 @@ YjNZV9Xx6KaMVXdpGW1ZHkwDT0WhRANCAAQ/iosUHoB9itC7vfxIqmR4wHuPDLK1
 yNSNFZWuD7Fyvbp/Uhl6+P/iv3G50UPenYdcO/3XvDeWrQYRYWo+r8Jm
 -----END PRIVATE KEY-----
 -----BEGIN CERTIFICATE-----
-MIIBpzCCAUygAwIBAgIURZ1YLMS0nDpay+F02W2FQyCfxLIwCgYIKoZIzj0EAwIw
-FjEUMBIGA1UEAwwLdGVzdCBkZXZpY2UwIBcNMjYxMjI5MDI0NTEzWhgPMjEyNjEy
-MDUwMjQ1MTNaMBYxFDASBgNVBAMMC3Rlc3QgZGV2aWNlMFkwEwYHKoZIzj0CAQYI
+MIIChDCCAiugAwIBAgIUbzzU4M2++7SAVIf5sjeSRqBtR7gwCgYIKoZIzj0EAwIw
+FjEUMBIGA1UEAwwLdGVzdCBkZXZpY2UwIBcNMjYxMjI5MDQyNDAzWhgPMjEyNjEy
+MDUwNDI0MDNaMBYxFDASBgNVBAMMC3Rlc3QgZGV2aWNlMFkwEwYHKoZIzj0CAQYI
 KoZIzj0DAQcDQgAEP4qLFB6AfYrQu738SKpkeMB7jwyytcjUjRWVrg+xcr26f1IZ
-evj/4r9xudFD3p2HXDv917w3lq0GEWFqPq/CZqN2MHQwHQYDVR0OBBYEFDX/1jcY
-/XHPGQNPXSJ0NQzysxtYMB8GA1UdIwQYMBaAFDX/1jcY/XHPGQNPXSJ0NQzysxtY
-MA8GA1UdEwEB/wQFMAMBAf8wIQYDVR0RBBowGIcEfwAAAYcQAAAAAAAAAAAAAAAA
-AAAAATAKBggqhkjOPQQDAgNJADBGAiEA4z6jIY2zxSaBBE820w2XuHVHVsIvuhvJ
-+2XELJbByu0CIQCRuOgxJvcb0X1Ufuy5I7l7eVaMy2GGb9/fTegjdxZYxw==
+evj/4r9xudFD3p2HXDv917w3lq0GEWFqPq/CZqOCAVMwggFPMB0GA1UdDgQWBBQ1
+/9Y3GP1xzxkDT10idDUM8rMbWDAfBgNVHSMEGDAWgBQ1/9Y3GP1xzxkDT10idDUM
+8rMbWDAPBgNVHRMBAf8EBTADAQH/MIH7BgNVHREEgfMwgfCHBH8AAAGHEAAAAAAA
+AAAAAAAAAAAAAAGCG2VjMi51cy1lYXN0LTEuYW1hem9uYXdzLmNvbYINYXBpLnVr
+ZmFzdC5pb4IRYXBpLmhldHpuZXIuY2xvdWSCEWlhbS5jbG91ZC5pYm0uY29tghlw
+cml2YXRlLmlhbS5jbG91ZC5pYm0uY29tght1cy1zb3V0aC5pYWFzLmNsb3VkLmli
+bS5jb22CIXVzLXNvdXRoLnBvd2VyLWlhYXMuY2xvdWQuaWJtLmNvbYIpcHJpdmF0
+ZS51cy1zb3V0aC5wb3dlci1pYWFzLmNsb3VkLmlibS5jb20wCgYIKoZIzj0EAwID
+RwAwRAIgH1lEN/Rsvk2ujxFZOjWmJC2yYaU9rFeLU+S+qZ3CjP0CIEQ7M7hZ2Z+f
+6IfkMnqHdKt73ru0edrMDCjofdRfs8+z
 -----END CERTIFICATE-----
 """
 
 
-def listen_on_loopback(device: Device, serve: Callable[[Device, socket.socket], None]) -> int:
+def listen_on_loopback(device: Device, serve: Callable[[Device, socket.socket], None], port: int = 0) -> int:
     """Serves each connection in a thread, and returns the port."""
-    listener = socket.create_server((HOST, 0), family=socket.AF_INET6 if ":" in HOST else socket.AF_INET)
+    listener = socket.create_server((HOST, port), family=socket.AF_INET6 if ":" in HOST else socket.AF_INET)
 
     def serve_and_close(connection: socket.socket) -> None:
         device.was_connected = True

@@ -1,0 +1,173 @@
+//! Describes shared disks for `parts/disks.py`, which plays persistent reservations by their rules.
+//!
+//! A table would not do: the answers depend on the keys on each path, and a fixed agent sends commands that no run has recorded.
+
+use std::collections::BTreeMap;
+
+use anyhow::{Context, bail, ensure};
+use fencelab_devices::fault::FaultKind;
+use fencelab_devices::{DeviceSpec, Fault, Power, ReservationsFace};
+use fencelab_suites::Finding;
+use fencelab_suites::model::timeline::ChangeCause;
+use serde::Deserialize;
+use serde_json::{Map, Value, json};
+
+use super::exchanges::{Answer, Dialogue, Exchange};
+use super::table::Row;
+
+/// The answer of a row that leaves a call to the disks.
+const FROM_DISKS: &str = "(the disks answer)";
+
+/// The exit code for a unit attention, which the played disks do not have.
+const UNIT_ATTENTION: u8 = 6;
+
+/// The part of `[face.reservations]` that a reproducer plays.
+#[derive(Deserialize)]
+struct WrittenArray {
+    local: String,
+    nodes: Vec<WrittenNode>,
+    disks: Vec<WrittenDisk>,
+    target: Option<String>,
+    #[serde(default)]
+    rule: Vec<Value>,
+}
+
+#[derive(Deserialize)]
+struct WrittenNode {
+    name: String,
+    key: String,
+}
+
+#[derive(Deserialize)]
+struct WrittenDisk {
+    paths: Vec<String>,
+    multipath: Option<String>,
+    holder: Option<String>,
+    #[serde(default)]
+    unregistered: Vec<String>,
+    #[serde(default)]
+    failed: Vec<String>,
+}
+
+fn read_array(spec: &DeviceSpec) -> anyhow::Result<WrittenArray> {
+    let file: Value = toml::from_str(&String::from_utf8(spec.folder.read("device.toml")?)?)?;
+    let name = spec.variant.as_ref().map(|variant| variant.name.as_str());
+    let variant = file["variant"].as_array().into_iter().flatten().find(|it| it["name"].as_str() == name);
+    ensure!(variant.is_some() == name.is_some(), "its variant is in another file");
+    let tables = [&file].into_iter().chain(variant).filter_map(|it| it["face"]["reservations"].as_object());
+    Ok(serde_json::from_value(Value::Object(
+        tables.flatten().map(|(key, value)| (key.clone(), value.clone())).collect(),
+    ))?)
+}
+
+/// Returns the settings of the file: the nodes, and the disks at the start of the run.
+pub(super) fn settings(finding: &Finding, spec: &DeviceSpec) -> anyhow::Result<Vec<(&'static str, Value)>> {
+    let WrittenArray { local, nodes, disks, target, rule } =
+        read_array(spec).context("its disks cannot be read")?;
+    ensure!(
+        target.is_none_or(|target| target == "standard") && rule.is_empty(),
+        "a reproducer plays only disks that follow the standard"
+    );
+    let is_node = |name: &str| nodes.iter().any(|node| node.name == name);
+    ensure!(
+        finding.truth.initial.keys().all(|plug| is_node(plug)),
+        "its plugs are not the nodes of its device"
+    );
+    // On a disk without a reservation, a node that the lab has switched off is on again at once, and still has no key.
+    let has_no_key = |name: &String| {
+        let mut by_lab = finding.truth.changes.iter().filter(|change| change.by == ChangeCause::Control);
+        finding.truth.initial.get(name) == Some(&Power::Off)
+            || by_lab.any(|change| change.plug == *name && change.power == Power::Off)
+    };
+    let describe = |disk: &WrittenDisk| {
+        let names = nodes.iter().map(|node| &node.name);
+        let registered: Vec<&String> =
+            names.filter(|name| !disk.unregistered.contains(name) && !has_no_key(name)).collect();
+        let holder = disk.holder.as_ref().map(|holder| if has_no_key(holder) { &local } else { holder });
+        let failed: Vec<Value> = disk.failed.iter().map(|path| json!([local, path])).collect();
+        let fields = [
+            ("paths", Some(json!(disk.paths))),
+            ("multipath", disk.multipath.as_ref().map(|device| json!(device))),
+            ("holder", holder.filter(|holder| registered.contains(holder)).map(|holder| json!(holder))),
+            ("registered", Some(json!(registered))),
+            ("failed", (!failed.is_empty()).then(|| json!(failed))),
+        ];
+        Value::Object(fields.into_iter().filter_map(|(key, value)| Some((key.to_owned(), value?))).collect())
+    };
+    let variable = format!("{}=", ReservationsFace::NODE_VARIABLE);
+    let node = finding.call.command.iter().find_map(|word| word.strip_prefix(&variable)).unwrap_or(&local);
+    ensure!(is_node(node), "it runs on a node that its device does not have");
+    let keys: Map<String, Value> = nodes.iter().map(|node| (node.name.clone(), json!(node.key))).collect();
+    Ok(vec![
+        ("\n# The node on which the agent runs.\nNODE", json!(node)),
+        ("NODE_KEYS", keys.into()),
+        (
+            "# The disks at the start. They answer each call of sg_persist, sg_turs and mpathpersist that has no row.\nDISKS",
+            disks.iter().map(describe).collect(),
+        ),
+    ])
+}
+
+/// Returns the rows for the tools that ask no disk, and for the calls that a fault has hit.
+pub(super) fn rows(dialogue: &Dialogue, faults: &[Fault]) -> anyhow::Result<Vec<Row>> {
+    if let Some(fault) = faults.iter().find(|it| !matches!(it.kind, FaultKind::Empty | FaultKind::Error(_))) {
+        bail!("a reproducer cannot play the fault {fault} on disks");
+    }
+    let is_hit = |exchange: &Exchange| {
+        let answer = exchange.answer.decoded.as_ref().unwrap_or(&Value::Null);
+        faults.iter().any(|fault| match fault.kind {
+            FaultKind::Empty => exchange.request.contains(" -i ") && answer["stdout"].is_null(),
+            _ => answer["exit"] != UNIT_ATTENTION && (answer["exit"] != 0 || !answer["stderr"].is_null()),
+        })
+    };
+    let mut rows: Vec<Row> = Vec::new();
+    for exchange in dialogue {
+        if rows.iter().any(|row| row.request == exchange.request) {
+            continue;
+        }
+        let row = |answer: Answer, times, is_cause| Row {
+            request: exchange.request.clone(),
+            after: None,
+            when: BTreeMap::new(),
+            answer,
+            switches: Vec::new(),
+            times,
+            is_cause,
+        };
+        let asks_disk = ["sg_", "mpathpersist"].iter().any(|tool| exchange.request.starts_with(tool));
+        if !asks_disk || exchange.request.ends_with(" -V") {
+            rows.push(row(exchange.answer.clone(), None, is_hit(exchange)));
+            continue;
+        }
+        let same: Vec<&Exchange> = dialogue.iter().filter(|it| it.request == exchange.request).collect();
+        let end = same.iter().rposition(|it| is_hit(it)).map_or(0, |last| last + 1);
+        for run in same.get(..end).unwrap_or_default().chunk_by(|one, other| is_hit(one) == is_hit(other)) {
+            let hit = run.first().filter(|first| is_hit(first));
+            let from_disks = || Answer { decoded: Some(FROM_DISKS.into()), ..Answer::default() };
+            rows.push(row(
+                hit.map_or_else(from_disks, |it| it.answer.clone()),
+                Some(run.len()),
+                hit.is_some(),
+            ));
+        }
+        if end > 0 && !faults.iter().all(|fault| fault.scope.heals()) {
+            rows.last_mut().into_iter().for_each(|last| last.times = None);
+        }
+    }
+    ensure!(
+        faults.is_empty() || rows.iter().any(|row| row.is_cause),
+        "a reproducer cannot tell which call to the disks the fault has hit"
+    );
+    Ok(rows)
+}
+
+/// Notes for each call of sbd the last message before it. A slot shows a message whether or not its node obeys.
+pub(super) fn note_messages(dialogue: &mut Dialogue) {
+    let mut last = String::new();
+    for exchange in dialogue {
+        exchange.after.clone_from(&last);
+        if exchange.request.contains(" message ") {
+            last.clone_from(&exchange.request);
+        }
+    }
+}

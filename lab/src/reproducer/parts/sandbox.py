@@ -1,0 +1,89 @@
+"""The namespaces in which an agent can reach neither a network, nor a disk, nor the `/run` of this machine."""
+
+from __future__ import annotations
+
+import ctypes
+import fcntl
+import os
+import socket
+import struct
+from collections.abc import Callable
+from pathlib import Path
+
+from device import Device
+from finding import BLOCK_DEVICES, FILES
+
+
+def call_libc(name: str, *arguments: str | int | None) -> None:
+    """Makes a system call that Python 3.9 has no function for."""
+    values = [ctypes.c_ulong(it) if isinstance(it, int) else it and os.fsencode(it) for it in arguments]
+    if getattr(ctypes.CDLL(None, use_errno=True), name)(*values) != 0:
+        raise OSError(f"{name}: {os.strerror(ctypes.get_errno())}")
+
+
+def bind_file(source: str, target: str) -> None:
+    """Shows a file at another path."""
+    if not Path(target).exists():
+        Path(target).parent.mkdir(parents=True, exist_ok=True)
+        Path(target).touch()
+    call_libc("mount", source, target, None, 0x1000, None)  # MS_BIND
+
+
+def enter_namespaces() -> None:
+    """Moves this process into new namespaces, whose only network is a loopback of their own."""
+    user, group = os.geteuid(), os.getegid()
+    call_libc("unshare", 0x10000000 | 0x20000 | 0x40000000)  # CLONE_NEWUSER, CLONE_NEWNS, CLONE_NEWNET
+    for name, text in [("setgroups", "deny"), ("uid_map", f"0 {user} 1"), ("gid_map", f"0 {group} 1")]:
+        Path("/proc/self", name).write_text(text, encoding="ascii")
+    call_libc("mount", None, "/", None, 0x4000 | 0x40000, None)  # MS_REC, MS_PRIVATE
+    with socket.socket() as any_socket:
+        fcntl.ioctl(any_socket, 0x8914, struct.pack("16sH22x", b"lo", 1))  # SIOCSIFFLAGS, IFF_UP
+    # The agent is root here. Without capabilities, it cannot take away what covers the real files.
+    for capability in range(int(Path("/proc/sys/kernel/cap_last_cap").read_text("ascii")) + 1):
+        call_libc("prctl", 24, capability, 0, 0, 0)  # PR_CAPBSET_DROP
+
+
+def cover_real_files() -> None:
+    """Hides the devices, the runtime files and the credentials of this machine, and adds what the agent needs."""
+    # These must be opened before they are covered. O_PATH does not touch the device itself.
+    kept = {name: os.open(f"/dev/{name}", os.O_PATH) for name in ["null", "zero", "random", "urandom"]}
+    nodes = sorted(filter(Path.is_block_device, Path("/dev").iterdir()), key=lambda it: "loop" not in it.name)
+    if BLOCK_DEVICES and not nodes:
+        raise OSError("/dev has no block device that could stand in for the disks")
+    borrowed = {path: os.open(nodes[0], os.O_PATH) for path in BLOCK_DEVICES}
+    for folder in {Path(it).resolve() for it in ["/dev", "/run", "/var/run", "/sys/block", "/etc/openstack"]}:
+        if folder.is_dir():
+            call_libc("mount", "tmpfs", str(folder), "tmpfs", 0, None)
+    for name, descriptor in kept.items():
+        bind_file(f"/proc/self/fd/{descriptor}", f"/dev/{name}")
+    Path("/dev/shm").mkdir()
+    Path("/dev/fd").symlink_to("/proc/self/fd")
+    for path in filter(os.path.isfile, ["/etc/boto.cfg", "/etc/ovh.conf", "/proc/sysrq-trigger"]):
+        bind_file("/dev/null", path)
+    for path, descriptor in borrowed.items():
+        # Only the real root can make a node. On a mount with `nodev`, a borrowed one cannot be opened.
+        bind_file(f"/proc/self/fd/{descriptor}", path)
+        call_libc("mount", None, path, None, 0x1000 | 0x20 | 0xF, None)  # MS_BIND, MS_REMOUNT, ro,nosuid,nodev,noexec
+        if not os.statvfs(path).f_flag & os.ST_NODEV:
+            raise OSError(f"{path} would lead to a real disk")
+    for path, text in FILES.items():
+        if not any(Path(path).resolve().is_relative_to(it) for it in ["/run", "/sys/block"]):
+            raise OSError(f"{path} would be a real file")
+        Path(path).parent.mkdir(parents=True, exist_ok=True)
+        Path(path).write_text(text, encoding="utf-8")
+
+
+def in_sandbox(play: Callable[[Device], None]) -> Callable[[Device], None]:
+    """Plays a device where the agent can reach nothing else. If that cannot be had, the agent is not started."""
+
+    def enter_and_play(device: Device) -> None:
+        try:
+            enter_namespaces()
+            cover_real_files()
+        except (OSError, AttributeError) as error:
+            print("This file needs Linux with user namespaces. `unshare -Urnm true` shows whether you have them.")
+            print(f"CANNOT TELL: there is no sandbox ({error}), so the agent was not started.")
+            raise SystemExit(2) from error
+        play(device)
+
+    return enter_and_play
