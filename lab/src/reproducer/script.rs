@@ -168,7 +168,7 @@ fn render_settings(facts: &ScriptFacts<'_>, tools: &[String]) -> String {
         ("ASKED", json!(finding.plugs)),
         ("SEPARATOR", json!(call.option("separator").unwrap_or(","))),
         (
-            "# The agent is killed after so many seconds in all, or without a request.\nTIME_LIMIT",
+            "# The limits in seconds for the whole run, and for the time without a request.\nTIME_LIMIT",
             json!(limit),
         ),
         ("SILENCE_LIMIT", json!(silence)),

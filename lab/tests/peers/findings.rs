@@ -125,19 +125,19 @@ fn every_command_and_every_reproducer_shows_its_finding() {
     });
 }
 
-/// A finding, and Python that mends its agent when it runs before the agent's `main`.
+/// A finding, and Python that fixes its agent when it runs before the agent's `main`.
 #[derive(Debug)]
 struct Fix {
     agent: &'static str,
     /// The arguments of `fencelab test`.
     case: &'static str,
     code: &'static str,
-    /// How the mended agent ends.
+    /// How the fixed agent ends.
     exit: i32,
 }
 
 const FIXES: [Fix; 6] = [
-    // SNMP. The mended agent asks for plugs of which the finding's dialogue has nothing.
+    // SNMP. The fixed agent asks for plugs of which the finding's dialogue has nothing.
     Fix {
         agent: "fence_apc_snmp",
         case: "apc/masterswitch --property no-false-off --action off --power on --plug 1,5,8 --fault ''",
@@ -237,15 +237,15 @@ fn a_storage_agent_is_reproduced_in_namespaces_or_not_started() {
     // This also checks that the file shows the bug.
     write_reproducer(folder, &ids[0], &[]).unwrap();
 
-    // The mended agent repeats a command that has failed. It crashes if it sees anything of this machine.
-    let mended = "import socket\n\
+    // The fixed agent repeats a command that has failed. It crashes if it sees anything of this machine.
+    let fixed = "import socket\n\
                   assert os.statvfs('/dev/sda').f_flag & os.ST_NODEV and not os.path.exists('/dev/loop0')\n\
                   assert sorted(os.listdir('/run')) == ['cluster.dev', 'cluster.key']\n\
                   assert not {'eth', 'ens', 'enp'} & {name[:3] for _, name in socket.if_nameindex()}\n\
                   assert 'CapEff:\\t0000000000000000' in open('/proc/self/status').read()\n\
                   old = run_cmd\n\
                   def run_cmd(*given):\n result = old(*given)\n return old(*given) if result['rc'] else result";
-    write_changed_agent(folder, "fence_scsi", mended);
+    write_changed_agent(folder, "fence_scsi", fixed);
     let passed = "PASS: the finding did not show. The agent ended with exit code 0.";
     expect_verdict(folder, &["./fence_scsi"], 0, passed).unwrap();
 
