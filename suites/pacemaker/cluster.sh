@@ -49,17 +49,49 @@ await() {
 
 all_are_online() { [[ $(on n1 crm_mon --one-shot) == *'Online: [ n1 n2 n3 ]'* ]]; }
 
+device() {
+  echo "<primitive id='$1' class='stonith' type='$2'><instance_attributes id='$1-options'>"
+  for option in ip=192.0.2.100 "${@:3}"; do
+    echo "<nvpair id='$1-${option%%=*}' name='${option%%=*}' value='${option#*=}'/>"
+  done
+  echo '</instance_attributes></primitive>'
+}
+
+level() { echo "<fencing-level id='$1-$2' target='$1' index='$2' devices='$3'/>"; }
+
+# Only one node may use each BMC, so that requests have to travel between the daemons.
+only() { echo "<rsc_location id='only-$1' rsc='$1'><rule id='rule-$1' score='-INFINITY'><expression id='not-$1' attribute='#uname' operation='ne' value='$2'/></rule></rsc_location>"; }
+
+# Each node boots with this CIB. Pacemaker's fencing daemon can miss devices that are added while the nodes join, and does not
+# look again (ClusterLabs/pacemaker#3855).
+cat >cib.xml <<EOF
+<cib validate-with='pacemaker-3.5' admin_epoch='1' epoch='1' num_updates='0'><configuration>
+  <crm_config><cluster_property_set id='options'><nvpair id='deadtime' name='dc-deadtime' value='5s'/></cluster_property_set></crm_config>
+  <nodes><node id='1' uname='n1'/><node id='2' uname='n2'/><node id='3' uname='n3'/></nodes>
+  <resources>
+    $(device bmc1 fence_ilo4 ipport=6231 username=lab password=fencelab pcmk_host_list=n1 pcmk_reboot_timeout=120)
+    $(device bmc3 fence_ilo4 ipport=6233 username=lab password=fencelab pcmk_host_list=n3 pcmk_reboot_timeout=120 pcmk_reboot_retries=1)
+    $(device pdu-a fence_apc_snmp ipport=6234 community=fencelab 'pcmk_host_map=n1:1;n2:2,12;n3:3')
+    $(device pdu-b fence_apc_snmp ipport=6235 community=fencelab 'pcmk_host_map=n1:1;n3:3')
+  </resources>
+  <constraints>$(only bmc1 n2) $(only bmc3 n1)</constraints>
+  <fencing-topology>$(level n1 1 bmc1) $(level n3 1 bmc3) $(level n3 2 pdu-a,pdu-b)</fencing-topology>
+</configuration><status/></cib>
+EOF
+
 ip link set lo up
 ip link add switch type bridge
 ip address add 192.0.2.100/24 dev switch
 ip link set switch up
 mkdir etc
+# Without wait_for_all, the two nodes that boot first could fence the third.
 printf '%s\n' 'totem {' 'version: 2' 'cluster_name: lab' 'transport: udpu' 'token: 2000' '}' 'system {' 'sched_rr: no' '}' \
-  'quorum {' 'provider: corosync_votequorum' '}' 'nodelist {' >etc/corosync.conf
+  'quorum {' 'provider: corosync_votequorum' 'wait_for_all: 1' '}' 'nodelist {' >etc/corosync.conf
 { declare -f boot && echo 'boot "$1"'; } >boot
 feeds=('' '"1@3", "1@4"' '"2@3", "12@3"' '"3@3", "3@4"')
 for n in 1 2 3; do
   mkdir -p "n$n"/{lib,log}
+  install -D -o hacluster -g haclient -m 600 cib.xml "n$n/lib/pacemaker/cib/cib.xml"
   ip netns add "n$n"
   ip link add "cable$n" type veth peer name eth0 netns "n$n"
   ip link set "cable$n" master switch up
