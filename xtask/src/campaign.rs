@@ -8,6 +8,7 @@ use clap::{Args, ValueEnum};
 
 use crate::ci::{CiPart, SharedBuild};
 use crate::feature::CargoFeature;
+use crate::fuzz::{self, FuzzArgs};
 use crate::host::as_root;
 use crate::needs::Prerequisites;
 use crate::recordings::RECORDINGS;
@@ -29,6 +30,8 @@ pub(crate) struct CampaignArgs {
     /// Print what would be installed, and do nothing.
     #[arg(long)]
     dry_run: bool,
+    #[command(flatten)]
+    fuzz: FuzzArgs,
 }
 
 #[derive(Clone, Copy, Debug, ValueEnum)]
@@ -45,6 +48,8 @@ enum Campaign {
     Fencing,
     /// Long searches for faults in our agents and daemons, and all suites for ClusterLabs' agents.
     Hunts,
+    /// Each fuzz target of our parsers, for five minutes.
+    Fuzz,
     /// 3,000 drawn cases of ClusterLabs' agents, each in virtual time and in real time.
     Clocks,
     /// 200 seeded slips in ClusterLabs' agents and their library, each compared with the original.
@@ -98,7 +103,7 @@ impl CampaignArgs {
         }
         needs.confirm(self.yes)?;
         needs.install()?;
-        all_of(campaigns.iter().map(|campaign| campaign.run(&benches)))
+        all_of(campaigns.iter().map(|campaign| campaign.run(&benches, &self.fuzz)))
     }
 }
 
@@ -113,6 +118,7 @@ impl Campaign {
             Self::Hunts | Self::Clocks | Self::Slips | Self::Checkouts | Self::Variants => {
                 Prerequisites { programs: peers::LAB.to_vec(), ..Prerequisites::default() }
             }
+            Self::Fuzz => fuzz::needs(),
             Self::Agents => newest::needs(),
             Self::Clouds => clouds::needs(),
             Self::Storage => Prerequisites { programs: STORAGE_PEERS.to_vec(), ..Prerequisites::default() },
@@ -129,7 +135,7 @@ impl Campaign {
         }
     }
 
-    fn run(self, benches: &[&benches::BenchRun]) -> anyhow::Result<()> {
+    fn run(self, benches: &[&benches::BenchRun], fuzz: &FuzzArgs) -> anyhow::Result<()> {
         match self {
             Self::Matrix => all_of([quick_matrix(), matrix_with_peers()]),
             Self::Quorum => quorum_scenarios(),
@@ -137,6 +143,7 @@ impl Campaign {
             Self::Check => all_of([stack::check_fixes(), stack::check_scheduler_inputs()]),
             Self::Fencing => stack::fencing_campaign(),
             Self::Hunts => hunts(),
+            Self::Fuzz => all_of(fuzz.run()?),
             Self::Clocks => both_clocks(),
             Self::Slips => {
                 run("slips", Command::new(workspace_root().join("xtask/slips.py")).arg(build_for_tests()?))

@@ -6,6 +6,7 @@ mod campaign;
 mod ci;
 mod clouds;
 mod feature;
+mod fuzz;
 mod guest;
 mod host;
 mod judges;

@@ -58,7 +58,11 @@ macro_rules! corpus_tests {
         }
 
         proptest! {
-            #![proptest_config(ProptestConfig::with_cases(64))]
+            #![proptest_config(ProptestConfig {
+                rng_seed: proptest::test_runner::RngSeed::Fixed(1),
+                failure_persistence: None,
+                ..ProptestConfig::with_cases(64)
+            })]
 
             /// Mutated dialogues: whole sessions with bytes overwritten anywhere.
             #[test]
