@@ -1,6 +1,8 @@
-//! Errors in a device folder that do not keep it from being emulated.
+//! Mistakes in a device folder that do not keep it from being emulated.
 
 use std::path::Path;
+
+use fencelab_transcript::lint::LintSeverity;
 
 use super::ParsedDescription;
 use crate::error::Error;
@@ -11,10 +13,16 @@ use crate::shape::SiteVariation;
 use crate::spec::DeviceSpec;
 
 impl DeviceSpec {
-    /// Returns the errors of a device folder: the one that keeps it from loading, or each command of its console that may change
-    /// power although it has no `orders`. The guard drops such commands. The same checks apply to each of its own variants.
+    /// Returns the errors and the warnings of [`lint_with_severity`](Self::lint_with_severity).
     #[must_use]
     pub fn lint(folder: impl Into<DeviceFolder>) -> Vec<Error> {
+        Self::lint_with_severity(folder).into_iter().map(|(_, error)| error).collect()
+    }
+
+    /// Returns the mistakes of a device folder: the one that keeps it from loading, or each command of its console that may change
+    /// power although it has no `orders`. The guard drops such commands. The same checks apply to each of its own variants.
+    #[must_use]
+    pub fn lint_with_severity(folder: impl Into<DeviceFolder>) -> Vec<(LintSeverity, Error)> {
         let folder = folder.into();
         let lint = || {
             let (file, text) = super::read(&folder)?;
@@ -24,22 +32,22 @@ impl DeviceSpec {
                 let shape = SiteVariation { variant: Some(variant.name.clone()), ..SiteVariation::default() };
                 let found = match description.shaped(&shape) {
                     Ok(spec) => unclear_commands(&spec, &file, &text),
-                    Err(error) => vec![error],
+                    Err(error) => vec![(LintSeverity::Error, error)],
                 };
-                for error in found {
-                    if !errors.iter().any(|known| known.to_string() == error.to_string()) {
-                        errors.push(error);
+                for (severity, error) in found {
+                    if !errors.iter().any(|(_, known)| known.to_string() == error.to_string()) {
+                        errors.push((severity, error));
                     }
                 }
             }
             Ok(errors)
         };
-        lint().unwrap_or_else(|error| vec![error])
+        lint().unwrap_or_else(|error| vec![(LintSeverity::Error, error)])
     }
 }
 
-/// Returns an error for each command of a console that does not say what it does to power.
-fn unclear_commands(spec: &DeviceSpec, file: &Path, text: &str) -> Vec<Error> {
+/// Returns a finding for each command of a console that does not say what it does to power.
+fn unclear_commands(spec: &DeviceSpec, file: &Path, text: &str) -> Vec<(LintSeverity, Error)> {
     let Some(ConsoleFace { console, .. }) = spec.faces.iter().find_map(|face| face.downcast_ref()) else {
         return Vec::new();
     };
@@ -56,7 +64,9 @@ fn unclear_commands(spec: &DeviceSpec, file: &Path, text: &str) -> Vec<Error> {
             PowerEffect::Switches(_) | PowerEffect::Asks(_) | PowerEffect::Harmless | PowerEffect::Unsafe => return None,
         };
         let what = format!("the command `{}` {what}", command.name);
-        Some(Error::at(file, text, command.offset, what, Some(fix.to_owned())))
+        // Folders that were written before `harmless` existed must still pass, so only a wrong value is an error.
+        let severity = if command.harmless.is_none() { LintSeverity::Warning } else { LintSeverity::Error };
+        Some((severity, Error::at(file, text, command.offset, what, Some(fix.to_owned()))))
     });
     errors.collect()
 }

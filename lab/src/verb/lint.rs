@@ -172,9 +172,15 @@ impl LintRun {
     /// all of them.
     fn check_device(&mut self, folder: &Path) -> Result<(), VerbError> {
         self.files += 1;
-        for error in DeviceSpec::lint(folder) {
-            self.errors += 1;
-            print_finding(error)?;
+        for (severity, mut finding) in DeviceSpec::lint_with_severity(folder) {
+            match severity {
+                LintSeverity::Error => self.errors += 1,
+                LintSeverity::Warning => {
+                    self.warnings += 1;
+                    finding.what.insert_str(0, "warning: ");
+                }
+            }
+            print_finding(finding)?;
         }
         // A description that cannot be read has been reported above.
         let Ok(device) = DeviceSummary::read(folder) else { return Ok(()) };

@@ -120,3 +120,25 @@ fn a_console_over_ssh_is_recorded_replayed_and_learnt() {
 fn a_console_at_a_serial_line_is_recorded_replayed_and_learnt() {
     recorded_replayed_and_learnt("serial");
 }
+
+#[test]
+fn a_stored_folder_without_harmless_passes_lint_with_warnings() {
+    let stored = workspace().join("lab/tests/stored/console-without-harmless");
+    let lint = |folder: &Path, options: &[&str]| {
+        let output = run(fencelab().arg("lint").args(options).arg(folder));
+        (output.status.code(), all_output(&output))
+    };
+    let (code, text) = lint(&stored, &[]);
+    assert_eq!((code, text.matches(": warning: the command `").count()), (Some(0), 2), "{text}");
+    assert_eq!(lint(&stored, &["--strict"]), (Some(1), text));
+
+    let description = std::fs::read_to_string(stored.join("device.toml")).unwrap();
+    let rule = "\n[[face.console.rule]]\non = { command = 'logout' }\nmoves = 'off'\nsource = 'this test'\n";
+    for (declaration, expected) in [("", 0), ("harmless = true\n", 1)] {
+        let folder = tempfile::tempdir().unwrap();
+        let changed = description.replace("\"logout\"\n", &format!("\"logout\"\n{declaration}"));
+        std::fs::write(folder.path().join("device.toml"), changed + rule).unwrap();
+        let (code, text) = lint(folder.path(), &[]);
+        assert!(code == Some(expected) && text.contains("a rule gives it `moves`"), "{code:?}: {text}");
+    }
+}
