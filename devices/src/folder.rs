@@ -2,8 +2,10 @@
 
 mod search;
 
+use std::collections::BTreeMap;
 use std::io::{self, Cursor, Read};
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 
 use fencelab_base::input::InputKind;
 use fencelab_transcript::{self as transcript, Transcript};
@@ -32,9 +34,18 @@ pub(crate) enum FolderStorage {
     Nowhere,
     Directory,
     Archive(CorpusArchive),
+    /// The files have not been written yet.
+    Memory(Arc<BTreeMap<String, Vec<u8>>>),
 }
 
 impl DeviceFolder {
+    /// Returns the folder that `path` would be with these files, so that a device can be checked before it is written.
+    #[must_use]
+    pub fn in_memory(path: &Path, files: &[(&str, &[u8])]) -> Self {
+        let files = files.iter().map(|(name, bytes)| ((*name).to_owned(), bytes.to_vec())).collect();
+        Self { place: FolderStorage::Memory(Arc::new(files)), ..Self::from(path) }
+    }
+
     /// Reads a whole file.
     ///
     /// # Errors
@@ -44,6 +55,7 @@ impl DeviceFolder {
             FolderStorage::Nowhere => Err(io::ErrorKind::NotFound.into()),
             FolderStorage::Directory => InputKind::Recording.read(&self.path.join(name)),
             FolderStorage::Archive(archive) => archive.read(&self.path.join(name)),
+            FolderStorage::Memory(files) => Ok(files.get(name).ok_or(io::ErrorKind::NotFound)?.clone()),
         }
     }
 
@@ -97,6 +109,7 @@ impl DeviceFolder {
             FolderStorage::Nowhere => Err(io::ErrorKind::NotFound.into()),
             FolderStorage::Directory => Ok(std::fs::metadata(self.path.join(name))?.len()),
             FolderStorage::Archive(archive) => archive.size(&self.path.join(name)),
+            FolderStorage::Memory(files) => Ok(files.get(name).ok_or(io::ErrorKind::NotFound)?.len() as u64),
         }
     }
 
@@ -105,6 +118,7 @@ impl DeviceFolder {
     pub fn names(&self) -> Vec<String> {
         match &self.place {
             FolderStorage::Nowhere => Vec::new(),
+            FolderStorage::Memory(files) => files.keys().cloned().collect(),
             FolderStorage::Directory => {
                 let entries = std::fs::read_dir(&self.path).into_iter().flatten().flatten();
                 let files = entries.filter(|entry| entry.path().is_file());

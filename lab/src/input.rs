@@ -1,18 +1,22 @@
-//! Reads the transcripts that the user names. They may be larger than the memory.
+//! Reads the transcripts and the JSON files that the user names. A transcript may be larger than the memory.
 
+use std::fmt::Display;
 use std::fs::File;
 use std::io::{self, BufRead};
 use std::path::Path;
 
 use fencelab_base::encoding;
 use fencelab_base::input::packed_file_error;
+use fencelab_base::text::read_json;
 use fencelab_recorder::memory::MemoryBudget;
 use fencelab_transcript::{Transcript, TranscriptReader};
+use serde::de::DeserializeOwned;
 
 use crate::exit::{ExitKind, OrExit, VerbError};
+use crate::terminal::print_notice;
 
 /// Returns the error for a file that cannot be read.
-pub(crate) fn unreadable(path: &Path, reason: impl std::fmt::Display) -> VerbError {
+pub(crate) fn unreadable(path: &Path, reason: impl Display) -> VerbError {
     VerbError::new(ExitKind::Input, format!("cannot read {}: {reason}", path.display()))
 }
 
@@ -25,6 +29,20 @@ pub(crate) fn text(path: &Path) -> Result<Box<dyn BufRead>, VerbError> {
         }
     });
     text.map_err(|error| unreadable(path, error))
+}
+
+/// Parses a JSON file that may come from a terminal, a mail or Windows, and warns of the lines that are left out.
+/// `advice` follows the place and the cause of a refusal.
+pub(crate) fn json<T: DeserializeOwned>(name: impl Display, bytes: &[u8], advice: &str) -> anyhow::Result<T> {
+    let (value, notes) = read_json(bytes, |text| serde_json::from_slice(text));
+    let value = value.map_err(|error| {
+        let cause = error.to_string();
+        let cause = cause.split(" at line ").next().unwrap_or_default();
+        let refusal = format!("{name}:{}:{}: {cause}; {advice}", error.line(), error.column());
+        anyhow::Error::msg(notes.explain(&name, refusal))
+    })?;
+    notes.warnings(name).iter().for_each(print_notice);
+    Ok(value)
 }
 
 /// Opens a transcript to read it event by event.

@@ -20,4 +20,4 @@ pub mod telnet;
 mod udp;
 pub mod walk;
 
-pub use recognise::{ImportKind, recognise};
+pub use recognise::{ImportKind, damage, recognise};

@@ -271,8 +271,13 @@ fn kind(args: &ImportSourceArgs) -> Result<ImportKind, VerbError> {
         return Ok(ImportKind::Capture);
     }
     let bytes = output::read(&args.file, InputKind::Recording)?;
-    import::recognise(&bytes)
-        .map_err(|reason| VerbError::new(ExitKind::Input, format!("{}:1:1: {reason}", args.file.display())))
+    import::recognise(&bytes).map_err(|reason| {
+        let name = args.file.display();
+        VerbError::new(
+            ExitKind::Input,
+            import::damage(&bytes).explain(&name, format_args!("{name}:1:1: {reason}")),
+        )
+    })
 }
 
 impl ImportFormat {

@@ -13,6 +13,7 @@ use fencelab_fabric::bench::{
 use fencelab_fabric::device::RdmaDevice;
 use serde::Serialize;
 
+use crate::terminal::harmless;
 use gains::RdmaGains;
 use verdict::FabricVerdict;
 
@@ -38,7 +39,7 @@ pub(crate) fn json(report: &FabricReport) -> serde_json::Result<String> {
 
 /// Returns the name of a transport and of its way of waiting.
 fn name(tested: &TransportResults) -> String {
-    tested.full_title()
+    harmless(&tested.full_title())
 }
 
 /// Splits the transports into those on hardware and the emulated ones, the latter with the reason. The two
@@ -287,6 +288,17 @@ mod tests {
             method(&report),
             "2 nodes; token timeouts tried in runs of 0.05 s; packets of 1408 bytes at most; clocks agree to 0 us"
         );
+    }
+
+    #[test]
+    fn texts_of_other_machines_cannot_control_the_terminal() {
+        let mut report = stored_report();
+        report.environments[0].host = "\x1b[31mnode".into();
+        report.transports[0].troubles.push("\x1b[2J".into());
+        report.transports[1].unavailable = Some("\x1b[2J".into());
+        report.broken_off = Some("\x1b[2J".into());
+        let text = terminal(&report, None, crate::terminal::TermPainter::plain(), None);
+        assert!(text.contains("[31mnode") && !text.contains('\x1b'), "{text}");
     }
 
     #[test]

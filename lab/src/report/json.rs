@@ -4,15 +4,16 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 
-use anyhow::{Context, anyhow, ensure};
+use anyhow::{Context, ensure};
 use fencelab_base::input::InputKind;
+use fencelab_base::text::read_json;
 use fencelab_suites::{Finding, Report, Suite, Verdict};
 use serde::{Deserialize, Serialize};
 
 use super::{advice, marked_dialogue, similarities};
 use crate::exit::{ExitKind, OrExit, VerbError};
 use crate::outcome::{RunOutcome, groups};
-use crate::output;
+use crate::{input, output};
 
 /// The version of the format. The first number changes when a field changes its meaning or is removed, the
 /// second when one is added.
@@ -112,12 +113,14 @@ pub(crate) fn load(path: &Path) -> Result<RunOutcome, VerbError> {
 
 /// Parses a JSON report. `name` is the name of its file, for errors.
 pub(crate) fn parse(bytes: &[u8], name: &str) -> anyhow::Result<RunOutcome> {
-    let bytes = bytes.strip_prefix("\u{feff}".as_bytes()).unwrap_or(bytes);
-    let file = serde_json::from_slice::<ReportFile>(bytes);
+    let file =
+        input::json::<ReportFile>(name, bytes, "give a report that `--json` of `test` or `hunt` has written");
     // A later format may have another shape, and its number explains more than the first field that differs.
     let format = match &file {
         Ok(file) => Some(file.format.clone()),
-        Err(_) => serde_json::from_slice::<VersionField>(bytes).ok().map(|version| version.format),
+        Err(_) => {
+            read_json(bytes, |text| serde_json::from_slice::<VersionField>(text)).0.ok().map(|it| it.format)
+        }
     };
     if let Some(format) = format {
         ensure!(
@@ -125,15 +128,7 @@ pub(crate) fn parse(bytes: &[u8], name: &str) -> anyhow::Result<RunOutcome> {
             "{name} is a report of format {format}, and this fencelab reads 1.x; use the fencelab that wrote it"
         );
     }
-    let file = file.map_err(|error| {
-        let line = error.line();
-        let column = error.column();
-        let words = error.to_string();
-        let words = words.split(" at line ").next().unwrap_or_default();
-        anyhow!(
-            "{name}:{line}:{column}: {words}; give a report that `--json` of `test` or `hunt` has written"
-        )
-    })?;
+    let file = file?;
     let mut report = file.report;
     place_findings(&mut report, file.findings).with_context(|| format!("{name} is damaged"))?;
     // Before format 1.5, a check that an interrupt kept from running was written as a pass.

@@ -5,6 +5,7 @@ mod alone;
 mod baseline;
 mod bench;
 mod captures;
+mod changed_text;
 mod check;
 mod ci;
 mod clock;

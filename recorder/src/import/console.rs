@@ -9,6 +9,7 @@ mod cast;
 mod client;
 mod client_messages;
 mod echo_mask;
+mod finding;
 mod pexpect;
 mod putty;
 mod relayed;
@@ -21,23 +22,27 @@ mod typescript;
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 
-use fencelab_base::encoding::{to_utf8, with_line_feeds};
+use fencelab_base::encoding::to_utf8;
 use fencelab_base::input::InputKind;
 use fencelab_transcript::scan::SecretScan;
 use fencelab_transcript::turns::Prompts;
-use fencelab_transcript::{DeviceIdentity, Transcript};
+use fencelab_transcript::{DeviceIdentity, Side, Transcript};
 
 use super::recognise::describe_unknown;
 use crate::link::console::StreamCarrier;
 use crate::link::{self, RecordedProtocol, StreamSettings};
-use session::ImportedSession;
+use session::{ImportedSession, SessionEventKind};
 pub use source::SourceFile;
 use transcript::transcript;
 pub(super) use typescript::is_timing;
 
-/// Returns the protocol that a recorded command uses to reach its device.
-fn command_protocol(command: &str) -> Option<&'static dyn RecordedProtocol> {
-    Some(match client::program(command)? {
+/// Returns the protocol of a session: RIBCL if the agent speaks it, or else that of the recorded command.
+fn session_protocol(session: &ImportedSession) -> Option<&'static dyn RecordedProtocol> {
+    let is_ribcl = |what: &SessionEventKind| matches!(what, SessionEventKind::Data(Side::Agent, bytes) if source::find(bytes, b"<RIBCL ").is_some());
+    if session.events.iter().any(|event| is_ribcl(&event.what)) {
+        return Some(&link::web::TLS);
+    }
+    Some(match client::program(session.command.as_deref()?)? {
         "telnet" => &link::console::TelnetConsole,
         "ssh" | "plink" => &link::console::SshConsole,
         "nc" => &link::console::RawConsole,
@@ -66,19 +71,7 @@ pub enum ConsoleFormat {
 impl ConsoleFormat {
     /// Detects the format of a file from its contents.
     pub fn detect(bytes: &[u8]) -> Option<Self> {
-        if typescript::is_typescript(bytes) {
-            Some(Self::Script)
-        } else if putty::is_log(bytes) {
-            Some(Self::Putty)
-        } else if relayed::is_recording(bytes) {
-            Some(Self::Relayed)
-        } else if cast::version(bytes).is_some() {
-            Some(Self::Asciicast)
-        } else if agent_log::is_agent_log(bytes) {
-            Some(Self::AgentLog)
-        } else {
-            None
-        }
+        finding::find(&to_utf8(bytes)).map(|(format, _)| format)
     }
 }
 
@@ -210,17 +203,16 @@ pub fn import(
     let texts = [Some(sources.file), sources.timing, sources.input]
         .map(|source| source.map_or_else(Default::default, |source| to_utf8(source.bytes)));
     let [file, timing, input] = &texts;
-    // The formats that are recognised consist of lines. In other files, a carriage return is what the device sent.
-    let in_lines = with_line_feeds(file[..].into());
-    let has_lines =
-        sources.timing.is_none() && in_lines.len() > file.len() && ConsoleFormat::detect(&in_lines).is_some();
-    let file = SourceFile { bytes: if has_lines { &in_lines } else { file }, ..sources.file };
     let timing = sources.timing.map(|source| SourceFile { bytes: timing, ..source });
     let input = sources.input.map(|source| SourceFile { bytes: input, ..source });
-    let mut warnings = Vec::new();
-    let unwrapped = agent_log::unwrap(file.bytes);
-    let file = SourceFile { bytes: unwrapped.as_deref().unwrap_or(file.bytes), ..file };
-    let format = match (options.format, ConsoleFormat::detect(file.bytes)) {
+    // An agent's log is also found if another format was named.
+    let found = finding::find(file).filter(|(format, _)| {
+        options.format.is_none_or(|named| named == *format) || *format == ConsoleFormat::AgentLog
+    });
+    let mut warnings =
+        found.as_ref().map_or_else(Vec::new, |(_, text)| text.notes.warnings(sources.file.name));
+    let file = SourceFile { bytes: found.as_ref().map_or(file, |(_, text)| &text.bytes), ..sources.file };
+    let format = match (options.format, found.as_ref().map(|(format, _)| *format)) {
         (Some(ConsoleFormat::Pexpect | ConsoleFormat::Script), Some(ConsoleFormat::AgentLog)) => {
             warnings.push(format!("{}: this is the log of a fence agent, and is read as one", file.name));
             ConsoleFormat::AgentLog
@@ -287,20 +279,27 @@ pub fn import(
     if sessions.is_empty() {
         return Err(ImportError::Nothing { file: file.name.into(), warnings });
     }
-    // These files contain only text, whatever the protocol was.
-    let streams = StreamSettings { carrier: StreamCarrier::Raw, prompts: options.prompts.clone() };
     let mut by_protocol: BTreeMap<&str, (&'static dyn RecordedProtocol, Vec<ImportedSession>)> =
         BTreeMap::new();
     for session in sessions {
-        let known_protocol =
-            options.protocol.or_else(|| session.command.as_deref().and_then(command_protocol));
+        let known_protocol = options.protocol.or_else(|| session_protocol(&session));
         let protocol = known_protocol.ok_or_else(|| ImportError::NoProtocol { file: file.name.into() })?;
         by_protocol.entry(protocol.name()).or_insert((protocol, Vec::new())).1.push(session);
     }
     let short = file.name.rsplit('/').next().unwrap_or(file.name);
     let transcripts = by_protocol.into_values();
-    let transcripts =
-        transcripts.map(|(protocol, sessions)| transcript(short, protocol, &streams, sessions, options));
+    let transcripts = transcripts.map(|(protocol, sessions)| {
+        // These files contain only text, whatever the protocol was. RIBCL has no terminal, and so no echo.
+        let is_ribcl = protocol.name() == link::web::TLS.name();
+        let carrier = if is_ribcl { StreamCarrier::Https } else { StreamCarrier::Raw };
+        transcript(
+            short,
+            protocol,
+            &StreamSettings { carrier, prompts: options.prompts.clone() },
+            sessions,
+            options,
+        )
+    });
     let transcripts: Vec<_> = transcripts.collect();
     warnings.extend(transcripts.iter().filter_map(|one| crate::dialogues::unechoed_warning(&one.events)));
     Ok(ConsoleImport { transcripts, warnings })

@@ -6,7 +6,7 @@ mod losses;
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
-use fencelab_base::encoding::to_utf8;
+use fencelab_base::text::{JsonLines, read_json};
 use fencelab_transcript::Transcript;
 use fencelab_transcript::redact::Redactor;
 use serde_json::Value;
@@ -18,6 +18,9 @@ use super::console::transcript::partly_masked;
 use crate::link::console::StreamCarrier;
 use crate::link::web::{HTTP, HTTPS, REDFISH, WebProtocol};
 use crate::link::{RecordedProtocol, StreamSettings};
+
+/// The bytes at the start of a file in which an archive must begin.
+const START_BYTES: usize = 4 << 10;
 
 /// The result of importing an HTTP archive.
 #[derive(Clone, Debug)]
@@ -33,9 +36,9 @@ pub struct HarImport {
 
 /// Returns whether these bytes are an archive: a JSON object that begins with `log`.
 pub fn is_archive(bytes: &[u8]) -> bool {
-    let start = bytes.get(..bytes.len().min(256)).unwrap_or_default();
-    let text: String = String::from_utf8_lossy(start).split_whitespace().collect();
-    text.starts_with("{\"log\":{")
+    let (start, _) = JsonLines::read(bytes.get(..START_BYTES).unwrap_or(bytes));
+    let text: String = String::from_utf8_lossy(&start).split_whitespace().collect();
+    text.split_once('{').is_some_and(|(_, members)| members.starts_with("\"log\":{"))
 }
 
 /// Imports an archive. `name` identifies it in errors and in the header's provenance.
@@ -43,14 +46,16 @@ pub fn is_archive(bytes: &[u8]) -> bool {
 /// # Errors
 /// The bytes are not an archive, or it has no requests.
 pub fn import(name: &str, bytes: &[u8], options: &ConsoleOptions) -> Result<HarImport, String> {
-    let archive: Value = serde_json::from_slice(&to_utf8(bytes)).map_err(|error| {
-        format!("{name}:{}:{}: this is no whole HAR file: {error}", error.line(), error.column())
+    let (archive, notes) = read_json(bytes, |text| serde_json::from_slice::<Value>(text));
+    let archive = archive.map_err(|error| {
+        let place = format!("{name}:{}:{}", error.line(), error.column());
+        notes.explain(name, format_args!("{place}: this is no whole HAR file: {error}"))
     })?;
     let entries = archive.pointer("/log/entries").and_then(Value::as_array);
     let entries = entries.ok_or_else(|| format!("{name}: this is no HAR file: it has no `log.entries`"))?;
     let mut losses = ArchiveLosses::default();
     let read = read_entries(entries, &mut losses);
-    let warnings = losses.warnings(name);
+    let warnings = [notes.warnings(name), losses.warnings(name)].concat();
     if read.is_empty() {
         let reasons: String = warnings.iter().map(|warning| format!("\n{warning}")).collect();
         return Err(format!("{name}: nothing is said in it{reasons}"));

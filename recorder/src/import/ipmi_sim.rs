@@ -3,6 +3,7 @@
 
 use std::time::Duration;
 
+use fencelab_base::text::{LineFormat, PrintedText};
 use fencelab_transcript::DeviceIdentity;
 use fencelab_transcript::{LinkInfo, Map, Side, Transcript, TranscriptEvent, TranscriptHeader};
 use serde_json::json;
@@ -10,22 +11,38 @@ use serde_json::json;
 /// The address of the BMC, unless the file names another one.
 const BMC_ADDRESS: u32 = 0x20;
 
+/// The lines of such a file.
+struct CommandLines;
+
+impl LineFormat for CommandLines {
+    fn begins_record(&self, line: &[u8]) -> bool {
+        let name = line.split(u8::is_ascii_whitespace).next().unwrap_or_default();
+        let is_command =
+            name.contains(&b'_') && name.iter().all(|byte| byte.is_ascii_lowercase() || *byte == b'_');
+        is_command || line.starts_with(b"#")
+    }
+}
+
 /// Returns whether this is such a file.
 #[must_use]
 pub fn is_command_file(bytes: &[u8]) -> bool {
-    bytes.split(|byte| *byte == b'\n').any(|line| line.starts_with(b"mc_add "))
+    PrintedText::read(bytes, &CommandLines).lines.iter().any(|line| line.bytes.starts_with(b"mc_add "))
 }
 
-/// Returns a transcript in which the BMC answers Get Device ID, and a warning about what was left out.
+/// Returns a transcript in which the BMC answers Get Device ID, and warnings about what was left out.
 ///
 /// # Errors
 /// The file does not describe a BMC. The text begins with the number of the line, if there is one.
-pub fn import(name: &str, text: &str) -> Result<(Transcript, Option<String>), String> {
+pub fn import(name: &str, bytes: &[u8]) -> Result<(Transcript, Vec<String>), String> {
+    let (text, notes) = PrintedText::read(bytes, &CommandLines).into_output();
+    let text = String::from_utf8_lossy(&text);
     let mut address = BMC_ADDRESS;
     let mut controllers = Vec::new();
     let mut others = 0;
     for (number, line) in (1..).zip(text.lines()) {
-        let wrong = || format!("{name}:{number}: this command of ipmi_sim has a missing or wrong number");
+        let wrong = || {
+            format!("{name}:{number}: this command of ipmi_sim has a missing or wrong number, or is wrapped")
+        };
         match line.split_whitespace().collect::<Vec<_>>()[..] {
             ["mc_setbmc", own] => address = parse_number(own).ok_or_else(wrong)?,
             ["mc_add", own, ref fields @ ..] => {
@@ -66,7 +83,7 @@ pub fn import(name: &str, text: &str) -> Result<(Transcript, Option<String>), St
     let warning = (left > 0).then(|| {
         format!("{name}: only the identity of the BMC is imported; {left} sensors, records and other controllers are left out")
     });
-    Ok((Transcript { header, events }, warning))
+    Ok((Transcript { header, events }, notes.warnings(name).into_iter().chain(warning).collect()))
 }
 
 /// Returns the answer to Get Device ID (IPMI 2.0, table 20-2) for the fields of `mc_add` after the address.
@@ -98,10 +115,12 @@ mod tests {
     fn the_controller_that_is_the_bmc_gives_the_identity() {
         let file = "mc_setbmc 0x22\nmc_add 0x20 1 no-device-sdrs 1 0 0 159 0 0\n\
                     mc_add 0x22 32 has-device-sdrs 0x1 4 15 0xdf 0x2a2 0x100 dynsens\nsensor_add 0x22 0 1 1 1\n";
-        let (transcript, warning) = import("b.emu", file).unwrap();
+        let (transcript, warnings) = import("b.emu", file.as_bytes()).unwrap();
         assert!(transcript.canonical().contains(r#""data":"2081041502dfa202000001""#));
-        assert!(warning.unwrap().contains("2 sensors"));
-        assert!(import("b.emu", &file.replace("0xdf", "0x1df")).unwrap_err().starts_with("b.emu:3: "));
-        assert!(import("b.emu", "mc_setbmc 0x24\n").unwrap_err().contains("0x24"));
+        assert!(warnings.concat().contains("2 sensors"));
+        assert!(
+            import("b.emu", file.replace("0xdf", "0x1df").as_bytes()).unwrap_err().starts_with("b.emu:3: ")
+        );
+        assert!(import("b.emu", b"mc_setbmc 0x24\n").unwrap_err().contains("0x24"));
     }
 }

@@ -51,6 +51,9 @@ pub enum MockupError {
         "there is no Redfish service in it: no file holds a resource whose `@odata.id` begins with /redfish/v1"
     )]
     NoService,
+    /// There is no resource, and these files cannot be parsed.
+    #[error("its JSON is damaged; correct {0}")]
+    Damaged(String),
     /// There are several services, for example in DMTF's own bundle.
     #[error("there are {} Redfish services in it; import one of these folders of it: {}", .0.len(), .0.join(", "))]
     Several(Vec<String>),
@@ -83,7 +86,7 @@ pub fn read(path: &Path, secrets: &SecretScan) -> Result<RedfishMockup, MockupEr
     }
     let mut resources = placing::place(service::choose(found, &mut remarks)?, &mut remarks);
     if resources.is_empty() {
-        return Err(MockupError::NoService);
+        return Err(remarks.damage().map_or(MockupError::NoService, MockupError::Damaged));
     }
     completion::complete(&mut resources, &mut remarks);
     let (review, leaks) = masking::mask(&mut resources, secrets);

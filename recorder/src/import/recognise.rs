@@ -1,9 +1,16 @@
 //! Detects the format of a file from its contents.
 
-use fencelab_base::encoding::{to_utf8, with_line_feeds};
+use fencelab_base::encoding::to_utf8;
+use fencelab_base::text::{JsonLines, TextNotes};
 use fencelab_wire::snmp::walk;
 
-use super::{console, frames, har, ipmi_sim, ribcl_answers};
+use super::console::{self, ConsoleFormat};
+use super::{frames, har, ipmi_sim, ribcl_answers};
+
+/// The fewest objects for which the recording of a terminal is taken for a walk.
+const OBJECTS_MIN: usize = 3;
+/// The bytes at the start of a file that are searched for damage.
+const START_BYTES: usize = 64 << 10;
 
 /// A kind of file that can be imported.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
@@ -13,7 +20,7 @@ pub enum ImportKind {
     /// A walk of SNMP as text: snmprec or the output of snmpwalk.
     Walk,
     /// A session at a console.
-    Console(console::ConsoleFormat),
+    Console(ConsoleFormat),
     /// An HTTP archive (HAR), as browsers save it.
     Archive,
     /// A command file of the simulator ipmi_sim.
@@ -39,20 +46,31 @@ pub fn recognise(bytes: &[u8]) -> Result<ImportKind, &'static str> {
     if MAGIC.iter().any(|magic| bytes.starts_with(magic)) {
         return Ok(ImportKind::Capture);
     }
-    let bytes = &*with_line_feeds(to_utf8(bytes));
     if har::is_archive(bytes) {
         return Ok(ImportKind::Archive);
     }
-    if let Some(format) = console::ConsoleFormat::detect(bytes) {
-        return Ok(ImportKind::Console(format));
+    match ConsoleFormat::detect(bytes) {
+        // People also save a walk by recording their terminal.
+        Some(ConsoleFormat::Script | ConsoleFormat::Putty) if is_whole_walk(bytes) => Ok(ImportKind::Walk),
+        Some(format) => Ok(ImportKind::Console(format)),
+        None if ribcl_answers::find(bytes).is_some() => Ok(ImportKind::IloAnswer),
+        None if ipmi_sim::is_command_file(bytes) => Ok(ImportKind::SimulatedBoard),
+        None if walk::read(bytes).is_likely() => Ok(ImportKind::Walk),
+        None => Err(describe_unknown(&to_utf8(bytes))),
     }
-    if ribcl_answers::is_answer(bytes) {
-        return Ok(ImportKind::IloAnswer);
-    }
-    if ipmi_sim::is_command_file(bytes) {
-        return Ok(ImportKind::SimulatedBoard);
-    }
-    if walk::read(bytes).is_likely() { Ok(ImportKind::Walk) } else { Err(describe_unknown(bytes)) }
+}
+
+fn is_whole_walk(bytes: &[u8]) -> bool {
+    let walk = walk::read(bytes);
+    walk.is_likely() && walk.entries.len() + walk.unknown.len() >= OBJECTS_MIN
+}
+
+/// Returns the signs of damage at the start of a file that was not recognised.
+#[must_use]
+pub fn damage(bytes: &[u8]) -> TextNotes {
+    let start = bytes.get(..START_BYTES).unwrap_or(bytes);
+    let (text, notes) = JsonLines::read(start);
+    if text.trim_ascii_start().starts_with(b"{") { notes } else { walk::read(start).notes }
 }
 
 /// Describes why a file was not recognised.
@@ -62,6 +80,9 @@ pub(super) fn describe_unknown(bytes: &[u8]) -> &'static str {
     }
     if console::is_timing(bytes) {
         return "this is the timing file of a typescript; name the typescript itself, and this file with --timing";
+    }
+    if bytes.starts_with(b"{\\rtf") {
+        return "a word processor has saved this as RTF; save it as plain text";
     }
     frames::describe_other_format(bytes).unwrap_or(
         "this is nothing that can be recognised: no packet capture, SNMP walk, HAR file, typescript, asciinema recording, log of PuTTY \
@@ -81,15 +102,17 @@ mod tests {
             (b"1.3.6.1.2.1.1.1.0|4|PDU\n", Ok(ImportKind::Walk)),
             (b".1.3.6.1.2.1.1.1.0 = STRING: \"PDU\"\n", Ok(ImportKind::Walk)),
             (b"{\n  \"log\": {\n", Ok(ImportKind::Archive)),
-            (b"Script started on x\n", Ok(ImportKind::Console(console::ConsoleFormat::Script))),
-            (
-                b"{\"version\": 2, \"width\": 80}\n",
-                Ok(ImportKind::Console(console::ConsoleFormat::Asciicast)),
-            ),
+            (b"Script started on x\n", Ok(ImportKind::Console(ConsoleFormat::Script))),
+            (b"{\"version\": 2, \"width\": 80}\n", Ok(ImportKind::Console(ConsoleFormat::Asciicast))),
             (
                 b"2026-11-27 18:55:28,798 INFO: Running command: x\n",
-                Ok(ImportKind::Console(console::ConsoleFormat::AgentLog)),
+                Ok(ImportKind::Console(ConsoleFormat::AgentLog)),
             ),
+            (
+                b"Script started on x\n1.3.1|2|1\n1.3.2|2|1\n1.3.3|2|1\nScript done on x\n",
+                Ok(ImportKind::Walk),
+            ),
+            (b"{\\rtf1", Err("RTF")),
             (b"", Err("empty")),
             (b"PK\x03\x04", Err("a ZIP archive")),
             (b"login: lab\r\n", Err("nothing")),

@@ -2,19 +2,30 @@
 
 use std::time::Duration;
 
+use fencelab_base::text::{RecordedText, RecordingFormat};
 use fencelab_transcript::redact::Redactor;
 use fencelab_transcript::{DeviceIdentity, Map, Side, Transcript, TranscriptEvent, TranscriptHeader};
 
 use super::console::ConsoleOptions;
 use crate::link::web;
 
-/// Returns whether these bytes are such an answer, with or without the HTTP around it.
+/// The lines of a saved answer.
+struct AnswerLines;
+
+impl RecordingFormat for AnswerLines {
+    fn is_own_line(&self, line: &[u8]) -> bool {
+        line.starts_with(b"HTTP/1.") || line.starts_with(b"<?xml")
+    }
+}
+
+/// Returns the answer in a file, with or without the HTTP around it.
 #[must_use]
-pub fn is_answer(bytes: &[u8]) -> bool {
-    let start = String::from_utf8_lossy(bytes.get(..2048).unwrap_or(bytes));
-    (start.starts_with("HTTP/1.") || start.trim_start().starts_with("<?xml"))
-        && start.contains("<RIBCL")
-        && start.contains("<RESPONSE")
+pub fn find(bytes: &[u8]) -> Option<RecordedText<'_>> {
+    let mut answer = RecordedText::read(bytes, &AnswerLines)?;
+    let above = answer.bytes.iter().take_while(|byte| **byte == b'\n').count();
+    answer.bytes.to_mut().drain(..above);
+    let start = String::from_utf8_lossy(answer.bytes.get(..2048).unwrap_or(&answer.bytes));
+    (start.contains("<RIBCL") && start.contains("<RESPONSE")).then_some(answer)
 }
 
 /// Returns a transcript with one session for each file, which is given by its name and its content. The request

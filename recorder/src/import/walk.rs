@@ -8,7 +8,6 @@ use std::collections::BTreeSet;
 use std::path::Path;
 use std::time::Duration;
 
-use fencelab_base::encoding::to_utf8;
 use fencelab_base::input::InputKind;
 use fencelab_transcript::redact::Redactor;
 use fencelab_transcript::scan::Secret;
@@ -166,8 +165,7 @@ fn import_named(
     bytes: &[u8],
     options: &WalkImportOptions,
 ) -> Result<WalkImport, ImportError> {
-    let bytes = &*to_utf8(bytes);
-    let ParsedWalk { mut entries, mut skipped, unsorted, guessed, unknown, mut writable } =
+    let ParsedWalk { mut entries, mut skipped, unsorted, guessed, unknown, mut writable, notes } =
         match options.format {
             None => walk::read(bytes),
             Some(WalkFormat::Snmprec) => walk::snmprec(bytes),
@@ -185,6 +183,7 @@ fn import_named(
     if skipped.len() > WARNINGS_MAX {
         warnings.push(format!("{name}: {} more lines are skipped", skipped.len() - WARNINGS_MAX));
     }
+    warnings.extend(notes.warnings(name));
     for (lines, what) in [
         (unsorted, "are not in the order of a walk; they are sorted"),
         (guessed, "do not name the type of their value; it was guessed"),

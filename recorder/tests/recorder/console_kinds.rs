@@ -42,6 +42,7 @@ fn of_a_shell_only_the_session_with_the_device_is_kept() {
         Some("shell-with-telnet.input"),
         &ConsoleOptions::default(),
     );
+    assert!(!shown.warnings.concat().contains("wrapped"), "{:?}", shown.warnings);
     for (imported, begin) in [(shown, "d:\r\n\rUser Name : lab\r\n"), (both, "d:\r\n\rUser Name : a:ld:l")] {
         let (protocol, text) = protocol_and_text(&imported);
         assert_eq!(protocol, "telnet");

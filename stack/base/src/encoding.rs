@@ -4,21 +4,40 @@
 use std::borrow::Cow;
 use std::io::{self, BufRead, BufReader, Cursor, Read};
 
-use encoding_rs::{Encoding, UTF_8, UTF_16BE, UTF_16LE, WINDOWS_1252};
+/// An encoding of Unicode.
+#[derive(Clone, Copy, Debug, Eq, PartialEq)]
+enum UnicodeForm {
+    Utf8,
+    Utf16Le,
+    Utf16Be,
+    Utf32Le,
+    Utf32Be,
+}
 
 /// Returns the text in UTF-8, without a byte-order mark.
 ///
-/// UTF-16 is recognised by its mark or by its zero bytes. Bytes in any other encoding stay as they are,
-/// because they may be the output of a device.
+/// UTF-16 is recognised by its mark or by its zero bytes, and UTF-32 by its mark. Bytes in any other encoding
+/// stay as they are, because they may be the output of a device.
 #[must_use]
 pub fn to_utf8(bytes: &[u8]) -> Cow<'_, [u8]> {
     let (encoding, mark) = detect(bytes);
     let rest = bytes.get(mark..).unwrap_or_default();
-    if encoding == UTF_8 {
-        return Cow::Borrowed(rest);
-    }
-    let (text, _) = encoding.decode_without_bom_handling(rest);
-    Cow::Owned(text.into_owned().into_bytes())
+    let utf16 = |unit: fn([u8; 2]) -> u16| {
+        let signs = char::decode_utf16(rest.as_chunks().0.iter().map(|bytes| unit(*bytes)));
+        signs.map(|sign| sign.unwrap_or(char::REPLACEMENT_CHARACTER)).collect::<String>()
+    };
+    let utf32 = |unit: fn([u8; 4]) -> u32| {
+        let signs = rest.as_chunks().0.iter().map(|bytes| char::from_u32(unit(*bytes)));
+        signs.map(|sign| sign.unwrap_or(char::REPLACEMENT_CHARACTER)).collect::<String>()
+    };
+    let text = match encoding {
+        UnicodeForm::Utf8 => return Cow::Borrowed(rest),
+        UnicodeForm::Utf16Le => utf16(u16::from_le_bytes),
+        UnicodeForm::Utf16Be => utf16(u16::from_be_bytes),
+        UnicodeForm::Utf32Le => utf32(u32::from_le_bytes),
+        UnicodeForm::Utf32Be => utf32(u32::from_be_bytes),
+    };
+    Cow::Owned(text.into_bytes())
 }
 
 /// Adds a line feed to each carriage return, if a text has no line feed at all.
@@ -38,7 +57,7 @@ pub fn read(mut file: impl Read + 'static) -> io::Result<Box<dyn BufRead>> {
     let mut bytes = Vec::new();
     file.by_ref().take(DETECTION_BYTES).read_to_end(&mut bytes)?;
     let (encoding, mark) = detect(&bytes);
-    if encoding == UTF_8 {
+    if encoding == UnicodeForm::Utf8 {
         bytes.drain(..mark);
         return Ok(Box::new(BufReader::new(Cursor::new(bytes).chain(file))));
     }
@@ -50,14 +69,25 @@ pub fn read(mut file: impl Read + 'static) -> io::Result<Box<dyn BufRead>> {
 const DETECTION_BYTES: u64 = 4;
 
 /// Returns the encoding of a file, and the length of its byte-order mark.
-fn detect(bytes: &[u8]) -> (&'static Encoding, usize) {
-    // Telnet commands can look like the mark of UTF-16, but in real UTF-16 the first character has a zero
-    // byte.
-    Encoding::for_bom(bytes)
-        .filter(|(encoding, _)| {
-            *encoding == UTF_8 || matches!(bytes, [_, _] | [_, _, 0, ..] | [_, _, _, 0, ..])
-        })
-        .unwrap_or_else(|| (detect_without_mark(bytes), 0))
+fn detect(bytes: &[u8]) -> (UnicodeForm, usize) {
+    let is_text = |byte: &u8| matches!(byte, b' '..=b'~' | 0x1b);
+    match bytes {
+        [0xef, 0xbb, 0xbf, ..] => (UnicodeForm::Utf8, 3),
+        [0xff, 0xfe, 0, 0, ..] => (UnicodeForm::Utf32Le, 4),
+        [0, 0, 0xfe, 0xff, ..] => (UnicodeForm::Utf32Be, 4),
+        // Telnet commands can look like the mark of UTF-16, but in real UTF-16 the first character has a zero
+        // byte, or is an arrow or a line with which a prompt begins.
+        [0xff, 0xfe] | [0xff, 0xfe, 0, ..] | [0xff, 0xfe, _, 0 | 0x25 | 0x27, ..] => {
+            (UnicodeForm::Utf16Le, 2)
+        }
+        [0xfe, 0xff] | [0xfe, 0xff, 0 | 0x25 | 0x27, ..] | [0xfe, 0xff, _, 0, ..] => {
+            (UnicodeForm::Utf16Be, 2)
+        }
+        // Every file that we read starts with two ASCII characters.
+        [a, 0, b, 0, ..] if is_text(a) && is_text(b) => (UnicodeForm::Utf16Le, 0),
+        [0, a, 0, b, ..] if is_text(a) && is_text(b) => (UnicodeForm::Utf16Be, 0),
+        _ => (UnicodeForm::Utf8, 0),
+    }
 }
 
 /// The decoded text of a file that a person wrote.
@@ -70,34 +100,26 @@ pub struct DecodedText {
 }
 
 /// Decodes a text that a person wrote, whatever editor saved it.
+#[cfg(feature = "encoding")]
 #[must_use]
 pub fn decode(bytes: &[u8]) -> DecodedText {
     match String::from_utf8(with_line_feeds(to_utf8(bytes)).into_owned()) {
         Ok(text) => DecodedText { text, is_guessed: false },
         Err(error) => {
-            let (text, _) = WINDOWS_1252.decode_without_bom_handling(error.as_bytes());
+            let (text, _) = encoding_rs::WINDOWS_1252.decode_without_bom_handling(error.as_bytes());
             DecodedText { text: text.into_owned(), is_guessed: true }
         }
     }
 }
 
 /// Decodes a text like [`decode`], and ends all its lines with a single line feed.
+#[cfg(feature = "encoding")]
 #[must_use]
 pub fn decode_with_unix_lines(bytes: &[u8]) -> String {
     decode(bytes).text.replace("\r\n", "\n").replace('\r', "\n")
 }
 
-/// Detects UTF-16 that has no mark. This works because every file that we read starts with two ASCII
-/// characters.
-fn detect_without_mark(bytes: &[u8]) -> &'static Encoding {
-    match bytes {
-        [a, 0, b, 0, ..] if a.is_ascii_graphic() && b.is_ascii_graphic() => UTF_16LE,
-        [0, a, 0, b, ..] if a.is_ascii_graphic() && b.is_ascii_graphic() => UTF_16BE,
-        _ => UTF_8,
-    }
-}
-
-#[cfg(test)]
+#[cfg(all(test, feature = "encoding"))]
 mod tests {
     use super::*;
 
@@ -117,6 +139,7 @@ mod tests {
             [b"\xef\xbb\xbf", text.as_bytes()].concat(),
             [b"\xff\xfe", &little[..]].concat(),
             [b"\xfe\xff", &big[..]].concat(),
+            format!("\u{feff}{text}").chars().flat_map(|sign| u32::from(sign).to_le_bytes()).collect(),
             little,
             big,
         ] {

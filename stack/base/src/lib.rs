@@ -2,7 +2,8 @@
 //!
 //! * [`atomic`] replaces files and folders so that a crash leaves the old or the new content.
 //! * [`input`] reads whole files, each kind up to its size limit.
-//! * `encoding` decodes text files in any usual encoding. It needs the feature of the same name.
+//! * [`encoding`] decodes text files in any usual encoding. Windows-1252 needs the feature of the same name.
+//! * [`text`] undoes what terminals, mail clients and Windows do to the files that are imported.
 //! * [`position`] finds the line and column of an error in a text, such as a TOML file.
 //! * [`hex`] converts between bytes and hexadecimal text.
 //! * [`shell`] quotes words for a shell.
@@ -12,7 +13,6 @@
 //! Only `atomic` and `input` open files, and only `parallel` starts threads or waits. Sans-I/O code may use the rest.
 
 pub mod atomic;
-#[cfg(feature = "encoding")]
 pub mod encoding;
 pub mod hex;
 pub mod input;
@@ -20,3 +20,4 @@ pub mod parallel;
 pub mod position;
 pub mod shell;
 pub mod spelling;
+pub mod text;

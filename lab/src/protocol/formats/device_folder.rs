@@ -4,10 +4,13 @@ use std::path::Path;
 
 use anyhow::anyhow;
 use fencelab_base::atomic;
+use fencelab_devices::DeviceSpec;
+use fencelab_devices::corpus::DeviceFolder;
 
 use crate::exit::{ExitKind, OrExit, VerbError};
 
-/// Writes `device.toml` and the data file that it refers to, either both or neither.
+/// Writes `device.toml` and the data file that it refers to, either both or neither. It refuses a device that
+/// `emulate` would refuse.
 pub(super) fn write(
     folder: &Path,
     force: bool,
@@ -22,6 +25,11 @@ pub(super) fn write(
             format!("{} exists already; choose another folder, or replace it with --force", path.display());
         return Err(VerbError::new(ExitKind::Refused, words));
     }
+    DeviceSpec::load(DeviceFolder::in_memory(folder, &files))
+        .map_err(|error| {
+            anyhow!("{} is not written, because `emulate` would refuse it: {error}", folder.display())
+        })
+        .or_exit(ExitKind::Input)?;
     atomic::write_folder(folder, &files)
         .map_err(|error| anyhow!("cannot write {}: {error}", folder.display()))
         .or_exit(ExitKind::System)

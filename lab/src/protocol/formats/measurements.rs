@@ -28,7 +28,7 @@ pub(crate) fn import_measurements(args: &ImportSourceArgs) -> Result<Option<Tool
     if args.from.is_none() {
         let mut start = Vec::new();
         let read = std::fs::File::open(&file).and_then(|file| file.take(START_BYTES).read_to_end(&mut start));
-        if read.is_err() || !ToolFigures::is_tool_output(&String::from_utf8_lossy(&start)) {
+        if read.is_err() || !ToolFigures::is_tool_output(&start) {
             return Ok(None);
         }
     }
@@ -38,10 +38,14 @@ pub(crate) fn import_measurements(args: &ImportSourceArgs) -> Result<Option<Tool
     parse_measurements(&args.file, &output::read(&file, InputKind::Report)?).map(Some)
 }
 
-/// Parses the output of the tools, and says which tests it leaves out.
+/// Parses the output of the tools, and says which lines and tests it leaves out.
 pub(crate) fn parse_measurements(path: &Path, bytes: &[u8]) -> Result<ToolFigures, VerbError> {
-    let figures = ToolFigures::parse(&String::from_utf8_lossy(bytes))
-        .map_err(|error| VerbError::new(ExitKind::Input, format!("{}:{error}", path.display())))?;
+    let name = path.display();
+    let (figures, notes) = ToolFigures::read(bytes);
+    let figures = figures.map_err(|error| {
+        VerbError::new(ExitKind::Input, notes.explain(&name, format_args!("{name}:{error}")))
+    })?;
+    super::warn(&notes.warnings(&name));
     if !figures.skipped.is_empty() {
         let tests = figures.skipped.join(", ");
         print_notice(format!("{}: left out, because the bench has no counterpart: {tests}", path.display()));

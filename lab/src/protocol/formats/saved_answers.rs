@@ -2,11 +2,10 @@
 
 use std::path::{Path, PathBuf};
 
-use fencelab_base::encoding::to_utf8;
 use fencelab_base::input::InputKind;
 use fencelab_recorder::import::{ipmi_sim, ribcl_answers};
 
-use super::{ImportSourceArgs, LoadedTranscript, consoles};
+use super::{ImportSourceArgs, LoadedTranscript, consoles, warn};
 use crate::exit::{ExitKind, VerbError};
 use crate::terminal::print_notice;
 use crate::{input, output};
@@ -15,10 +14,9 @@ use crate::{input, output};
 pub(super) fn import_board(args: &ImportSourceArgs) -> Result<LoadedTranscript, VerbError> {
     let options = consoles::options(args, None)?;
     let bytes = output::read(&args.file, InputKind::Recording)?;
-    let (mut transcript, warning) =
-        ipmi_sim::import(&args.file.display().to_string(), &String::from_utf8_lossy(&to_utf8(&bytes)))
-            .map_err(|words| VerbError::new(ExitKind::Input, words))?;
-    warning.iter().for_each(print_notice);
+    let (mut transcript, warnings) = ipmi_sim::import(&args.file.display().to_string(), &bytes)
+        .map_err(|words| VerbError::new(ExitKind::Input, words))?;
+    warn(&warnings);
     transcript.header.device = args.identity.device();
     transcript.header.by = options.by;
     Ok(LoadedTranscript { of: "the identity of a BMC".to_owned(), transcript, secrets: options.secrets })
@@ -35,8 +33,9 @@ pub(super) fn import_answers(args: &ImportSourceArgs) -> Result<LoadedTranscript
     let mut answers = Vec::new();
     for file in answer_files(&args.file).map_err(|error| input::unreadable(&args.file, error))? {
         let bytes = output::read(&file, InputKind::Recording)?;
-        if ribcl_answers::is_answer(&bytes) {
-            answers.push((file_name(&file), bytes));
+        if let Some(answer) = ribcl_answers::find(&bytes) {
+            warn(&answer.notes.warnings(file.display()));
+            answers.push((file_name(&file), answer.bytes.into_owned()));
         } else {
             print_notice(format!("{} is no answer of an iLO, and is left out", file.display()));
         }

@@ -7,7 +7,7 @@ use super::evidence::TimeoutEvidence;
 use super::gains::RdmaGains;
 use super::verdict::FabricVerdict;
 use super::{describe_load, format_number, format_seconds, format_size, name};
-use crate::terminal::{self, TermPainter, TextRole, wrap_text};
+use crate::terminal::{self, TermPainter, TextRole, harmless, harmless_lines, wrap_untrusted};
 
 /// Renders the circumstances of the measurement, then the figures of hardware, and then separately the
 /// emulated ones. The verdict comes last, so that it stays on the screen.
@@ -21,7 +21,7 @@ pub(crate) fn render(
     for (emulated, measured) in super::groups(report) {
         if let Some(why) = emulated {
             let words = format!("EMULATED: these are functional results, not a measure of hardware ({why})");
-            text += &format!("\n{}\n", pen.paint(TextRole::Odd, wrap_text(&words, 0, width)));
+            text += &format!("\n{}\n", pen.paint(TextRole::Odd, wrap_untrusted(&words, 0, width)));
         }
         let mut section = |title: &str, shown: Option<NarrowableTable>| {
             text += &shown.map_or(String::new(), |shown| shown.section(title, pen, width));
@@ -53,42 +53,40 @@ pub(crate) fn verdict(report: &FabricReport, pen: TermPainter, width: Option<u16
         let title = if verdict.emulated { "Verdict (EMULATED)" } else { "Verdict" };
         text += &format!("\n{}\n", pen.paint(TextRole::Strong, title));
         for line in verdict.lines() {
-            text += &format!("{}\n", wrap_text(line, 0, width));
+            text += &format!("{}\n", wrap_untrusted(line, 0, width));
         }
     }
     for gains in RdmaGains::all(report) {
-        text += &format!("\n{}\n", pen.paint(TextRole::Strong, gains.title()));
+        text += &format!("\n{}\n", pen.paint(TextRole::Strong, harmless(&gains.title())));
         for line in gains.lines() {
-            text += &format!("- {}\n", wrap_text(&line, 2, width));
+            text += &format!("- {}\n", wrap_untrusted(&line, 2, width));
         }
     }
-    text.extend(RdmaGains::why_none(report).map(|why| format!("\n{}\n", wrap_text(why, 0, width))));
+    text.extend(RdmaGains::why_none(report).map(|why| format!("\n{}\n", wrap_untrusted(why, 0, width))));
     text
 }
 
 fn header(report: &FabricReport, pen: TermPainter, width: Option<u16>) -> String {
     let mut text = String::new();
     for line in super::environment(report) {
-        text += &format!("{}\n", wrap_text(&line, 0, width));
+        text += &format!("{}\n", wrap_untrusted(&line, 0, width));
     }
     for warning in &report.warnings {
-        text += &format!(
-            "{}\n",
-            pen.paint(TextRole::Odd, terminal::wrap_untrusted(&warning.to_string(), 0, width))
-        );
+        text += &format!("{}\n", pen.paint(TextRole::Odd, wrap_untrusted(&warning.to_string(), 0, width)));
     }
     for (kinds, why) in super::unavailable(report) {
         text += &format!(
             "{}\n",
-            pen.paint(TextRole::Odd, wrap_text(&format!("{kinds}: not measured: {why}"), 0, width))
+            pen.paint(TextRole::Odd, wrap_untrusted(&format!("{kinds}: not measured: {why}"), 0, width))
         );
     }
     for tested in &report.transports {
         for why in &tested.troubles {
+            let why = harmless_lines(why);
             text += &format!("{}: {}: {why}\n", name(tested), pen.paint(TextRole::Bad, "failed"));
         }
     }
-    if let Some(why) = &report.broken_off {
+    if let Some(why) = report.broken_off.as_deref().map(harmless_lines) {
         text += &format!("{}: {why}\n", pen.paint(TextRole::Bad, "ended before all was measured"));
     }
     text
@@ -148,7 +146,7 @@ impl NarrowableTable {
         if !left_out.is_empty() {
             let words =
                 format!("Left out for want of width: {}. --html and --json have all.", left_out.join(", "));
-            text += &format!("{}\n", wrap_text(&words, 0, width));
+            text += &format!("{}\n", wrap_untrusted(&words, 0, width));
         }
         text
     }
@@ -249,7 +247,12 @@ fn one_sided(measured: &[&TransportResults]) -> Option<NarrowableTable> {
 fn beside_tools(report: &FabricReport) -> Option<NarrowableTable> {
     let mut shown = table(&super::BESIDE_TOOLS);
     for [transport, load, figure, test, numbers @ ..] in super::beside_tools(report) {
-        shown.add_row([transport, load, figure, test].map(Cell::new).into_iter().chain(numbers.map(right)));
+        shown.add_row(
+            [transport, load, figure, test]
+                .map(|text| Cell::new(harmless(&text)))
+                .into_iter()
+                .chain(numbers.map(right)),
+        );
     }
     NarrowableTable::from_table(shown, &[3, 6])
 }
@@ -421,7 +424,7 @@ fn compared(comparison: &[FigureComparison], pen: TermPainter) -> Option<Narrowa
     let mut shown = table(&["transport", "load", "figure", "baseline", "now", "ratio", "between", ""]);
     for one in comparison {
         shown.add_row(vec![
-            Cell::new(&one.title),
+            Cell::new(harmless(&one.title)),
             Cell::new(super::compared_load(one)),
             Cell::new(one.figure.label),
             right(format_number(one.before)),

@@ -100,8 +100,9 @@ pub(super) fn run(args: &AgentBenchArgs) -> Result<ExitKind, VerbError> {
 
 fn read_baseline(path: &Path, action: Action) -> Result<TimingFile, VerbError> {
     let wrong = |what: String| VerbError::new(ExitKind::Input, format!("{}: {what}", path.display()));
-    let sheet: TimingFile = serde_json::from_slice(&output::read(path, InputKind::Report)?)
-        .map_err(|error| wrong(format!("this is not a file of `fencelab bench agent --json`: {error}")))?;
+    let advice = "this is not a file of `fencelab bench agent --json`";
+    let bytes = output::read(path, InputKind::Report)?;
+    let sheet: TimingFile = crate::input::json(path.display(), &bytes, advice).or_exit(ExitKind::Input)?;
     if !sheet.format.starts_with("1.") {
         return Err(wrong(format!("it has format {}, and this fencelab reads 1.x", sheet.format)));
     }
@@ -159,7 +160,7 @@ impl AgentBench<'_> {
 
     fn row(&self, (spec, agents): &BenchTask, bar: &indicatif::ProgressBar) -> BenchRow {
         let environment = self.args.given.environment();
-        let options = self.args.given.option.iter().cloned().collect();
+        let options = self.args.given.options();
         let meet = |agent: &Agent| {
             let subject = AgentUnderTest::load_for(agent.clone(), &environment, spec)
                 .map_err(|error| error.to_string())?;

@@ -3,11 +3,13 @@
 use std::path::{Path, PathBuf};
 
 use fencelab_base::input::InputKind;
+use fencelab_base::text::read_json;
 use fencelab_fabric::bench::{FabricReport, ToolFigures, ToolResult};
+use serde::de::DeserializeOwned;
 
-use crate::exit::{ExitKind, VerbError};
-use crate::output;
+use crate::exit::{ExitKind, OrExit, VerbError};
 use crate::protocol::formats::parse_measurements;
+use crate::{input, output};
 
 /// What a run is compared with.
 #[derive(Default)]
@@ -24,9 +26,10 @@ impl FabricBaseline {
         let mut baseline = Self::default();
         for path in paths {
             let bytes = output::read(path, InputKind::Report)?;
-            if ToolFigures::is_tool_output(&String::from_utf8_lossy(&bytes)) {
+            if ToolFigures::is_tool_output(&bytes) {
                 baseline.tools.extend(parse_measurements(path, &bytes)?.results);
-            } else if let Ok(imported) = serde_json::from_slice::<ToolFigures>(&bytes) {
+            } else if is_imported(&bytes) {
+                let imported: ToolFigures = parse_json(path, &bytes)?;
                 if !imported.has_known_format() {
                     let words = format!(
                         "{}: this version cannot read its format; import the output again",
@@ -35,7 +38,7 @@ impl FabricBaseline {
                     return Err(VerbError::new(ExitKind::Input, words));
                 }
                 baseline.tools.extend(imported.results);
-            } else if baseline.report.replace(parse_report(path, &bytes)?).is_some() {
+            } else if baseline.report.replace(parse_json(path, &bytes)?).is_some() {
                 return Err(VerbError::new(
                     ExitKind::Usage,
                     String::from("--baseline takes only one report of `bench fabric`"),
@@ -46,14 +49,33 @@ impl FabricBaseline {
     }
 }
 
-fn parse_report(path: &Path, bytes: &[u8]) -> Result<FabricReport, VerbError> {
-    serde_json::from_slice(bytes).map_err(|error| {
-        let words = format!(
-            "{}:{}:{}: this is no JSON report of `bench fabric`, and no result of perftest or qperf: {error}",
-            path.display(),
-            error.line(),
-            error.column()
-        );
-        VerbError::new(ExitKind::Input, words)
-    })
+fn is_imported(bytes: &[u8]) -> bool {
+    let (json, _) = read_json(bytes, |text| serde_json::from_slice::<serde_json::Value>(text));
+    json.is_ok_and(|json| json.get("fabric_tools").is_some())
+}
+
+fn parse_json<T: DeserializeOwned>(path: &Path, bytes: &[u8]) -> Result<T, VerbError> {
+    let advice = "this is no JSON report of `bench fabric`, and no result of perftest or qperf";
+    input::json(path.display(), bytes, advice).or_exit(ExitKind::Input)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn each_kind_of_baseline_may_come_from_powershell() {
+        let qperf = include_str!("../../../../stack/fabric/tests/data/tools/qperf-bits.txt");
+        let imported = serde_json::to_string(&ToolFigures::parse(qperf).unwrap()).unwrap();
+        let folder = tempfile::tempdir().unwrap();
+        let texts = [include_str!("../../../../stack/fabric/tests/data/report-1.4.json"), qperf, &imported];
+        let paths = texts.map(|text| {
+            let path = folder.path().join(text.len().to_string());
+            let saved = format!("\u{feff}PS C:\\> type baseline\n{text}").replace('\n', "\r\n");
+            std::fs::write(&path, Vec::from_iter(saved.encode_utf16().flat_map(u16::to_le_bytes))).unwrap();
+            path
+        });
+        let baseline = FabricBaseline::read(&paths).ok().unwrap();
+        assert!(baseline.report.is_some() && baseline.tools.len() == 2);
+    }
 }

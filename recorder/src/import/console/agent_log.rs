@@ -13,19 +13,19 @@ use std::time::Duration;
 
 use jiff::civil::DateTime;
 
+use fencelab_base::text::TextNotes;
 use fencelab_transcript::Side;
 use fencelab_transcript::turns::Prompts;
 
 use super::session::{ImportedSession, SessionEvent, SessionEventKind};
 use super::source::{SourceFile, lines};
 use crate::import::marks::{AGENT_SAYS, FAILURES};
-use records::{RecordContent, is_result, records};
+pub(super) use records::begins_record;
+use records::{RecordContent, SHELL, is_result, records};
 pub(super) use wrapped::unwrap;
 
 /// Returns whether this is an agent's log, which has a record of something that was run, sent or received.
 pub(super) fn is_agent_log(bytes: &[u8]) -> bool {
-    let unwrapped = unwrap(bytes);
-    let bytes = unwrapped.as_deref().unwrap_or(bytes);
     let records = records(bytes);
     let mut run = false;
     let mut sent = false;
@@ -84,14 +84,20 @@ pub(super) fn read(
     let restored = without_added_returns(source.bytes);
     let source = SourceFile { bytes: restored.as_deref().unwrap_or(source.bytes), ..source };
     let records = records(source.bytes);
-    if let Some(first) = records.first().filter(|first| first.at > 0) {
+    let mut notes = TextNotes::default();
+    records
+        .iter()
+        .filter(|record| record.level == SHELL)
+        .for_each(|record| notes.add_shell_line(record.line));
+    warnings.extend(notes.warnings(source.name));
+    if let Some(first) = records.first().filter(|first| !source.bytes[..first.at].trim_ascii().is_empty()) {
         warnings.push(format!(
             "{}: what stands before the first record ({} bytes) is no record of a fence agent; it is left out",
             source.position(0),
             first.at
         ));
     }
-    if let Some(last) = records.last().filter(|_| !source.bytes.ends_with(b"\n")) {
+    if let Some(last) = records.last().filter(|last| last.level != SHELL && !source.bytes.ends_with(b"\n")) {
         warnings
             .push(format!("{}: this record was cut off; the beginning is kept", source.position(last.at)));
     }
@@ -345,6 +351,18 @@ mod tests {
             end,
             ["n:the agent: Timeout exceeded.", "n:the agent: Unable to connect/login to fencing device"]
         );
+    }
+
+    #[test]
+    fn a_command_between_two_runs_is_not_part_of_the_dialogue() {
+        for end in ["Received: ok\r\nroot@bmc:~# ", "Sent: exit\r\n"] {
+            let run = log(&["Running command: ssh bmc", "Received: Welcome\r\nroot@bmc:~# ", end]);
+            for command in ["ops@jump:~$ cat second.log", "ready? fence_x -v \\\n  -p geheim"] {
+                let (sessions, warnings) = parse_log(&format!("{run}{command}\n{run}"));
+                assert_eq!(words(&sessions[0]), words(&parse_log(&run).0[0]), "{command}");
+                assert_eq!(warnings, ["log:6: a prompt or command of a shell is left out"]);
+            }
+        }
     }
 
     #[test]

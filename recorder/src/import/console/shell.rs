@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use fencelab_base::text::visible;
 use fencelab_transcript::Side;
 
 use super::client::program;
@@ -46,7 +47,7 @@ fn find(shown: &[u8]) -> Vec<SessionSpan> {
     let mut at = 0;
     for line in shown.split_inclusive(|byte| *byte == b'\n') {
         let begin = at;
-        let text = visible_text(line);
+        let text = visible(line);
         at += line.len();
         if let Some(prompt) = &running {
             // The device's prompt may look the same if it is short.
@@ -77,27 +78,6 @@ fn parse_command_line(line: &str) -> Option<(&str, &str)> {
         let is_client = program(first).is_some() || BEFORE.contains(&first) && program(command).is_some();
         is_client.then_some((prompt, command))
     })
-}
-
-/// Returns a line as the terminal shows it, without colours and erased characters.
-fn visible_text(line: &[u8]) -> String {
-    let mut plain = String::new();
-    let text = String::from_utf8_lossy(line);
-    let mut chars = text.chars();
-    while let Some(c) = chars.next() {
-        match c {
-            '\u{8}' => drop(plain.pop()),
-            '\u{1b}' => match chars.next() {
-                Some('[') => while chars.next().is_some_and(|c| matches!(c, ' '..='?')) {},
-                // The window's title ends in BEL or ESC \.
-                Some(']') => while chars.next().is_some_and(|c| !matches!(c, '\u{7}' | '\\')) {},
-                _ => {}
-            },
-            c if c.is_control() => {}
-            c => plain.push(c),
-        }
-    }
-    plain
 }
 
 /// Extracts one session from the recording.

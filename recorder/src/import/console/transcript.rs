@@ -3,7 +3,6 @@
 use std::time::Duration;
 
 use fencelab_transcript::redact::Redactor;
-use fencelab_transcript::turns::Prompts;
 use fencelab_transcript::{DeviceIdentity, LinkInfo, Map, Side, Transcript, TranscriptHeader};
 use fencelab_wire::Secret;
 
@@ -11,6 +10,7 @@ use super::ConsoleOptions;
 use super::echo_mask::EchoMasker;
 use super::session::{ImportedSession, SessionEventKind};
 use crate::dialogues::{StreamEvent, StreamTranscriber, device_echoes};
+use crate::link::console::StreamCarrier;
 use crate::link::{RecordedProtocol, StreamSettings};
 use crate::redacting_writer;
 
@@ -57,7 +57,7 @@ pub(in super::super) fn partly_masked(
     let numbered = (0..).zip(sessions);
     let mut merged: Vec<(Duration, u64, StreamEvent)> = numbered
         .flat_map(|(number, session)| {
-            stream_events(session, &streams.prompts).map(move |(at, event)| (at, number, event))
+            stream_events(session, streams).map(move |(at, event)| (at, number, event))
         })
         .collect();
     merged.sort_by_key(|(at, _, _)| *at);
@@ -75,7 +75,7 @@ pub(in super::super) fn partly_masked(
 /// Returns the stream events of a session with their times.
 fn stream_events(
     session: ImportedSession,
-    prompts: &Prompts,
+    streams: &StreamSettings,
 ) -> impl Iterator<Item = (Duration, StreamEvent)> + use<> {
     let details = [("error", session.error), ("unheard", session.omissions)];
     let details: Map =
@@ -87,10 +87,11 @@ fn stream_events(
         SessionEventKind::Data(side, bytes) => Some((*side, bytes.as_slice())),
         _ => None,
     });
-    if device_echoes(words) {
+    let is_terminal = !matches!(streams.carrier, StreamCarrier::Http | StreamCarrier::Https);
+    if is_terminal && device_echoes(words) {
         timeline.push((session.opened, StreamEvent::Echoes));
     }
-    let mut hidden = (!session.has_agent_input).then(|| EchoMasker::new(prompts.clone()));
+    let mut hidden = (!session.has_agent_input).then(|| EchoMasker::new(streams.prompts.clone()));
     let mut last = session.opened;
     for happened in session.events {
         let at = happened.at;
@@ -104,6 +105,8 @@ fn stream_events(
                 push_event(StreamEvent::Bytes(Side::Device, hidden.filter(&bytes)));
             }
             (SessionEventKind::Data(side, bytes), _) => push_event(StreamEvent::Bytes(side, bytes)),
+            // Without a terminal there is no prompt, and a password is known by its name.
+            (SessionEventKind::SecretDue, _) if !is_terminal => {}
             (SessionEventKind::SecretDue, _) => push_event(StreamEvent::SecretDue),
             (SessionEventKind::Lost(side, words), _) => push_event(StreamEvent::Lost(side, words)),
             (SessionEventKind::Note(words), _) => push_event(StreamEvent::Note(words)),

@@ -34,7 +34,7 @@ pub(super) struct TypescriptFiles<'a> {
 
 /// Returns whether this is a typescript.
 pub(super) fn is_typescript(bytes: &[u8]) -> bool {
-    is_first(bytes.split(|byte| *byte == b'\n').next().unwrap_or_default())
+    is_first(bytes.split(|byte| *byte == b'\n').find(|line| !line.is_empty()).unwrap_or_default())
 }
 
 /// Returns whether this is a timing file of the advanced format, which is easily mistaken for the typescript.

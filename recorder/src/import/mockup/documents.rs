@@ -1,6 +1,7 @@
 //! Finds the resources in one file, which may hold one of them, or many in lists, maps and saved exchanges.
 
 use fencelab_base::encoding::decode;
+use fencelab_base::text::{JsonLines, TextNotes};
 use serde_json::{Map, Value};
 
 use super::address::{self, ID, ROOT};
@@ -92,7 +93,8 @@ pub(super) fn read(name: &str, bytes: &[u8], remarks: &mut Remarks) -> Vec<Saved
     if SIDE_FILES.contains(&name.rsplit('/').next().unwrap_or(name)) {
         return Vec::new();
     }
-    let (values, error) = parse(&decode(bytes).text);
+    let (ParsedFile { values, error, .. }, notes) = parse_file(bytes);
+    remarks.add_warnings(notes.warnings(name));
     let mut search = DocumentSearch { file: name, found: Vec::new(), errors: 0, remarks };
     let origin = if values.len() == 1 { DocumentOrigin::File } else { DocumentOrigin::List };
     values.into_iter().for_each(|value| search.visit(value, &origin));
@@ -104,27 +106,66 @@ pub(super) fn read(name: &str, bytes: &[u8], remarks: &mut Remarks) -> Vec<Saved
     search.found
 }
 
-/// Returns the JSON values that begin a line or follow each other, and the first error. Other lines are headings or header
-/// fields. Nothing after an error is read, because the parts of a damaged resource would be taken for resources.
-fn parse(text: &str) -> (Vec<Value>, Option<String>) {
-    let mut values = Vec::new();
-    let mut rest = text.trim_start();
+/// The JSON in a file.
+#[derive(Default)]
+struct ParsedFile {
+    values: Vec<Value>,
+    /// The numbers of the lines between the values that are no headings or header fields.
+    unknown: Vec<usize>,
+    /// The line and the cause of the first error.
+    error: Option<String>,
+}
+
+/// Returns the JSON values that begin a line or follow each other. Nothing after an error is read, because the parts of a
+/// damaged resource would be taken for resources.
+fn parse(text: &str) -> ParsedFile {
+    let mut file = ParsedFile::default();
+    let mut rest = text;
+    let mut line = 1;
+    let mut is_in_head = false;
     while !rest.is_empty() {
+        let first = rest.split_inclusive('\n').next().unwrap_or(rest);
+        let words = first.trim();
         let mut stream = serde_json::Deserializer::from_str(rest).into_iter();
-        let length = match rest.starts_with(['{', '[']).then(|| stream.next()).flatten() {
+        let length = match words.starts_with(['{', '[']).then(|| stream.next()).flatten() {
             Some(Ok(value)) => {
-                values.push(value);
-                stream.byte_offset()
+                file.values.push(value);
+                is_in_head = false;
+                rest.len() - rest[stream.byte_offset()..].trim_start().len()
             }
             Some(Err(error)) => {
-                let line = text[..text.len() - rest.len()].matches('\n').count() + error.line();
-                return (values, Some(format!("from line {line}")));
+                let cause = error.to_string();
+                let cause = cause.split(" at line ").next().unwrap_or_default();
+                file.error = Some(format!("from line {}: {cause}", line + error.line().saturating_sub(1)));
+                break;
             }
-            None => rest.find('\n').unwrap_or(rest.len()),
+            None => {
+                is_in_head = words.starts_with("HTTP/") || is_in_head && !words.is_empty();
+                if !(is_in_head || words.is_empty() || words.starts_with("<<<")) {
+                    file.unknown.push(line);
+                }
+                first.len()
+            }
         };
-        rest = rest[length..].trim_start();
+        line += rest[..length].matches('\n').count();
+        rest = &rest[length..];
     }
-    (values, None)
+    file
+}
+
+/// Parses a file. Only one that is not plain JSON is taken to come from a terminal or a mail.
+fn parse_file(bytes: &[u8]) -> (ParsedFile, TextNotes) {
+    let file = parse(&decode(bytes).text);
+    if file.error.is_none() && file.unknown.is_empty() {
+        return (file, TextNotes::default());
+    }
+    drop(file);
+    let (text, mut notes) = JsonLines::read(bytes);
+    let file = parse(&decode(&text).text);
+    if !file.values.is_empty() {
+        file.unknown.iter().for_each(|line| notes.add("this line is no JSON, and is left out", *line));
+    }
+    (file, notes)
 }
 
 struct DocumentSearch<'a> {

@@ -5,6 +5,7 @@ use std::io::Read;
 use std::path::Path;
 
 use fencelab_base::encoding::decode;
+use fencelab_base::text::JsonLines;
 
 use super::MockupError;
 use crate::import::har;
@@ -19,7 +20,7 @@ const TOTAL_BYTES_MAX: u64 = 64 << 20;
 const VALUES_MAX: usize = 2_000_000;
 
 /// How much of a file is read to see whether it begins like JSON.
-const START_BYTES: u64 = 256;
+const START_BYTES: u64 = 512;
 /// How much of a single file is searched for a resource.
 const SEARCHED_BYTES: u64 = 1 << 20;
 /// The first bytes of a ZIP archive.
@@ -36,10 +37,20 @@ pub fn recognise(path: &Path) -> bool {
         return false;
     }
     let Ok(start) = File::open(path).and_then(|file| start_of(file, SEARCHED_BYTES)) else { return false };
-    let text = decode(&start).text;
+    start.starts_with(ZIP_MAGIC) || has_resources(&start)
+}
+
+/// Returns whether the start of a file has resources, and is not that of another recording.
+fn has_resources(start: &[u8]) -> bool {
+    let text = decode(start).text;
+    if !text.contains("\"@odata.id\"") {
+        return false;
+    }
     let is_transcript = text.lines().next().is_some_and(|line| line.contains("\"transcript\""));
-    let is_other = is_transcript || har::is_archive(text.as_bytes());
-    start.starts_with(ZIP_MAGIC) || (begins_like_json(&start) && text.contains("\"@odata.id\"") && !is_other)
+    if begins_like_json(start) {
+        return !is_transcript && !har::is_archive(start);
+    }
+    crate::import::recognise(start).is_err()
 }
 
 /// Calls `add` with the name and the content of each JSON file.
@@ -47,7 +58,8 @@ pub(super) fn read(path: &Path, add: &mut dyn FnMut(&str, &[u8])) -> Result<(), 
     if path.is_dir() {
         return read_folder(path, add);
     }
-    if !begins_like_json(&start_of(File::open(path)?, START_BYTES)?) {
+    let start = start_of(File::open(path)?, SEARCHED_BYTES)?;
+    if start.starts_with(ZIP_MAGIC) || !begins_like_json(&start) && !has_resources(&start) {
         return read_archive(path, add);
     }
     let bytes = start_of(File::open(path)?, TOTAL_BYTES_MAX + 1)?;
@@ -135,7 +147,8 @@ fn start_of(file: impl Read, bytes: u64) -> std::io::Result<Vec<u8>> {
 
 /// Returns whether a file begins with JSON, with the head of an HTTP response, or with a section of a Checkmk agent.
 fn begins_like_json(start: &[u8]) -> bool {
-    let text = decode(start).text;
+    let (text, _) = JsonLines::read(start);
+    let text = String::from_utf8_lossy(&text);
     let text = text.trim_start();
     let in_list = text.strip_prefix('[').map_or(text, str::trim_start);
     in_list.starts_with('{') || text.starts_with("HTTP/") || text.starts_with("<<<")

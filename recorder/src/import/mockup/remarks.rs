@@ -4,6 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 /// How many names a warning gives.
 const EXAMPLES: usize = 5;
+/// How many warnings about single lines are shown.
+const WARNINGS_MAX: usize = 20;
 
 /// Something that the user should know about a file or a resource.
 #[derive(Clone, Copy, Debug)]
@@ -45,19 +47,40 @@ impl From<Remark> for &'static str {
 
 /// The names of the files or resources to which each remark applies.
 #[derive(Default)]
-pub(crate) struct Remarks(BTreeMap<&'static str, BTreeSet<String>>);
+pub(crate) struct Remarks {
+    names: BTreeMap<&'static str, BTreeSet<String>>,
+    /// The warnings about single lines of files.
+    warnings: Vec<String>,
+}
 
 impl Remarks {
     /// Notes a name under a remark, or under other words that say what has happened to it.
     pub(crate) fn add(&mut self, remark: impl Into<&'static str>, name: &str) {
-        self.0.entry(remark.into()).or_default().insert(name.to_owned());
+        self.names.entry(remark.into()).or_default().insert(name.to_owned());
+    }
+
+    pub(super) fn add_warnings(&mut self, warnings: Vec<String>) {
+        self.warnings.extend(warnings);
+    }
+
+    /// Returns what is wrong with the files that are no JSON, or `None` if there are none.
+    pub(super) fn damage(&self) -> Option<String> {
+        let files = self.names.get(<&str>::from(Remark::NoJson))?;
+        let files: Vec<&str> = files.iter().take(EXAMPLES).map(String::as_str).collect();
+        Some(self.line_warnings().fold(files.join(", "), |text, warning| text + "\n" + &warning))
+    }
+
+    fn line_warnings(&self) -> impl Iterator<Item = String> {
+        let more = self.warnings.len().checked_sub(WARNINGS_MAX).filter(|more| *more > 0);
+        let more = more.map(|more| format!("there are {more} more warnings about lines of files"));
+        self.warnings.iter().take(WARNINGS_MAX).cloned().chain(more)
     }
 
     pub(crate) fn lines(&self) -> impl Iterator<Item = String> {
-        self.0.iter().map(|(words, names)| {
+        self.line_warnings().chain(self.names.iter().map(|(words, names)| {
             let examples: Vec<&str> = names.iter().take(EXAMPLES).map(String::as_str).collect();
             let more = if names.len() > EXAMPLES { ", …" } else { "" };
             format!("{words} ({}): {}{more}", names.len(), examples.join(", "))
-        })
+        }))
     }
 }

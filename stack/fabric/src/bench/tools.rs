@@ -1,5 +1,6 @@
 //! Reads the output of perftest and qperf, and puts their figures beside those of a report.
 
+mod lines;
 mod perftest;
 mod qperf;
 #[cfg(test)]
@@ -7,6 +8,7 @@ mod tests;
 
 use std::collections::BTreeMap;
 
+use fencelab_base::text::TextNotes;
 use serde::{Deserialize, Serialize};
 
 use super::figures::{FIGURES, FigureDefinition};
@@ -85,18 +87,29 @@ impl ToolOutputError {
 impl ToolFigures {
     /// Returns whether a text is the output of perftest or qperf.
     #[must_use]
-    pub fn is_tool_output(text: &str) -> bool {
-        perftest::is_output(text) || qperf::is_output(text)
+    pub fn is_tool_output(text: impl AsRef<[u8]>) -> bool {
+        let (text, _) = lines::read(text.as_ref());
+        perftest::is_output(&text) || qperf::is_output(&text)
     }
 
-    /// Reads the output of one or more runs of perftest and qperf.
+    /// Reads the output of one or more runs of perftest and qperf, as [`read`](Self::read) does, but without notes.
     ///
     /// # Errors
     /// A figure or a unit is not understood, or there is no result.
     pub fn parse(text: &str) -> Result<Self, ToolOutputError> {
+        Self::read(text.as_bytes()).0
+    }
+
+    /// Reads a file with the output of one or more runs. The notes name the lines that were changed or left out.
+    pub fn read(bytes: &[u8]) -> (Result<Self, ToolOutputError>, TextNotes) {
+        let (text, mut notes) = lines::read(bytes);
+        (Self::from_lines(&text, &mut notes), notes)
+    }
+
+    fn from_lines(text: &str, notes: &mut TextNotes) -> Result<Self, ToolOutputError> {
         let mut found = Self { fabric_tools: VERSION.to_owned(), results: Vec::new(), skipped: Vec::new() };
-        perftest::read(text, &mut found)?;
-        qperf::read(text, &mut found)?;
+        perftest::read(text, &mut found, notes)?;
+        qperf::read(text, &mut found, notes)?;
         if !found.results.is_empty() {
             return Ok(found);
         }

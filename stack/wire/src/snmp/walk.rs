@@ -1,10 +1,11 @@
 //! Walks of devices as text: snmpsim's `.snmprec`, and what net-snmp's `snmpwalk` prints.
 //!
 //! Both parsers accept any bytes. They keep what they can read, and report the number and the problem of
-//! every other line.
+//! every other line. What terminals, mail clients and Windows have done to the text is undone first.
 
 mod foreign;
 mod hint;
+mod lines;
 mod object;
 mod snmprec;
 mod snmpwalk;
@@ -12,7 +13,10 @@ mod typed;
 
 use std::collections::BTreeSet;
 
+use fencelab_base::text::{LineKind, PrintedText, TextNotes};
+
 use super::{Binding, Oid, Value, body};
+use lines::WalkLines;
 
 /// An object and its value.
 pub type WalkEntry = Binding;
@@ -47,6 +51,8 @@ pub struct ParsedWalk {
     pub unknown: Vec<usize>,
     /// Objects that keep what is written to them: those of snmpsim's module `writecache`.
     pub writable: BTreeSet<Oid>,
+    /// The lines that were changed, joined to a value, or left out as those of a shell.
+    pub notes: TextNotes,
 }
 
 impl ParsedWalk {
@@ -65,24 +71,24 @@ impl ParsedWalk {
 /// used.
 #[must_use]
 pub fn snmprec(bytes: &[u8]) -> ParsedWalk {
-    snmprec::read(bytes)
+    snmprec::read(PrintedText::read(bytes, &WalkLines))
 }
 
 /// Parses the output of net-snmp's `snmpwalk`, `snmpbulkwalk` and `snmpget`, and of a few other tools. It
-/// accepts values with and without types, objects as numbers or as names of standard MIBs, strings over
-/// several lines, and lines that a mail client has wrapped.
+/// accepts values with and without types, objects as numbers or as names of standard MIBs, and strings over
+/// several lines.
 #[must_use]
 pub fn snmpwalk(bytes: &[u8]) -> ParsedWalk {
-    snmpwalk::read(bytes)
+    snmpwalk::read(PrintedText::read(bytes, &WalkLines))
 }
 
 /// Parses a walk in either format.
 #[must_use]
 pub fn read(bytes: &[u8]) -> ParsedWalk {
-    let has_content = |line: &[u8]| !line.trim_ascii().is_empty() && !line.starts_with(b"#");
-    match lines(bytes).map(|(_, line)| line).find(|line| has_content(line)) {
-        Some(first) if snmprec::is_record(first) => snmprec(bytes),
-        _ => snmpwalk(bytes),
+    let text = PrintedText::read(bytes, &WalkLines);
+    match text.lines.iter().find(|line| line.kind == LineKind::Record) {
+        Some(first) if snmprec::is_record(&first.bytes) => snmprec::read(text),
+        _ => snmpwalk::read(text),
     }
 }
 
@@ -90,38 +96,6 @@ pub fn read(bytes: &[u8]) -> ParsedWalk {
 #[must_use]
 pub fn to_snmprec(entries: &[WalkEntry]) -> String {
     snmprec::write(entries)
-}
-
-/// Returns the numbered lines without their endings, which are LF, CR LF, or CR if the text has no LF at all.
-/// Some devices have CRs inside their strings, so the last line and the lines with complete values decide
-/// whether a CR belongs to the ending.
-fn lines(bytes: &[u8]) -> impl Iterator<Item = (usize, &[u8])> {
-    let bytes = bytes.strip_prefix(b"\xef\xbb\xbf").unwrap_or(bytes);
-    let end = if bytes.contains(&b'\n') { b'\n' } else { b'\r' };
-    let last_end = bytes.iter().rposition(|byte| *byte == b'\n');
-    let has_returns = last_end.is_some_and(|end| bytes.get(..end).is_some_and(|line| line.ends_with(b"\r")))
-        || bytes.split(|byte| *byte == b'\n').any(|line| line.ends_with(b"\r") && is_complete(line));
-    let bytes = bytes.strip_suffix(&[end]).unwrap_or(bytes);
-    let lines = bytes.split(move |byte| *byte == end).enumerate();
-    lines.map(move |(place, line)| {
-        let whole = line.strip_suffix(b"\r").filter(|_| has_returns);
-        (place + 1, whole.unwrap_or(line))
-    })
-}
-
-/// Returns whether a line has an object with its whole value, so that a carriage return after it cannot be part of a text.
-fn is_complete(line: &[u8]) -> bool {
-    let text = String::from_utf8_lossy(line.trim_ascii_end());
-    let (object, value) = text.split_once(' ').unwrap_or_default();
-    let is_object =
-        object.contains("::") || [".1.", "1.3.", "iso."].iter().any(|start| object.starts_with(start));
-    let is_whole = match value.split_once('"') {
-        Some((_, quoted)) => quoted.ends_with('"') && !quoted.ends_with("\\\""),
-        None => value
-            .strip_prefix("= ")
-            .map_or(value.parse::<i64>().is_ok(), |value| !value.starts_with("STRING:")),
-    };
-    snmprec::is_record(line) || is_object && is_whole
 }
 
 /// The entries and problems of a walk in the order of its lines, before sorting.
@@ -133,9 +107,23 @@ struct WalkBuilder {
     guessed: Vec<usize>,
     unknown: Vec<usize>,
     writable: BTreeSet<Oid>,
+    notes: TextNotes,
+    /// Whether no object has come since the last line of a shell.
+    is_after_command: bool,
 }
 
 impl WalkBuilder {
+    fn skip_command(&mut self, line: usize) {
+        self.notes.add_shell_line(line);
+        self.is_after_command = true;
+    }
+
+    /// Skips a line that does not have this form. The rest of a command is not quoted, because it may hold a password.
+    fn skip_unknown(&mut self, line: usize, text: &[u8], form: &str) {
+        let name = if self.is_after_command { "what follows the command".to_owned() } else { quote(text) };
+        self.skip(line, format!("{name} is not {form}"));
+    }
+
     fn add(&mut self, line: usize, entry: WalkEntry) {
         if self.entries.last().is_some_and(|(_, last)| last.object > entry.object) {
             self.unsorted.push(line);
@@ -168,8 +156,8 @@ impl WalkBuilder {
             }
         }
         self.skipped.sort_by_key(|skipped| skipped.line);
-        let Self { skipped, unsorted, guessed, unknown, writable, .. } = self;
-        ParsedWalk { entries, skipped, unsorted, guessed, unknown, writable }
+        let Self { skipped, unsorted, guessed, unknown, writable, notes, .. } = self;
+        ParsedWalk { entries, skipped, unsorted, guessed, unknown, writable, notes }
     }
 }
 

@@ -403,7 +403,7 @@ fn lines_that_a_mail_client_has_wrapped_are_put_together() {
         ".1.3.6.1.2.1.1.1.0 = STRING: \"APC Web/SNMP Management Card (MB:v3.9.2\n",
         "PF:v3.7.3 PN:apc_hw02_aos_373.bin)\"\n",
         ".1.3.6.1.2.1.1.2.0 = OID:\n.1.3.6.1.4.1.318.1.3.4.5\n",
-        ".1.3.6.1.2.1.1.3.0 = Timeticks: (5)\n0:00:00.05\n",
+        ".1.3.6.1.2.1.1.3.0 = Timeticks:\n(5) 0:00:00.05\n",
         ".1.3.6.1.4.1.318.1.1.12.3.3.1.1.4.1 =\nINTEGER: 1\n",
         ".1.3.6.1.4.1.318.1.1.12.3.3.1.1.4.2\n= INTEGER: 2\n",
     );
@@ -417,6 +417,49 @@ fn lines_that_a_mail_client_has_wrapped_are_put_together() {
             ("1.3.6.1.4.1.318.1.1.12.3.3.1.1.4.1", Value::Integer(1)),
             ("1.3.6.1.4.1.318.1.1.12.3.3.1.1.4.2", Value::Integer(2)),
         ],
+    );
+}
+
+#[test]
+fn a_command_between_two_outputs_ends_the_value_and_is_not_quoted() {
+    for command in [
+        "admin@jump:~$ snmpwalk -v3 -A Kestrel4 pdu",
+        "$ export PASS=Kestrel4",
+        "ready? /usr/bin/snmpget -v3 \\\n> -A Kestrel4 pdu",
+        "PS C:\\> .\\walk.ps1 pdu\nKestrel4",
+    ] {
+        let text = format!(".1.3.6.1.2.1.1.1.0 = STRING: PDU\n{command}\n.1.3.6.1.2.1.1.5.0 = STRING: a\n");
+        let walk = read(text.as_bytes());
+        assert_eq!(
+            (walk.entries.len(), at(&walk, "1.3.6.1.2.1.1.1.0")),
+            (2, &Value::text("PDU")),
+            "{command}"
+        );
+        assert_eq!(walk.notes.warnings("w"), ["w:2: a prompt or command of a shell is left out"]);
+        assert!(!skipped(&walk).concat().contains("Kestrel4"), "{command}");
+    }
+}
+
+#[test]
+fn the_rest_of_a_long_object_is_not_taken_for_another_object() {
+    let object = format!("1.3.6.1.2.1.4.34.1.3{}", ".2".repeat(36));
+    for rest in ["|2|5\n", " = INTEGER: 5\n"] {
+        let text = format!("1.3.6.1.1.0{rest}{}\n{}{rest}", &object[..80], &object[80..]);
+        read_as(text.as_bytes(), &[("1.3.6.1.1.0", Value::Integer(5)), (&object, Value::Integer(5))]);
+    }
+}
+
+#[test]
+fn the_further_lines_of_a_text_are_kept_and_named() {
+    let walk = read(b".1.3.6.1.1 = STRING: a\nb\n.1.3.6.1.2 = STRING: \"c\n# d\"\n");
+    assert_eq!(
+        (at(&walk, "1.3.6.1.1"), at(&walk, "1.3.6.1.2")),
+        (&Value::text("a\nb"), &Value::text("c\n# d"))
+    );
+    let warnings = walk.notes.warnings("w").concat();
+    assert!(
+        warnings.starts_with("w:2: this line is taken as part") && warnings.ends_with("line 4)"),
+        "{warnings}"
     );
 }
 

@@ -2,6 +2,7 @@
 
 use std::ops::Range;
 
+use fencelab_base::text::{ShellPrompt, runs_program, visible};
 use jiff::civil::DateTime;
 
 use super::super::source::lines;
@@ -21,11 +22,15 @@ const BARE: [&str; 8] = [
     "Failed: ",
 ];
 const LEVELS: [&str; 5] = ["DEBUG", "INFO", "WARNING", "ERROR", "CRITICAL"];
+/// The level of a record that is a line of the shell in which the agent ran.
+pub(super) const SHELL: &str = "SHELL";
 
 /// A record of the log.
 pub(super) struct LogRecord {
     /// Its offset in the file.
     pub(super) at: usize,
+    /// The number of its first line.
+    pub(super) line: usize,
     /// The range of its text.
     words: Range<usize>,
     pub(super) time: DateTime,
@@ -67,20 +72,49 @@ pub(super) fn records(bytes: &[u8]) -> Vec<LogRecord> {
     };
     let has_stamps = lines(bytes).any(|(_, line)| parse_start(line).is_some());
     let start = |line: &[u8]| if has_stamps { parse_start(line) } else { parse_bare_start(line) };
-    let mut all = lines(bytes).peekable();
-    while let Some((at, line)) = all.next() {
+    let mut all = (1..).zip(lines(bytes)).peekable();
+    while let Some((number, (at, line))) = all.next() {
         // What the agent prints has no timestamp. A device may say the same, but then its prompt follows.
-        let is_last = all.peek().is_none_or(|(_, next)| next.is_empty() || start(next).is_some());
+        let is_last = all
+            .peek()
+            .is_none_or(|(_, (_, next))| next.is_empty() || start(next).is_some() || is_of_shell(next, true));
         let result = records.last().filter(|_| is_last && is_result(line)).map(|last| (last.time, "INFO", 0));
-        if let Some((time, level, words)) = start(line).or(result) {
+        let shell = || {
+            let last = records.last()?;
+            let is_received = bytes.get(last.words.start..)?.starts_with(b"Received: ");
+            is_of_shell(line, is_received).then_some((last.time, SHELL, 0))
+        };
+        if let Some((time, level, words)) = start(line).or(result).or_else(shell) {
             end_last(&mut records, at);
-            records.push(LogRecord { at, words: at + words..at + words, time, level });
+            records.push(LogRecord { at, line: number, words: at + words..at + words, time, level });
         }
     }
     // If the log is cut off within a timestamp, that fragment is not part of the dialogue.
     let end = lines(bytes).last().filter(|(_, line)| begins_a_stamp(line)).map_or(bytes.len(), |(at, _)| at);
     end_last(&mut records, end);
     records
+}
+
+/// Returns whether a line surely begins a record.
+pub(in super::super) fn begins_record(line: &[u8]) -> bool {
+    let begins_dialogue = || BARE.iter().take(3).any(|words| line.starts_with(words.as_bytes()));
+    parse_start(line).is_some()
+        || parse_bare_start(line).is_some_and(|(.., words)| words > 0)
+        || begins_dialogue()
+}
+
+/// Returns whether a line is a prompt or a command of the user's shell. A device may have a shell too, but the
+/// record of its answer ends with its prompt, and its other lines end in CR LF.
+fn is_of_shell(line: &[u8], may_be_of_device: bool) -> bool {
+    let text = visible(line);
+    let text = text.trim_end().as_bytes();
+    let prompt = ShellPrompt::find(text);
+    if !may_be_of_device && prompt.is_some() {
+        return true;
+    }
+    let has_command = prompt.is_some_and(|prompt| prompt.is_clear && prompt.length < text.len());
+    (has_command || runs_program(text, |name| name.starts_with(b"fence_")))
+        && !(may_be_of_device && line.ends_with(b"\r"))
 }
 
 /// Returns whether a line is the result that an agent prints.

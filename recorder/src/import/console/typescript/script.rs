@@ -18,9 +18,9 @@ impl<'a> ScriptFile<'a> {
     /// Splits a file into its parts. Problems are added to `warnings`.
     pub(super) fn parse(source: SourceFile<'a>, warnings: &mut Vec<String>) -> Self {
         let whole = source.bytes;
-        let first = whole.split(|byte| *byte == b'\n').next().unwrap_or_default();
+        let (above, first) = lines(whole).find(|(_, line)| !line.is_empty()).unwrap_or_default();
         let (header, at) = if is_first(first) {
-            (first.strip_prefix(STARTED).unwrap_or(first), whole.len().min(first.len() + 1))
+            (first.strip_prefix(STARTED).unwrap_or(first), whole.len().min(above + first.len() + 1))
         } else {
             warnings.push(format!(
                 "{}: the line `Script started on …` is missing; the file is taken as it is",

@@ -5,6 +5,9 @@
 
 use std::collections::BTreeMap;
 
+use fencelab_base::text::TextNotes;
+
+use super::lines::{NO_HEADING, is_row, is_title};
 use super::{MeasuringProgram, ToolFigures, ToolOutputError, ToolResult, latency_name};
 use crate::bench::load_kind::queue_pairs_variant;
 use crate::bench::report::{LoadKind, RunFigures};
@@ -59,6 +62,8 @@ struct PerftestRun {
     unit: Option<f64>,
     /// The names of the text's columns.
     columns: Vec<&'static str>,
+    /// Whether unknown columns follow them.
+    has_further_columns: bool,
 }
 
 pub(super) fn is_output(text: &str) -> bool {
@@ -67,23 +72,29 @@ pub(super) fn is_output(text: &str) -> bool {
 }
 
 fn is_json(text: &str) -> bool {
-    text.trim_start()
-        .strip_prefix('{')
-        .is_some_and(|rest| rest.trim_start().trim_start_matches('"').starts_with("test_info"))
+    text.split_once('{')
+        .is_some_and(|(_, rest)| rest.trim_start().trim_start_matches('"').starts_with("test_info"))
 }
 
-pub(super) fn read(text: &str, found: &mut ToolFigures) -> Result<(), ToolOutputError> {
-    if is_json(text) { read_json(text, found) } else { read_text(text, found) }
+pub(super) fn read(
+    text: &str,
+    found: &mut ToolFigures,
+    notes: &mut TextNotes,
+) -> Result<(), ToolOutputError> {
+    if is_json(text) {
+        read_json(text, found)?;
+    }
+    read_text(text, found, notes)
 }
 
-fn read_text(text: &str, found: &mut ToolFigures) -> Result<(), ToolOutputError> {
+fn read_text(text: &str, found: &mut ToolFigures, notes: &mut TextNotes) -> Result<(), ToolOutputError> {
     let mut run = PerftestRun::default();
     for (index, line) in text.lines().map(str::trim).enumerate() {
         let error = |problem: &str| ToolOutputError::at(index, problem);
         let words: Vec<&str> = line.split_whitespace().collect();
         let value =
             |name: &str| line.split_once(name)?.1.trim_start().strip_prefix(':')?.split_whitespace().next();
-        if matches!(words[..], [_, .., "Test"]) && (words.contains(&"BW") || words.contains(&"Latency")) {
+        if is_title(line) {
             run = PerftestRun { title: words.join("_"), ..PerftestRun::default() };
         } else if line.starts_with("#bytes") {
             run.read_titles(line).map_err(error)?;
@@ -91,9 +102,16 @@ fn read_text(text: &str, found: &mut ToolFigures) -> Result<(), ToolOutputError>
             return Err(error("these latencies are in cycles; run perftest without -C"));
         } else if !run.columns.is_empty() && words.first().is_some_and(|word| word.parse::<u64>().is_ok()) {
             let numbers = words.iter().map(|word| word.parse().ok()).collect::<Option<Vec<f64>>>();
-            let numbers = numbers.filter(|numbers| numbers.len() >= run.columns.len());
-            let numbers = numbers.ok_or_else(|| error("this line does not have a number for each column"))?;
+            let numbers = numbers.filter(|numbers| {
+                numbers.len() == run.columns.len()
+                    || run.has_further_columns && numbers.len() > run.columns.len()
+            });
+            let numbers = numbers.ok_or_else(|| {
+                error("this line does not have a number for each column; it may be wrapped or cut")
+            })?;
             run.add(&run.columns.iter().copied().zip(numbers).collect(), found).map_err(error)?;
+        } else if is_row(line) {
+            notes.add(NO_HEADING, index + 1);
         } else if line.starts_with("---") {
             run.columns.clear();
         } else {
@@ -119,6 +137,9 @@ fn read_json(text: &str, found: &mut ToolFigures) -> Result<(), ToolOutputError>
             let (name, value) =
                 item.split_once(':').map_or(("", ""), |(name, value)| (bare(name), bare(value)));
             match (name, &mut numbers) {
+                ("", Some(_)) if !bare(item).is_empty() => {
+                    return Err(error("this is a part of a result; the line before it may be wrapped"));
+                }
                 ("", _) => {}
                 (_, Some(numbers)) => {
                     numbers.insert(name, value.parse().map_err(|_| error("this result is not a number"))?);
@@ -146,6 +167,10 @@ fn read_json(text: &str, found: &mut ToolFigures) -> Result<(), ToolOutputError>
     }
 }
 
+fn without_blanks(text: &str) -> String {
+    text.split_whitespace().collect()
+}
+
 fn parse_link(name: &str) -> LinkLayer {
     match name {
         "IB" => LinkLayer::Infiniband,
@@ -157,9 +182,12 @@ fn parse_link(name: &str) -> LinkLayer {
 impl PerftestRun {
     fn read_titles(&mut self, line: &str) -> Result<(), &'static str> {
         self.columns.clear();
-        let mut rest = line;
+        // The blanks of a line that was wrapped are not reliable.
+        let line = without_blanks(line);
+        let mut rest = line.as_str();
+        let titles = COLUMNS.map(|(title, name)| (without_blanks(title), name));
         // Further columns, such as those for each port, come last and are not needed.
-        while let Some((title, name)) = COLUMNS.iter().find(|(title, _)| rest.starts_with(title)) {
+        while let Some((title, name)) = titles.iter().find(|(title, _)| rest.starts_with(title)) {
             rest = rest.get(title.len()..).unwrap_or_default();
             if title.ends_with('[') {
                 let (unit, after) = rest.split_once(']').unwrap_or_default();
@@ -170,8 +198,13 @@ impl PerftestRun {
                 });
                 rest = after;
             }
-            rest = rest.trim_start();
             self.columns.push(name);
+        }
+        self.has_further_columns = !rest.is_empty();
+        if self.has_further_columns
+            && titles.iter().any(|(title, _)| title.starts_with(rest) || rest.contains(title))
+        {
+            return Err("a title in this line is unknown, wrapped or cut");
         }
         Ok(())
     }

@@ -5,9 +5,15 @@
 
 use std::collections::BTreeMap;
 
+use fencelab_base::text::TextNotes;
+
+use super::lines::NO_HEADING;
 use super::{MeasuringProgram, ToolFigures, ToolOutputError, ToolResult, latency_name};
 use crate::bench::report::{LoadKind, RunFigures};
 use crate::transport::{TransportKind, WaitMode};
+
+/// The test that describes the machines, and measures nothing.
+const CONFIGURATION: &str = "conf";
 
 /// Units, each with its value in the base unit.
 type UnitTable = &'static [(&'static str, f64)];
@@ -49,22 +55,23 @@ struct QperfTest<'a> {
 }
 
 pub(super) fn is_output(text: &str) -> bool {
-    tests(text).iter().any(|QperfTest { lines, .. }| {
+    tests(text, &mut TextNotes::default()).iter().any(|QperfTest { lines, .. }| {
         ["latency", "bw", "recv_bw", "msg_rate"].iter().any(|name| lines.contains_key(name))
     })
 }
 
 /// Splits the output into its tests.
-fn tests(text: &str) -> Vec<QperfTest<'_>> {
+fn tests<'a>(text: &'a str, notes: &mut TextNotes) -> Vec<QperfTest<'a>> {
     let is_word =
         |word: &str| !word.is_empty() && word.bytes().all(|byte| byte.is_ascii_lowercase() || byte == b'_');
-    let is_name = |name: &&str| name.contains('_') && is_word(name);
+    let is_name = |name: &&str| (name.contains('_') || *name == CONFIGURATION) && is_word(name);
     let mut all = Vec::new();
     let mut current: Option<QperfTest<'_>> = None;
     // Pasting changes the white space.
     for (index, line) in text.lines().map(str::trim).enumerate().filter(|(_, line)| !line.is_empty()) {
         match (line.split_once('=').filter(|(name, _)| is_word(name.trim())), &mut current) {
             (Some((name, value)), Some(test)) => drop(test.lines.insert(name.trim(), (index, value.trim()))),
+            (Some(_), None) => notes.add(NO_HEADING, index + 1),
             _ => {
                 all.extend(current);
                 current = line.strip_suffix(':').filter(is_name).map(|name| QperfTest {
@@ -76,12 +83,18 @@ fn tests(text: &str) -> Vec<QperfTest<'_>> {
         }
     }
     all.extend(current);
-    all.retain(|test| !test.lines.is_empty() || counterpart(test.name).is_some());
+    all.retain(|test| {
+        test.name != CONFIGURATION && !test.lines.is_empty() || counterpart(test.name).is_some()
+    });
     all
 }
 
-pub(super) fn read(text: &str, found: &mut ToolFigures) -> Result<(), ToolOutputError> {
-    for QperfTest { name: test, start, lines } in tests(text) {
+pub(super) fn read(
+    text: &str,
+    found: &mut ToolFigures,
+    notes: &mut TextNotes,
+) -> Result<(), ToolOutputError> {
+    for QperfTest { name: test, start, lines } in tests(text, notes) {
         let Some((kind, load)) = counterpart(test) else {
             found.skip(test.to_owned());
             continue;

@@ -117,6 +117,27 @@ fn white_space_may_have_changed_in_pasting() {
 }
 
 #[test]
+fn a_wrapped_table_has_all_its_figures() {
+    let text = output("send-lat.txt").replace('\t', "    ");
+    for columns in [72, 80, 97, 120] {
+        let pieces = text.lines().flat_map(|line| line.as_bytes().chunks(columns));
+        let (found, notes) = ToolFigures::read(&pieces.collect::<Vec<_>>().join(&b'\n'));
+        assert_eq!(found.unwrap().results, results("send-lat.txt"), "{columns}");
+        assert!(notes.warnings("f").concat().contains("wrapped"), "{columns}");
+    }
+}
+
+#[test]
+fn figures_without_their_heading_are_named() {
+    let notes = |text: &str| ToolFigures::read(text.as_bytes()).1.warnings("f").concat();
+    for name in ["qperf-verbose.txt", "qperf-rdma.txt", "send-lat.txt", "send-lat.json"] {
+        assert_eq!(notes(&output(name)), "", "{name}");
+    }
+    assert!(notes(&output("qperf-plain.txt").replace("tcp_lat:\n", "")).starts_with("f:1: these figures"));
+    assert!(notes(&output("send-lat.txt").replace("#bytes", "bytes")).contains("f:23: these figures"));
+}
+
+#[test]
 fn an_older_perftest_has_no_average_latency() {
     let text = output("write-lat.txt");
     let head = &text[..text.find("#bytes").unwrap()];

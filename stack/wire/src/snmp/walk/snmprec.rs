@@ -2,15 +2,27 @@
 
 use std::fmt::Write as _;
 
-use super::{ParsedWalk, WalkBuilder, WalkEntry, is_plain, lines, number, quote, unhex};
+use fencelab_base::text::{LineKind, PrintedText};
+
+use super::{ParsedWalk, WalkBuilder, WalkEntry, is_plain, number, quote, unhex};
 use crate::hex::hex;
 use crate::snmp::value::tag;
 use crate::snmp::{Oid, Value, ber};
 
-pub(super) fn read(bytes: &[u8]) -> ParsedWalk {
-    let mut collected = WalkBuilder::default();
-    for (number, line) in lines(bytes) {
+pub(super) fn read(text: PrintedText<'_>) -> ParsedWalk {
+    let mut collected = WalkBuilder { notes: text.notes, ..WalkBuilder::default() };
+    for printed in &text.lines {
+        let (number, line) = (printed.number, &*printed.bytes);
         if line.trim_ascii().is_empty() || line.starts_with(b"#") {
+            continue;
+        }
+        if printed.is_of_shell() {
+            collected.skip_command(number);
+            continue;
+        }
+        collected.is_after_command &= printed.kind != LineKind::Record;
+        if collected.is_after_command {
+            collected.skip_unknown(number, line, "OID|TAG|VALUE");
             continue;
         }
         match entry(line) {
@@ -29,7 +41,9 @@ pub(super) fn read(bytes: &[u8]) -> ParsedWalk {
 /// Returns whether a line is `OID|TAG|VALUE`.
 pub(super) fn is_record(line: &[u8]) -> bool {
     let mut fields = line.split(|byte| *byte == b'|');
-    let is_object = fields.next().is_some_and(|field| Oid::from_ascii(field.trim_ascii()).is_ok());
+    let is_object = fields.next().map(<[u8]>::trim_ascii).is_some_and(|field| {
+        field.iter().all(|byte| matches!(byte, b'0'..=b'9' | b'.')) && field.contains(&b'.')
+    });
     is_object && fields.next().is_some() && fields.next().is_some()
 }
 

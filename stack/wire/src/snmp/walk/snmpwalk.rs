@@ -2,17 +2,23 @@
 
 use std::borrow::Cow;
 
-use super::object::{is_numeric, is_unknown, object};
-use super::{ParsedWalk, WalkBuilder, WalkEntry, foreign, quote, typed};
+use fencelab_base::text::{LineKind, PrintedText, TextLine};
 
-pub(super) fn read(bytes: &[u8]) -> ParsedWalk {
+use super::object::{is_numeric, is_unknown, object};
+use super::{ParsedWalk, WalkBuilder, WalkEntry, foreign, typed};
+
+/// The note about the further lines of a text.
+const IN_TEXT: &str =
+    "this line is taken as part of the text before it; remove it if the device has not sent it";
+
+pub(super) fn read(PrintedText { lines, notes }: PrintedText<'_>) -> ParsedWalk {
     let mut reader = WalkParser {
-        has_types: super::lines(bytes).any(|(_, line)| start(line).is_some_and(|(_, text)| has_type(text))),
-        is_wrapped: super::lines(bytes).any(|(_, line)| is_wrapped(line)),
-        ..WalkParser::default()
+        has_types: lines.iter().any(|line| start(&line.bytes).is_some_and(|(_, text)| has_type(text))),
+        pending: None,
+        collected: WalkBuilder { notes, ..WalkBuilder::default() },
     };
-    for (number, line) in super::lines(bytes) {
-        reader.line(number, line);
+    for line in &lines {
+        reader.line(line);
     }
     reader.finish()
 }
@@ -24,8 +30,6 @@ struct PendingValue<'a> {
     object: &'a [u8],
     text: Cow<'a, [u8]>,
     goes_on: ValueContinuation,
-    /// The length of its last line.
-    width: usize,
 }
 
 /// The way in which a value may continue on the next line.
@@ -41,37 +45,36 @@ enum ValueContinuation {
     Hex,
     /// Hex digits, after their text rendering in brackets (`-OT`) has been broken by a line end.
     Reading,
-    /// Only the object or the type has come, because a mail client has wrapped the rest.
-    Wrapped,
 }
 
-/// The longest line that mail clients leave whole.
-const WRAP: usize = 72;
-
 /// The parser's state between two lines.
-#[derive(Debug, Default)]
+#[derive(Debug)]
 struct WalkParser<'a> {
     /// Whether any value has a type.
     has_types: bool,
-    /// Whether a mail client has wrapped long lines.
-    is_wrapped: bool,
     pending: Option<PendingValue<'a>>,
     collected: WalkBuilder,
 }
 
 /// Messages of the tools themselves, which may occur anywhere.
-const REMARKS: [&[u8]; 5] = [
+const REMARKS: [&[u8]; 6] = [
     b"Timeout: No Response",
     b"Error in packet",
     b"No more variables",
     b"End of MIB",
+    b"Script done on ",
     b"Error: OID not increasing",
 ];
 
 impl<'a> WalkParser<'a> {
-    fn line(&mut self, number: usize, line: &'a [u8]) {
+    fn line(&mut self, printed: &'a TextLine<'_>) {
+        let (number, line) = (printed.number, &*printed.bytes);
         let in_quotes =
             self.pending.as_ref().is_some_and(|pending| pending.goes_on == ValueContinuation::Quoted);
+        if printed.kind == LineKind::Command || printed.is_of_shell() && !in_quotes {
+            self.flush();
+            return self.collected.skip_command(number);
+        }
         if let Some((object, text)) = start(line)
             .filter(|(object, text)| !in_quotes || is_surely_object(object) && typed::is_typed(text))
         {
@@ -80,27 +83,27 @@ impl<'a> WalkParser<'a> {
         if let Some((object, text)) = foreign::start(line) {
             return self.begin(number, object, text.into());
         }
-        let is_wrapped_value =
-            self.pending.as_ref().is_some_and(|pending| pending.goes_on == ValueContinuation::Wrapped);
-        if self.is_wrapped && !in_quotes && !is_wrapped_value && is_surely_object(line) {
-            return self.begin(number, line, Cow::Borrowed(b""));
-        }
-        let is_remark = !in_quotes && REMARKS.iter().any(|remark| line.starts_with(remark));
+        let is_blank = line.trim_ascii().is_empty();
         match &mut self.pending {
-            Some(pending) if !is_remark && pending.accepts(line) => pending.add(line, self.is_wrapped),
-            _ if line.trim_ascii().is_empty() => {}
-            // Text that a mail client has wrapped after a value is only a rendering of it, such as a time.
-            Some(_) if self.is_wrapped && !is_remark => {}
-            _ => self.collected.skip(number, format!("{} is not OBJECT = TYPE: VALUE", quote(line))),
+            Some(pending) if (in_quotes || !is_remark(line)) && pending.accepts(line) => {
+                if !is_blank && matches!(pending.goes_on, ValueContinuation::Quoted | ValueContinuation::Text)
+                {
+                    self.collected.notes.add(IN_TEXT, number);
+                }
+                pending.add(line);
+            }
+            _ if is_blank => {}
+            _ => {
+                self.flush();
+                self.collected.skip_unknown(number, line, "OBJECT = TYPE: VALUE");
+            }
         }
     }
 
     fn begin(&mut self, line: usize, object: &'a [u8], text: Cow<'a, [u8]>) {
         self.flush();
-        let goes_on =
-            if self.is_wrapped && is_open(&text) { ValueContinuation::Wrapped } else { continuation(&text) };
-        let width = object.len() + " = ".len() + text.len();
-        self.pending = Some(PendingValue { line, object, text, goes_on, width });
+        self.collected.is_after_command = false;
+        self.pending = Some(PendingValue { line, object, goes_on: continuation(&text), text });
     }
 
     fn flush(&mut self) {
@@ -142,10 +145,7 @@ impl PendingValue<'_> {
     fn accepts(&self, line: &[u8]) -> bool {
         match self.goes_on {
             ValueContinuation::No => false,
-            ValueContinuation::Quoted
-            | ValueContinuation::Text
-            | ValueContinuation::Reading
-            | ValueContinuation::Wrapped => true,
+            ValueContinuation::Quoted | ValueContinuation::Text | ValueContinuation::Reading => true,
             ValueContinuation::Hex => {
                 let first = line.split(|byte| *byte == b' ').find(|part| !part.is_empty());
                 first.is_some_and(|part| part.len() == 2 && part.iter().all(u8::is_ascii_hexdigit))
@@ -153,7 +153,7 @@ impl PendingValue<'_> {
         }
     }
 
-    fn add(&mut self, line: &[u8], is_wrapped: bool) {
+    fn add(&mut self, line: &[u8]) {
         if self.goes_on == ValueContinuation::Reading {
             if line.trim_ascii_end().ends_with(b"]") {
                 self.goes_on = ValueContinuation::Hex;
@@ -161,26 +161,8 @@ impl PendingValue<'_> {
             return;
         }
         let text = self.text.to_mut();
-        if self.goes_on == ValueContinuation::Wrapped {
-            let rest = line.strip_prefix(b"= ").unwrap_or(line);
-            if !text.is_empty() {
-                text.push(b' ');
-            }
-            text.extend_from_slice(rest);
-            self.width = line.len();
-            self.goes_on = if is_open(text) { ValueContinuation::Wrapped } else { continuation(text) };
-            return;
-        }
-        // A mail client breaks a line where the next word does not fit, and may keep the space before it.
-        let word = line.split(|byte| *byte == b' ').next().map_or(0, <[u8]>::len);
-        let is_broken = is_wrapped && self.width + 1 + word > WRAP && self.goes_on != ValueContinuation::Hex;
-        if !is_broken {
-            text.push(b'\n');
-        } else if !text.ends_with(b" ") {
-            text.push(b' ');
-        }
+        text.push(b'\n');
         text.extend_from_slice(line);
-        self.width = line.len();
         match self.goes_on {
             ValueContinuation::Quoted if closes(line) => self.goes_on = ValueContinuation::No,
             ValueContinuation::Hex if opens_reading(line) => self.goes_on = ValueContinuation::Reading,
@@ -189,22 +171,9 @@ impl PendingValue<'_> {
     }
 }
 
-/// Returns whether a line shows that a mail client has wrapped the text: it ends after `=` or a type, or
-/// begins with `=`.
-fn is_wrapped(line: &[u8]) -> bool {
-    let is_rest = line.strip_prefix(b"= ").is_some_and(typed::is_typed);
-    let is_cut = |text: &[u8]| match typed::kind(text).0 {
-        b"" => line.ends_with(b" ="),
-        // These have empty values.
-        b"STRING" | b"Hex-STRING" | b"BITS" | b"Opaque" | b"OPAQUE" => false,
-        _ => is_open(text),
-    };
-    is_rest || start(line).is_some_and(|(_, text)| is_cut(text))
-}
-
-/// Returns whether the text is empty or only a type.
-fn is_open(text: &[u8]) -> bool {
-    typed::kind(text).1.trim_ascii().is_empty()
+/// Returns whether a line is a message of a tool.
+pub(super) fn is_remark(line: &[u8]) -> bool {
+    REMARKS.iter().any(|remark| line.starts_with(remark))
 }
 
 /// Returns whether the value has a type, which options such as `-Oq` would leave out.
@@ -214,7 +183,7 @@ fn has_type(text: &[u8]) -> bool {
 
 /// Returns the object and the text after it, if a value starts in this line: `OBJECT = …`, or `OBJECT …`
 /// without types.
-fn start(line: &[u8]) -> Option<(&[u8], &[u8])> {
+pub(super) fn start(line: &[u8]) -> Option<(&[u8], &[u8])> {
     let end = line.iter().position(|byte| *byte == b' ')?;
     let (object, rest) = line.split_at_checked(end)?;
     let rest = rest.strip_prefix(b" ")?;
@@ -234,7 +203,7 @@ fn could_be_object(object: &[u8]) -> bool {
 }
 
 /// Returns whether this is clearly an object, even in the middle of a text value.
-fn is_surely_object(object: &[u8]) -> bool {
+pub(super) fn is_surely_object(object: &[u8]) -> bool {
     let begins = |prefixes: &[&[u8]]| prefixes.iter().any(|prefix| object.starts_with(prefix));
     let has_module = || {
         let at = object.windows(2).position(|pair| pair == b"::");
@@ -266,7 +235,7 @@ fn continuation(text: &[u8]) -> ValueContinuation {
 }
 
 /// Returns whether a line inside a quoted text ends with the closing quote.
-fn closes(line: &[u8]) -> bool {
+pub(super) fn closes(line: &[u8]) -> bool {
     let Some(before) = line.trim_ascii_end().strip_suffix(b"\"") else { return false };
     // An escaped quote belongs to the text.
     let backslashes = before.iter().rev().take_while(|byte| **byte == b'\\').count();

@@ -1,0 +1,144 @@
+//! Finds out whether the lines of a text were wrapped, and joins them again.
+//!
+//! A terminal cuts a line at its last column. A mail client breaks it before the first word that does not fit, and
+//! drops the blank there. A value may have several lines of its own, so the widths must show one of these patterns.
+
+use std::ops::RangeInclusive;
+
+use super::{Continuation, LineFormat, LineKind, PrintedText, TextLine, notes};
+
+/// The number of breaks that show a pattern at any width.
+const BREAKS_MIN: usize = 3;
+/// The widths of terminals at which a single break is enough.
+const USUAL_COLUMNS: [usize; 5] = [72, 80, 100, 120, 132];
+/// The lengths of the longest line of a mail at which a single break is enough.
+const USUAL_MAIL: RangeInclusive<usize> = 56..=80;
+/// The widths at which anything wraps lines.
+const WIDTHS: RangeInclusive<usize> = 40..=400;
+/// A narrower text was more probably wrapped by a mail client.
+const TERMINAL_MIN: usize = 79;
+const TAB_COLUMNS: usize = 8;
+
+/// The way in which a text was wrapped.
+#[derive(Clone, Copy, Debug)]
+enum Wrapping {
+    No,
+    AtColumn(usize),
+    BetweenWords(usize),
+}
+
+/// The end of a line that the next line may continue.
+struct LineBreak {
+    /// The index of the next line.
+    next: usize,
+    is_sure: bool,
+    /// The width of the line that ends.
+    width: usize,
+    /// The length of the first word of the next line, or 0 if that begins with a blank.
+    word: usize,
+}
+
+impl LineBreak {
+    fn is_forced(&self, width: usize) -> bool {
+        self.word > 0 && self.width + 1 + self.word > width
+    }
+}
+
+pub(super) fn join(text: &mut PrintedText<'_>, format: &dyn LineFormat) {
+    let Some(first) = text.lines.iter().position(|line| line.kind == LineKind::Record) else { return };
+    let breaks = find_breaks(&text.lines, first, format);
+    if breaks.is_empty() {
+        return;
+    }
+    let wrapping = detect(text.lines.get(first..).unwrap_or_default(), &breaks);
+    let mut breaks = breaks.iter().peekable();
+    let mut joined: Vec<TextLine<'_>> = Vec::with_capacity(text.lines.len());
+    for (index, line) in std::mem::take(&mut text.lines).into_iter().enumerate() {
+        let blank = breaks.next_if(|end| end.next == index).and_then(|end| wrapping.lost_blank(end));
+        let (Some(has_lost_blank), Some(last)) = (blank, joined.last_mut()) else {
+            joined.push(line);
+            continue;
+        };
+        let bytes = last.bytes.to_mut();
+        if has_lost_blank && !bytes.ends_with(b" ") && !line.bytes.starts_with(b" ") {
+            bytes.push(b' ');
+        }
+        bytes.extend_from_slice(&line.bytes);
+        text.notes.add(notes::JOINED, line.number);
+    }
+    text.lines = joined;
+}
+
+fn find_breaks(lines: &[TextLine<'_>], first: usize, format: &dyn LineFormat) -> Vec<LineBreak> {
+    let mut breaks = Vec::new();
+    let mut is_in_command = false;
+    for (next, pair) in (1..).zip(lines.windows(2)).skip(first) {
+        let [previous, line] = pair else { continue };
+        let was_joined = breaks.last().is_some_and(|end: &LineBreak| end.next + 1 == next);
+        is_in_command = match previous.kind {
+            LineKind::Other => is_in_command,
+            LineKind::Record => false,
+            LineKind::Command | LineKind::LikeCommand => !was_joined,
+        };
+        if is_in_command || line.kind == LineKind::Command || previous.is_blank() || line.is_blank() {
+            continue;
+        }
+        let is_sure = match format.continues(&previous.bytes, &line.bytes) {
+            Continuation::Surely => true,
+            Continuation::Possibly if line.kind == LineKind::Other => false,
+            _ => continue,
+        };
+        let word = line.bytes.iter().take_while(|byte| !byte.is_ascii_whitespace()).count();
+        breaks.push(LineBreak { next, is_sure, width: width(previous), word });
+    }
+    breaks
+}
+
+fn detect(lines: &[TextLine<'_>], breaks: &[LineBreak]) -> Wrapping {
+    let output = || lines.iter().filter(|line| !line.is_of_shell());
+    let longest = output().map(width).max().unwrap_or_default();
+    // The text may have been indented before or after it was wrapped.
+    let inner = longest.saturating_sub(lines.get(1).map_or(0, |line| line.margin));
+    let weight = |end: &LineBreak| if end.is_sure { BREAKS_MIN } else { 1 };
+    let full = || breaks.iter().filter(|end| end.width == longest);
+    let early = breaks.iter().filter(|end| end.width + 1 < longest && end.is_forced(longest)).count();
+    let is_usual = USUAL_COLUMNS.contains(&longest) || USUAL_COLUMNS.contains(&inner);
+    let is_terminal = inner >= TERMINAL_MIN || is_usual && early == 0 || full().any(|end| end.word == 0);
+    let is_pattern = is_usual || full().map(weight).sum::<usize>() >= BREAKS_MIN;
+    if WIDTHS.contains(&longest) && is_terminal && is_pattern && full().count() > early {
+        return Wrapping::AtColumn(longest);
+    }
+    // A mail client leaves a single word whole, however long it is.
+    let widest =
+        output().filter(|line| line.bytes.trim_ascii().contains(&b' ')).map(width).max().unwrap_or(0);
+    let forced: usize = breaks.iter().filter(|end| end.is_forced(widest)).map(weight).sum();
+    let needed = if USUAL_MAIL.contains(&widest.saturating_sub(longest - inner)) { 1 } else { BREAKS_MIN };
+    if WIDTHS.contains(&widest) && forced >= needed { Wrapping::BetweenWords(widest) } else { Wrapping::No }
+}
+
+impl Wrapping {
+    /// Returns whether a blank was lost at a break, or `None` if the line has ended there by itself.
+    fn lost_blank(self, end: &LineBreak) -> Option<bool> {
+        match self {
+            Self::AtColumn(columns) if end.width == columns => Some(false),
+            // Copying from a terminal drops a blank in the last column.
+            Self::AtColumn(columns) if end.width + 1 == columns => Some(true),
+            Self::BetweenWords(width) if end.is_forced(width) => Some(true),
+            _ => end.is_sure.then_some(true),
+        }
+    }
+}
+
+/// Returns the number of columns that a line had in the file.
+fn width(line: &TextLine<'_>) -> usize {
+    columns(line.margin, &line.bytes)
+}
+
+/// Returns the column in which some text ends.
+pub(super) fn columns(start: usize, text: &[u8]) -> usize {
+    text.iter().fold(start, |column, byte| match byte {
+        b'\t' => (column + 1).next_multiple_of(TAB_COLUMNS),
+        b'\r' | 0x80..=0xbf => column,
+        _ => column + 1,
+    })
+}

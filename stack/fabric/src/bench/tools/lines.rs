@@ -1,0 +1,73 @@
+//! Describes the lines of perftest and qperf to the reader of text.
+
+use fencelab_base::text::{Continuation, LineFormat, LineKind, PrintedText, TextNotes};
+
+/// The note about a line that is not understood.
+const UNKNOWN: &str = "this is no result or setting of perftest or qperf, and is left out";
+/// The note about figures whose heading is missing or damaged.
+pub(super) const NO_HEADING: &str =
+    "these figures are left out, because the heading of their test is missing";
+
+/// The beginnings of rules, headings, banners and JSON.
+const STARTS: [&str; 8] = ["---", "#bytes", "#, ", "*", "{", "}", "\"", "Test with events"];
+
+/// Returns the output of the tools in a file. Each line keeps its number.
+pub(super) fn read(bytes: &[u8]) -> (String, TextNotes) {
+    let mut text = PrintedText::read(bytes, &ToolLines);
+    for line in text.lines.iter().filter(|line| line.kind == LineKind::Other) {
+        if !line.bytes.trim_ascii().is_empty() {
+            text.notes.add(UNKNOWN, line.number);
+        }
+    }
+    let (output, notes) = text.into_output();
+    (String::from_utf8_lossy(&output).into_owned(), notes)
+}
+
+/// Returns whether a line is the title of a run of perftest.
+pub(super) fn is_title(line: &str) -> bool {
+    let mut words = line.split_whitespace();
+    words.next_back() == Some("Test") && words.any(|word| matches!(word, "BW" | "Latency"))
+}
+
+/// Returns whether a line begins like a row of perftest's table: with a size and a number of iterations.
+pub(super) fn is_row(line: &str) -> bool {
+    line.split_whitespace().take(2).filter(|word| word.parse::<u64>().is_ok()).count() == 2
+}
+
+struct ToolLines;
+
+impl LineFormat for ToolLines {
+    fn begins_record(&self, line: &[u8]) -> bool {
+        let line = String::from_utf8_lossy(line);
+        let is_name = |name: &str| {
+            name.starts_with(|sign: char| sign.is_ascii_alphabetic())
+                && name.chars().all(|sign| sign.is_ascii_alphanumeric() || " \t_*.-".contains(sign))
+        };
+        let is_setting = line.split_once([':', '=']).is_some_and(|(name, value)| {
+            is_name(name) && value.chars().next().is_none_or(char::is_whitespace)
+        });
+        let is_histogram = line.split_once(", ").is_some_and(|(number, _)| number.parse::<u64>().is_ok());
+        STARTS.iter().any(|start| line.starts_with(start))
+            || is_setting
+            || is_histogram
+            || is_title(&line)
+            || is_row(&line)
+    }
+
+    fn continues(&self, previous: &[u8], line: &[u8]) -> Continuation {
+        let has_numbers =
+            |line: &[u8]| line.iter().all(|byte| matches!(byte, b'0'..=b'9' | b'.' | b' ' | b'\t'));
+        let has_titles = |line: &[u8]| line.contains(&b']') && !line.contains(&b':');
+        let is_rest = (previous.starts_with(b"#bytes") || has_titles(previous)) && has_titles(line)
+            || has_numbers(previous) && has_numbers(line);
+        if is_rest && !self.begins_record(line.trim_ascii_start()) {
+            Continuation::Surely
+        } else {
+            Continuation::Never
+        }
+    }
+
+    fn is_tool(&self, name: &[u8]) -> bool {
+        name == b"qperf" || name.starts_with(b"ib_")
+    }
+}
