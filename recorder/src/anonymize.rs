@@ -1,10 +1,12 @@
-//! Replaces the private data of recordings, so that they can be published.
+//! Prepares recordings for publication: only what is understood or accepted stays in them.
 //!
-//! A [`PrivacySurvey`] reads all recordings first, and collects the values that identify a site or a machine. It yields one
-//! [`ReplacementTable`], so that a value gets the same replacement in every file and every form. [`audit`] then searches the
-//! result without using the code that replaces. Passwords are not handled here: they are masked when they are recorded.
+//! A [`Cleaning`] has three steps. A [`PrivacySurvey`] collects the values that are known to identify a site or a machine, and
+//! each gets the same replacement in every file and every form. Then all that is left and not understood is listed as
+//! [`UnknownText`], and is replaced unless the caller keeps it. Finally [`audit`] searches the result without using the code
+//! that replaces, and what it finds is replaced, too.
 
 pub mod audit;
+mod cleaning;
 mod documents;
 mod edit;
 mod escapes;
@@ -12,6 +14,7 @@ mod fru;
 mod ipmi;
 mod kind;
 mod named;
+mod needles;
 mod replace;
 mod shapes;
 mod snmp;
@@ -21,8 +24,13 @@ mod survey;
 mod table;
 #[cfg(test)]
 mod tests;
+mod unknown;
 mod vocabulary;
+mod words;
 
+pub use cleaning::{CleanDocuments, Cleaning, RecordedDocument, Remainder};
 pub use kind::{PrivateKind, PrivateValue};
-pub use survey::{Leftover, PrivacySurvey};
-pub use table::{Replacement, ReplacementTable};
+pub use survey::PrivacySurvey;
+pub use table::Replacement;
+pub use unknown::{DeviceNeed, UnknownText};
+pub use words::is_understood;

@@ -3,7 +3,9 @@
 //! Everything is made and checked in a private temporary folder. The result is written only when all checks have passed.
 
 mod assembly;
+mod candidate;
 mod description;
+mod material;
 mod privacy;
 mod pull_request;
 mod questions;
@@ -14,8 +16,8 @@ use std::path::{Path, PathBuf};
 use anyhow::anyhow;
 use clap::Args;
 use fencelab_base::atomic;
-use fencelab_devices::DeviceSummary;
 use fencelab_devices::corpus::{Corpus, DeviceFolder};
+use fencelab_devices::{DeviceSpec, DeviceSummary};
 use fencelab_transcript::DeviceIdentity;
 
 use crate::corpus::CorpusArgs;
@@ -24,19 +26,22 @@ use crate::protocol::formats::RecordingArgs;
 use crate::terminal::{harmless, print_notice};
 use crate::{output, scratch};
 use assembly::AssembledDevice;
+use candidate::CandidateMaker;
+use material::{BaseDevice, ContributedMaterial};
 use privacy::PrivacyArgs;
 use questions::FactArgs;
 
 const EXAMPLES: &str = "\
 Examples:
   fencelab contribute walk.txt                 # asks for what it needs
-  fencelab contribute *.jsonl --replace Hamburg --keep rack7
+  fencelab contribute *.jsonl --replace Hamburg --keep olstatus
   fencelab contribute crawl.tar.gz --device hpe/ilo5-redfish
   fencelab contribute off.jsonl on.jsonl --vendor ACME --model P8 \\
     --firmware 2.1 --licence CC0-1.0 --contributor 'ACME Ltd'
 
-Exit codes: 0 the folder is ready, 1 it does not do all that was recorded, 4 it would not be safe to publish.
-docs/contributing-devices.md says what is replaced, and what you still have to read.";
+Exit codes: 0 the folder is ready, 1 it does not do all that was recorded, 4 it would not be safe to publish, or
+a word that is not understood was neither kept nor replaced.
+docs/contributing-devices.md says what is replaced, and what you are asked about.";
 
 /// Options of `contribute`.
 #[derive(Args, Debug)]
@@ -80,34 +85,43 @@ pub(crate) fn run(args: &ContributeArgs) -> Result<ExitKind, VerbError> {
     sources::rename(&mut originals, &base.as_ref().map(DeviceFolder::names).unwrap_or_default());
     originals.iter_mut().for_each(|source| source.fill_header(&facts));
 
-    // A folder that was named by its path may be as private as the recordings.
-    let published =
-        base.as_ref().filter(|_| !args.device.as_ref().is_some_and(|name| Path::new(name).exists()));
-    let table = args.privacy.table(&originals, &facts, published);
-    let cleaned: Vec<_> = originals.iter().map(|source| source.cleaned(&table, &facts)).collect();
-    args.privacy.check_used(&table)?;
-    args.privacy.show_changes(&table)?;
+    let material = ContributedMaterial {
+        sources: originals,
+        base: base.as_ref().map(|folder| BaseDevice::read(folder, &corpus)).transpose()?,
+    };
+    let published = base.filter(|_| material.base.as_ref().is_some_and(|base| base.is_published));
+    let spec = published.and_then(|folder| DeviceSpec::load(&folder).ok());
+    let plugs: Vec<String> =
+        spec.iter().flat_map(|spec| &spec.plant.plugs).map(|(name, _)| name.clone()).collect();
+    let cleaning = args.privacy.start_cleaning(&material, &facts, &plugs)?;
+    let original = AssembledDevice::new(&material, &facts, &scratch_folder()?)?;
+    original.check_identity()?;
 
-    let before = AssembledDevice::new(&originals, &facts, base.as_ref(), &scratch_folder()?)?;
-    before.check_identity()?;
-    let staged = scratch_folder()?;
-    let after = AssembledDevice::new(&cleaned, &facts, base.as_ref(), &staged)
-        .map_err(|failure| assembly::changed_behaviour(&format!("{:#}", failure.error)))?;
-    after.check_same_behaviour(&before, &table)?;
-    let text = pull_request::text(&id, &facts, &after, &table);
-    privacy::audit(&after, &text, &table, &facts, published.is_some())?;
-    if !super::lint::passes_strictly(&staged, &folder)? {
+    let maker =
+        CandidateMaker { material: &material, facts: &facts, cleaning: &cleaning, original: &original };
+    // The user has to see the replacements to find the one that the device cannot do without.
+    let (questions, candidate) =
+        maker.find_questions().inspect_err(|_| drop(args.privacy.show_changes(cleaning.documents())))?;
+    let kept = args.privacy.decide(&questions)?;
+    let candidate = if kept.len() == questions.len() { candidate } else { maker.make(&kept)? };
+    args.privacy.show_changes(&candidate.clean)?;
+    let after = &candidate.device;
+    let text = pull_request::text(&id, &facts, after, &candidate.clean, kept.len());
+    candidate.audit(&text, &facts)?;
+    if !super::lint::passes_strictly(&candidate.folder, &folder)? {
         let words = "nothing was written, because the folder would not pass `fencelab lint --strict`; correct the recording";
         return Err(VerbError::new(ExitKind::Findings, words));
     }
-    publish(&folder, &after, &text)?;
+    publish(&folder, after, &text)?;
 
     output::line("\nThe device:")?;
     after.report().iter().try_for_each(|line| output::line(format_args!("  {}", harmless(line))))?;
     output::line(
         "  checked: the cleaned recordings behave like the originals, and a second search finds no replaced value",
     )?;
-    args.privacy.show_leftovers(&table)?;
+    output::line(
+        "\nDates, small numbers and the terms of devices and protocols stay, even if you use one as a name or a password.",
+    )?;
     let name = folder.display();
     output::line(format_args!(
         "\n{name} passes `fencelab lint --strict`. Read it, copy it to transcripts/corpus/{id}, and open a pull request with \

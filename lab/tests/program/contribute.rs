@@ -1,5 +1,7 @@
 //! `contribute` makes folders that can be published, and `lint` and `fmt` see to the header.
 
+mod planted_words;
+
 use std::path::Path;
 use std::process::{Command, Output};
 
@@ -44,10 +46,15 @@ fn command(folder: &Path, words: &[&str]) -> Command {
     command
 }
 
-fn contribute(folder: &Path, words: &[&str], exit: i32) -> String {
+fn contribute_with_any_exit(folder: &Path, words: &[&str]) -> (Option<i32>, String) {
     let output: Output = run(command(folder, &["contribute"]).args(words).args(FACTS));
-    assert_eq!(output.status.code(), Some(exit), "{}", all_output(&output));
-    all_output(&output)
+    (output.status.code(), all_output(&output))
+}
+
+fn contribute(folder: &Path, words: &[&str], exit: i32) -> String {
+    let (code, said) = contribute_with_any_exit(folder, words);
+    assert_eq!(code, Some(exit), "{said}");
+    said
 }
 
 /// Returns the names and the contents of all files below a path.
@@ -102,7 +109,6 @@ fn a_failed_run_leaves_nothing() {
         (["--replace", "Grazz"], 2, "as a whole word"),
         (["--device", "eaton/managed-epdu"], 1, "no recording of eaton/managed-epdu"),
         (["--device", "dell/idrac9"], 8, "could be compared"),
-        (["--replace", "Switch"], 4, "a second search still finds"),
     ] {
         let said = contribute(folder.path(), &[&["customer.snmprec"], &words[..]].concat(), exit);
         assert!(said.contains(reason), "{said}");
@@ -129,6 +135,136 @@ fn a_crawl_is_cleaned_unless_that_changes_what_it_does() {
     let text = published(&folder.path().join("acme"));
     assert_clean(&text);
     assert!(text.contains("name = \"XX00XX0001\", power = \"off\""), "{text}");
+}
+
+#[test]
+fn a_walk_loses_the_passwords_of_its_traps_and_the_addresses_in_odd_indexes() {
+    let folder = tempfile::tempdir().unwrap();
+    let mut walk = "2.1.1.2.0|6|1.3.6.1.4.1.21317\n2.1.3.1.1.3.1.10.7.5.1|64|10.7.5.1\n".to_owned();
+    walk += "4.1.21317.1.3.2.2.2.1.5.1.2.1|2|2\n4.1.21317.1.3.2.2.2.2.2.0|2|2\n4.1.21317.1.3.2.2.2.2.10.1.2.1|4|agents\n";
+    walk.extend([4, 6, 7].map(|column| format!("4.1.21317.1.3.2.2.3.4.7.1.3.1.{column}.1|4|Kestrel4ward\n")));
+    let lines: String = walk.lines().map(|line| format!("1.3.6.1.{line}\n")).collect();
+    std::fs::write(folder.path().join("a.snmprec"), lines).unwrap();
+    // The description has the word `agents` as well, which is no reason to refuse.
+    let said = contribute(folder.path(), &["a.snmprec"], 0);
+    assert!(said.contains("agents -> xxxxxa") && !said.contains("Kestrel"), "{said}");
+    let text = published(&folder.path().join("acme"));
+    assert!(
+        !text.contains("Kestrel") && !text.contains("10.7.5.1") && text.contains("3.1.192.0.2.1"),
+        "{text}"
+    );
+}
+
+/// Writes a crawl whose system takes two types of reset that are no terms.
+fn folder_with_unknown_resets() -> tempfile::TempDir {
+    let folder = tempfile::tempdir().unwrap();
+    let system = "/redfish/v1/Systems/1";
+    let reset = json!({
+        "target": format!("{system}/Actions/ComputerSystem.Reset"),
+        "ResetType@Redfish.AllowableValues": ["On", "ForceOff", "Frobnicate", "Zap"],
+    });
+    let crawl = json!({
+        "/redfish/v1": {"@odata.id": "/redfish/v1", "Systems": {"@odata.id": "/redfish/v1/Systems"}},
+        "/redfish/v1/Systems": {"@odata.id": "/redfish/v1/Systems", "Members": [{"@odata.id": system}]},
+        system: {"@odata.id": system, "PowerState": "On", "Description": "payroll", "Actions": {"#ComputerSystem.Reset": reset}},
+    });
+    std::fs::write(folder.path().join("a.json"), crawl.to_string()).unwrap();
+    folder
+}
+
+#[test]
+fn nothing_is_written_until_options_decide_about_each_word_that_may_be_needed() {
+    let folder = folder_with_unknown_resets();
+    let said = contribute(folder.path(), &["a.json", "--keep", "frobnicate"], 4);
+    assert!(
+        said.contains("Zap  (resources.json, /redfish/v1/Systems/1") && !said.contains("payroll"),
+        "{said}"
+    );
+    assert_eq!(std::fs::read_dir(folder.path()).unwrap().count(), 1);
+    for (name, options, kept) in [
+        ("one", ["--keep=frobnicate", "--replace=Zap"], [true, false]),
+        ("two", ["--keep=Zap", "--replace-rest"], [false, true]),
+        ("three", ["--all", "--keep-rest"], [true, true]),
+    ] {
+        contribute(folder.path(), &[&["a.json", "-o", name], &options[..]].concat(), 0);
+        let text = published(&folder.path().join(name));
+        assert_eq!(["Frobnicate", "Zap"].map(|word| text.contains(word)), kept, "{text}");
+        assert_clean(&text);
+    }
+}
+
+#[test]
+fn a_terminal_is_asked_about_each_word_and_there_is_no_default() {
+    let folder = folder_with_unknown_resets();
+    let mut command = command(folder.path(), &["contribute", "a.json"]);
+    command.args(FACTS);
+    let mut terminal =
+        rexpect::session::spawn_command(command, HANG_LIMIT.as_millis().try_into().ok()).unwrap();
+    for (question, answer) in [("1 of 2: Frobnicate", ""), ("1 of 2: Frobnicate", "r"), ("2 of 2: Zap", "k")]
+    {
+        terminal.exp_string(question).unwrap();
+        terminal.exp_string("keep or replace?").unwrap();
+        terminal.send_line(answer).unwrap();
+    }
+    terminal.exp_string("acme/p-3 passes").unwrap();
+    let text = published(&folder.path().join("acme"));
+    assert!(text.contains("Zap") && !text.contains("Frobnicate"), "{text}");
+}
+
+#[test]
+fn a_text_whose_replacement_changes_the_device_is_asked_about() {
+    let folder = tempfile::tempdir().unwrap();
+    // What is learnt from these answers depends on their times, which are long numbers and would be replaced.
+    let mut times =
+        [136_846_757_180_u64, 136_937_182_275, 137_433_643_568, 137_614_087_328, 137_733_244_428].into_iter();
+    let steps = [
+        ("off", &["runs", "", "rests"][..], 0),
+        ("status", &["rests"], 2),
+        ("on", &["rests", "", "runs"], 0),
+    ];
+    for (minute, (action, states, exit)) in steps.into_iter().enumerate() {
+        let mut lines = vec![
+            json!({
+                "transcript": "1.0", "device": {"vendor": "ACME", "model": "P 3"}, "link": {"protocol": "command", "transport": "pipe"},
+                "captured": format!("2026-11-22T13:1{minute}:00Z"), "provenance": "recorded by payroll",
+            }),
+            json!({"t": 0.0, "s": 0, "mark": "begin", "action": action, "plug": "node1"}),
+        ];
+        for (session, state) in (1..).zip(states) {
+            let (verb, output) = match *state {
+                "" => (action, String::new()),
+                _ => ("show", format!("node1 at 1798527{} {state}\n", times.next().unwrap())),
+            };
+            lines.extend([
+                json!({"t": 0.0, "s": session, "open": {}}),
+                json!({"t": 0.0, "s": session, "from": "agent", "command": {"program": "tool", "arguments": [verb, "node1"]}}),
+                json!({"t": 0.0, "s": session, "from": "device", "command": {"stdout": output, "exit": 0}}),
+            ]);
+        }
+        lines.push(json!({"t": 0.0, "s": 0, "mark": "end", "action": action, "plug": "node1", "exit": exit}));
+        let text: String = lines.iter().map(|line| format!("{line}\n")).collect();
+        std::fs::write(folder.path().join(format!("{action}.jsonl")), text).unwrap();
+    }
+    let files = ["off.jsonl", "status.jsonl", "on.jsonl"];
+    let said = contribute(folder.path(), &files, 4);
+    assert!(said.contains("node1 at 1798527") && !said.contains("payroll"), "{said}");
+    contribute(folder.path(), &[&files[..], &["--keep-rest"]].concat(), 0);
+    assert_clean(&published(&folder.path().join("acme")));
+}
+
+#[test]
+fn a_folder_that_is_not_in_the_corpus_is_cleaned_like_a_recording() {
+    let folder = folder_with_walk();
+    succeed(command(folder.path(), &["import", "customer.snmprec", "--folder", "mine"]).args(&FACTS[..8]));
+    for entry in std::fs::read_dir(folder.path().join("mine")).unwrap().map(|entry| entry.unwrap().path()) {
+        if entry.extension().is_some_and(|ending| ending == "jsonl") {
+            succeed(command(folder.path(), &["fmt", "--captured", "2026-11-22T13:10:04Z"]).arg(entry));
+        }
+    }
+    let words = ["customer.snmprec", "--device", "./mine", "-o", "new"];
+    assert!(contribute(folder.path(), &words, 4).contains("customer  (device.toml"));
+    contribute(folder.path(), &[&words[..], &["--replace", "customer", "--keep-rest"]].concat(), 0);
+    assert_clean(&published(&folder.path().join("new")));
 }
 
 #[test]

@@ -1,50 +1,32 @@
 //! Searches finished files for the values that were replaced.
 //!
 //! This module deliberately uses nothing of the code that finds and replaces, so that one mistake cannot defeat both. Long
-//! values are left to the audit of passwords, which decodes every encoding. Short ones count only as whole words.
+//! values count anywhere, also in hex and base64. Short ones count only as whole words.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::net::Ipv6Addr;
 
 use fencelab_base::hex;
-use fencelab_secrets::{Secret, audit, http};
+use fencelab_secrets::http;
 use fencelab_transcript::{EventKind, MessageBody, Transcript};
 use serde_json::Value;
 
-use super::kind::PrivateValue;
+use super::kind::{PrivateKind, PrivateValue};
 use super::table::Replacement;
 
-/// The audit of passwords rules most values out at once in a text of about this length.
-const BATCH: usize = 1024;
-
-/// Returns the replacements whose original is still in the content of a file.
-#[must_use]
-pub fn survivors<'a>(content: &[u8], replacements: &'a [Replacement]) -> Vec<&'a Replacement> {
-    let search = OriginalSearch::new(replacements);
-    let mut found = BTreeSet::<usize>::new();
-    let mut batch = Vec::new();
-    let mut texts = texts(content).into_iter().peekable();
-    while let Some(text) = texts.next() {
-        search.find_words(&text, &mut found);
-        batch.extend(text);
-        batch.push(b'\n');
-        if batch.len() >= BATCH || texts.peek().is_none() {
-            found.extend(
-                audit::leaks(&batch, &search.long)
-                    .iter()
-                    .filter_map(|secret| secret.name.parse::<usize>().ok()),
-            );
-            batch.clear();
-        }
-    }
-    found.into_iter().map(|index| &replacements[index]).collect()
-}
+/// The number of escapes that may be nested in each other.
+const DEPTH: usize = 3;
+/// No long value has fewer bytes.
+const PREFIX: usize = 6;
+/// The fields of a transcript that hold words of the format, or what the contributor has declared.
+const FORMAT_FIELDS: [&str; 11] =
+    ["transcript", "device", "link", "captured", "by", "licence", "redacted", "t", "s", "mark", "action"];
 
 /// Returns the different texts of a file: the strings of JSON, all that each side of a session says, or else its lines.
 fn texts(content: &[u8]) -> BTreeSet<Vec<u8>> {
     let mut texts = BTreeSet::new();
     if let Ok(document) = serde_json::from_slice(content) {
-        add_strings(&document, &mut texts);
+        add_strings(&document, true, &mut texts);
         return texts;
     }
     let Ok(transcript) = Transcript::read("", content) else {
@@ -71,45 +53,84 @@ fn texts(content: &[u8]) -> BTreeSet<Vec<u8>> {
     }
     for line in content.split(|byte| *byte == b'\n') {
         if let Ok(Value::Object(mut event)) = serde_json::from_slice(line) {
-            // A time is no serial number, and a turn may end in the middle of a word.
-            event.retain(|name, value| {
-                name != "t" && (name != "text" || value.as_str().is_none_or(|text| text.contains(' ')))
+            // A turn may end in the middle of a word.
+            let is_turn = event.contains_key("from");
+            event.retain(|name, _| {
+                !FORMAT_FIELDS.contains(&name.as_str()) && !(is_turn && (name == "text" || name == "hex"))
             });
-            event.values().for_each(|value| add_strings(value, &mut texts));
+            for (name, value) in &event {
+                add_strings(value, name == "before" || name == "after", &mut texts);
+            }
         }
     }
     texts
 }
 
-fn add_strings(value: &Value, texts: &mut BTreeSet<Vec<u8>>) {
+/// Adds the strings and numbers of a value. Names that are plain words count only `with_all_names`, since a format has many.
+fn add_strings(value: &Value, with_all_names: bool, texts: &mut BTreeSet<Vec<u8>>) {
     match value {
         Value::Object(members) => {
-            texts.extend(members.keys().map(|name| name.clone().into_bytes()));
-            members.values().for_each(|member| add_strings(member, texts));
+            let counts =
+                |name: &&String| with_all_names || !name.bytes().all(|byte| byte.is_ascii_lowercase());
+            texts.extend(members.keys().filter(counts).map(|name| name.clone().into_bytes()));
+            members.values().for_each(|member| add_strings(member, with_all_names, texts));
         }
-        Value::Array(items) => items.iter().for_each(|item| add_strings(item, texts)),
+        Value::Array(items) => items.iter().for_each(|item| add_strings(item, with_all_names, texts)),
         Value::String(text) => drop(texts.insert(text.clone().into_bytes())),
         other => drop(texts.insert(other.to_string().into_bytes())),
     }
 }
 
-/// The spellings of the originals, each with the index of its replacement.
+/// Spellings in lower case, each with the index of its replacement.
 #[derive(Default)]
-struct OriginalSearch {
-    /// The values that count anywhere. The name of each is its index.
-    long: Vec<Secret>,
-    /// The values that count as whole words, in lower case, by their first word.
-    words: HashMap<Vec<u8>, Vec<(usize, Vec<u8>)>>,
+struct SpellingIndex {
+    spellings: HashMap<Vec<u8>, usize>,
+    /// The lengths of the spellings that have the same start.
+    lengths: HashMap<Vec<u8>, BTreeSet<usize>>,
+}
+
+impl SpellingIndex {
+    fn insert(&mut self, start: &[u8], spelling: &[u8], index: usize) {
+        self.lengths.entry(start.to_vec()).or_default().insert(spelling.len());
+        self.spellings.insert(spelling.to_vec(), index);
+    }
+
+    /// Returns the spellings with which a text begins.
+    fn at<'a>(&'a self, start: &[u8], text: &'a [u8]) -> impl Iterator<Item = (&'a [u8], usize)> + use<'a> {
+        let candidates =
+            self.lengths.get(start).into_iter().flatten().filter_map(|length| text.get(..*length));
+        candidates.filter_map(|spelling| Some((spelling, *self.spellings.get(spelling)?)))
+    }
+}
+
+/// A search for the originals of replacements.
+pub struct OriginalSearch<'a> {
+    replacements: Vec<&'a Replacement>,
+    /// The values that count anywhere, by their first bytes.
+    long: SpellingIndex,
+    /// For each pair of bytes, whether one of those begins with it.
+    long_starts: Vec<bool>,
+    /// The values that count as whole words, by their first word.
+    words: SpellingIndex,
     /// The IPv6 addresses, which have many spellings.
     v6: HashMap<Ipv6Addr, usize>,
 }
 
-impl OriginalSearch {
-    fn new(replacements: &[Replacement]) -> Self {
+impl<'a> OriginalSearch<'a> {
+    /// Prepares the search. Free text is left out, because it is found again as long as it is not understood.
+    pub fn new(replacements: impl Iterator<Item = &'a Replacement>) -> Self {
         let dotted =
             |bytes: &[u8]| bytes.iter().map(u8::to_string).collect::<Vec<_>>().join(".").into_bytes();
-        let mut search = Self::default();
-        for (index, replacement) in replacements.iter().enumerate() {
+        let mut search = Self {
+            replacements: Vec::new(),
+            long: SpellingIndex::default(),
+            long_starts: vec![false; 1 << 16],
+            words: SpellingIndex::default(),
+            v6: HashMap::new(),
+        };
+        let named = replacements.filter(|it| !matches!(it.kind, PrivateKind::Text | PrivateKind::Spelling));
+        for (index, replacement) in named.enumerate() {
+            search.replacements.push(replacement);
             let mut long = Vec::new();
             let mut words = Vec::new();
             match &replacement.original {
@@ -133,41 +154,105 @@ impl OriginalSearch {
                     let count = |class: fn(&u8) -> bool| word.iter().filter(|byte| class(byte)).count();
                     let signs = count(u8::is_ascii_alphanumeric);
                     if signs >= 12 || signs >= 7 && (2..signs).contains(&count(u8::is_ascii_digit)) {
-                        long.push(word.clone());
+                        let letters = String::from_utf8_lossy(word);
+                        let latin_1: Option<Vec<u8>> =
+                            letters.chars().map(|it| u8::try_from(it).ok()).collect();
+                        long.extend(latin_1.into_iter().chain([word.clone()]));
                     }
                     words.extend([word.clone(), dotted(word)]);
                 }
             }
-            search.long.extend(long.into_iter().map(|value| Secret { name: index.to_string(), value }));
-            for word in words {
-                let word = word.to_ascii_lowercase();
-                search.words.entry(first_word(&word).to_vec()).or_default().push((index, word));
+            for value in long.iter().filter(|value| value.len() >= PREFIX).map(|value| comparable(value)) {
+                search.long_starts[usize::from(value[0]) << 8 | usize::from(value[1])] = true;
+                search.long.insert(&value[..PREFIX], &value, index);
+            }
+            for word in words.iter().map(|word| comparable(word)) {
+                search.words.insert(first_word(&word), &word, index);
             }
         }
         search
     }
 
-    fn find_words(&self, text: &[u8], found: &mut BTreeSet<usize>) {
+    /// Returns the replacements whose original is still in the content of a file.
+    #[must_use]
+    pub fn survivors(&self, content: &[u8]) -> Vec<&'a Replacement> {
+        let found: BTreeSet<usize> = texts(content).iter().flat_map(|text| self.find(text)).collect();
+        found.into_iter().map(|index| self.replacements[index]).collect()
+    }
+
+    /// Returns the shortest parts of a file in which an original is found, as they are spelled there.
+    pub(super) fn spellings(&self, content: &[u8]) -> BTreeSet<Vec<u8>> {
+        let has_original = |text: &[u8]| !self.find(text).is_empty();
+        let mut spellings = BTreeSet::new();
+        for text in texts(content).iter().filter(|text| has_original(text)) {
+            let lines: Vec<&[u8]> =
+                text.split(|byte| *byte == b'\n').filter(|line| has_original(line)).collect();
+            for mut line in if lines.is_empty() { vec![&text[..]] } else { lines } {
+                while has_original(line) {
+                    let is_in_word = |at: usize| {
+                        at > 0
+                            && line
+                                .get(at - 1..=at)
+                                .is_some_and(|pair| pair.iter().all(u8::is_ascii_alphanumeric))
+                    };
+                    let borders: Vec<usize> = (0..=line.len()).filter(|at| !is_in_word(*at)).collect();
+                    let ends = borders.partition_point(|end| !has_original(&line[..*end]));
+                    let end = borders.get(ends).copied().unwrap_or(line.len());
+                    let starts = borders[..ends].partition_point(|start| has_original(&line[*start..end]));
+                    spellings.insert(line[borders[starts.saturating_sub(1)]..end].to_vec());
+                    line = &line[end..];
+                }
+            }
+        }
+        spellings
+    }
+
+    /// Returns the indexes of the originals in a text.
+    fn find(&self, text: &[u8]) -> Vec<usize> {
+        let mut found = Vec::new();
         let mut forms = vec![text.to_vec()];
-        if text.iter().any(|byte| b"%+\\\0".contains(byte)) {
-            forms.push(without_escapes(text));
+        while let Some(last) = forms
+            .last()
+            .filter(|last| forms.len() <= DEPTH && last.iter().any(|byte| b"%&\\\0".contains(byte)))
+        {
+            let plain = without_escapes(last);
+            if plain == *last {
+                break;
+            }
+            forms.push(plain);
+        }
+        for form in &forms {
+            self.find_long(&comparable(form), &mut found);
+            from_digits(form).iter().for_each(|bytes| self.find_long(&comparable(bytes), &mut found));
         }
         forms.extend(hex::decode(text).filter(|bytes| bytes.len() >= 5));
-        for form in forms.iter().map(|form| form.to_ascii_lowercase()) {
-            let runs = form
-                .split(|byte| !byte.is_ascii_hexdigit() && *byte != b':')
-                .filter(|run| run.contains(&b':'));
-            let addresses = runs.filter_map(|run| String::from_utf8_lossy(run).parse::<Ipv6Addr>().ok());
-            found.extend(addresses.filter_map(|address| self.v6.get(&address)));
-            let starts = (0..form.len()).filter(|at| *at == 0 || !form[at - 1].is_ascii_alphanumeric());
-            for at in starts {
-                let candidates = self.words.get(first_word(&form[at..])).into_iter().flatten();
-                found.extend(
-                    candidates.filter(|(_, word)| stands_at(&form, at, word)).map(|(index, _)| *index),
-                );
+        forms.iter().for_each(|form| self.find_words(&comparable(form), &mut found));
+        found
+    }
+
+    fn find_long(&self, text: &[u8], found: &mut Vec<usize>) {
+        for (at, start) in text.windows(PREFIX).enumerate() {
+            if self.long_starts[usize::from(start[0]) << 8 | usize::from(start[1])] {
+                found.extend(self.long.at(start, &text[at..]).map(|(_, index)| index));
             }
         }
     }
+
+    fn find_words(&self, text: &[u8], found: &mut Vec<usize>) {
+        let runs =
+            text.split(|byte| !byte.is_ascii_hexdigit() && *byte != b':').filter(|run| run.contains(&b':'));
+        let addresses = runs.filter_map(|run| String::from_utf8_lossy(run).parse::<Ipv6Addr>().ok());
+        found.extend(addresses.filter_map(|address| self.v6.get(&address)));
+        for at in (0..text.len()).filter(|at| *at == 0 || !text[at - 1].is_ascii_alphanumeric()) {
+            let candidates = self.words.at(first_word(&text[at..]), &text[at..]);
+            found.extend(candidates.filter(|(word, _)| stands_at(text, at, word)).map(|(_, index)| index));
+        }
+    }
+}
+
+/// Returns a text in lower case, and with blanks for the plus signs of forms.
+fn comparable(text: &[u8]) -> Vec<u8> {
+    text.iter().map(|byte| if *byte == b'+' { b' ' } else { byte.to_ascii_lowercase() }).collect()
 }
 
 fn first_word(text: &[u8]) -> &[u8] {
@@ -175,42 +260,85 @@ fn first_word(text: &[u8]) -> &[u8] {
 }
 
 fn stands_at(text: &[u8], at: usize, word: &[u8]) -> bool {
-    let Some(rest) = text[at..].strip_prefix(word) else { return false };
     let numbers: Option<Vec<u8>> =
         String::from_utf8_lossy(word).split('.').map(|number| number.parse().ok()).collect();
-    // Four small numbers in the middle of an object identifier are an address only in the tables of IP, TCP and UDP.
+    // Four small numbers in an object identifier are an address only in the indexes of the tables of IP, TCP and UDP.
     let is_chance = numbers
         .is_some_and(|numbers| numbers.len() == 4 && numbers.iter().all(|number| *number <= 64))
         && matches!(text[..at], [.., b'0'..=b'9', b'.'])
-        && !(at > 19
-            && ["3.1.", "4.2", "4.3", "6.1", "7."]
-                .iter()
-                .any(|table| text.starts_with(format!("1.3.6.1.2.1.{table}").as_bytes())));
-    !rest.first().is_some_and(u8::is_ascii_alphanumeric) && !is_chance
+        && !(["3.", "4.", "6.", "7."]
+            .iter()
+            .any(|group| text.starts_with(format!("1.3.6.1.2.1.{group}").as_bytes()))
+            && text[..at].iter().filter(|byte| **byte == b'.').nth(9).is_some());
+    !text.get(at + word.len()).is_some_and(u8::is_ascii_alphanumeric) && !is_chance
+}
+
+/// Reads each run of digits as base64 and as hex, from every digit that can begin a byte.
+fn from_digits(text: &[u8]) -> Vec<Vec<u8>> {
+    let mut readings = Vec::new();
+    let is_base64 = |byte: &u8| byte.is_ascii_alphanumeric() || b"+/-_".contains(byte);
+    for run in text.split(|byte| !is_base64(byte)).filter(|run| run.len() * 3 >= PREFIX * 4) {
+        let standard = |sign: &u8| match sign {
+            b'-' => b'+',
+            b'_' => b'/',
+            other => *other,
+        };
+        for skipped in 0..4 {
+            let mut digits: Vec<u8> = run[skipped..].iter().map(standard).collect();
+            let length = digits.len() * 3 / 4;
+            digits.resize(digits.len().next_multiple_of(4), b'A');
+            let mut bytes = data_encoding::BASE64_NOPAD.decode(&digits).unwrap_or_default();
+            bytes.truncate(length);
+            readings.push(bytes);
+        }
+    }
+    for run in text
+        .split(|byte| !byte.is_ascii_hexdigit() && !b" :-,".contains(byte))
+        .filter(|run| run.len() >= PREFIX * 2)
+    {
+        let digits: Vec<u8> = run.iter().copied().filter(u8::is_ascii_hexdigit).collect();
+        for digits in (0..2).filter_map(|skipped| digits.get(skipped..)) {
+            readings.extend(hex::decode(&digits[..digits.len() / 2 * 2]));
+        }
+    }
+    readings
 }
 
 fn without_escapes(mut text: &[u8]) -> Vec<u8> {
     let mut plain = Vec::new();
     while let [first, rest @ ..] = text {
-        text = rest;
-        match (first, rest.get(..2).and_then(hex::decode_byte)) {
-            (b'%', Some(byte)) => {
-                plain.push(byte);
-                text = &rest[2..];
-            }
-            (b'\\', _) if let Some(letter) = escaped_letter(rest) => {
-                plain.extend(letter.to_string().bytes());
-                text = &rest[5..];
-            }
-            (b'+', _) => plain.push(b' '),
-            (0, _) => {}
-            _ => plain.push(*first),
-        }
+        let (meaning, length) = escape(text).unwrap_or_else(|| (vec![*first], 1));
+        plain.extend(meaning);
+        text = &rest[length - 1..];
     }
     plain
 }
 
-fn escaped_letter(text: &[u8]) -> Option<char> {
-    let digits = std::str::from_utf8(text.strip_prefix(b"u")?.get(..4)?).ok()?;
-    char::from_u32(u32::from_str_radix(digits, 16).ok()?)
+/// Returns the meaning and the length of the escape with which a text begins.
+fn escape(text: &[u8]) -> Option<(Vec<u8>, usize)> {
+    let letter = |digits: &[u8], radix: u32| {
+        let code = u32::from_str_radix(std::str::from_utf8(digits).ok()?, radix).ok()?;
+        Some(char::from_u32(code)?.to_string().into_bytes())
+    };
+    match text {
+        [0, ..] => Some((Vec::new(), 1)),
+        [b'%', rest @ ..] => Some((vec![hex::decode_byte(rest.get(..2)?)?], 3)),
+        [b'\\', b'x', rest @ ..] => Some((vec![hex::decode_byte(rest.get(..2)?)?], 4)),
+        [b'\\', b'u', rest @ ..] => Some((letter(rest.get(..4)?, 16)?, 6)),
+        [b'\\', b'n' | b'r' | b't', ..] => Some((vec![b' '], 2)),
+        [b'\\', sign, ..] if sign.is_ascii_punctuation() => Some((vec![*sign], 2)),
+        [b'&', rest @ ..] => {
+            let name = &rest[..rest.iter().take(10).position(|byte| *byte == b';')?];
+            let meaning = match name {
+                [b'#', b'x' | b'X', digits @ ..] => letter(digits, 16)?,
+                [b'#', digits @ ..] => letter(digits, 10)?,
+                b"amp" => vec![b'&'],
+                b"quot" => vec![b'"'],
+                b"apos" => vec![b'\''],
+                _ => return None,
+            };
+            Some((meaning, name.len() + 2))
+        }
+        _ => None,
+    }
 }

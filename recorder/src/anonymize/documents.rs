@@ -8,19 +8,20 @@ use serde_json::Value;
 use super::kind::PrivateKind;
 use super::survey::PrivacySurvey;
 use super::table::ReplacementTable;
+use super::words::is_understood;
 use super::{ipmi, snmp, streams};
 
 impl PrivacySurvey {
-    /// Reads a transcript. `file` is its name in the list of leftovers.
-    pub fn read_transcript(&mut self, file: &str, transcript: &Transcript) {
+    pub(super) fn read_transcript(&mut self, file: &str, transcript: &Transcript) {
         let header = &transcript.header;
-        self.read_json(file, &Value::Object(header.extra.clone()));
+        file.clone_into(&mut self.place);
+        self.read_json(&Value::Object(header.extra.clone()));
         self.read_shapes("", header.provenance.as_deref().unwrap_or_default().as_bytes());
         for (index, event) in transcript.events.iter().enumerate() {
             // The header is line 1.
             self.place = format!("{file}:{}", index + 2);
-            for text in event.extra.values().filter_map(Value::as_str) {
-                self.read_shapes("", text.as_bytes());
+            if !event.extra.is_empty() {
+                self.read_json(&Value::Object(event.extra.clone()));
             }
             match &event.kind {
                 EventKind::Open(details) => self.read_session(details),
@@ -28,8 +29,12 @@ impl PrivacySurvey {
                     let plugs = mark.plug.iter().chain(mark.before.keys()).chain(mark.after.keys());
                     plugs.for_each(|plug| self.add_plug(plug.as_bytes()));
                 }
-                EventKind::Say { body: MessageBody::Hex(_), .. } if event.extra.contains_key("why") => {
-                    self.add_doubt("bytes that could not be decoded", format!("{file} has such messages"));
+                EventKind::Say { body: MessageBody::Object { protocol, value }, .. } => {
+                    match protocol.as_str() {
+                        "command" => self.read_call(value),
+                        "snmp" | "ipmi" | "rmcp+" | "asf" => {}
+                        _ => self.read_json(value),
+                    }
                 }
                 _ => {}
             }
@@ -39,18 +44,27 @@ impl PrivacySurvey {
         ipmi::survey(self, file, &transcript.events);
     }
 
+    /// Reads the call of a program, or its answer.
+    fn read_call(&mut self, call: &Value) {
+        self.has_dialogues = true;
+        self.read_json(&call["variables"]);
+        let arguments = call["arguments"].as_array().into_iter().flatten();
+        let texts = arguments.chain(["input", "stdout", "stderr"].map(|name| &call[name]));
+        texts.filter_map(Value::as_str).for_each(|text| self.read_text(text.as_bytes()));
+    }
+
     fn read_session(&mut self, details: &Map) {
         for (name, text) in
             details.iter().filter_map(|(name, value)| Some((name, value.as_str()?.as_bytes())))
         {
             match name.as_str() {
                 "user" => self.add(PrivateKind::User, text),
-                "address" => {
+                "address" | "host" => {
                     self.add(PrivateKind::Host, text.split(|byte| *byte == b':').next().unwrap_or(text))
                 }
                 "context" => self.add(PrivateKind::Name, text),
                 "engine" => {
-                    if let Some(bytes) = snmp::read_hex(self, text) {
+                    if let Some(bytes) = fencelab_base::hex::decode(text) {
                         snmp::read_engine(self, &bytes);
                     }
                 }
@@ -62,54 +76,73 @@ impl PrivacySurvey {
 }
 
 impl ReplacementTable {
-    /// Returns a transcript with its private values replaced.
-    #[must_use]
-    pub fn replace_transcript(&self, transcript: &Transcript) -> Transcript {
-        let mut new = transcript.clone();
+    /// Replaces the private values in all fields of a transcript, except for the device and the licence.
+    pub(super) fn replace_transcript(&self, transcript: &mut Transcript) {
         let mut replacer = JsonReplacer { table: self, known: HashMap::new() };
-        let header = &mut new.header;
-        header.provenance = header.provenance.as_deref().map(|text| self.replace_text(text));
-        let speaker = header.speaker.iter_mut().map(|speaker| {
-            speaker.name = self.replace_text(&speaker.name);
-            &mut speaker.extra
-        });
-        for extra in speaker.chain([&mut header.extra, &mut header.device.extra, &mut header.link.extra]) {
-            extra.values_mut().for_each(|value| replacer.replace(value));
+        // The second search knows no protocols, so what it has found is replaced in the fields as they are written.
+        let has_spellings = self.entries().iter().any(|entry| entry.kind == PrivateKind::Spelling);
+        let header = &mut transcript.header;
+        header.provenance = header.provenance.as_deref().map(|text| replacer.text(text));
+        let names =
+            [&mut header.link.protocol, &mut header.link.transport].into_iter().chain(&mut header.redacted);
+        names.chain(&mut header.by).chain(&mut header.captured).for_each(|name| replacer.replace_name(name));
+        if let Some(speaker) = &mut header.speaker {
+            speaker
+                .version
+                .iter_mut()
+                .chain([&mut speaker.name])
+                .for_each(|text| *text = replacer.text(text));
+            replacer.replace_fields(&mut speaker.extra, |_, _| false);
         }
-        for event in &mut new.events {
-            event.extra.values_mut().for_each(|value| replacer.replace(value));
+        for extra in [&mut header.extra, &mut header.device.extra, &mut header.link.extra] {
+            replacer.replace_fields(extra, |_, _| false);
+        }
+        for event in &mut transcript.events {
+            replacer.replace_fields(&mut event.extra, |_, _| false);
             match &mut event.kind {
                 EventKind::Open(details) => {
-                    for (name, value) in details {
-                        match name.as_str() {
-                            "engine" => snmp::replace_engine(self, value),
-                            _ => replacer.replace(value),
-                        }
-                    }
+                    details.get_mut("engine").into_iter().for_each(|id| snmp::replace_engine(self, id));
+                    replacer
+                        .replace_fields(details, |name, id| name == "engine" && is_hex(id) && !has_spellings);
                 }
                 EventKind::Mark(mark) => {
                     mark.plug = mark.plug.as_deref().map(|plug| replacer.text(plug));
+                    mark.action
+                        .iter_mut()
+                        .chain([&mut mark.phase])
+                        .for_each(|name| replacer.replace_name(name));
                     replacer.replace_members(&mut mark.before);
                     replacer.replace_members(&mut mark.after);
                 }
-                EventKind::Say { body: MessageBody::Object { protocol, value }, .. }
-                    if !matches!(protocol.as_str(), "snmp" | "ipmi" | "rmcp+") =>
-                {
-                    replacer.replace(value);
+                EventKind::Say { body: MessageBody::Object { protocol, value }, .. } => {
+                    replacer.replace_name(protocol);
+                    let is_left_to_protocol = |name: &str, value: &Value| match (protocol.as_str(), name) {
+                        _ if has_spellings => false,
+                        ("snmp", "vars") => value.is_array(),
+                        ("ipmi" | "rmcp+" | "asf", "data") => is_hex(value),
+                        _ => value.is_number(),
+                    };
+                    match value {
+                        Value::Object(fields) => replacer.replace_fields(fields, is_left_to_protocol),
+                        other => replacer.replace(other),
+                    }
                 }
                 _ => {}
             }
         }
-        snmp::replace(self, &mut new.events);
-        ipmi::replace(self, &mut new.events);
-        streams::replace(self, &mut new.events);
-        new
+        snmp::replace(self, &mut transcript.events);
+        ipmi::replace(self, &mut transcript.events);
+        streams::replace(self, &mut transcript.events);
     }
 
     /// Replaces the private values in a JSON document, also in the names of its members.
-    pub fn replace_json(&self, document: &mut Value) {
+    pub(super) fn replace_json(&self, document: &mut Value) {
         JsonReplacer { table: self, known: HashMap::new() }.replace(document);
     }
+}
+
+fn is_hex(value: &Value) -> bool {
+    value.as_str().and_then(snmp::bytes).is_some()
 }
 
 /// A table with the results for the texts that it has seen, because a document repeats most of them.
@@ -136,6 +169,25 @@ impl JsonReplacer<'_> {
             Value::Array(items) => items.iter_mut().for_each(|item| self.replace(item)),
             Value::Object(members) => self.replace_members(members),
             Value::Null | Value::Bool(_) => {}
+        }
+    }
+
+    /// Replaces a word of the format, such as the name of a field. It stays if an outlet happens to have the same name.
+    fn replace_name(&mut self, name: &mut String) {
+        let new = self.text(name);
+        if new != *name && !is_understood(name) {
+            *name = new;
+        }
+    }
+
+    /// Replaces the fields of the format. The values for which `is_left` holds stay as they are.
+    fn replace_fields(&mut self, fields: &mut Map, is_left: impl Fn(&str, &Value) -> bool) {
+        for (mut name, mut value) in std::mem::take(fields) {
+            if !is_left(&name, &value) {
+                self.replace(&mut value);
+            }
+            self.replace_name(&mut name);
+            fields.insert(name, value);
         }
     }
 

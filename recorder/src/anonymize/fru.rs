@@ -123,7 +123,7 @@ pub(super) fn survey(survey: &mut PrivacySurvey, image: &[u8]) {
             _ if field.is_private => survey.add(PrivateKind::Serial, &text),
             _ if field.is_custom => {
                 survey.read_text(&text);
-                survey.add_leftover("a text of unknown meaning", &text);
+                survey.add_free_text(&text);
             }
             _ => survey.add_product(&String::from_utf8_lossy(&text)),
         }

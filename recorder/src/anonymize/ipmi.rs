@@ -10,11 +10,14 @@ use super::kind::{PrivateKind, PrivateValue};
 use super::snmp::replace_hex;
 use super::survey::PrivacySurvey;
 use super::table::ReplacementTable;
+use super::unknown::UnknownSearch;
 
 const APP: u64 = 0x06;
 const STORAGE: u64 = 0x0a;
 const TRANSPORT: u64 = 0x0c;
 const DCMI: u64 = 0x2c;
+/// The place of a field that fills a message.
+const ALL: Range<usize> = 0..usize::MAX;
 
 /// The data of one message, and what its place in the dialogue says about it.
 struct RecordedMessage {
@@ -34,6 +37,10 @@ enum FieldType {
     User,
     /// Whatever a vendor has defined.
     Unknown,
+    /// A message of another controller.
+    Bridged,
+    /// The ids and random numbers of a session.
+    Session,
 }
 
 /// Something that is read in several parts.
@@ -70,7 +77,10 @@ fn messages(events: &[TranscriptEvent]) -> Vec<RecordedMessage> {
         match (protocol.as_str(), value["payload"].as_str()) {
             ("rmcp+", Some("rakp-1")) => message.fields = vec![(FieldType::User, 28..44)],
             ("rmcp+", Some("rakp-2")) => message.fields = vec![(FieldType::Bytes, 24..40)],
-            ("rmcp+", _) => {}
+            ("rmcp+", Some(payload)) if payload.starts_with("0x") => {
+                message.fields = vec![(FieldType::Unknown, ALL)]
+            }
+            ("rmcp+" | "asf", _) => {}
             ("ipmi", _) if number("netfn") % 2 == 0 => {
                 message.fields = request_fields(key.1, key.2, &message.data);
                 requests.insert(key, message.data.clone());
@@ -81,6 +91,9 @@ fn messages(events: &[TranscriptEvent]) -> Vec<RecordedMessage> {
                 message.page = page(key.1, key.2, number("rs"), request, &message.data);
             }
             _ => continue,
+        }
+        if protocol == "rmcp+" || key.1 == APP && (0x39..=0x3c).contains(&key.2) {
+            message.fields.push((FieldType::Session, ALL));
         }
         let length = message.data.len();
         message
@@ -108,7 +121,8 @@ fn answer_fields(netfn: u64, command: u64, request: &[u8]) -> Vec<(FieldType, Ra
         (APP, 0x46, _) => vec![(FieldType::User, 0..16)],
         (APP, 0x3d, _) => vec![(FieldType::V4, 6..10), (FieldType::Bytes, 10..16)],
         (TRANSPORT, 0x02, [_, parameter, ..]) => lan_fields(*parameter, 1),
-        (0x2e.., ..) | (APP, 0x34, _) => vec![(FieldType::Unknown, 0..usize::MAX)],
+        (0x2e.., ..) => vec![(FieldType::Unknown, ALL)],
+        (APP, 0x34, _) => vec![(FieldType::Bridged, ALL)],
         _ => Vec::new(),
     }
 }
@@ -175,13 +189,7 @@ pub(super) fn survey(survey: &mut PrivacySurvey, file: &str, events: &[Transcrip
                     survey.add_value(PrivateKind::Identifier, PrivateValue::Bytes(bytes.to_vec()))
                 }
                 (FieldType::User, ..) => survey.add(PrivateKind::User, bytes),
-                (FieldType::Unknown, ..) if bytes.len() >= 6 => {
-                    survey.add_doubt(
-                        "bytes that could not be decoded",
-                        format!("{file} has bridged or OEM answers"),
-                    );
-                    read_unknown(survey, bytes);
-                }
+                (FieldType::Unknown | FieldType::Bridged, ..) => read_unknown(survey, bytes),
                 _ => {}
             }
         }
@@ -204,7 +212,33 @@ pub(super) fn survey(survey: &mut PrivacySurvey, file: &str, events: &[Transcrip
 fn read_unknown(survey: &mut PrivacySurvey, bytes: &[u8]) {
     for text in bytes.split(|byte| !matches!(byte, b' '..=b'~')).filter(|text| text.len() >= 6) {
         survey.read_shapes("", text);
-        survey.add_leftover("a text of unknown meaning", text);
+    }
+}
+
+/// Passes the data of all messages to a search for what is not understood.
+pub(super) fn search(search: &mut UnknownSearch<'_>, file: &str, events: &[TranscriptEvent]) {
+    let messages = messages(events);
+    let images = images(&messages);
+    for message in &messages {
+        search.place = format!("{file}:{}", message.index + 2);
+        for (_, range) in message.fields.iter().filter(|(kind, _)| *kind == FieldType::Unknown) {
+            search.read_opaque(&message.data[range.clone()]);
+        }
+        // A page can end within a word, so it is read as a part of its object, unless a later one has changed that.
+        let is_in_image = message
+            .page
+            .is_some_and(|page| images[&page.object][page.offset..].starts_with(&message.data[page.start..]));
+        if !is_in_image && message.fields.iter().all(|(kind, _)| *kind != FieldType::Session) {
+            search.read_binary(&message.data);
+        }
+    }
+    file.clone_into(&mut search.place);
+    for (object, image) in &images {
+        search.read_binary(if matches!(object, StoredObject::SystemInfo(_)) {
+            image.get(2..).unwrap_or_default()
+        } else {
+            image
+        });
     }
 }
 
@@ -233,7 +267,9 @@ pub(super) fn replace(table: &ReplacementTable, events: &mut [TranscriptEvent]) 
             for (kind, range) in message.fields {
                 match kind {
                     FieldType::V4 => table.replace_v4(&mut data[range]),
-                    FieldType::Unknown => range.for_each(|at| table.replace_v4(&mut data[at..])),
+                    FieldType::Unknown | FieldType::Bridged => {
+                        range.for_each(|at| table.replace_v4(&mut data[at..]))
+                    }
                     _ => table.replace_fixed(&mut data[range]),
                 }
             }

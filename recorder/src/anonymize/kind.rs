@@ -30,6 +30,12 @@ pub enum PrivateKind {
     Contact,
     /// A word that the user asked to replace.
     Given,
+    /// A value that is named like a secret, and was not masked when it was recorded. Never show it.
+    Secret,
+    /// Free text, or a word or a row of bytes that is not understood.
+    Text,
+    /// A part of a text in which the second search has found another value.
+    Spelling,
 }
 
 impl fmt::Display for PrivateKind {
@@ -46,12 +52,15 @@ impl fmt::Display for PrivateKind {
             Self::Location => "location",
             Self::Contact => "contact",
             Self::Given => "given word",
+            Self::Secret => "secret",
+            Self::Text => "free text",
+            Self::Spelling => "encoded value",
         })
     }
 }
 
 /// A private value, independent of how a recording spells it.
-#[derive(Clone, Debug, Eq, Ord, PartialEq, PartialOrd)]
+#[derive(Clone, Debug, Eq, Hash, Ord, PartialEq, PartialOrd)]
 pub enum PrivateValue {
     /// An IPv4 address.
     V4(Ipv4Addr),
@@ -141,7 +150,7 @@ const FIELDS: [(FieldRole, &str); 11] = [
     (FieldRole::Private(PrivateKind::Mac), "macaddress macaddr =mac hwaddr"),
     (
         FieldRole::Private(PrivateKind::User),
-        "username loginname userlogin accountname =user =login createdby",
+        "username loginname userlogin accountname =user =login createdby remoteuser remotegroup rolegroupname adgroupname",
     ),
     (FieldRole::Private(PrivateKind::Domain), "domainname dnsdomain searchdomain searchdomains"),
     (
@@ -168,7 +177,7 @@ const FIELDS: [(FieldRole, &str); 11] = [
     ),
     (
         FieldRole::FreeText,
-        "note notes comment comments banner organization organizationalunit orgname city locality =message",
+        "note notes comment comments banner organization organizationalunit orgname city locality",
     ),
 ];
 

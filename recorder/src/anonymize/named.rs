@@ -10,22 +10,30 @@ use super::escapes;
 use super::kind::{FieldRole, PrivateKind, field_role};
 use super::shapes::pattern;
 use super::survey::PrivacySurvey;
-use super::vocabulary::looks_like_serial;
-
-/// The reason for listing a word that only has the shape of a serial number.
-const LIKE_A_SERIAL: &str = "looks like a serial number";
 
 /// The members and texts that were read already. A crawl repeats most of them.
 type SeenTexts<'a> = HashSet<(&'a str, &'a str)>;
 
 impl PrivacySurvey {
-    /// Reads a JSON document. `place` says where it is, for the list of leftovers.
-    pub fn read_json(&mut self, place: &str, document: &Value) {
-        place.clone_into(&mut self.place);
+    /// Reads the resources of a crawl.
+    pub(super) fn read_crawl(&mut self, file: &str, crawl: &Value) {
+        let mut seen = HashSet::new();
+        for (address, resource) in crawl.as_object().into_iter().flatten() {
+            self.place = format!("{file}, {address}");
+            self.read_shapes("", &escapes::decoded(address.as_bytes()));
+            self.read_document(resource, &mut seen);
+        }
+    }
+
+    pub(super) fn read_json(&mut self, document: &Value) {
+        self.read_document(document, &mut HashSet::new());
+    }
+
+    fn read_document<'a>(&mut self, document: &'a Value, seen: &mut SeenTexts<'a>) {
         let kind = document.get("@odata.type").and_then(Value::as_str).unwrap_or_default();
         // Schemas and registries are the same at every site, and their examples look like private values.
         if document.get("$schema").is_none() && !kind.contains("Registry.") {
-            self.read_member("", document, None, &mut HashSet::new());
+            self.read_member("", document, None, seen);
         }
     }
 
@@ -34,7 +42,6 @@ impl PrivacySurvey {
         name: &'a str,
         value: &'a Value,
         role: Option<FieldRole>,
-
         seen: &mut SeenTexts<'a>,
     ) {
         match value {
@@ -54,13 +61,8 @@ impl PrivacySurvey {
                 match role {
                     Some(FieldRole::Private(PrivateKind::Host))
                         if name.ends_with("CommonName") && text.contains(' ') => {}
-                    Some(FieldRole::Private(_)) if is_sentence => {
-                        self.add_leftover("free text", text.as_bytes())
-                    }
+                    Some(FieldRole::Private(_)) if is_sentence => self.add_free_text(text.as_bytes()),
                     Some(role) => self.add_field(role, text.as_bytes()),
-                    None if is_suspicious(text.as_bytes()) && !name.to_lowercase().ends_with("etag") => {
-                        self.add_leftover(LIKE_A_SERIAL, text.as_bytes());
-                    }
                     None => {}
                 }
                 if seen.insert((name, text)) {
@@ -68,7 +70,10 @@ impl PrivacySurvey {
                 }
             }
             Value::Number(number) => {
-                if let Some(FieldRole::Private(kind @ (PrivateKind::Serial | PrivateKind::Location))) = role {
+                if let Some(FieldRole::Private(
+                    kind @ (PrivateKind::Serial | PrivateKind::Location | PrivateKind::Contact),
+                )) = role
+                {
                     self.add(kind, number.to_string().trim_start_matches('-').as_bytes());
                 }
             }
@@ -79,16 +84,14 @@ impl PrivacySurvey {
     /// Reads a text of unknown syntax: the content of an HTTP message, or what a console shows.
     pub(super) fn read_text(&mut self, text: &[u8]) {
         if let Ok(document @ (Value::Object(_) | Value::Array(_))) = serde_json::from_slice(text) {
-            return self.read_json(&self.place.clone(), &document);
+            return self.read_json(&document);
         }
         let plain = escapes::decoded(text);
         self.read_shapes("", &plain);
         self.read_markup(&plain);
         self.read_labels(&plain);
         self.read_tables(&plain);
-        for word in plain.split(|byte| !byte.is_ascii_alphanumeric()).filter(|word| is_suspicious(word)) {
-            self.add_leftover(LIKE_A_SERIAL, word);
-        }
+        self.read_secrets(&plain);
     }
 
     pub(super) fn read_markup(&mut self, text: &[u8]) {
@@ -157,11 +160,6 @@ impl PrivacySurvey {
     }
 }
 
-/// Returns whether a word without a name is worth reading. Logs are full of long numbers.
-fn is_suspicious(word: &[u8]) -> bool {
-    looks_like_serial(word) && !word.iter().all(u8::is_ascii_digit)
-}
-
 fn end(found: &Captures<'_>) -> usize {
     found.get(0).map_or(0, |whole| whole.end())
 }
@@ -178,6 +176,12 @@ fn label_role(label: &str) -> Option<FieldRole> {
 /// Returns what a member of a JSON object holds. `parent` is the name of the object.
 fn member_role(parent: &str, members: &Map<String, Value>, name: &str) -> Option<FieldRole> {
     const STATES: [&str; 7] = ["state", "status", "power", "power_state", "output", "ison", "physical_state"];
+    // Every resource of Redfish has a name and an object `Status`.
+    let has_state = || {
+        STATES.iter().any(|state| members.contains_key(*state))
+            || !members.contains_key("@odata.id")
+                && (members.contains_key("State") || members.get("Status").is_some_and(Value::is_string))
+    };
     let private = |kind| Some(FieldRole::Private(kind));
     let kind = members.get("@odata.type").and_then(Value::as_str).unwrap_or_default();
     match (parent, name) {
@@ -190,9 +194,7 @@ fn member_role(parent: &str, members: &Map<String, Value>, name: &str) -> Option
         {
             private(PrivateKind::Name)
         }
-        (_, "name" | "Name" | "label") if STATES.iter().any(|state| members.contains_key(*state)) => {
-            private(PrivateKind::Name)
-        }
+        (_, "name" | "Name" | "names" | "Names" | "label") if has_state() => private(PrivateKind::Name),
         (_, "value" | "Value") => field_role(members.get("name").or(members.get("Name"))?.as_str()?),
         _ => field_role(name),
     }

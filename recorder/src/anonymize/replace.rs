@@ -8,8 +8,9 @@ use regex::bytes::Regex;
 use super::edit::{self, TextEdit, without_overlaps};
 use super::escapes;
 use super::kind::PrivateValue;
+use super::needles::{MatchRule, SearchNeedle, fold};
 use super::shapes::{self, pattern};
-use super::table::{MatchRule, ReplacementTable, SearchNeedle, fold, start_key};
+use super::table::ReplacementTable;
 use super::vocabulary::is_distinctive_v4;
 
 /// Most runs of digits are neither hex nor base64, and decode to noise. A shorter value would be found in it by chance.
@@ -18,8 +19,7 @@ const BASE64: &[u8; 64] = b"ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz
 
 impl ReplacementTable {
     /// Returns a text with its private values replaced.
-    #[must_use]
-    pub fn replace_text(&self, text: &str) -> String {
+    pub(super) fn replace_text(&self, text: &str) -> String {
         String::from_utf8_lossy(&edit::apply(text.as_bytes(), &self.edits(text.as_bytes()))).into_owned()
     }
 
@@ -83,17 +83,22 @@ impl ReplacementTable {
 
     /// Returns an edit for each needle of at least `shortest` bytes in a text.
     pub(super) fn needle_edits(&self, text: &[u8], shortest: usize) -> Vec<TextEdit> {
-        let mut edits = Vec::new();
-        for at in 0..text.len().saturating_sub(1) {
-            for needle in &self.needles[start_key(&text[at..])] {
-                if needle.original.len() >= shortest && is_match(needle, text, at) {
-                    self.entries[needle.entry].is_used.set(true);
-                    let range = at..at + needle.original.len();
-                    edits.push(TextEdit { bytes: in_case_of(needle, &text[range.clone()]), range });
-                }
-            }
-        }
-        edits
+        let found = self.needles.find(text, true).into_iter();
+        found
+            .filter(|(_, needle)| needle.original.len() >= shortest)
+            .map(|(at, needle)| self.edit(text, at, needle))
+            .collect()
+    }
+
+    /// Returns an edit for each needle in the index of an object, where the length before a name can look like a letter.
+    pub(super) fn index_edits(&self, index: &[u8]) -> Vec<TextEdit> {
+        self.needles.find(index, false).into_iter().map(|(at, needle)| self.edit(index, at, needle)).collect()
+    }
+
+    fn edit(&self, text: &[u8], at: usize, needle: &SearchNeedle) -> TextEdit {
+        self.entries[needle.entry].is_used.set(true);
+        let range = at..at + needle.original.len();
+        TextEdit { bytes: in_case_of(needle, &text[range.clone()]), range }
     }
 
     fn address_edits(&self, text: &[u8]) -> Vec<TextEdit> {
@@ -191,18 +196,6 @@ fn decode(digits: &[(usize, u8)], width: usize) -> Vec<u8> {
         }
     }
     bytes
-}
-
-fn is_match(needle: &SearchNeedle, text: &[u8], at: usize) -> bool {
-    let end = at + needle.original.len();
-    let Some(found) = text.get(at..end) else { return false };
-    let is_alike = || found.iter().zip(&needle.original).all(|(a, b)| fold(*a) == fold(*b));
-    let is_letter = |byte: Option<&u8>| byte.is_some_and(u8::is_ascii_alphanumeric);
-    match needle.rule {
-        MatchRule::Exact => found == needle.original,
-        MatchRule::AnyText => is_alike(),
-        MatchRule::WholeWord => !is_letter(text[..at].last()) && !is_letter(text.get(end)) && is_alike(),
-    }
 }
 
 /// Returns the replacement of a needle, with the capitals and the signs of the text that it matched.

@@ -99,6 +99,13 @@ impl PrivacySurvey {
         static SERIAL: LazyLock<Regex> = LazyLock::new(|| {
             pattern(r"\b(?:s/?n|serial(?: number| no\.?)?|service tag)[ :#=]+([a-z0-9-]*\d[a-z0-9-]*)")
         });
+        static PHONE: LazyLock<Regex> = LazyLock::new(|| {
+            pattern(
+                r"(?:^|[ (:])(\+[1-9]\d{0,2}(?:[ ()/-]{1,2}\d{1,8}){2,5}|(?:\(?\d{3}[ )-]{1,2})?\d{3}-\d{4})(?:$|[\s,;)])",
+            )
+        });
+        static DIRECTORY_NAME: LazyLock<Regex> =
+            LazyLock::new(|| pattern(r#"\b(?:cn|dc|ou|uid)=[^,="\r\n]+(?:, ?(?:cn|dc|ou|o)=[\w .-]+)+"#));
         for quad in quads(text).iter().filter(|quad| quad.separator == b'.' && quad.is_first && quad.is_last)
         {
             self.read_quad(field, text, quad);
@@ -118,6 +125,15 @@ impl PrivacySurvey {
         for found in HOST.captures_iter(text).filter_map(|found| found.get(1).or(found.get(2))) {
             let is_domain = text[..found.start()].ends_with(b"@");
             self.add(if is_domain { PrivateKind::Domain } else { PrivateKind::Host }, found.as_bytes());
+        }
+        for found in PHONE.captures_iter(text) {
+            self.add_guess(PrivateKind::Contact, PrivateValue::Word(found[1].to_vec()));
+        }
+        for part in
+            DIRECTORY_NAME.find_iter(text).flat_map(|name| name.as_bytes().split(|byte| *byte == b','))
+        {
+            let value = part.rsplit(|byte| *byte == b'=').next().unwrap_or_default();
+            self.add_guess(PrivateKind::Name, PrivateValue::Word(value.trim_ascii().to_vec()));
         }
         for found in
             SERIAL.captures_iter(text).filter_map(|found| found.get(1)).filter(|found| found.len() >= 5)
@@ -146,12 +162,7 @@ impl PrivacySurvey {
             Some(false) if is_large || quad.address.is_private() => {
                 self.add_value(PrivateKind::Address, value)
             }
-            Some(false) => self.add_guess(PrivateKind::Address, value),
-            _ if quad.address.is_private() || quad.address.octets()[0] >= 32 => {
-                self.add_guess(PrivateKind::Address, value);
-            }
-            _ if super::vocabulary::is_common_v4(quad.address) => {}
-            _ => self.add_doubt("a version or an address", value.to_string()),
+            _ => self.add_guess(PrivateKind::Address, value),
         }
     }
 }

@@ -5,7 +5,7 @@ use std::net::{Ipv4Addr, Ipv6Addr};
 use std::sync::LazyLock;
 
 use fencelab_base::hex;
-use fencelab_transcript::{EventKind, MessageBody, TranscriptEvent};
+use fencelab_transcript::{EventKind, MessageBody, RecordedBytes, Side, TranscriptEvent};
 use regex::bytes::Regex;
 use serde_json::Value;
 
@@ -14,6 +14,7 @@ use super::shapes::pattern;
 use super::snmp_index::{self, AddressTables};
 use super::survey::PrivacySurvey;
 use super::table::ReplacementTable;
+use super::unknown::{DeviceNeed, UnknownSearch};
 use super::vocabulary::{is_ordinary, looks_like_serial};
 
 const SYS_DESCR: &str = "1.3.6.1.2.1.1.1.0";
@@ -103,7 +104,7 @@ pub(super) fn survey(survey: &mut PrivacySurvey, file: &str, events: &[Transcrip
                     None
                 }
                 Some("string") => read_octets(survey, oid, value),
-                Some("hex") => read_hex(survey, value).and_then(|bytes| read_octets(survey, oid, &bytes)),
+                Some("hex") => hex::decode(value).and_then(|bytes| read_octets(survey, oid, &bytes)),
                 _ => None,
             };
             if let (Some(text), Some((column, row))) = (text, oid.rsplit_once('.')) {
@@ -117,25 +118,88 @@ pub(super) fn survey(survey: &mut PrivacySurvey, file: &str, events: &[Transcrip
     }
 }
 
-/// Returns the bytes of a value in hex. One that is partly masked or damaged is listed for reading instead, because
-/// its meaning cannot be told from the rest.
-pub(super) fn read_hex(survey: &mut PrivacySurvey, digits: &[u8]) -> Option<Vec<u8>> {
-    let bytes = hex::decode(digits);
-    if bytes.is_none() && digits.iter().any(|digit| *digit != b'x') {
-        let digits = String::from_utf8_lossy(digits);
-        let shown = digits.parse::<fencelab_transcript::RecordedBytes>().map_or_else(
-            |_| digits.to_string(),
-            |recorded| format!("{digits} ({})", recorded.to_lossy().escape_ascii()),
-        );
-        survey.add_doubt("bytes that could not be decoded", shown);
+/// Returns the bytes of a value in hex, of which some may be masked.
+pub(super) fn bytes(digits: &str) -> Option<Vec<u8>> {
+    Some(digits.parse::<RecordedBytes>().ok()?.to_lossy())
+}
+
+/// Returns an octet string without the zeros that pad it, if it is a text.
+fn as_text(bytes: &[u8]) -> Option<&[u8]> {
+    let text = &bytes[..bytes.iter().rposition(|byte| *byte != 0).map_or(0, |last| last + 1)];
+    (!text.iter().any(|byte| byte.is_ascii_control() && !byte.is_ascii_whitespace())).then_some(text)
+}
+
+/// Returns whether a text is a measurement, a version, a date or a row of states.
+fn is_reading(text: &[u8]) -> bool {
+    static READING: LazyLock<Regex> = LazyLock::new(|| {
+        pattern(
+            r"^(?:v?[-+\d.,:/ ]*[a-z%]{0,3}|[a-z]{3} +\d+,? \d{4}.*|[\d/.:+TZ -]*|(?:\W*(?:on|off|yes|no))+\W*)$",
+        )
+    });
+    READING.is_match(text) && !(text.len() == 3 && text.iter().all(u8::is_ascii_alphabetic))
+}
+
+/// Passes all variables to a search for what is not understood.
+pub(super) fn search(search: &mut UnknownSearch<'_>, file: &str, events: &[TranscriptEvent]) {
+    // An agent, or a client that asks for single objects, may look for a word in them.
+    let is_call = |pdu: &&Value| pdu["pdu"] == "get" || pdu["pdu"] == "set";
+    let asked: BTreeSet<&str> = events
+        .iter()
+        .filter_map(pdu)
+        .filter(is_call)
+        .flat_map(variables)
+        .filter_map(|it| it[0].as_str())
+        .collect();
+    let is_of_agent = events.iter().any(|event| matches!(&event.kind, EventKind::Mark(mark) if mark.action.as_ref().is_some_and(|action| action != "walk")));
+    for variable in events.iter().filter_map(pdu).flat_map(variables) {
+        let (Some(oid), Some(arcs), None) = (variable[0].as_str(), arcs(variable), variable.get(3)) else {
+            search.read_json("", variable);
+            continue;
+        };
+        search.place = format!("{file}, {oid}");
+        snmp_index::search(search, &arcs);
+        search.read_json("", &variable[1]);
+        let value = variable[2].as_str().unwrap_or_default();
+        let is_vendors = oid.starts_with(ENTERPRISES);
+        let octets = match variable[1].as_str().filter(|_| variable[2].is_string()) {
+            Some("oid") if let Some(arcs) = snmp_index::parse(value) => {
+                snmp_index::search(search, &arcs);
+                continue;
+            }
+            Some("string") => value.as_bytes().to_vec(),
+            Some(kind) if let Some(bytes) = bytes(value).filter(|_| kind != "ip") => bytes,
+            _ => {
+                search.read_json("", &variable[2]);
+                continue;
+            }
+        };
+        // Short binary values such as bit masks are often valid Latin-1.
+        let is_readable = |text: &&[u8]| {
+            std::str::from_utf8(text).is_ok()
+                || text.iter().filter(|byte| byte.is_ascii()).count() * 3 > text.len() * 2
+        };
+        match as_text(&octets).filter(is_readable) {
+            _ if oid == ENGINE_ID => search.read_binary(&octets),
+            // This is the form DateAndTime of RFC 2579.
+            None if matches!(octets[..], [7 | 8, _, 1..=12, 1..=31, ..])
+                && matches!(octets.len(), 8 | 11) => {}
+            None => search.read_opaque(&octets),
+            Some(text) if is_vendors && (is_of_agent || asked.contains(oid)) => {
+                search.read_words(text, search.need_of(Side::Device));
+            }
+            Some(text) if oid == SYS_DESCR || is_reading(text) => {
+                search.read_words(text, DeviceNeed::Unneeded)
+            }
+            Some(text) if is_vendors => search.read_free_text(text),
+            Some(text) => search.read_value(text, DeviceNeed::Unneeded),
+        }
     }
-    bytes
 }
 
 /// Reads an octet string. Returns it if it is a text of a vendor's object whose meaning is not known.
 fn read_octets(survey: &mut PrivacySurvey, oid: &str, bytes: &[u8]) -> Option<Vec<u8>> {
-    let text = &bytes[..bytes.iter().rposition(|byte| *byte != 0).map_or(0, |last| last + 1)];
-    let is_text = !text.iter().any(|byte| byte.is_ascii_control() && !byte.is_ascii_whitespace());
+    let is_text = as_text(bytes).is_some();
+    let text = as_text(bytes).unwrap_or_default();
     let is_binary = !is_text || std::str::from_utf8(text).is_err();
     let kind = known_kind(oid);
     let holds_macs = ["2.2.1.6.", "3.1.1.2.", "4.22.1.2.", "4.35.1.4."]
@@ -176,7 +240,6 @@ fn read_octets(survey: &mut PrivacySurvey, oid: &str, bytes: &[u8]) -> Option<Ve
             }
             if oid == SYS_DESCR {
                 survey.add_description(&String::from_utf8_lossy(text));
-                survey.add_leftover("free text", text);
             }
             return oid.starts_with(ENTERPRISES).then(|| text.trim_ascii().to_vec());
         }
@@ -187,23 +250,12 @@ fn read_octets(survey: &mut PrivacySurvey, oid: &str, bytes: &[u8]) -> Option<Ve
 /// Judges the texts of one column. Names of outlets differ from row to row, and are not sentences, dates or base64.
 fn read_column(survey: &mut PrivacySurvey, rows: &BTreeMap<&str, Vec<u8>>) {
     static NO_NAME: LazyLock<Regex> = LazyLock::new(|| pattern(r"=$|\d\d/\d\d/\d\d|\d 20\d\d$"));
-    static READING: LazyLock<Regex> = LazyLock::new(|| {
-        pattern(
-            r"^(?:v?[-+\d.,:/ ]*[a-z%]{0,3}|[a-z]{3} +\d+,? \d{4}.*|[\d/.:+TZ -]*|(?:\W*(?:on|off|yes|no))+\W*)$",
-        )
-    });
     let is_sentence = |text: &&&Vec<u8>| {
         let is_word = |word: &&[u8]| word.len() >= 3 && word.iter().all(u8::is_ascii_alphabetic);
         text.split(|byte| *byte == b' ').filter(is_word).count() >= 3
     };
     let texts: BTreeSet<&Vec<u8>> = rows.values().collect();
     let (serials, others): (Vec<_>, Vec<_>) = texts.into_iter().partition(|text| looks_like_serial(text));
-    let is_reading = |text: &Vec<u8>| {
-        READING.is_match(text) && !(text.len() == 3 && text.iter().all(u8::is_ascii_alphabetic))
-    };
-    for number in others.iter().filter(|text| text.len() >= 6 && text.iter().all(u8::is_ascii_digit)) {
-        survey.add_leftover("a long number, which may be a serial number", number);
-    }
     let words: Vec<&Vec<u8>> = others.into_iter().filter(|text| !is_reading(text)).collect();
     let named_rows = rows
         .values()
@@ -217,12 +269,8 @@ fn read_column(survey: &mut PrivacySurvey, rows: &BTreeMap<&str, Vec<u8>>) {
     for serial in serials {
         survey.add_guess(PrivateKind::Serial, PrivateValue::Word(serial.clone()));
     }
-    for word in words {
-        if holds_names {
-            survey.add_guess(PrivateKind::Name, PrivateValue::parse(word));
-        } else {
-            survey.add_leftover("a text of unknown meaning", word);
-        }
+    for word in words.into_iter().filter(|_| holds_names) {
+        survey.add_guess(PrivateKind::Name, PrivateValue::parse(word));
     }
 }
 
@@ -247,7 +295,7 @@ pub(super) fn replace_engine(table: &ReplacementTable, id: &mut Value) {
 
 /// Changes the bytes of a value in hex. Its masked bytes stay masked.
 pub(super) fn replace_hex(value: &mut Value, change: impl FnOnce(&mut [u8])) {
-    let Some(Ok(mut recorded)) = value.as_str().map(str::parse::<fencelab_transcript::RecordedBytes>) else {
+    let Some(Ok(mut recorded)) = value.as_str().map(str::parse::<RecordedBytes>) else {
         return;
     };
     let mut bytes = recorded.to_lossy();
@@ -267,11 +315,6 @@ pub(super) fn replace(table: &ReplacementTable, events: &mut [TranscriptEvent]) 
     let old_order: BTreeSet<Vec<u32>> = walked(events, &walks).into_keys().collect();
     let mut renamed = HashMap::new();
     for pdu in events.iter_mut().filter_map(pdu_mut) {
-        for field in ["agent", "context"] {
-            if let Some(Value::String(text)) = pdu.get_mut(field) {
-                *text = table.replace_text(text);
-            }
-        }
         for variable in variables_mut(pdu) {
             replace_value(table, &tables, variable);
             if let Some(old) = arcs(variable) {
@@ -333,9 +376,8 @@ fn replace_value(table: &ReplacementTable, tables: &AddressTables, variable: &mu
     };
     let text = value.as_str().unwrap_or_default();
     match kind.as_str().unwrap_or_default() {
-        _ if oid == SYS_OBJECT_ID => {}
-        "oid" => {
-            if let Some(arcs) = snmp_index::parse(text) {
+        "oid" if let Some(arcs) = snmp_index::parse(text) => {
+            if oid != SYS_OBJECT_ID {
                 *value = snmp_index::format(&tables.replace(table, &arcs)).into();
             }
         }
@@ -352,7 +394,7 @@ fn replace_value(table: &ReplacementTable, tables: &AddressTables, variable: &mu
             }
         }
         _ if oid == ENGINE_ID => replace_engine(table, value),
-        _ if value.is_string() => replace_hex(value, |bytes| {
+        _ if value.is_string() && bytes(text).is_some() => replace_hex(value, |bytes| {
             if matches!(bytes.len(), 4 | 6) {
                 table.replace_v4(bytes);
             }

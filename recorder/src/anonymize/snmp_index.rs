@@ -7,11 +7,18 @@ use super::edit::without_overlaps;
 use super::kind::{PrivateKind, PrivateValue};
 use super::survey::PrivacySurvey;
 use super::table::ReplacementTable;
+use super::unknown::UnknownSearch;
 use super::vocabulary::is_distinctive_v4;
 
 const MIB_2: [u32; 6] = [1, 3, 6, 1, 2, 1];
 /// The arcs before this one name a MIB or an enterprise, and are never an index.
 const FIRST_INDEX: usize = 8;
+/// The groups of mib-2 whose tables are indexed by addresses: at, ip, tcp and udp.
+const ADDRESS_GROUPS: [u32; 4] = [3, 4, 6, 7];
+/// Their indexes begin here at the earliest.
+const FIRST_ADDRESS: usize = 10;
+/// An arc from this one on may be a serial number.
+const LARGE_ARC: u32 = 100_000;
 
 /// The entries below mib-2 that have plain IPv4 addresses in their index, with the places of these in it.
 const V4_TABLES: [(&[u32], &[usize]); 8] = [
@@ -57,7 +64,9 @@ fn standard_addresses(arcs: &[u32]) -> Vec<(usize, PrivateValue)> {
     // The number of the column stands between the entry and the index.
     let index = |entry: &[u32]| MIB_2.len() + entry.len() + 1;
     if let Some((entry, places)) = V4_TABLES.iter().find(|(entry, _)| below.starts_with(entry)) {
-        return places.iter().filter_map(|place| v4(index(entry) + place)).collect();
+        // Some devices leave a number out of the index, and the address is then its end.
+        let last = arcs.len().saturating_sub(4).max(index(entry));
+        return places.iter().filter_map(|place| v4(last.min(index(entry) + place))).collect();
     }
     let mut found = Vec::new();
     let mut at =
@@ -79,9 +88,32 @@ fn standard_addresses(arcs: &[u32]) -> Vec<(usize, PrivateValue)> {
     found
 }
 
+fn is_in_address_group(arcs: &[u32]) -> bool {
+    arcs.strip_prefix(&MIB_2).and_then(<[u32]>::first).is_some_and(|group| ADDRESS_GROUPS.contains(group))
+}
+
+/// Returns the arcs that can be an index, as the bytes of a text.
+fn index_bytes(arcs: &[u32]) -> Vec<u8> {
+    arcs.iter().skip(FIRST_INDEX).map(|arc| u8::try_from(*arc).unwrap_or(0xff)).collect()
+}
+
+/// Passes the names that an index spells to a search for what is not understood.
+pub(super) fn search(search: &mut UnknownSearch<'_>, arcs: &[u32]) {
+    search.read_binary(&index_bytes(arcs));
+}
+
 pub(super) fn survey(survey: &mut PrivacySurvey, arcs: &[u32]) {
     for (_, address) in standard_addresses(arcs) {
         survey.add_value(PrivateKind::Address, address);
+    }
+    // A vendor's table may be indexed by an address that no value repeats.
+    let last = arcs.len().saturating_sub(4);
+    if let Some(address) = octets::<4>(arcs, last).map(Ipv4Addr::from)
+        && last >= FIRST_ADDRESS
+        && address.is_private()
+        && (is_distinctive_v4(address) || is_in_address_group(arcs))
+    {
+        survey.add_guess(PrivateKind::Address, PrivateValue::V4(address));
     }
     // The users of USM are indexed by the engine and the name, each after its length.
     if let Some([_, length, rest @ ..]) = arcs.strip_prefix(&[1, 3, 6, 1, 6, 3, 15, 1, 2, 2, 1])
@@ -113,24 +145,29 @@ impl AddressTables {
         let mut write = |at: usize, bytes: &[u8]| {
             new[at..].iter_mut().zip(bytes).for_each(|(arc, byte)| *arc = u32::from(*byte));
         };
-        let standard = standard_addresses(arcs);
-        let mut at = FIRST_INDEX;
-        while at < arcs.len() {
-            // Small numbers such as 10.1.1.1 are more often the path to a column than an address.
+        let standard: Vec<usize> = standard_addresses(arcs).into_iter().map(|(at, _)| at).collect();
+        let mut is_replaced = vec![false; arcs.len()];
+        // Where two addresses would overlap, the one in the place of the standard counts.
+        for at in standard.iter().copied().chain(FIRST_INDEX..arcs.len()) {
+            // Elsewhere, small numbers such as 10.1.1.1 are more often the path to a column than an address.
             let is_address = |address: &Ipv4Addr| {
-                standard.contains(&(at, PrivateValue::V4(*address)))
-                    || is_distinctive_v4(*address)
-                    || self.0.iter().any(|(entry, place)| *place == at && arcs.starts_with(entry))
+                table.has_v4(*address)
+                    && !is_replaced[at..at + 4].contains(&true)
+                    && (at >= FIRST_ADDRESS && is_in_address_group(arcs)
+                        || is_distinctive_v4(*address)
+                        || self.0.contains(&(arcs[..at - 1].to_vec(), at)))
             };
-            let new =
-                octets::<4>(arcs, at).map(Ipv4Addr::from).filter(is_address).and_then(|old| table.v4(old));
-            new.iter().for_each(|new| write(at, &new.octets()));
-            at += if new.is_some() { 4 } else { 1 };
+            let old = octets::<4>(arcs, at).map(Ipv4Addr::from).filter(is_address);
+            if let Some(new) = old.and_then(|old| table.v4(old)) {
+                write(at, &new.octets());
+                is_replaced[at..at + 4].fill(true);
+            }
         }
-        let index: Vec<u8> =
-            arcs.iter().skip(FIRST_INDEX).map(|arc| u8::try_from(*arc).unwrap_or(0xff)).collect();
-        for edit in without_overlaps(table.needle_edits(&index, 0)) {
+        for edit in without_overlaps(table.index_edits(&index_bytes(arcs))) {
             write(FIRST_INDEX + edit.range.start, &edit.bytes);
+        }
+        for arc in new.iter_mut().skip(FIRST_INDEX).filter(|arc| **arc >= LARGE_ARC) {
+            *arc = table.replace_text(&arc.to_string()).parse().unwrap_or(*arc);
         }
         new
     }

@@ -4,6 +4,8 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 use std::sync::LazyLock;
 
+use fencelab_secrets::SecretMasker;
+use fencelab_secrets::fields::FieldFinder;
 use fencelab_secrets::http::{self, RawHttpMessage};
 use fencelab_transcript::{EventKind, MessageBody, RecordedBytes, Side, TranscriptEvent};
 use regex::bytes::Regex;
@@ -14,6 +16,9 @@ use super::kind::PrivateKind;
 use super::shapes::pattern;
 use super::survey::PrivacySurvey;
 use super::table::ReplacementTable;
+use super::unknown::{DeviceNeed, UnknownSearch};
+
+static CHUNKED: LazyLock<Regex> = LazyLock::new(|| pattern(r"(?m)^transfer-encoding:.*chunked"));
 
 /// The turns of one side of one session, each with the index of its event.
 type SideTurns = Vec<(usize, Vec<u8>)>;
@@ -44,6 +49,7 @@ pub(super) fn survey(survey: &mut PrivacySurvey, file: &str, events: &[Transcrip
     static HEADER: LazyLock<Regex> = LazyLock::new(|| pattern(r"(?m)^host: *([^\s:\[]+)"));
     for turns in sides(events) {
         survey.place = format!("{file}:{}", turns[0].0 + 2);
+        survey.has_dialogues = true;
         let text = joined(&turns);
         let (messages, rest) = http::split(&text);
         for message in &messages {
@@ -56,6 +62,69 @@ pub(super) fn survey(survey: &mut PrivacySurvey, file: &str, events: &[Transcrip
         survey.read_text(rest);
     }
     read_logins(survey, events);
+}
+
+/// Passes all turns to a search for what is not understood.
+pub(super) fn search(search: &mut UnknownSearch<'_>, file: &str, events: &[TranscriptEvent]) {
+    let mut first_input = BTreeMap::new();
+    for (index, event) in events.iter().enumerate() {
+        if matches!(event.kind, EventKind::Say { from: Side::Agent, .. }) {
+            first_input.entry(event.session).or_insert(index);
+        }
+    }
+    for turns in sides(events) {
+        let first = &events[turns[0].0];
+        let EventKind::Say { from, .. } = first.kind else { continue };
+        search.place = format!("{file}:{}", turns[0].0 + 2);
+        let (undecoded, turns): (SideTurns, SideTurns) =
+            turns.into_iter().partition(|(index, _)| is_undecoded(&events[*index]));
+        undecoded.iter().for_each(|(_, bytes)| search.read_opaque(bytes));
+        let text = joined(&turns);
+        let (messages, mut rest) = http::split(&text);
+        messages.iter().for_each(|message| search_message(search, message, from));
+        if let Some(input) = first_input.get(&first.session).filter(|_| messages.is_empty()) {
+            // A client waits for the prompt, and skips the banner above it.
+            let greeting =
+                turns.iter().take_while(|(index, _)| index < input).map(|(_, bytes)| bytes.len()).sum();
+            let last_line = text[..greeting].trim_ascii_end().iter().rposition(|byte| *byte == b'\n');
+            let banner;
+            (banner, rest) = text.split_at(last_line.unwrap_or(0));
+            search.read_words(banner, DeviceNeed::Unneeded);
+        }
+        search_content(search, rest, from);
+    }
+}
+
+fn is_undecoded(event: &TranscriptEvent) -> bool {
+    matches!(event.kind, EventKind::Say { body: MessageBody::Hex(_), .. }) && event.extra.contains_key("why")
+}
+
+fn search_content(search: &mut UnknownSearch<'_>, text: &[u8], from: Side) {
+    match from {
+        Side::Agent => search.read_words(text, DeviceNeed::Possible),
+        Side::Device => search.read_answer(text),
+    }
+}
+
+fn search_message(search: &mut UnknownSearch<'_>, message: &RawHttpMessage<'_>, from: Side) {
+    static LENGTH: LazyLock<Regex> = LazyLock::new(|| pattern(r"^content-length: *\d+\s*$"));
+    static FIELD: LazyLock<Regex> = LazyLock::new(|| pattern(r"^[\w-]+:"));
+    static READ_BY_THE_PEER: LazyLock<Regex> =
+        LazyLock::new(|| pattern("auth|cookie|location|action|content-type"));
+    let (head, body) = message.bytes.split_at(head_length(message));
+    for line in head.split(|byte| *byte == b'\n').filter(|line| !LENGTH.is_match(line)) {
+        let name = FIELD.find(line).filter(|name| !READ_BY_THE_PEER.is_match(name.as_bytes()));
+        let (needed, value) = line.split_at(name.map_or(line.len(), |name| name.end()));
+        search.read_words(needed, search.need_of(from));
+        search.read_words(value, DeviceNeed::Unneeded);
+    }
+    if CHUNKED.is_match(head) {
+        let chunks = chunks(body);
+        let extensions = chunks.iter().map(|chunk| &body[chunk.digits.end..chunk.data.start]);
+        let trailer = &body[chunks.last().map_or(0, |chunk| chunk.end)..];
+        extensions.chain([trailer]).for_each(|text| search.read_words(text, DeviceNeed::Unneeded));
+    }
+    search_content(search, &message.content(), from);
 }
 
 /// Adds what is typed at a prompt for a user's name. The device need not echo it.
@@ -99,6 +168,7 @@ pub(super) fn replace(table: &ReplacementTable, events: &mut Vec<TranscriptEvent
         };
         let pieces: Vec<&[u8]> = turns.iter().map(|(_, bytes)| &bytes[..]).collect();
         for ((index, old), new) in turns.iter().zip(edit::apply_to_pieces(&pieces, &edits)) {
+            let stays_hex = is_undecoded(&events[*index]);
             if let EventKind::Say { body, .. } = &mut events[*index].kind
                 && new != *old
             {
@@ -107,14 +177,28 @@ pub(super) fn replace(table: &ReplacementTable, events: &mut Vec<TranscriptEvent
                     (MessageBody::Hex(old), _) if old.is_redacted() => MessageBody::Hex(RecordedBytes(
                         old.0.iter().zip(new).map(|(old, new)| old.and(Some(new))).collect(),
                     )),
-                    (_, Ok(text)) => MessageBody::Text(text),
-                    (_, Err(_)) => MessageBody::Hex(new.into()),
+                    (_, Ok(text)) if !stays_hex => MessageBody::Text(text),
+                    _ => MessageBody::Hex(new.into()),
                 };
             }
         }
     }
     let mut is_emptied = is_emptied.into_iter();
     events.retain(|_| is_emptied.next() != Some(true));
+}
+
+/// Masks the secrets that the recorder masks today. A recording of an earlier release, or of another program, may have them.
+pub(super) fn mask_secrets(events: &mut [TranscriptEvent]) {
+    for event in events {
+        let EventKind::Say { body: MessageBody::Text(text), .. } = &mut event.kind else { continue };
+        let mut fields = http::texts(text.as_bytes())
+            .into_iter()
+            .flat_map(|(text, syntax)| FieldFinder::new(syntax).find(&text));
+        if fields.any(|field| field.is_secret() && !field.is_masked()) {
+            *text = String::from_utf8_lossy(&http::mask(&SecretMasker::default(), text.as_bytes()).0)
+                .into_owned();
+        }
+    }
 }
 
 fn console_edits(table: &ReplacementTable, text: &[u8], turns: &SideTurns) -> Vec<TextEdit> {
@@ -136,7 +220,6 @@ fn head_length(message: &RawHttpMessage<'_>) -> usize {
 /// Returns the edits of HTTP messages, with those that keep their lengths and chunk sizes right.
 fn http_edits(table: &ReplacementTable, text: &[u8]) -> Vec<TextEdit> {
     static LENGTH: LazyLock<Regex> = LazyLock::new(|| pattern(r"(?m)^content-length: *(\d+)"));
-    static CHUNKED: LazyLock<Regex> = LazyLock::new(|| pattern(r"(?m)^transfer-encoding:.*chunked"));
     let (messages, rest) = http::split(text);
     let mut all = Vec::new();
     let mut start = 0;
@@ -192,6 +275,8 @@ fn chunk_edits(table: &ReplacementTable, body: &[u8]) -> Vec<TextEdit> {
     let pieces: Vec<&[u8]> = chunks.iter().map(|chunk| &body[chunk.data.clone()]).collect();
     let mut edits = Vec::new();
     for (chunk, new) in chunks.iter().zip(edit::apply_to_pieces(&pieces, &table.edits(&pieces.concat()))) {
+        let extension = table.edits(&body[chunk.digits.end..chunk.data.start]);
+        edits.extend(extension.into_iter().map(|edit| edit.shifted(chunk.digits.end)));
         if new == body[chunk.data.clone()] {
             continue;
         } else if new.is_empty() {

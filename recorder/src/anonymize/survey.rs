@@ -1,51 +1,59 @@
-//! Collects the private values of recordings, and what a person still has to read.
+//! Collects the values of recordings that are known to be private.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::{BTreeMap, BTreeSet, HashSet};
 
 use fencelab_base::hex;
+use fencelab_secrets::fields::{FieldFinder, TextSyntax};
 
 use super::kind::{FieldRole, PrivateKind, PrivateValue};
+use super::unknown::{DeviceNeed, UnknownText};
 use super::vocabulary::{self, is_distinctive, is_ordinary};
+use super::words::{AcceptedWords, is_term, words};
 
 /// A shorter word would match everywhere.
 const SHORTEST_WORD: usize = 3;
 /// A number with fewer digits cannot be told from a reading or a counter.
 const FEWEST_DIGITS: usize = 6;
-
-/// A text that was not replaced, and may be private.
-#[derive(Clone, Debug, Eq, Ord, PartialEq, PartialOrd)]
-pub struct Leftover {
-    /// Why it is listed.
-    pub reason: &'static str,
-    /// The text.
-    pub text: String,
-    /// The file and the line or resource in which it was first seen.
-    pub place: String,
-}
+/// The most words of a value that is looked for within the name of a product.
+const LONGEST_PHRASE: usize = 6;
 
 /// A private value, as it was first seen.
 #[derive(Clone, Debug)]
-pub(super) struct FoundValue {
-    pub(super) kind: PrivateKind,
-    pub(super) value: PrivateValue,
+struct FoundValue {
+    kind: PrivateKind,
+    value: PrivateValue,
     place: String,
     /// Whether only its shape suggests that it is private.
     is_guess: bool,
 }
 
-/// The private values of a set of recordings. Read all of them before making the table of replacements.
+/// What happens to a value that was found.
+enum ValueFate {
+    Replaced,
+    /// It is treated like any other text, whose unknown words are replaced or shown.
+    Left,
+    /// Its replacement may change other words, for this reason. It is listed with the unknown texts.
+    Doubtful(&'static str, DeviceNeed),
+}
+
+/// The private values of a set of recordings, and what their owner has said about them.
 #[derive(Debug, Default)]
 pub struct PrivacySurvey {
     /// The values, by their folded form.
     found: BTreeMap<PrivateValue, FoundValue>,
     kept: BTreeSet<PrivateValue>,
+    kept_words: AcceptedWords,
+    accepted: AcceptedWords,
     /// Vendors, models and versions, in lower case.
-    products: BTreeSet<String>,
-    /// Texts that name the model among other things, in lower case.
-    descriptions: BTreeSet<String>,
+    products: HashSet<Vec<u8>>,
+    /// The phrases within these.
+    product_phrases: HashSet<Vec<u8>>,
+    /// The phrases of texts that name the model among other things.
+    description_phrases: HashSet<Vec<u8>>,
     /// The names of the members of JSON objects, in lower case.
     pub(super) member_names: BTreeSet<String>,
-    leftovers: BTreeMap<String, Leftover>,
+    /// Whether a recording has texts in which a client looks for words.
+    pub(super) has_dialogues: bool,
     /// Where the survey is reading.
     pub(super) place: String,
 }
@@ -53,7 +61,15 @@ pub struct PrivacySurvey {
 impl PrivacySurvey {
     /// Leaves a value as it is, wherever it is found.
     pub fn keep(&mut self, word: &str) {
-        self.kept.insert(PrivateValue::parse(word.as_bytes()).folded());
+        let value = PrivateValue::parse(word.as_bytes());
+        self.kept_words.add_value(&value);
+        self.accepted.add_value(&value);
+        self.kept.insert(value.folded());
+    }
+
+    /// Notes a text that is public anyway. Its words count as understood, unless a field shows that one is private.
+    pub fn accept(&mut self, text: &str) {
+        self.accepted.add_text(text.as_bytes());
     }
 
     /// Replaces a value, however ordinary it is.
@@ -65,12 +81,15 @@ impl PrivacySurvey {
 
     /// Notes a vendor, a model or a version. Its words are not replaced, because clients recognise the device by them.
     pub fn add_product(&mut self, text: &str) {
-        self.products.insert(text.trim().to_ascii_lowercase());
+        if self.products.insert(text.trim().to_ascii_lowercase().into_bytes()) {
+            self.product_phrases.extend(phrases(text));
+            self.accepted.add_product(text.as_bytes());
+        }
     }
 
     /// Notes a text that names the model, and perhaps the host and its serial number. It only overrules guesses.
     pub(super) fn add_description(&mut self, text: &str) {
-        self.descriptions.insert(text.to_ascii_lowercase());
+        self.description_phrases.extend(phrases(text));
     }
 
     /// Adds the name of an outlet or a machine.
@@ -94,13 +113,13 @@ impl PrivacySurvey {
         match role {
             FieldRole::Private(kind) => self.add(kind, text),
             FieldRole::Product => self.add_product(&String::from_utf8_lossy(text)),
-            FieldRole::FreeText => self.add_leftover("free text", text),
+            FieldRole::FreeText => self.add_free_text(text),
         }
     }
 
     /// Adds the text of a field that is known to be private.
     pub(super) fn add(&mut self, kind: PrivateKind, text: &[u8]) {
-        let is_padding = |byte: &u8| byte.is_ascii_whitespace() || b"\0\"'.".contains(byte);
+        let is_padding = |byte: &u8| byte.is_ascii_whitespace() || b"\0\"'./".contains(byte);
         let Some(start) = text.iter().position(|byte| !is_padding(byte)) else { return };
         let end = text.iter().rposition(|byte| !is_padding(byte)).map_or(start, |last| last + 1);
         let text = &text[start..end];
@@ -180,76 +199,114 @@ impl PrivacySurvey {
         }
     }
 
-    pub(super) fn add_leftover(&mut self, reason: &'static str, text: &[u8]) {
-        if !is_ordinary(text) {
-            self.add_doubt(reason, String::from_utf8_lossy(text).trim().to_owned());
+    /// Adds a text that a person has written.
+    pub(super) fn add_free_text(&mut self, text: &[u8]) {
+        let words = words(text);
+        if let (Some(first), Some(last)) = (words.first(), words.last())
+            && !self.kept_words.has_any_word_of(text)
+            && !is_term(&text[first.start..last.end])
+        {
+            self.add_guess(PrivateKind::Text, PrivateValue::Word(text[first.start..last.end].to_vec()));
         }
     }
 
-    /// Lists a text for reading, however ordinary it looks.
-    pub(super) fn add_doubt(&mut self, reason: &'static str, text: String) {
-        let place = self.place.clone();
-        self.leftovers.entry(text.clone()).or_insert(Leftover { reason, text, place });
-    }
-
-    /// Returns the values to replace, and the texts to read.
-    pub(super) fn conclude(mut self) -> (Vec<FoundValue>, Vec<Leftover>) {
-        let mut values = Vec::new();
-        for (folded, found) in std::mem::take(&mut self.found) {
-            if self.kept.contains(&folded) {
-                continue;
-            }
-            match self.reason_to_keep(&found) {
-                None => values.push(found),
-                Some(reason) => {
-                    let text = found.value.to_string();
-                    self.leftovers.insert(text.clone(), Leftover { reason, text, place: found.place });
+    /// Adds the values that are named like secrets and were not masked. They may consist of terms, as `admin123` does.
+    pub(super) fn read_secrets(&mut self, text: &[u8]) {
+        for field in [TextSyntax::Log, TextSyntax::Console]
+            .into_iter()
+            .flat_map(|syntax| FieldFinder::new(syntax).find(text))
+        {
+            if let Some(secret) = text.get(field.range.clone())
+                && field.secrets().iter().any(|reading| reading == secret && !is_term(reading))
+            {
+                let value = PrivateValue::Word(secret.to_vec());
+                let found = FoundValue {
+                    kind: PrivateKind::Secret,
+                    value,
+                    place: self.place.clone(),
+                    is_guess: true,
+                };
+                let earlier = self.found.entry(found.value.folded()).or_insert(found);
+                if earlier.kind != PrivateKind::Given {
+                    earlier.kind = PrivateKind::Secret;
                 }
             }
         }
-        let is_settled = |text: &str| self.kept.contains(&PrivateValue::parse(text.as_bytes()).folded());
-        let is_open = |leftover: &Leftover| {
-            let is_product = self.products.contains(&leftover.text.to_ascii_lowercase());
-            !is_settled(&leftover.text) && (!is_product || leftover.reason == PART_OF_PRODUCT)
-        };
-        (values, self.leftovers.values().filter(|leftover| is_open(leftover)).cloned().collect())
     }
 
-    fn reason_to_keep(&self, found: &FoundValue) -> Option<&'static str> {
-        let text = found.value.to_string().to_ascii_lowercase();
-        let is_in_product = |text: &str| self.products.iter().any(|product| has_word(product, text));
-        let word = match &found.value {
-            _ if found.kind == PrivateKind::Given => return None,
-            PrivateValue::Word(word) => word,
-            PrivateValue::V4(_) => {
-                return (found.is_guess && is_in_product(&text)).then_some(PART_OF_PRODUCT);
+    /// Returns the values to replace, and those whose replacement may change other words.
+    pub(super) fn conclude(&self) -> (Vec<(PrivateKind, PrivateValue)>, Vec<UnknownText>) {
+        let mut values = Vec::new();
+        let mut doubts = Vec::new();
+        for (_, found) in self.found.iter().filter(|(folded, _)| !self.kept.contains(folded)) {
+            let value = found.value.clone();
+            match self.fate(found) {
+                ValueFate::Replaced => values.push((found.kind, value)),
+                ValueFate::Left => {}
+                ValueFate::Doubtful(reason, need) => {
+                    let context = format!("this {} is {reason}", found.kind);
+                    doubts.push(UnknownText { value, need, place: found.place.clone(), context });
+                }
             }
-            _ => return None,
+        }
+        (values, doubts)
+    }
+
+    /// Returns all words that may be published, and those of them that the user has kept.
+    pub(super) fn into_words(self) -> (AcceptedWords, AcceptedWords) {
+        (self.accepted, self.kept_words)
+    }
+
+    fn fate(&self, found: &FoundValue) -> ValueFate {
+        let text = found.value.to_string().to_ascii_lowercase();
+        let is_in_product = |text: &str| self.product_phrases.contains(text.as_bytes());
+        let word = match &found.value {
+            _ if found.kind == PrivateKind::Given => return ValueFate::Replaced,
+            PrivateValue::Word(word) => word,
+            PrivateValue::V4(_) if found.is_guess && is_in_product(&text) => return ValueFate::Left,
+            _ => return ValueFate::Replaced,
         };
         let signs = word.iter().filter(|byte| byte.is_ascii_alphanumeric() || !byte.is_ascii()).count();
         let is_number = !word.iter().any(|byte| byte.is_ascii_alphabetic() || !byte.is_ascii());
         let is_vendors =
             found.kind == PrivateKind::Domain && text.rsplit('.').nth(1).is_some_and(is_in_product);
+        let doubt =
+            |reason, need| if found.is_guess { ValueFate::Left } else { ValueFate::Doubtful(reason, need) };
+        // Nobody interprets the words in the values of a walk or a crawl.
+        let need = if self.has_dialogues { DeviceNeed::Possible } else { DeviceNeed::Unneeded };
         if signs < if is_number { FEWEST_DIGITS } else { SHORTEST_WORD } {
-            Some("too short to be replaced safely")
-        } else if self.products.contains(&text)
+            doubt("so short that other words would be replaced with it", need)
+        } else if self.products.contains(text.as_bytes())
             || (found.is_guess || !is_distinctive(word)) && is_in_product(&text)
-            || found.is_guess && self.descriptions.iter().any(|description| has_word(description, &text))
+            || found.is_guess && self.description_phrases.contains(text.as_bytes())
             || is_vendors && text.matches('.').count() == 1
         {
-            Some(PART_OF_PRODUCT)
+            if found.kind == PrivateKind::Serial {
+                doubt("also a model or a version", need)
+            } else {
+                ValueFate::Left
+            }
         } else if word.iter().all(u8::is_ascii_alphabetic) && self.member_names.contains(&text) {
-            Some("also a word of the protocol")
+            if is_term(word) {
+                doubt("also a word of the protocol", DeviceNeed::Possible)
+            } else {
+                ValueFate::Left
+            }
         } else {
-            None
+            ValueFate::Replaced
         }
     }
 }
 
-const PART_OF_PRODUCT: &str = "also in the vendor, the model or a version";
-
-fn has_word(text: &str, word: &str) -> bool {
-    let is_letter = |letter: char| letter.is_ascii_alphanumeric();
-    text.match_indices(word)
-        .any(|(at, _)| !text[..at].ends_with(is_letter) && !text[at + word.len()..].starts_with(is_letter))
+/// Returns the runs of a few whole words in a text, in lower case.
+fn phrases(text: &str) -> Vec<Vec<u8>> {
+    let text = text.to_ascii_lowercase().into_bytes();
+    let words = words(&text);
+    let mut phrases = Vec::new();
+    for (index, first) in words.iter().enumerate() {
+        phrases.extend(
+            words[index..].iter().take(LONGEST_PHRASE).map(|last| text[first.start..last.end].to_vec()),
+        );
+    }
+    phrases
 }

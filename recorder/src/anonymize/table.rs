@@ -8,13 +8,16 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::net::{Ipv4Addr, Ipv6Addr};
 
 use super::kind::{PrivateKind, PrivateValue, byte_orders};
-use super::survey::{FoundValue, Leftover, PrivacySurvey};
-use super::vocabulary::{is_distinctive, is_ordinary};
+use super::needles::{MatchRule, NeedleSet, SearchNeedle};
+use super::vocabulary::is_distinctive;
+use super::words::is_term;
 
 /// The networks of RFC 5737.
 const DOCUMENTATION: [[u8; 3]; 3] = [[192, 0, 2], [198, 51, 100], [203, 0, 113]];
 /// The network of RFC 2544, which is used when those are full.
 const BENCHMARKING: Ipv4Addr = Ipv4Addr::new(198, 18, 0, 1);
+/// If this many replacements in a row are taken, none of that shape is left.
+const ATTEMPTS: usize = 1000;
 
 /// A private value, and the value that takes its place.
 #[derive(Clone, Debug)]
@@ -36,98 +39,70 @@ impl Replacement {
     }
 }
 
-/// One spelling of a value in bytes, with a replacement of the same length.
-#[derive(Debug)]
-pub(super) struct SearchNeedle {
-    /// The index of its replacement.
-    pub(super) entry: usize,
-    pub(super) original: Vec<u8>,
-    pub(super) new: Vec<u8>,
-    pub(super) rule: MatchRule,
-}
-
-/// Where a needle matches.
-#[derive(Clone, Copy, Debug, Eq, PartialEq)]
-pub(super) enum MatchRule {
-    /// In either case, between characters that are neither letters nor digits.
-    WholeWord,
-    /// In either case, anywhere.
-    AnyText,
-    /// Exactly, anywhere.
-    Exact,
-}
-
 /// The replacements for a set of recordings.
 #[derive(Debug)]
-pub struct ReplacementTable {
+pub(super) struct ReplacementTable {
     pub(super) entries: Vec<Replacement>,
     /// The indexes of the entries of IP addresses.
     addresses: BTreeMap<PrivateValue, usize>,
-    /// The needles, by the [`start_key`] of their first two bytes.
-    pub(super) needles: Vec<Vec<SearchNeedle>>,
-    leftovers: Vec<Leftover>,
+    pub(super) needles: NeedleSet,
 }
 
-/// Returns the byte that stands for all that match it in a text. Forms write a blank as `+`.
-pub(super) fn fold(byte: u8) -> u8 {
-    if byte == b'+' { b' ' } else { byte.to_ascii_lowercase() }
-}
-
-pub(super) fn start_key(bytes: &[u8]) -> usize {
-    usize::from(fold(bytes[0])) << 8 | usize::from(fold(bytes[1]))
+/// The values that cannot be a replacement, and how far the search for free ones has come.
+#[derive(Default)]
+struct TakenValues {
+    /// The values, in their folded form.
+    values: BTreeSet<PrivateValue>,
+    /// The last number that was tried for each shape of a word.
+    numbers: BTreeMap<Vec<u8>, usize>,
 }
 
 impl ReplacementTable {
-    /// Chooses the replacements for all that a survey has found.
-    #[must_use]
-    pub fn new(survey: PrivacySurvey) -> Self {
-        let (mut found, leftovers) = survey.conclude();
-        let needles = std::iter::repeat_with(Vec::new).take(1 << 16).collect();
-        let mut table =
-            Self { entries: Vec::new(), addresses: BTreeMap::new(), needles, leftovers: Vec::new() };
+    /// Chooses replacements that differ from each other, and from the `earlier` ones.
+    pub(super) fn new<'a>(
+        mut values: Vec<(PrivateKind, PrivateValue)>,
+        earlier: impl Iterator<Item = &'a Replacement>,
+    ) -> Self {
+        let mut table = Self { entries: Vec::new(), addresses: BTreeMap::new(), needles: NeedleSet::new() };
         // A longer word contains the replacements of the shorter ones in it, as a host name contains a serial number.
-        found.sort_by_key(|found| match &found.value {
+        values.sort_by_key(|(_, value)| match value {
             PrivateValue::Word(word) => word.len(),
             _ => 0,
         });
-        let mut taken: BTreeSet<PrivateValue> = found.iter().map(|found| found.value.folded()).collect();
-        let mut v4 = v4_replacements(&found);
+        let mut taken = TakenValues::default();
+        values.retain(|(_, value)| taken.values.insert(value.folded()));
         let mut counts = BTreeMap::<usize, u64>::new();
-        for FoundValue { kind, value, .. } in found {
+        for entry in earlier {
+            taken.values.extend([entry.original.folded(), entry.new.folded()]);
+            if let PrivateValue::Bytes(bytes) = &entry.new {
+                *counts.entry(bytes.len()).or_default() += 1;
+            }
+        }
+        let mut v4 = v4_replacements(&values);
+        for (kind, value) in values {
             let mut next = |length: usize| *counts.entry(length).and_modify(|count| *count += 1).or_insert(1);
             let new = match &value {
                 PrivateValue::V4(address) => PrivateValue::V4(v4.remove(address).unwrap_or(BENCHMARKING)),
                 PrivateValue::V6(address) => PrivateValue::V6(v6_replacement(*address, next(0))),
                 PrivateValue::Bytes(bytes) => {
-                    PrivateValue::Bytes(bytes_replacement(bytes.len(), next(bytes.len())))
+                    PrivateValue::Bytes(bytes_replacement(bytes, next(bytes.len())))
                 }
-                PrivateValue::Word(word) => table.word_replacement(kind, word, &taken),
+                PrivateValue::Word(word) => table.word_replacement(kind, word, &mut taken),
             };
-            taken.insert(new.folded());
+            taken.values.insert(new.folded());
             table.insert(Replacement { kind, original: value, new, is_used: Cell::new(false) });
         }
-        for leftover in leftovers {
-            let text = table.replace_text(&leftover.text);
-            let is_replaced = taken.contains(&PrivateValue::parse(text.as_bytes()).folded());
-            if text == leftover.text || !is_replaced && !is_ordinary(text.as_bytes()) {
-                table.leftovers.push(Leftover { text, ..leftover });
-            }
-        }
-        table.leftovers.sort();
         table.entries.iter().for_each(|entry| entry.is_used.set(false));
         table
     }
 
-    /// Returns all replacements.
-    #[must_use]
-    pub fn entries(&self) -> &[Replacement] {
+    pub(super) fn entries(&self) -> &[Replacement] {
         &self.entries
     }
 
-    /// Returns the texts that stay in the recordings and may be private.
-    #[must_use]
-    pub fn leftovers(&self) -> &[Leftover] {
-        &self.leftovers
+    /// Returns whether an address has a replacement, without counting that as a use.
+    pub(super) fn has_v4(&self, address: Ipv4Addr) -> bool {
+        self.addresses.contains_key(&PrivateValue::V4(address))
     }
 
     /// Returns the replacement of an IP address, if it is private.
@@ -147,9 +122,7 @@ impl ReplacementTable {
     fn insert(&mut self, replacement: Replacement) {
         let entry = self.entries.len();
         let mut add = |original: Vec<u8>, new: Vec<u8>, rule| {
-            if original.len() >= 2 {
-                self.needles[start_key(&original)].push(SearchNeedle { entry, original, new, rule });
-            }
+            self.needles.insert(SearchNeedle { entry, original, new, rule });
         };
         match (&replacement.original, &replacement.new) {
             (PrivateValue::V6(original), PrivateValue::V6(new)) => {
@@ -161,7 +134,13 @@ impl ReplacementTable {
                 }
             }
             (PrivateValue::Word(original), PrivateValue::Word(new)) => {
-                let rule = if is_distinctive(original) { MatchRule::AnyText } else { MatchRule::WholeWord };
+                let rule = match replacement.kind {
+                    PrivateKind::Spelling => MatchRule::AnyText,
+                    // An unknown word may be a part of a term.
+                    PrivateKind::Text => MatchRule::WholeWord,
+                    _ if is_distinctive(original) => MatchRule::AnyText,
+                    _ => MatchRule::WholeWord,
+                };
                 add(original.clone(), new.clone(), rule);
                 let text = std::str::from_utf8(original).ok().filter(|text| !text.is_ascii());
                 let latin_1 = |text: &str| {
@@ -181,12 +160,7 @@ impl ReplacementTable {
         self.entries.push(replacement);
     }
 
-    fn word_replacement(
-        &self,
-        kind: PrivateKind,
-        word: &[u8],
-        taken: &BTreeSet<PrivateValue>,
-    ) -> PrivateValue {
+    fn word_replacement(&self, kind: PrivateKind, word: &[u8], taken: &mut TakenValues) -> PrivateValue {
         let mut template = word.to_vec();
         let mut is_fixed = vec![false; word.len()];
         // The top-level domains of RFC 2606.
@@ -196,19 +170,28 @@ impl ReplacementTable {
             template[start..].copy_from_slice(ending);
             template[start - 1] = b'x';
             is_fixed[start..].fill(true);
-        } else {
+        } else if kind == PrivateKind::Spelling {
+            // The rest of an escape would be invalid.
+            template.iter_mut().filter(|sign| b"%&\\".contains(sign)).for_each(|sign| *sign = b'x');
+        } else if kind != PrivateKind::Text {
             for edit in self.fixed_edits(word) {
                 template[edit.range.clone()].copy_from_slice(&edit.bytes);
                 is_fixed[edit.range].fill(true);
             }
         }
         let is_hex = word.len() >= 8 && word.iter().all(u8::is_ascii_hexdigit);
-        let is_free = |word: &Vec<u8>| !taken.contains(&PrivateValue::Word(word.to_ascii_lowercase()));
-        let candidates = (1..=taken.len() + 1).map(|number| numbered(&template, &is_fixed, is_hex, number));
-        let mut candidates = candidates.filter(is_free);
-        PrivateValue::Word(
-            candidates.next().unwrap_or_else(|| numbered(word, &vec![false; word.len()], is_hex, 0)),
-        )
+        let shape = numbered(&template, &is_fixed, is_hex, 0).to_ascii_lowercase();
+        let number = taken.numbers.entry(shape).or_default();
+        for _ in 0..ATTEMPTS {
+            *number += 1;
+            let candidate = numbered(&template, &is_fixed, is_hex, *number);
+            if !is_term(&candidate)
+                && !taken.values.contains(&PrivateValue::Word(candidate.to_ascii_lowercase()))
+            {
+                return PrivateValue::Word(candidate);
+            }
+        }
+        PrivateValue::Word(numbered(word, &vec![false; word.len()], is_hex, 0))
     }
 }
 
@@ -232,10 +215,10 @@ fn numbered(template: &[u8], is_fixed: &[bool], is_hex: bool, mut number: usize)
 }
 
 /// Maps the three fullest networks to those for documentation, so that their hosts stay neighbours. Other addresses fill the gaps.
-fn v4_replacements(found: &[FoundValue]) -> BTreeMap<Ipv4Addr, Ipv4Addr> {
+fn v4_replacements(values: &[(PrivateKind, PrivateValue)]) -> BTreeMap<Ipv4Addr, Ipv4Addr> {
     let mut networks = BTreeMap::<u32, Vec<Ipv4Addr>>::new();
-    for found in found {
-        if let PrivateValue::V4(address) = found.value {
+    for (_, value) in values {
+        if let PrivateValue::V4(address) = *value {
             networks.entry(address.to_bits() >> 8).or_default().push(address);
         }
     }
@@ -262,7 +245,18 @@ fn v6_replacement(address: Ipv6Addr, number: u64) -> Ipv6Addr {
     Ipv6Addr::from_bits(network << 96 | u128::from(0x100 + number))
 }
 
-fn bytes_replacement(length: usize, number: u64) -> Vec<u8> {
+fn bytes_replacement(original: &[u8], number: u64) -> Vec<u8> {
+    let length = original.len();
+    // Some vendors spell a serial number in a UUID. Its bytes then also stand in texts, which must stay texts.
+    let is_readable = |byte: &u8| byte.is_ascii_alphanumeric() || length > 6 && (b' '..=b'~').contains(byte);
+    if original.iter().all(is_readable) {
+        return numbered(
+            &vec![b'0'; length],
+            &vec![false; length],
+            false,
+            usize::try_from(number).unwrap_or(0),
+        );
+    }
     let mut bytes = vec![0; length];
     bytes.iter_mut().rev().zip(number.to_le_bytes()).for_each(|(byte, new)| *byte = new);
     match length {

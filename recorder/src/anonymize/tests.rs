@@ -11,6 +11,8 @@ use fencelab_transcript::{
 use proptest::prelude::*;
 use serde_json::{Value, json};
 
+use super::audit::OriginalSearch;
+use super::table::ReplacementTable;
 use super::*;
 
 fn transcript(events: Vec<TranscriptEvent>) -> Transcript {
@@ -28,16 +30,41 @@ fn message(from: Side, protocol: &str, value: Value) -> TranscriptEvent {
     TranscriptEvent::say_object(Duration::ZERO, 1, from, protocol, value)
 }
 
-fn cleaned(events: Vec<TranscriptEvent>) -> (Vec<TranscriptEvent>, ReplacementTable) {
-    let original = transcript(events);
+fn cleaning(events: Vec<TranscriptEvent>) -> Cleaning {
+    let documents = [("a.jsonl".to_owned(), RecordedDocument::Transcript(Box::new(transcript(events))))];
     let mut survey = PrivacySurvey::default();
-    survey.read_transcript("a.jsonl", &original);
-    let table = ReplacementTable::new(survey);
-    let new = table.replace_transcript(&original);
-    assert!(!audit::survivors(original.canonical().as_bytes(), table.entries()).is_empty());
-    let survivors = audit::survivors(new.canonical().as_bytes(), table.entries());
+    survey.accept("ACME");
+    Cleaning::new(&documents, survey, DeviceNeed::Possible)
+}
+
+/// Replaces all that is private or not understood.
+fn cleaned(events: Vec<TranscriptEvent>) -> (Vec<TranscriptEvent>, CleanDocuments) {
+    let original = transcript(events.clone());
+    let clean = cleaning(events).finish(&[]).unwrap();
+    let RecordedDocument::Transcript(new) = &clean.documents[0].1 else { panic!() };
+    assert_ne!(**new, original);
+    let survivors = OriginalSearch::new(clean.replacements()).survivors(new.canonical().as_bytes());
     assert!(survivors.is_empty(), "{survivors:?}\n{new}");
-    (new.events, table)
+    (new.events.clone(), clean)
+}
+
+/// Returns the texts about which the user would be asked.
+fn questions(events: Vec<TranscriptEvent>) -> Vec<String> {
+    let cleaning = cleaning(events);
+    let needed = cleaning.unknown().into_iter().filter(|text| text.need == DeviceNeed::Possible);
+    needed.map(|text| text.value.to_string()).collect()
+}
+
+fn walk(variables: Value) -> Vec<TranscriptEvent> {
+    vec![message(Side::Device, "snmp", json!({"pdu": "response", "id": 0, "vars": variables}))]
+}
+
+fn cleaned_crawl(crawl: Value, survey: PrivacySurvey) -> Value {
+    let documents = [("crawl".to_owned(), RecordedDocument::Crawl(crawl))];
+    match Cleaning::new(&documents, survey, DeviceNeed::Possible).finish(&[]).unwrap().documents.remove(0).1 {
+        RecordedDocument::Crawl(crawl) => crawl,
+        other => panic!("{other:?}"),
+    }
 }
 
 fn said(events: &[TranscriptEvent], side: Side) -> String {
@@ -58,13 +85,14 @@ fn body(event: &TranscriptEvent) -> &Value {
 fn table_of(words: &[&str]) -> ReplacementTable {
     let mut survey = PrivacySurvey::default();
     words.iter().for_each(|word| survey.replace(word));
-    ReplacementTable::new(survey)
+    ReplacementTable::new(survey.conclude().0, std::iter::empty())
 }
 
 #[test]
 fn a_value_is_replaced_and_audited_in_every_spelling() {
     let table =
         table_of(&["Zürich Ost", "KQ71ZP0042", "10.77.0.5", "3c:ec:ef:12:34:56", "fd12:3456::9", "mail"]);
+    let search = OriginalSearch::new(table.entries().iter());
     for (old, new) in [
         ("ILOKQ71ZP0042 kq71zp0042", "ILOXX00XX0001 xx00xx0001"),
         ("Z%C3%BCrich+Ost", "Xxxxxxx+Xxa"),
@@ -82,8 +110,8 @@ fn a_value_is_replaced_and_audited_in_every_spelling() {
         ("\x1b[1mMAIL\x1b[0m email mail", "\x1b[1mXXXA\x1b[0m email xxxa"),
     ] {
         assert_eq!(table.replace_text(old), new);
-        assert!(!audit::survivors(old.as_bytes(), table.entries()).is_empty(), "{old}");
-        assert!(audit::survivors(new.as_bytes(), table.entries()).is_empty(), "{new}");
+        assert!(!search.survivors(old.as_bytes()).is_empty(), "{old}");
+        assert!(search.survivors(new.as_bytes()).is_empty(), "{new}");
     }
 }
 
@@ -118,7 +146,7 @@ fn messages_of_http_get_their_new_lengths() {
         say(Side::Device, xml),
         say(
             Side::Device,
-            "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n6\r\n[\"10.9\r\n6\r\n.8.7\"]\r\n0\r\n\r\n",
+            "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n6;heron\r\n[\"10.9\r\n6\r\n.8.7\"]\r\n0\r\n\r\n",
         ),
     ]);
     let text = said(&events, Side::Device);
@@ -141,11 +169,11 @@ fn a_walk_still_ascends_and_keeps_what_identifies_the_model() {
     let row = |address: &str| format!("1.3.6.1.2.1.4.20.1.1.{address}");
     let fixed = json!([
         ["1.3.6.1.2.1.1.2.0", "oid", "1.3.6.1.4.1.9999.10.1.1.1"],
-        ["1.3.6.1.4.1.9999.1.1.0", "string", "6.7.2.1"],
+        ["1.3.6.1.4.1.9999.1.1.0", "string", "v6.7.2"],
         ["1.3.6.1.4.1.9999.1.10.1.1.1.0", "string", "On  Off On"],
     ]);
     let name = |plug: u32, name: &str| json!([format!("1.3.6.1.4.1.9999.2.1.{plug}"), "string", name]);
-    let (events, table) = cleaned(vec![
+    let (events, _) = cleaned(vec![
         next(1, "1.3.6.1.2.1.4.20"),
         answer(1, json!([[row("10.1.1.1"), "ip", "10.1.1.1"]])),
         next(2, &row("10.1.1.1")),
@@ -162,22 +190,98 @@ fn a_walk_still_ascends_and_keeps_what_identifies_the_model() {
     assert_eq!(*vars[4], fixed);
     assert_eq!(*vars[5], json!([name(1, "xxa"), name(2, "xxxa"), name(3, "xxxxx-1"), name(4, "Outlet 4")]));
     assert_eq!(vars[7][0][0], "1.3.6.1.2.1.17.4.3.1.2.0.0.94.0.83.1");
-    assert_eq!(table.leftovers().iter().map(|leftover| &*leftover.text).collect::<Vec<_>>(), ["6.7.2.1"]);
 }
 
 #[test]
-fn a_value_in_hex_that_is_masked_in_part_or_damaged_is_listed_for_reading() {
-    let vars = json!([
-        ["1.3.6.1.2.1.1.5.0", "hex", "7261636b39xxxx"],
+fn an_address_is_replaced_in_any_index_of_the_tables_of_ip() {
+    let (events, _) = cleaned(walk(json!([
+        ["1.3.6.1.2.1.3.1.1.1.1.10.7.5.1", "integer", 1],
+        ["1.3.6.1.2.1.4.22.1.1.2.1.10.7.5.2", "integer", 1],
+        ["1.3.6.1.2.1.7.5.1.2.161.10.7.5.1.7", "integer", 1],
+        ["1.3.6.1.4.1.9999.1.2.10.7.5.1.0", "integer", 1],
+        ["1.3.6.1.4.1.9999.3.1.2.192.168.7.9", "integer", 1],
+    ])));
+    let text = body(&events[0]).to_string();
+    assert_eq!(text.matches(".10.7.5.").count(), 1, "{text}");
+    assert!(text.contains("9999.1.2.10.7.5.1.0") && !text.contains("192.168"), "{text}");
+}
+
+#[test]
+fn the_unknown_values_of_a_walk_are_replaced_without_a_question() {
+    let variables = json!([
+        ["1.3.6.1.2.1.1.1.0", "string", "Switched PDU v2.1 $ snmpwalk -A Kestrel4ward"],
+        ["1.3.6.1.2.1.1.5.0", "hex", "7261766e6539xxxx"],
         ["1.3.6.1.2.1.1.6.0", "hex", "6f736c6"],
-        ["1.3.6.1.2.1.1.4.0", "hex", "xxxx"],
+        ["1.3.6.1.4.1.9999.1.0", "string", "monitor the backup"],
+        ["1.3.6.1.4.1.9999.2.0", "hex", "019a7f33c4d5e6f708"],
+        ["1.3.6.1.4.1.9999.3.0", "hex", "07ea0c1d05311300"],
+        ["1.3.6.1.4.1.9999.4.0", "string", "Outlet On"],
+        ["1.3.6.1.6.3.16.1.2.1.3.2.5.104.101.114.111.110", "integer", 1],
     ]);
-    let answer = message(Side::Device, "snmp", json!({"pdu": "response", "id": 1, "vars": vars}));
-    let mut survey = PrivacySurvey::default();
-    survey.read_transcript("a.jsonl", &transcript(vec![answer]));
-    let table = ReplacementTable::new(survey);
-    let listed: Vec<&str> = table.leftovers().iter().map(|leftover| &*leftover.text).collect();
-    assert!(matches!(listed[..], ["6f736c6", masked] if masked.contains("(rack9")), "{listed:?}");
+    assert_eq!(questions(walk(variables.clone())), [""; 0]);
+    let (events, _) = cleaned(walk(variables));
+    let new = body(&events[0])["vars"].as_array().unwrap();
+    let values: Vec<&str> = new.iter().filter_map(|variable| variable[2].as_str()).collect();
+    assert_eq!(values[0], "Switched PDU v2.1 $ snmpwalk -A Xxxxxxx0xxxa");
+    assert!(
+        !values[1].contains("72617") && values[1].ends_with("xxxx") && values[2] != "6f736c6",
+        "{values:?}"
+    );
+    assert_eq!(values[3..], ["xxxxxxx xxx xxxxxa", "000000000000000001", "07ea0c1d05311300", "Outlet On"]);
+    assert_eq!(new[7][0], "1.3.6.1.6.3.16.1.2.1.3.2.5.120.120.120.120.97");
+}
+
+#[test]
+fn only_what_a_client_may_need_is_a_question() {
+    let console = vec![
+        say(Side::Device, "Property of Quillfeather\r\nzork> "),
+        say(Side::Agent, "frob 3\r"),
+        say(Side::Device, "3 is energized since 1767000000\r\nName: jo\r\n"),
+    ];
+    assert_eq!(questions(console), ["jo", "energized", "frob", "zork"]);
+    let content =
+        r#"{"relais":[{"Names":["/storage-pool"],"State":"strom","Image":"acme/ledger","a.heron":1}]}"#;
+    let web = vec![
+        say(Side::Agent, "GET /schalter HTTP/1.1\r\nUser-Agent: kestrel\r\n\r\n"),
+        say(Side::Device, &format!("HTTP/1.1 200 OK\r\nContent-Length: {}\r\n\r\n{content}", content.len())),
+    ];
+    assert_eq!(questions(web.clone()), ["relais", "schalter", "strom"]);
+    assert!(!said(&cleaned(web).0, Side::Device).contains("storage-pool"));
+}
+
+#[test]
+fn what_only_the_second_search_finds_is_replaced_too() {
+    // The replacement knows neither the escape `\x`, nor an address in an object identifier within a text.
+    let text = "Host Name: storage7\r\nIP: 10.7.5.1\r\nsee \\x73\\x74\\x6f\\x72\\x61\\x67\\x65\\x37 here\r\n";
+    let mut events = walk(json!([["1.3.6.1.2.1.1.9.0", "string", "1.3.6.1.2.1.4.20.1.1.10.7.5.1"]]));
+    events.push(say(Side::Device, text));
+    let (events, clean) = cleaned(events);
+    assert_eq!(clean.replacements().filter(|entry| entry.kind == PrivateKind::Spelling).count(), 2);
+    assert!(said(&events, Side::Device).ends_with(" here\r\n"));
+}
+
+#[test]
+fn a_secret_that_was_not_masked_is_replaced_everywhere_even_if_it_is_made_of_terms() {
+    let (events, _) = cleaned(vec![say(Side::Device, "community=PowerUser12\r\nlast used: PowerUser12\r\n")]);
+    assert_eq!(said(&events, Side::Device), "community=********\r\nlast used: XxxxxXxxx01\r\n");
+}
+
+#[test]
+fn a_uuid_that_spells_a_text_is_replaced_by_a_text() {
+    let xml = r#"<F NAME="UUID" VALUE="111222QQ7345ZK9W"/><F NAME="cUUID" VALUE="31313132-3232-5151-3733-34355A4B3957"/>"#;
+    let text = said(&cleaned(vec![say(Side::Device, xml)]).0, Side::Device);
+    assert!(text.len() == xml.len() && !text.contains(char::is_control) && !text.contains("7345"), "{text}");
+}
+
+#[test]
+fn the_names_in_a_directory_are_replaced_even_if_they_are_terms() {
+    let crawl = json!({"/redfish/v1/AccountService": {
+        "BaseDistinguishedNames": ["ou=backup,dc=quillfeather,dc=com"], "RemoteGroup": "Thermal Audit", "Note": "call +49 30 5550 1234",
+    }});
+    let text = cleaned_crawl(crawl, PrivacySurvey::default()).to_string();
+    for word in ["backup", "quillfeather", "Thermal", "5550"] {
+        assert!(!text.contains(word) && text.contains("dc=com"), "{text}");
+    }
 }
 
 #[test]
@@ -202,7 +306,7 @@ fn an_inventory_that_is_read_in_parts_gets_right_checksums() {
         parts.flat_map(|(at, part)| exchange(10, 0x11, &[0, at, 0, 8], &[&[8], part].concat())).collect();
     events.extend(exchange(12, 2, &[1, 3, 0, 0], &[0x11, 10, 0, 0, 5]));
     events.extend(exchange(0, 1, &[], &[10, 0, 0, 5, 0]));
-    let (events, table) = cleaned(events);
+    let (events, clean) = cleaned(events);
     let data =
         |event: &TranscriptEvent| hex::decode(body(event)["data"].as_str().unwrap().as_bytes()).unwrap();
     let answers: Vec<Vec<u8>> = events.iter().skip(1).step_by(2).map(data).collect();
@@ -210,7 +314,7 @@ fn an_inventory_that_is_read_in_parts_gets_right_checksums() {
     assert_eq!(sum(&new[8..]), 0);
     assert_eq!(new[..32], [&image[..22], b"XX00XX0001"].concat());
     assert!(
-        table.entries().iter().any(|entry| entry.original.to_string() == "K7Q2")
+        clean.replacements().any(|entry| entry.original.to_string() == "K7Q2")
             && new[33..36] != image[33..36]
     );
     assert_eq!(answers[5..], [vec![0x11, 192, 0, 2, 5], vec![10, 0, 0, 5, 0]]);
@@ -218,21 +322,19 @@ fn an_inventory_that_is_read_in_parts_gets_right_checksums() {
 
 #[test]
 fn a_crawl_is_replaced_in_its_keys_and_a_kept_word_stays() {
-    let mut crawl = json!({"/redfish/v1/Systems/KQ71ZP0042": {
+    let crawl = json!({"/redfish/v1/Systems/KQ71ZP0042": {
         "SerialNumber": "KQ71ZP0042", "HostName": "bmc-KQ71ZP0042", "UserName": "root", "AssetTag": "shelf",
         "UUID": "4c4c4544-0035-3410-8050-c6c04f314733", "Guid": "44454C4C3500103480 50C6C04F314733",
-        "FirmwareVersion": "10.20.30.40", "PowerState": "On", "Location": {"Placement": {"Rack": "B7"}, "PostalAddress": {"City": "Graz"}},
+        "FirmwareVersion": "10.20.30.40", "PowerState": "On", "Location": {"Placement": {"Rack": "B7"}, "PostalAddress": {"City": "Graz", "PostalCode": "80103"}},
     }});
     let mut survey = PrivacySurvey::default();
     survey.keep("SHELF");
-    survey.read_json("crawl", &crawl);
-    ReplacementTable::new(survey).replace_json(&mut crawl);
     let expected = json!({"/redfish/v1/Systems/XX00XX0001": {
         "SerialNumber": "XX00XX0001", "HostName": "xxa-XX00XX0001", "UserName": "root", "AssetTag": "shelf",
         "UUID": "00000000-0000-4000-8000-000000000001", "Guid": "000000000000004080 00000000000001",
-        "FirmwareVersion": "10.20.30.40", "PowerState": "On", "Location": {"Placement": {"Rack": "B7"}, "PostalAddress": {"City": "Xxxa"}},
+        "FirmwareVersion": "10.20.30.40", "PowerState": "On", "Location": {"Placement": {"Rack": "B7"}, "PostalAddress": {"City": "Xxxa", "PostalCode": "10001"}},
     }});
-    assert_eq!(crawl, expected);
+    assert_eq!(cleaned_crawl(crawl, survey), expected);
 }
 
 proptest! {
@@ -245,16 +347,13 @@ proptest! {
     ) {
         let data = hex::encode(&bytes);
         let oid = format!("1.3.6.1.2.1.4.34.1.{}", bytes.iter().map(u8::to_string).collect::<Vec<_>>().join("."));
-        let original = transcript(vec![
+        let cleaning = cleaning(vec![
             say(Side::Device, &text),
             TranscriptEvent::say_hex(Duration::ZERO, 1, Side::Device, bytes),
             message(Side::Agent, "ipmi", json!({"netfn": 10, "cmd": 17, "data": "00000040"})),
             message(Side::Device, "ipmi", json!({"netfn": 11, "cmd": 17, "data": data})),
             message(Side::Device, "snmp", json!({"pdu": "response", "vars": [[oid, "hex", data], ["1.3.6.1.2.1.1.5.0", "string", text], [], 7]})),
         ]);
-        let mut survey = PrivacySurvey::default();
-        survey.read_transcript("a.jsonl", &original);
-        let table = ReplacementTable::new(survey);
-        drop(audit::survivors(table.replace_transcript(&original).canonical().as_bytes(), table.entries()));
+        drop(cleaning.finish(&[]));
     }
 }

@@ -5,7 +5,7 @@ use std::net::{Ipv4Addr, Ipv6Addr};
 use std::sync::LazyLock;
 
 /// Words of factory settings, of states and of the protocols. Replacing one would hide nothing, and change what clients read.
-const ORDINARY: &str = "aa ab above absent ac access account accounts action actions active adapter address admin administrator \
+pub(super) const ORDINARY: &str = "aa ab above absent ac access account accounts action actions active adapter address admin administrator \
     agent alarm alert all amps and anonymous any apc applicable asset at auto available ba bank base baseboard bay bb be begin \
     below bios blade bmc board boot branch breaker by cancel card certificate channel chassis circuit cli close closed cmm cold \
     com command computer config configuration console contact control controller cord cpu critical current cycle data dc default \
@@ -21,7 +21,8 @@ const ORDINARY: &str = "aa ab above absent ac access account accounts action act
     shut shutdown slot snmp socket source specified srv ssh standby start state status stop stopped storage string super supply \
     support switch switched sys system systems tag telnet temp temperature test text the threshold to total tower true type \
     unassigned unavailable undefined unit unknown unnamed unset unspecified unused up ups usb user userid username users va value \
-    version virtual vm voltage volts walk warm warning watts web with write xcc yes";
+    version virtual vm voltage volts walk warm warning watts web with write xcc yes bulk counter inform next opaque report \
+    ticks trap";
 
 /// The domains of standards and of examples.
 const PUBLIC_DOMAINS: &str = "dmtf.org w3.org xmlsoap.org oasis-open.org json-schema.org odata.org snia.org ietf.org iana.org \
@@ -95,11 +96,12 @@ pub(super) fn is_public_domain(name: &str) -> bool {
     PUBLIC_DOMAINS.split(' ').any(|domain| name.strip_suffix(domain).is_some_and(|rest| rest.ends_with('.')))
 }
 
-/// Returns whether an address is the same at every site: a mask, loopback, multicast, or one for documentation.
+/// Returns whether an address is the same at every site: a mask, loopback, multicast, one for documentation, or the root of SNMP.
 pub(super) fn is_common_v4(address: Ipv4Addr) -> bool {
     let bits = address.to_bits();
     matches!(address.octets()[0], 0 | 127 | 224..)
         || address.is_documentation()
+        || address.octets() == [1, 3, 6, 1]
         || bits.leading_ones() + bits.trailing_zeros() == 32
 }
 

@@ -8,7 +8,7 @@ use fencelab_wire::snmp::Oid;
 use serde_json::Value;
 
 /// The subtrees, each with a description of its contents.
-const SUBTREES: [(&[u32], &str); 8] = [
+const SUBTREES: [(&[u32], &str); 9] = [
     // hrSWRunTable of HOST-RESOURCES-MIB.
     (&[1, 3, 6, 1, 2, 1, 25, 4, 2], "the processes of the device and their arguments"),
     // communityString of PowerNet-MIB.
@@ -21,6 +21,11 @@ const SUBTREES: [(&[u32], &str); 8] = [
     (&[1, 3, 6, 1, 4, 1, 8072, 1, 3, 2], "the commands that the SNMP agent runs and what they print"),
     // The PDUs of DigiPower and Lindy.
     (&[1, 3, 6, 1, 4, 1, 17420, 0, 104], "the community of the device"),
+    // The table of trap receivers of ATEN's PDUs.
+    (
+        &[1, 3, 6, 1, 4, 1, 21317, 1, 3, 2, 2, 3, 4, 7, 1, 3],
+        "the communities and passwords of the device's traps",
+    ),
     // snmpCommunityTable of SNMP-COMMUNITY-MIB.
     (&[1, 3, 6, 1, 6, 3, 18, 1, 1], "the communities that the device accepts"),
 ];

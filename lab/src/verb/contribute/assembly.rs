@@ -5,17 +5,17 @@ use std::path::Path;
 
 use anyhow::anyhow;
 use fencelab_base::atomic;
-use fencelab_devices::corpus::DeviceFolder;
 use fencelab_devices::{DeviceSpec, ParsedDescription, Power};
 use fencelab_learn::verify::{
     self, DeviceRecording, DifferenceWeight, FitVerdict, VariantChoice, Verification,
 };
 use fencelab_learn::{LearnOptions, NamedTranscript};
-use fencelab_recorder::anonymize::ReplacementTable;
+use fencelab_recorder::anonymize::CleanDocuments;
 use fencelab_transcript::DeviceIdentity;
 use toml::Value;
 
 use super::description::{self, DeviceList};
+use super::material::ContributedMaterial;
 use super::questions::ContributionFacts;
 use super::sources::SourceRecording;
 use crate::exit::{ExitKind, OrExit, VerbError};
@@ -97,32 +97,24 @@ fn draft(sources: &[SourceRecording], device: &DeviceIdentity) -> Result<(Device
     ))
 }
 
-fn copy_of(base: &DeviceFolder) -> Result<BTreeMap<String, Vec<u8>>, VerbError> {
-    let read = |name: String| match base.read(&name) {
-        Ok(bytes) => Ok((name, bytes)),
-        Err(error) => Err(crate::input::unreadable(&base.path.join(name), error)),
-    };
-    base.names().into_iter().filter(|name| !name.starts_with('.')).map(read).collect()
-}
-
 /// Returns the error for a replacement that has changed what the device does.
 pub(super) fn changed_behaviour(what: &str) -> VerbError {
     let words = format!(
         "nothing was written, because the cleaned recordings do not behave like the originals: {what}\nOne of the replaced \
-         words above probably belongs to the protocol; name it with --keep WORD"
+         words probably belongs to the protocol; name it with --keep WORD"
     );
     VerbError::new(ExitKind::Refused, words)
 }
 
 impl AssembledDevice {
-    /// Makes the device, or copies `base`, and writes it into `folder`.
+    /// Makes the device, or copies the base, and writes it into `folder`.
     pub(super) fn new(
-        sources: &[SourceRecording],
+        material: &ContributedMaterial,
         facts: &ContributionFacts,
-        base: Option<&DeviceFolder>,
         folder: &Path,
     ) -> Result<Self, VerbError> {
-        let base = base.map(|base| copy_of(base).map(|files| (base.id.clone(), files))).transpose()?;
+        let sources = &material.sources;
+        let base = material.base.as_ref().map(|base| (base.id.clone(), base.files.clone()));
         let (draft, used) = match &base {
             Some((_, files)) => {
                 let bytes = files.get(DESCRIPTION).map_or(&[][..], Vec::as_slice);
@@ -201,12 +193,12 @@ impl AssembledDevice {
     pub(super) fn check_same_behaviour(
         &self,
         original: &Self,
-        table: &ReplacementTable,
+        clean: &CleanDocuments,
     ) -> Result<(), VerbError> {
         let mut expected: Vec<String> = original
             .plugs
             .iter()
-            .map(|(name, power)| format!("{} ({power})", table.replace_text(name)))
+            .map(|(name, power)| format!("{} ({power})", clean.replace_text(name)))
             .collect();
         let mut plugs: Vec<String> =
             self.plugs.iter().map(|(name, power)| format!("{name} ({power})")).collect();

@@ -1,19 +1,19 @@
 //! Writes the text for the pull request, in Markdown. It has counts of what was replaced, and never a value.
 
-use fencelab_recorder::anonymize::ReplacementTable;
+use fencelab_recorder::anonymize::CleanDocuments;
 
 use super::assembly::AssembledDevice;
 use super::privacy;
 use super::questions::ContributionFacts;
 use crate::identity::UNKNOWN;
 use crate::terminal::harmless;
-use crate::wording::counted;
 
 pub(super) fn text(
     id: &str,
     facts: &ContributionFacts,
     device: &AssembledDevice,
-    table: &ReplacementTable,
+    clean: &CleanDocuments,
+    kept: usize,
 ) -> String {
     let is_new = |name: &&String| device.base.as_ref().is_none_or(|(_, files)| !files.contains_key(*name));
     let files: Vec<&str> = device.files.keys().filter(is_new).map(String::as_str).collect();
@@ -42,7 +42,7 @@ pub(super) fn text(
     } else {
         "**It does not do all that was recorded**, and needs a correction: see the lines with `wrong` or `differs`."
     };
-    let replaced: String = privacy::by_kind(table)
+    let replaced: String = privacy::by_kind(clean)
         .iter()
         .map(|(kind, entries)| format!("- {kind}: {}\n", entries.len()))
         .collect();
@@ -56,12 +56,11 @@ pub(super) fn text(
     };
     format!(
         "# {title} `{id}`\n\n{about}\n## What is certain, and what is unknown\n\n{origin} {verdict}\n\n{}\n\
-         ## Private data\n\n{replaced}\nFree text and a vendor's own encodings cannot be judged by a program. It listed {} for \
-         reading.\n\n## Checklist\n\n- [x] The folder passes `fencelab lint --strict`.\n\
+         ## Private data\n\n{replaced}\nOf the texts that it did not understand and asked about, the contributor \
+         kept {kept}.\n\n## Checklist\n\n- [x] The folder passes `fencelab lint --strict`.\n\
          - [ ] I have read the files, and nothing private is left in them.\n\
          - [ ] The recordings are of real hardware, and I may publish them under this licence.\n{row}",
         block(device.report()),
-        counted(table.leftovers().len(), "text"),
     )
 }
 

@@ -55,6 +55,12 @@ impl ContributionFacts {
         format!("{}/{}", slug(&self.device.vendor), slug(&self.device.model))
     }
 
+    /// Returns what the contributor has declared about the device and its recordings, for publication.
+    pub(super) fn declared(&self) -> Vec<&str> {
+        let texts = [&self.device.vendor, &self.device.model, &self.licence].into_iter();
+        texts.chain(&self.device.firmware).chain(&self.provenance).map(String::as_str).collect()
+    }
+
     /// Returns the words by which sources name the contributor and the licence.
     pub(super) fn credit(&self) -> String {
         format!("contributed by {} under {}", self.contributor, self.licence)
@@ -65,6 +71,18 @@ impl ContributionFacts {
 pub(super) fn slug(text: &str) -> String {
     let words = text.split(|sign: char| !sign.is_alphanumeric()).filter(|word| !word.is_empty());
     words.collect::<Vec<_>>().join("-").to_lowercase()
+}
+
+/// Returns whether somebody can be asked.
+pub(super) fn is_terminal() -> bool {
+    io::stdin().is_terminal() && io::stderr().is_terminal()
+}
+
+/// Asks at the terminal. Returns `None` if the input has ended.
+pub(super) fn ask(question: &str) -> Result<Option<String>, VerbError> {
+    eprint!("{question}: ");
+    let mut line = String::new();
+    Ok((io::stdin().read_line(&mut line).or_exit(ExitKind::Input)? > 0).then_some(line))
 }
 
 /// One fact that is needed.
@@ -102,8 +120,7 @@ impl FactArgs {
         });
         let missing: Vec<String> =
             questions.iter().filter(|it| it.given.is_none()).map(Question::option).collect();
-        let is_terminal = io::stdin().is_terminal() && io::stderr().is_terminal();
-        if !missing.is_empty() && !is_terminal {
+        if !missing.is_empty() && !is_terminal() {
             let words = format!(
                 "there is no terminal to ask at, so these options are needed: {}",
                 missing.join(", ")
@@ -147,14 +164,13 @@ impl Question<'_> {
         }
         loop {
             let proposal = self.proposal.map(|text| format!(" [{}]", harmless(text)));
-            eprint!("{}{}: ", self.name, proposal.as_deref().unwrap_or(self.hint));
-            let mut line = String::new();
-            if io::stdin().read_line(&mut line).or_exit(ExitKind::Input)? == 0 {
+            let Some(line) = ask(&format!("{}{}", self.name, proposal.as_deref().unwrap_or(self.hint)))?
+            else {
                 return Err(VerbError::new(
                     ExitKind::Usage,
                     format!("the input has ended; give --{}", self.name),
                 ));
-            }
+            };
             match self.checked(self.proposal.filter(|_| line.trim().is_empty()).unwrap_or(&line)) {
                 Ok(answer) => return Ok(answer),
                 Err(why) => print_notice(format!("the {} {why}", self.name)),

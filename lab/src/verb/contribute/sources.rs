@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 
 use fencelab_learn::NamedTranscript;
 use fencelab_learn::verify::DeviceRecording;
-use fencelab_recorder::anonymize::ReplacementTable;
+use fencelab_recorder::anonymize::is_understood;
 use fencelab_transcript::{EventKind, Transcript};
 use jiff::Timestamp;
 use serde_json::Value;
@@ -12,7 +12,7 @@ use serde_json::Value;
 use super::questions::{ContributionFacts, slug};
 use crate::emulation_recorder;
 use crate::exit::{ExitKind, VerbError};
-use crate::identity::{CONTRIBUTOR, author_name};
+use crate::identity::author_name;
 use crate::protocol::formats::{DeviceDraft, RecordingArgs};
 use crate::terminal::print_notice;
 
@@ -76,14 +76,6 @@ fn modified(file: &Path) -> Timestamp {
 }
 
 fn check_is_real(named: NamedTranscript) -> Result<NamedTranscript, VerbError> {
-    if named.transcript.header.link.protocol == fencelab_wire::command::NAME {
-        let words = format!(
-            "{} is a recording of programs, whose arguments and output have no form in which private data could be found; read \
-             it with `fencelab show`, replace that data by hand, and make the folder with `fencelab learn`",
-            named.name
-        );
-        return Err(VerbError::new(ExitKind::Refused, words));
-    }
     if named
         .transcript
         .header
@@ -111,7 +103,9 @@ pub(super) fn rename(sources: &mut [SourceRecording], taken: &[String]) {
             DeviceRecording::Crawl { name, .. } => (name, "crawl.json".to_owned()),
             DeviceRecording::Transcript(named) => {
                 let action = named.transcript.events.iter().find_map(|event| match &event.kind {
-                    EventKind::Mark(mark) => mark.action.as_deref().filter(|action| action.len() <= 12),
+                    EventKind::Mark(mark) => {
+                        mark.action.as_deref().filter(|action| action.len() <= 12 && is_understood(action))
+                    }
                     _ => None,
                 });
                 let ending = format!("{}.jsonl", slug(action.unwrap_or("dialogue")));
@@ -160,31 +154,6 @@ impl SourceRecording {
         }
         parts.push("private data replaced".to_owned());
         header.provenance = Some(parts.join("; "));
-    }
-
-    /// Returns the recording with its private values replaced, and with the name of its contributor.
-    pub(super) fn cleaned(&self, table: &ReplacementTable, facts: &ContributionFacts) -> Self {
-        let recording = match &self.recording {
-            DeviceRecording::Transcript(named) => {
-                let mut transcript = table.replace_transcript(&named.transcript);
-                transcript.header.extra.insert(CONTRIBUTOR.to_owned(), facts.contributor.clone().into());
-                DeviceRecording::Transcript(Box::new(NamedTranscript {
-                    name: named.name.clone(),
-                    transcript,
-                }))
-            }
-            DeviceRecording::Crawl { name, resources } => {
-                let mut document = Value::Object(resources.clone().into_iter().collect());
-                table.replace_json(&mut document);
-                let resources = document.as_object_mut().map(std::mem::take).into_iter().flatten().collect();
-                DeviceRecording::Crawl { name: name.clone(), resources }
-            }
-        };
-        Self {
-            recording,
-            credit: self.credit.as_deref().map(|text| table.replace_text(text)),
-            modified: self.modified,
-        }
     }
 
     /// Returns the content of its file. That of a crawl has one resource on each line, and `import` reads it.

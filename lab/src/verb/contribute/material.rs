@@ -1,0 +1,129 @@
+//! All that a contribution is made of, and its form as documents that can be cleaned.
+
+use std::collections::BTreeMap;
+
+use fencelab_devices::corpus::{Corpus, DeviceFolder};
+use fencelab_learn::verify::DeviceRecording;
+use fencelab_recorder::anonymize::{CleanDocuments, RecordedDocument};
+use fencelab_transcript::Transcript;
+use serde_json::Value;
+
+use super::assembly::DESCRIPTION;
+use super::questions::ContributionFacts;
+use super::sources::SourceRecording;
+use crate::exit::{ExitKind, OrExit, VerbError};
+use crate::identity::CONTRIBUTOR;
+
+/// The device whose copy gets the recordings.
+#[derive(Clone)]
+pub(super) struct BaseDevice {
+    pub(super) id: String,
+    /// The contents of its files, by their names.
+    pub(super) files: BTreeMap<String, Vec<u8>>,
+    /// Whether the corpus has these files. Any other folder may be as private as the recordings.
+    pub(super) is_published: bool,
+}
+
+impl BaseDevice {
+    pub(super) fn read(folder: &DeviceFolder, corpus: &Corpus) -> Result<Self, VerbError> {
+        let files = files_of(folder)?;
+        let is_same = |other: &DeviceFolder| {
+            other.read(DESCRIPTION).ok().as_ref() == files.get(DESCRIPTION)
+                && files_of(other).is_ok_and(|others| others == files)
+        };
+        let is_published = corpus.folders().or_exit(ExitKind::Input)?.iter().any(is_same);
+        Ok(Self { id: folder.id.clone(), files, is_published })
+    }
+}
+
+fn files_of(folder: &DeviceFolder) -> Result<BTreeMap<String, Vec<u8>>, VerbError> {
+    let read = |name: String| match folder.read(&name) {
+        Ok(bytes) => Ok((name, bytes)),
+        Err(error) => Err(crate::input::unreadable(&folder.path.join(name), error)),
+    };
+    folder.names().into_iter().filter(|name| !name.starts_with('.')).map(read).collect()
+}
+
+/// The recordings, and the device to which they are added.
+#[derive(Clone)]
+pub(super) struct ContributedMaterial {
+    pub(super) sources: Vec<SourceRecording>,
+    pub(super) base: Option<BaseDevice>,
+}
+
+impl ContributedMaterial {
+    /// Returns all that is not published yet, with the names of the files.
+    pub(super) fn documents(&self) -> Vec<(String, RecordedDocument)> {
+        let mut documents = Vec::new();
+        for source in &self.sources {
+            let name = source.recording.name();
+            let document = match &source.recording {
+                DeviceRecording::Transcript(named) => {
+                    RecordedDocument::Transcript(Box::new(named.transcript.clone()))
+                }
+                DeviceRecording::Crawl { resources, .. } => {
+                    RecordedDocument::Crawl(Value::Object(resources.clone().into_iter().collect()))
+                }
+            };
+            documents.push((name.to_owned(), document));
+            let credit = source.credit.clone().map(RecordedDocument::Text);
+            documents.extend(credit.map(|credit| (format!("the copyright notice of {name}"), credit)));
+        }
+        for (name, bytes) in self.base.iter().filter(|base| !base.is_published).flat_map(|base| &base.files) {
+            documents.push((name.clone(), document_of(name, bytes)));
+        }
+        documents
+    }
+
+    /// Returns the material with the cleaned form of its [`documents`](Self::documents), and with the name of the contributor.
+    pub(super) fn cleaned(&self, clean: &CleanDocuments, facts: &ContributionFacts) -> Self {
+        let mut material = self.clone();
+        let mut documents = clean.documents.iter().map(|(_, document)| document);
+        for source in &mut material.sources {
+            match (&mut source.recording, documents.next()) {
+                (DeviceRecording::Transcript(named), Some(RecordedDocument::Transcript(transcript))) => {
+                    named.transcript.clone_from(transcript);
+                    named
+                        .transcript
+                        .header
+                        .extra
+                        .insert(CONTRIBUTOR.to_owned(), facts.contributor.clone().into());
+                }
+                (
+                    DeviceRecording::Crawl { resources, .. },
+                    Some(RecordedDocument::Crawl(Value::Object(crawl))),
+                ) => {
+                    *resources = crawl.clone().into_iter().collect();
+                }
+                _ => unreachable!("cleaning keeps the order and the kinds of the documents"),
+            }
+            if let Some(credit) = &mut source.credit
+                && let Some(RecordedDocument::Text(text)) = documents.next()
+            {
+                credit.clone_from(text);
+            }
+        }
+        for ((name, bytes), document) in
+            material.base.iter_mut().flat_map(|base| &mut base.files).zip(documents)
+        {
+            *bytes = match document {
+                _ if *document == document_of(name, bytes) => continue,
+                RecordedDocument::Transcript(transcript) => transcript.canonical().into_bytes(),
+                RecordedDocument::Crawl(crawl) => format!("{crawl:#}\n").into_bytes(),
+                RecordedDocument::Text(text) => text.clone().into_bytes(),
+            };
+        }
+        material
+    }
+}
+
+/// Reads a file of a device's folder.
+fn document_of(name: &str, bytes: &[u8]) -> RecordedDocument {
+    if let Ok(transcript) = Transcript::read(name, bytes) {
+        RecordedDocument::Transcript(Box::new(transcript))
+    } else if let Ok(crawl @ Value::Object(_)) = serde_json::from_slice(bytes) {
+        RecordedDocument::Crawl(crawl)
+    } else {
+        RecordedDocument::Text(fencelab_base::encoding::decode(bytes).text)
+    }
+}
