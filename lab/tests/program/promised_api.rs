@@ -1,9 +1,68 @@
 //! Programs that were written after the READMEs of earlier releases. If one of them no longer compiles, add an alias to the
-//! crate; do not change the test.
+//! crate; do not change the test. The modules use each public member of the types that the READMEs show.
 
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
+
+/// Uses the listed members of a type or a trait, which is called `It` in the list, or the listed functions. The code is compiled
+/// and never run. The members must be in this order:
+///
+/// - `pub ..;` says that all fields are public, so that a program can write `It { field, ..other }`.
+/// - `let` is a field, and `const` is a constant or a variant without data.
+/// - `enum` is a variant with named fields.
+/// - `fn` is a method or any other variant. With `=> T` in place of `-> T`, it returns an iterator over `T`.
+macro_rules! promise {
+    (functions { $(fn $($name:ident)::+($($argument:ty),*) -> $result:ty;)* }) => {
+        const _: fn() = || {
+            $(let _: $result = $($name)::+($(super::any::<$argument>()),*);)*
+        };
+    };
+    (type $type:ty { $($members:tt)* }) => {
+        const _: fn() = || {
+            type It = $type;
+            promise!(members $($members)*);
+        };
+    };
+    (trait $trait:path { $($members:tt)* }) => {
+        const _: () = {
+            fn _uses<It: $trait>() {
+                promise!(members $($members)*);
+            }
+        };
+    };
+    (members
+        $(pub $rest:tt;)?
+        $(let $field:tt: $field_type:ty;)*
+        $(const $constant:ident: $constant_type:ty;)*
+        $(enum $variant:ident { $($part:ident: $part_type:ty),* };)*
+        $(fn $method:ident($($argument:ty),*) $(-> $result:ty)? $(=> $item:ty)?;)*
+    ) => {
+        $(let _ = It { $rest super::any() };)?
+        $(super::any::<&mut It>().$field = super::any::<$field_type>();)*
+        $(let _: $constant_type = It::$constant;)*
+        $(let _ = It::$variant { $($part: super::any::<$part_type>()),* };)*
+        $(
+            let _result $(: $result)? = It::$method($(super::any::<$argument>()),*);
+            $(let _: Option<$item> = _result.into_iter().next();)?
+        )*
+    };
+}
+
+/// Stands for a value of any type in code that is never run.
+fn any<T>() -> T {
+    unreachable!("the promises are only compiled")
+}
+
+mod agents;
+mod devices;
+mod guest;
+mod link;
+#[expect(deprecated, reason = "a deprecated method is still promised")]
+mod recorder;
+mod suites;
+mod transcript;
+mod wire;
 
 /// The names that the READMEs have shown in their text and tables.
 #[expect(unused_imports, reason = "it is enough that they resolve")]

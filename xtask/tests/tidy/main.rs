@@ -7,5 +7,6 @@ mod habits;
 mod import_circles;
 mod imports;
 mod limits;
+mod promises;
 mod suites_layers;
 mod workspace;
