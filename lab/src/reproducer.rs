@@ -3,9 +3,11 @@
 //! `call` and `rules` say how the agent is run and judged. `further_runs` plays the agent on the healthy device, because a fixed
 //! agent asks for more than the finding has recorded. `exchanges` and `orders` read all those dialogues, and `table` merges them
 //! into rows. `script` writes the file, with the pieces of `parts/*.py` that `code` selects.
-//! `sandbox` and `disks` add what the agents of clouds and of shared storage need.
+//! `sandbox`, `changing_values` and `disks` add what the agents of clouds and of shared storage need.
 
 mod call;
+mod certificate;
+mod changing_values;
 mod code;
 mod disks;
 mod exchanges;
@@ -17,14 +19,17 @@ mod sandbox;
 mod script;
 mod table;
 
+use std::path::Path;
 use std::sync::Arc;
 
 use anyhow::{Context, bail, ensure};
 use fencelab_devices::{DeviceSpec, Fault, SiteVariation};
 use fencelab_suites::Finding;
-use fencelab_suites::model::timeline::{ChangeCause, PlugChange};
+use fencelab_suites::model::timeline::{ChangeCause, PlugChange, PlugTimeline};
+use fencelab_transcript::Transcript;
 
-use self::exchanges::{Dialogue, Link};
+use self::exchanges::{Dialogue, Link, MASK};
+use self::further_runs::FurtherRun;
 use self::sandbox::Played;
 
 /// The text of a reproducer.
@@ -34,8 +39,13 @@ pub(crate) struct Reproducer {
     pub(crate) has_further_runs: bool,
 }
 
-/// Builds the reproducer of a finding. `spec` is the device that the agent was meant for. An error says why there can be none.
-pub(crate) fn build(finding: &Finding, spec: &Arc<DeviceSpec>) -> anyhow::Result<Reproducer> {
+/// Builds the reproducer of a finding. `spec` is the device that the agent was meant for. The table also gets the requests of
+/// the agent `fixed`. An error says why there can be none.
+pub(crate) fn build(
+    finding: &Finding,
+    spec: &Arc<DeviceSpec>,
+    fixed: Option<&Path>,
+) -> anyhow::Result<Reproducer> {
     check_playable(finding)?;
     let transcript = finding.transcript.as_ref().context("its dialogue was not recorded")?;
     let link = Link::of(&transcript.header.link.protocol)?;
@@ -51,80 +61,95 @@ pub(crate) fn build(finding: &Finding, spec: &Arc<DeviceSpec>) -> anyhow::Result
         sandbox::prepare(finding, if finding.impostor.is_some() { spec } else { &actual }, link)?;
     let call = call::prepare(finding, sandbox.as_ref())?;
     let played = sandbox.as_ref().map(|sandbox| sandbox.played);
-    // The lab takes a node's keys before the run, and `disks` reads that from these changes.
-    let is_setup = |change: &PlugChange| {
-        played == Some(Played::Reservations)
-            && change.by == ChangeCause::Control
-            && change.at <= finding.truth.started
-    };
-    ensure!(
-        finding.truth.changes.iter().all(|change| change.by == ChangeCause::Command || is_setup(change)),
-        "a plug moves without an order"
-    );
-    let is_only_set_up =
-        |moves: &String| played == Some(Played::Reservations) && !moves.contains("(command)");
-    ensure!(finding.neighbour.iter().all(is_only_set_up), "it needs a second device at the next address");
-    if let Some(sandbox) = sandbox.as_mut().filter(|sandbox| sandbox.played == Played::Reservations) {
+    let has_disks = played == Some(Played::Reservations);
+    check_moves(finding, has_disks)?;
+    if let Some(sandbox) = sandbox.as_mut().filter(|_| has_disks) {
+        ensure!(finding.check != "parity", "a reproducer cannot reset its disks for a second run");
         sandbox.settings.extend(disks::settings(finding, &actual)?);
         rules::add_for_disks(&mut judgement, finding);
     }
 
-    let read = |transcript, timeline, faults: &[Fault]| -> anyhow::Result<Dialogue> {
+    let given = [call.input.as_slice(), &call.arguments].concat().join("\n");
+    let is_login = call.is_login_unusual;
+    let read = |transcript: &Transcript, timeline: &PlugTimeline, faults: &[Fault]| {
         let mut dialogue = exchanges::read(link, transcript, &actual, faults)?;
+        if played == Some(Played::Service) {
+            changing_values::remove(&mut dialogue, &given, is_login)?;
+        }
         orders::apply_timeline(&mut dialogue, timeline, actual.plant.timing, faults);
         if played == Some(Played::Sbd) {
             disks::note_messages(&mut dialogue);
         }
-        Ok(dialogue)
+        if is_login {
+            exchanges::show_password_variables(&mut dialogue);
+        }
+        anyhow::Ok(dialogue)
     };
     let own = read(transcript, &finding.truth, &faults)?;
     let has_contact = !own.is_empty();
-    let render = |rows, call| {
-        let sandbox = sandbox.as_ref();
-        script::render(&script::ScriptFacts {
-            finding,
-            transcript,
-            link,
-            call,
-            judgement,
-            rows,
-            has_contact,
-            sandbox,
-        })
-    };
-    if played == Some(Played::Reservations) {
-        return Ok(Reproducer { text: render(disks::rows(&own, &faults)?, call)?, has_further_runs: true });
+    ensure!(
+        link != Link::Program || !is_login || own.iter().any(|exchange| exchange.request.contains(MASK)),
+        "the password reaches its program in neither an argument nor a variable, so a reproducer cannot check it"
+    );
+    let play = |agent| if has_disks { Vec::new() } else { further_runs::play(finding, spec, &shape, agent) };
+    let (runs, fixed_runs) = (play(None), fixed.map(|agent| play(Some(agent))).unwrap_or_default());
+    if let Some(sandbox) = sandbox.as_mut().filter(|sandbox| sandbox.played == Played::Service) {
+        sandbox.note_hosts(runs.iter().chain(&fixed_runs).map(|run| &run.transcript).chain([transcript]));
     }
-    ensure!(
-        played != Some(Played::Service) || !own.iter().any(|exchange| has_time_stamp(&exchange.request)),
-        "its requests contain the time at which they were sent, so no row of a table would fit them again"
-    );
-    ensure!(
-        link != Link::Program
-            || !call.is_login_unusual
-            || own.iter().any(|exchange| exchange.request.contains("********")),
-        "the password reaches its program outside the arguments, where a reproducer cannot check it"
-    );
-    let runs = further_runs::play(finding, spec, &shape);
-    let same_link = runs.iter().filter(|run| run.transcript.header.link == transcript.header.link);
-    let healthy: Vec<Dialogue> =
-        same_link.filter_map(|run| read(&run.transcript, &run.timeline, &[]).ok()).collect();
-    let has_further_runs = !healthy.is_empty() || further_runs::cases(finding, &shape).is_empty();
+    let read_all = |runs: &[FurtherRun]| -> Vec<Dialogue> {
+        let same_link = runs.iter().filter(|run| run.transcript.header.link == transcript.header.link);
+        same_link.filter_map(|run| read(&run.transcript, &run.timeline, &[]).ok()).collect()
+    };
+    let (healthy, of_fixed) = (read_all(&runs), read_all(&fixed_runs));
+    let has_further_runs = has_disks
+        || !healthy.is_empty()
+        || !of_fixed.is_empty()
+        || further_runs::cases(finding, &shape, true).is_empty();
     ensure!(
         has_contact || has_further_runs,
         "{} cannot be run here, and it has not reached the device, so nothing is known that a fixed agent would ask",
         finding.agent
     );
-    let trouble =
-        table::Trouble { faults: &faults, has_quirk: shape.quirk.is_some(), is_login: call.is_login_unusual };
-    let rows = table::merge(own, &healthy, &finding.plugs, &trouble);
-    Ok(Reproducer { text: render(rows, call)?, has_further_runs })
+    let logout = (finding.check == "closes-sessions").then(|| {
+        ensure!(link == Link::Http, "a reproducer has sessions only for HTTP");
+        let usual = healthy.first().filter(|_| finding.evidence.ends_with("it logs out"));
+        rules::find_logout(&own, usual.or(of_fixed.first()))
+    });
+    let logout = logout.transpose()?;
+    let trouble = table::Trouble { faults: &faults, has_quirk: shape.quirk.is_some(), is_login };
+    let rows = if has_disks {
+        disks::rows(&own, &faults)?
+    } else {
+        table::merge(own, &[healthy, of_fixed].concat(), &finding.plugs, &trouble)
+    };
+    let sandbox = sandbox.as_ref();
+    let facts = script::ScriptFacts {
+        finding,
+        transcript,
+        link,
+        call,
+        judgement,
+        rows,
+        has_contact,
+        sandbox,
+        logout,
+    };
+    Ok(Reproducer { text: script::render(&facts)?, has_further_runs })
 }
 
-/// Returns whether a request has a number that looks like the seconds since 1970.
-fn has_time_stamp(request: &str) -> bool {
-    let words = request.split(|letter: char| !letter.is_ascii_alphanumeric());
-    words.filter_map(|word| word.parse::<u32>().ok()).any(|it| (1_700_000_000..2_200_000_000).contains(&it))
+/// Refuses the findings in which a plug moves for another reason than a request in the table.
+fn check_moves(finding: &Finding, has_disks: bool) -> anyhow::Result<()> {
+    // The lab takes a node's keys before the run, and `disks` reads that from these changes.
+    let is_setup = |change: &PlugChange| {
+        has_disks && change.by == ChangeCause::Control && change.at <= finding.truth.started
+    };
+    ensure!(
+        finding.truth.changes.iter().all(|change| change.by == ChangeCause::Command || is_setup(change)),
+        "a plug moves without an order"
+    );
+    let is_only_set_up = |moves: &String| has_disks && !moves.contains("(command)");
+    ensure!(finding.neighbour.iter().all(is_only_set_up), "it needs a second device at the next address");
+    Ok(())
 }
 
 /// Refuses the findings whose device is more than a table.

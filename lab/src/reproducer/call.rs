@@ -59,7 +59,9 @@ impl PreparedCall {
                 return Ok(Some(format!("{key}={{password}}")));
             }
             // These led to fencelab's own stand-ins.
-            _ if name.ends_with("_path") && (value.starts_with("../") || value == format!("<{name}>")) => {
+            _ if name.ends_with("_path")
+                && (value.starts_with("../") || plain_key(value) == format!("<{name}>")) =>
+            {
                 return Ok(None);
             }
             "exec" if value == "<exec>" => {
@@ -86,21 +88,15 @@ pub(super) fn prepare(finding: &Finding, sandbox: Option<&Sandbox>) -> anyhow::R
         input: Vec::new(),
         environment: Vec::new(),
         host: "127.0.0.1",
-        password: "Made0up0pass",
+        password: password(finding),
         is_login_unusual: false,
         is_lowered: false,
     };
     for detail in finding.call_details.iter() {
         match detail {
-            CallDetail::Password(style) => {
-                call.is_login_unusual = true;
-                call.password = match style {
-                    PasswordStyle::Blanks => "Made up pass 1",
-                    PasswordStyle::Quotes => r#"Made'up\z"pw""#,
-                    PasswordStyle::Signs => "Made=#&+%41<:$w",
-                    PasswordStyle::NonAscii => "Made0up0äb€ж",
-                };
-            }
+            CallDetail::Password(_) => call.is_login_unusual = true,
+            // The file ends the agent soon after that limit.
+            CallDetail::KilledAtLimit if finding.check == "meets-deadline" => {}
             CallDetail::Address(AddressForm::Ipv6 | AddressForm::Ipv6InBrackets) => call.host = "::1",
             CallDetail::Certificate(CertificateKind::Right | CertificateKind::Untrusted) => {}
             CallDetail::Certificate(_)
@@ -148,6 +144,21 @@ pub(super) fn prepare(finding: &Finding, sandbox: Option<&Sandbox>) -> anyhow::R
         "the agent takes no address, and a reproducer cannot lead it to its device"
     );
     Ok(call)
+}
+
+/// Returns the made-up password, with the kind of characters that the finding is about.
+pub(super) fn password(finding: &Finding) -> &'static str {
+    let style = finding.call_details.iter().find_map(|detail| match detail {
+        CallDetail::Password(style) => Some(style),
+        _ => None,
+    });
+    match style {
+        None => "Made0up0pass",
+        Some(PasswordStyle::Blanks) => "Made up pass 1",
+        Some(PasswordStyle::Quotes) => r#"Made'up\z"pw""#,
+        Some(PasswordStyle::Signs) => "Made=#&+%41<:$w",
+        Some(PasswordStyle::NonAscii) => "Made0up0äb€ж",
+    }
 }
 
 /// Returns whether an option can make an agent run a program, or reach another host than its device.

@@ -5,8 +5,9 @@
 
 use std::collections::BTreeSet;
 
-const PARTS: [&str; 12] = [
+const PARTS: [&str; 14] = [
     include_str!("parts/rules.py"),
+    include_str!("parts/conduct.py"),
     include_str!("parts/device.py"),
     include_str!("parts/consoles.py"),
     include_str!("parts/web.py"),
@@ -16,12 +17,13 @@ const PARTS: [&str; 12] = [
     include_str!("parts/disks.py"),
     include_str!("parts/clouds.py"),
     include_str!("parts/sandbox.py"),
+    include_str!("parts/network.py"),
     include_str!("parts/streams.py"),
     include_str!("parts/run.py"),
 ];
 
 /// The parts that other parts import. In a reproducer, all of them are one file.
-const OWN_MODULES: [&str; 7] = ["finding", "device", "run", "sandbox", "streams", "tools", "web"];
+const OWN_MODULES: [&str; 8] = ["finding", "device", "network", "run", "sandbox", "streams", "tools", "web"];
 
 /// The imports and the definitions of a reproducer.
 pub(super) struct SelectedCode {

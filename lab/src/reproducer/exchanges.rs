@@ -11,6 +11,12 @@ use serde_json::{Value, json};
 
 use super::call::mask_addresses;
 
+/// What a transcript has in place of a secret.
+pub(super) const MASK: &str = "********";
+
+/// The part of a row's request that any text fits.
+pub(super) const ANY: &str = "{any}";
+
 /// The errors of SNMP in the order of their numbers, from 1 (RFC 3416, 3).
 const SNMP_ERRORS: &str = "too-big no-such-name bad-value read-only gen-err no-access wrong-type wrong-length \
     wrong-encoding wrong-value no-creation inconsistent-value resource-unavailable commit-failed undo-failed \
@@ -78,6 +84,8 @@ pub(super) struct Switch {
 pub(super) struct Exchange {
     pub(super) at: Duration,
     pub(super) request: String,
+    /// The variable in which a program has got the password.
+    pub(super) password_variable: Option<String>,
     /// On a console, the line before it.
     pub(super) after: String,
     pub(super) answer: Answer,
@@ -122,7 +130,9 @@ pub(super) fn read(
         let tells = spec.claims(&turn.events).into_iter().map(|claim| claim.plug).collect();
         let answer = tidy_answer(link, turn.answer);
         let request = mask_addresses(&request);
+        let mut variables = turn.message.and_then(|it| it["variables"].as_object()).into_iter().flatten();
         dialogue.push(Exchange {
+            password_variable: variables.find(|(_, value)| *value == MASK).map(|(name, _)| name.clone()),
             at: turn.at,
             request,
             after: turn.after,
@@ -132,6 +142,15 @@ pub(super) fn read(
         });
     }
     Ok(dialogue)
+}
+
+/// Puts the variable with the password before each call of a program, as in a shell, so that the played device checks it.
+pub(super) fn show_password_variables(dialogue: &mut [Exchange]) {
+    for exchange in dialogue {
+        if let Some(name) = &exchange.password_variable {
+            exchange.request = format!("{name}={MASK} {}", exchange.request);
+        }
+    }
 }
 
 /// Groups the events of one session into turns, each with the position of its first event.

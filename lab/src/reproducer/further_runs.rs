@@ -1,6 +1,6 @@
 //! Runs the agent of a finding on the healthy device. These dialogues have what a fixed agent goes on to ask.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -28,7 +28,8 @@ pub(super) struct FurtherRun {
 }
 
 /// Returns the calls that are worth making: that of the finding without its trouble, and the orders for each plug alone.
-pub(super) fn cases(finding: &Finding, shape: &SiteVariation) -> Vec<FurtherCase> {
+/// `is_same_agent` leaves out a call that would only repeat the finding.
+pub(super) fn cases(finding: &Finding, shape: &SiteVariation, is_same_agent: bool) -> Vec<FurtherCase> {
     let power = if finding.power == "off" { Power::Off } else { Power::On };
     let mut calls = vec![(finding.action, finding.plugs.clone(), power)];
     if matches!(finding.action, Action::ListStatus | Action::Monitor) {
@@ -54,7 +55,9 @@ pub(super) fn cases(finding: &Finding, shape: &SiteVariation) -> Vec<FurtherCase
     }
     let without_quirk = SiteVariation { quirk: None, ..shape.clone() };
     let shapes = [without_quirk.to_string(), SiteVariation { variant: None, ..without_quirk }.to_string()];
-    let is_plain = finding.fault.is_empty()
+    let is_plain = is_same_agent
+        && finding.check != "parity"
+        && finding.fault.is_empty()
         && finding.call_details.is_empty()
         && options(finding).count() == finding.options.len();
     let own =
@@ -85,11 +88,17 @@ fn options(finding: &Finding) -> impl Iterator<Item = (String, String)> {
     options.filter(is_kept).map(|(key, value)| (key.to_owned(), value.to_owned()))
 }
 
-/// Plays the further cases. One that cannot be played, as when the agent is not on this machine, is left out.
-pub(super) fn play(finding: &Finding, spec: &Arc<DeviceSpec>, shape: &SiteVariation) -> Vec<FurtherRun> {
+/// Plays the further cases with the agent of the finding, or with a fixed one.
+/// A case that cannot be played, as when the agent is not on this machine, is left out.
+pub(super) fn play(
+    finding: &Finding,
+    spec: &Arc<DeviceSpec>,
+    shape: &SiteVariation,
+    fixed: Option<&Path>,
+) -> Vec<FurtherRun> {
     let mut plan = Plan::new(vec![Arc::clone(spec)]);
     // The label of a checkout's agent is no file, and its program exists only as long as the checkout does.
-    let path = PathBuf::from(&finding.agent);
+    let path = fixed.map_or_else(|| PathBuf::from(&finding.agent), Path::to_owned);
     let checkout =
         Checkout::is_needed_for(&path).then(|| Checkout::open(&path, &plan.environment).ok()).flatten();
     let prepared = checkout.as_ref().and_then(|checkout| checkout.agent(checkout.names().first()?).ok());
@@ -105,10 +114,14 @@ pub(super) fn play(finding: &Finding, spec: &Arc<DeviceSpec>, shape: &SiteVariat
     plan.options = options(finding).collect();
     plan.seed = finding.seed;
     plan.warm = false;
-    if let Some(path) = finding.call.command.iter().find_map(|word| word.strip_prefix("PYTHONPATH=")) {
-        plan.environment.set("PYTHONPATH", path);
+    // As in the file, another agent has a library of its own.
+    let own_library = finding.call.command.iter().find_map(|word| word.strip_prefix("PYTHONPATH="));
+    let library =
+        if fixed.is_some() { std::env::var("PYTHONPATH").ok() } else { own_library.map(str::to_owned) };
+    if let Some(path) = library {
+        plan.environment.set("PYTHONPATH", &path);
     }
-    let trials = cases(finding, shape).into_iter().flat_map(|case| {
+    let trials = cases(finding, shape, fixed.is_none()).into_iter().flat_map(|case| {
         let FurtherCase { action, plugs, power, shape } = case;
         let plan = Plan { action: Some(action), plugs, power: Some(power), shape, ..plan.clone() };
         run_plan(&plan, &mut |_| {}).trials

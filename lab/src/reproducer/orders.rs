@@ -12,8 +12,11 @@ use super::exchanges::{Exchange, Switch};
 /// How far two times may differ and still be one. A timeline may be rounded to milliseconds.
 const TOLERANCE: Duration = Duration::from_millis(3);
 
-/// The beginnings of requests that change no plug. EC2 reads by POST, and its metadata service gives tokens for PUT.
-const READING: [&str; 4] = ["GET ", "get", "POST /\nAction=Describe", "PUT /latest/api/token"];
+/// The beginnings of requests that change no plug. The metadata service of EC2 gives tokens for PUT.
+const READING: [&str; 3] = ["GET ", "get", "PUT /latest/api/token"];
+
+/// The field by which EC2 and similar services read, although the method is POST.
+const READING_ACTION: &str = "Action=Describe";
 
 /// Fills in the switches and the states of all exchanges.
 pub(super) fn apply_timeline(
@@ -29,11 +32,13 @@ pub(super) fn apply_timeline(
     let mut caused = Vec::new();
     for change in &timeline.changes {
         let at = change.at.saturating_sub(timeline.started);
+        let cycle = delays.off.saturating_add(delays.cycle);
         let usual = match change.power {
-            Power::Off => [delays.off, delays.soft_off],
-            Power::On => [delays.on, delays.off.saturating_add(delays.cycle)],
+            Power::Off => vec![delays.off, delays.soft_off],
+            Power::On => vec![delays.on, cycle, cycle.saturating_add(delays.on)],
         };
-        let delays = usual.map(|delay| delay.saturating_add(late.unwrap_or_default()));
+        let delays: Vec<Duration> =
+            usual.iter().map(|it| it.saturating_add(late.unwrap_or_default())).collect();
         let Some(position) = find_order(dialogue, change, at, &delays) else { continue };
         let Some(order) = dialogue.get_mut(position) else { continue };
         let delay = at.saturating_sub(order.at).saturating_add(TOLERANCE);
@@ -69,9 +74,13 @@ fn find_order(
     let rank = |(position, exchange): &(usize, &Exchange)| {
         let is_due = |delay: &Duration| exchange.at.saturating_add(*delay).abs_diff(at) <= TOLERANCE;
         let is_login = dialogue.iter().take(login).any(|earlier| earlier.request == exchange.request);
-        let only_reads = READING.iter().any(|start| exchange.request.starts_with(start));
+        let only_reads = READING.iter().any(|start| exchange.request.starts_with(start))
+            || exchange.request.contains(READING_ACTION);
+        let due = delays.iter().rev().position(is_due);
         (
-            delays.iter().rev().position(is_due),
+            // A poll may fit another delay by chance.
+            due.is_some() && !only_reads && !is_login && exchange.tells.is_empty(),
+            due,
             !only_reads,
             !is_login,
             exchange.tells.is_empty(),

@@ -1,7 +1,9 @@
 //! Chooses the rules of `parts/rules.py` by which a reproducer judges the agent.
 
-use anyhow::bail;
+use anyhow::{Context, bail};
 use fencelab_suites::{Action, BreachClass, Finding};
+
+use super::exchanges::Dialogue;
 
 /// How a run is judged.
 pub(super) struct Judgement {
@@ -17,10 +19,12 @@ pub(super) fn choose(finding: &Finding) -> anyhow::Result<Judgement> {
     let check = finding.check.as_str();
     let mut rules = truthfulness(finding);
     match (check, finding.class) {
-        ("parity" | "heals" | "same-behaviour", _) => bail!("the property {check} compares several runs"),
-        ("meets-deadline" | "closes-sessions" | "no-leftovers", _) => {
-            bail!("a reproducer has no rule for the property {check}")
-        }
+        ("heals", _) => bail!("the property heals depends on what the device keeps from an earlier run"),
+        ("same-behaviour", _) => bail!("the property same-behaviour needs the earlier version of the agent"),
+        ("parity", _) => return only("other_result_with_stdin", "request"),
+        ("meets-deadline", _) => rules.insert(0, "missed_deadline"),
+        ("closes-sessions", _) => rules.insert(0, "open_session"),
+        ("no-leftovers", _) => rules.extend(["leftover_file", "leftover_program"]),
         ("verifies-certificate", BreachClass::Leak | BreachClass::Lie) => {
             return only("forbidden_contact", "connection");
         }
@@ -58,6 +62,16 @@ pub(super) fn add_for_disks(judgement: &mut Judgement, finding: &Finding) {
     if finding.action == Action::On && finding.check == "every-action" {
         judgement.rules.push("partial_unfencing");
     }
+}
+
+/// Returns the request that closes a session: the last one of a run that logs out, if the finding's own run lacks it.
+pub(super) fn find_logout(own: &Dialogue, with_logout: Option<&Dialogue>) -> anyhow::Result<String> {
+    let last = with_logout.and_then(|dialogue| dialogue.last());
+    let last = last.filter(|it| it.tells.is_empty() && it.switches.is_empty());
+    let missing = last.filter(|last| own.iter().all(|it| it.request != last.request));
+    missing
+        .map(|it| it.request.clone())
+        .context("no run of the agent shows a logout; give --fixed an agent that logs out")
 }
 
 fn is_cycle(finding: &Finding) -> bool {

@@ -1,49 +1,28 @@
 //! What a reproducer needs for an agent that may only run in a sandbox: its files, its disks, and the way to its service.
 //!
-//! All of this comes from the description of the device, and nothing from the report.
+//! All of this comes from the description of the device. A report only chooses among the hosts that the device allows.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
 use anyhow::{bail, ensure};
 use fencelab_devices::spec::SandboxSpec;
-use fencelab_devices::{DeviceSpec, ReservationsFace, SbdFace};
+use fencelab_devices::{Credentials, DeviceSpec, ReservationsFace, SbdFace};
 use fencelab_suites::Finding;
+use fencelab_suites::exec::sandbox::Placeholders;
 use fencelab_suites::exec::testability::is_confined;
+use fencelab_transcript::{EventKind, MessageBody, Side, Transcript};
 use serde_json::{Value, json};
 
+use super::call;
 use super::exchanges::Link;
-
-/// The hosts of devices, each with the name that the test certificate in `parts/streams.py` has for it.
-const CERTIFIED: [(&str, Option<&str>); 8] = [
-    ("ec2.*.amazonaws.com", Some("ec2.us-east-1.amazonaws.com")),
-    ("api.ukfast.io", None),
-    ("api.hetzner.cloud", None),
-    ("iam.cloud.ibm.com", None),
-    ("private.iam.cloud.ibm.com", None),
-    ("us-south.iaas.cloud.ibm.com", None),
-    ("us-south.power-iaas.cloud.ibm.com", None),
-    ("private.us-south.power-iaas.cloud.ibm.com", None),
-];
-
-/// The address of the metadata service, which needs no certificate.
-const METADATA: &str = "169.254.169.254";
-
-/// The placeholders of a device, each with what a reproducer writes for it.
-const PLACEHOLDERS: [(&str, &str); 5] = [
-    ("{proxy}", "http://{host}:{port}"),
-    ("{authority}", "{folder}/test.pem"),
-    ("{host}", "{host}"),
-    ("{port}", "{port}"),
-    ("{password}", "{password}"),
-];
 
 /// What is played in a sandbox.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 pub(super) enum Played {
     Reservations,
     Sbd,
-    /// A service of HTTP that the agent reaches by a proxy, or at its usual port.
+    /// A service of HTTP that the agent reaches by a proxy, at its usual port, or by an address in a file or an option.
     Service,
     /// The same as outside a sandbox.
     AsUsual,
@@ -59,6 +38,9 @@ pub(super) struct Sandbox {
     pub(super) tools: Vec<String>,
     /// The settings of the file, each with its comment and its name.
     pub(super) settings: Vec<(&'static str, Value)>,
+    /// The names of the service, for the played proxy and for the certificate.
+    pub(super) hosts: Vec<String>,
+    spec: SandboxSpec,
 }
 
 /// Returns the sandbox for a finding, `None` if it needs none, or the reason why a reproducer cannot make it.
@@ -70,35 +52,30 @@ pub(super) fn prepare(finding: &Finding, spec: &DeviceSpec, link: Link) -> anyho
         None => return Ok(None),
     };
     ensure!(finding.impostor.is_none(), "a reproducer cannot play another device in a sandbox");
-    for (path, text) in &wanted.files {
-        ensure!(
-            path.starts_with('/') && find_placeholder(text).is_none() && !text.starts_with("#!"),
-            "a reproducer cannot make the file {path}, which the agent needs"
-        );
-    }
+    let password = call::password(finding);
+    let translated =
+        |(name, text): (&String, &String)| anyhow::Ok((name.clone(), translate(text, password)?));
+    let files: BTreeMap<String, String> = wanted.files.iter().map(translated).collect::<Result<_, _>>()?;
     let mut settings = vec![
         (
             "\n# The agent runs in namespaces without a network. There, these look like disks and cannot be opened.\nBLOCK_DEVICES",
             json!(wanted.block_devices),
         ),
-        ("# The files that it finds there.\nFILES", json!(wanted.files)),
+        ("# The files that it finds there. A relative path is in its home.\nFILES", json!(files)),
     ];
     let played = match link {
         Link::Program if spec.endpoint::<ReservationsFace>().is_some() => Played::Reservations,
         Link::Program if spec.endpoint::<SbdFace>().is_some() => Played::Sbd,
-        Link::Http if wanted.has_fixed_port || !wanted.hosts.is_empty() => {
-            let port = spec.faces.first().filter(|_| wanted.has_fixed_port).map(|face| face.default_port());
-            let names = certified_names(wanted)?;
-            settings.push(("# The hosts that the played proxy answers for.\nSERVICE_NAMES", json!(names)));
-            settings.push(("# 0 is any free port.\nSERVICE_PORT", json!(port.unwrap_or(0))));
-            Played::Service
-        }
         Link::Http if spec.sandbox.is_some() => {
-            bail!("a reproducer plays a service in a sandbox only behind a proxy or at its usual port")
+            let port = spec.faces.first().filter(|_| wanted.has_fixed_port).map(|face| face.default_port());
+            let direct: Vec<&str> = wanted.direct_hosts().collect();
+            settings.push(("# 0 is any free port.\nSERVICE_PORT", json!(port.unwrap_or(0))));
+            settings
+                .push(("# The hosts that lead to this port without the proxy.\nDIRECT_NAMES", json!(direct)));
+            Played::Service
         }
         _ => Played::AsUsual,
     };
-    let translated = |(name, text): (&String, &String)| anyhow::Ok((name.clone(), translate(text)?));
     // The report has the user, who may be wrong on purpose.
     let leading = spec.options.iter().filter(|(_, text)| text.contains('{') && *text != SandboxSpec::USER);
     Ok(Some(Sandbox {
@@ -107,10 +84,26 @@ pub(super) fn prepare(finding: &Finding, spec: &DeviceSpec, link: Link) -> anyho
         environment: wanted.env.iter().map(translated).collect::<Result<_, _>>()?,
         tools: spec.faces.iter().flat_map(|face| face.programs()).map(|program| program.name).collect(),
         settings,
+        hosts: Vec::new(),
+        spec: wanted.clone(),
     }))
 }
 
 impl Sandbox {
+    /// Notes the hosts of the service. The dialogues show which names a pattern with `*` stands for.
+    pub(super) fn note_hosts<'a>(&mut self, dialogues: impl Iterator<Item = &'a Transcript>) {
+        let requests = dialogues.flat_map(|it| &it.events).filter_map(|event| match &event.kind {
+            EventKind::Say { from: Side::Agent, body: MessageBody::Text(text) } => Some(text),
+            _ => None,
+        });
+        let asked = requests.flat_map(|text| text.lines()).filter_map(|line| line.strip_prefix("Host: "));
+        let all = asked.chain(self.spec.hosts.iter().map(String::as_str));
+        let names: BTreeSet<&str> = all.filter(|name| self.spec.has_host(name)).collect();
+        self.hosts = names.into_iter().map(str::to_owned).collect();
+        self.settings
+            .push(("# The hosts that the played proxy answers for.\nSERVICE_NAMES", json!(self.hosts)));
+    }
+
     /// Returns the value for an option that leads to the device or to one of its tools.
     pub(super) fn value_of(&self, option: &str) -> Option<String> {
         let tool = option.strip_suffix("_path").filter(|_| self.played != Played::AsUsual).and_then(|stem| {
@@ -121,25 +114,31 @@ impl Sandbox {
     }
 }
 
-fn certified_names(wanted: &SandboxSpec) -> anyhow::Result<Vec<&'static str>> {
-    let name = |host: &String| match CERTIFIED.iter().find(|(pattern, _)| pattern == host) {
-        Some((pattern, name)) => Ok(name.unwrap_or(pattern)),
-        None => bail!("a reproducer cannot play the host {host}, for which its test certificate has no name"),
+/// Returns a text of the device with the placeholders of a reproducer, which `fill_in_call` in `parts/run.py` knows.
+fn translate(text: &str, password: &str) -> anyhow::Result<String> {
+    let for_json = |text: &str| {
+        let quoted = Value::from(text).to_string();
+        quoted.strip_prefix('"').and_then(|it| it.strip_suffix('"')).unwrap_or_default().to_owned()
     };
-    wanted.hosts.iter().filter(|host| *host != METADATA).map(name).collect()
-}
-
-fn find_placeholder(text: &str) -> Option<&'static str> {
-    SandboxSpec::PLACEHOLDERS.into_iter().find(|name| text.contains(&format!("{{{name}}}")))
-}
-
-/// Returns a text of the device with the placeholders of a reproducer.
-fn translate(text: &str) -> anyhow::Result<String> {
-    let rest = PLACEHOLDERS.iter().fold(text.to_owned(), |text, (known, _)| text.replace(known, ""));
-    if let Some(name) = find_placeholder(&rest) {
-        bail!("a reproducer has no value for the placeholder {{{name}}} of its device");
+    let mut translated = text.to_owned();
+    for name in SandboxSpec::PLACEHOLDERS.into_iter().filter(|name| text.contains(&format!("{{{name}}}"))) {
+        let own = match name {
+            "host" | "port" | "password" | "path" | "pid" => continue,
+            "proxy" => String::from("http://{host}:{port}"),
+            "proxy-host" => String::from("{host}"),
+            "proxy-port" => String::from("{port}"),
+            "authority" => String::from("{folder}/test.pem"),
+            "home" => String::from("{folder}"),
+            // The table has the answers for the user of the finding, and does not look at the name again.
+            "user" | "user-json" => Credentials::default().user,
+            "password-json" => for_json(password),
+            "private-key" => Placeholders::PRIVATE_KEY.to_owned(),
+            "private-key-json" => for_json(Placeholders::PRIVATE_KEY),
+            _ => bail!("a reproducer has no value for the placeholder {{{name}}} of its device"),
+        };
+        translated = translated.replace(&format!("{{{name}}}"), &own);
     }
-    Ok(PLACEHOLDERS.iter().fold(text.to_owned(), |text, (known, own)| text.replace(known, own)))
+    Ok(translated)
 }
 
 #[cfg(test)]
@@ -147,8 +146,12 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_placeholder_is_translated_or_refused() {
-        assert_eq!(translate("{proxy}/a").unwrap(), "http://{host}:{port}/a");
-        assert!(translate("{host}:{pid}").unwrap_err().to_string().contains("{pid}"));
+    fn each_placeholder_of_a_device_is_translated() {
+        let all = SandboxSpec::PLACEHOLDERS.map(|name| format!("{{{name}}}")).concat();
+        assert!(translate(&all, "").is_ok());
+        assert_eq!(
+            translate("{proxy} {home} {password-json}", "a\"").unwrap(),
+            r#"http://{host}:{port} {folder} a\""#
+        );
     }
 }

@@ -12,13 +12,14 @@ use super::exchanges::Link;
 use super::rules::Judgement;
 use super::sandbox::{Played, Sandbox};
 use super::table::Row;
-use super::{code, literal};
+use super::{certificate, code, literal};
 
 const USAGE: &str = "\
 Usage: python3 THIS_FILE [AGENT]
 
-It needs Python 3.9 or later. It plays the device on loopback, runs the agent, and judges it by what the
-plugs really did. Exit code 1: the bug is there. 0: it is not. 2: this run cannot tell.";
+It needs Linux and Python 3.9 or later. It leaves the network for a namespace that has only loopback,
+plays the device there, runs the agent, and judges it by what the plugs really did.
+Exit code 1: the bug is there. 0: it is not. 2: this run cannot tell.";
 
 const TABLE_NOTE: &str = "\
 # The device. The first row that fits a request is used, so the agent may ask in any order.
@@ -27,7 +28,8 @@ const TABLE_NOTE: &str = "\
 #   times:    it is used this often, and then the next one
 #   switches: the true effect: the plug, its new state, and the seconds until then
 #   is_cause: a healthy device does something else here
-# A row without an answer is silence. ******** stands for the password, or for a token.";
+# A row without an answer is silence. ******** stands for the password, or for a token.
+# Any text fits {any}, unless another row fits the request exactly. An answer repeats the text of {any1}.";
 
 /// The facts from which a reproducer is written.
 pub(super) struct ScriptFacts<'a> {
@@ -40,18 +42,29 @@ pub(super) struct ScriptFacts<'a> {
     /// Whether the agent has reached the device in the finding.
     pub(super) has_contact: bool,
     pub(super) sandbox: Option<&'a Sandbox>,
+    /// The request that closes a session, if the finding is that it is missing.
+    pub(super) logout: Option<String>,
 }
 
 /// Returns the whole file.
 pub(super) fn render(facts: &ScriptFacts<'_>) -> anyhow::Result<String> {
     let (player, tools) = choose_player(facts)?;
-    let player = if facts.sandbox.is_some() { format!("in_sandbox({player})") } else { player };
-    let start = format!("sys.exit(main({player}, [{}]))", facts.judgement.rules.join(", "));
+    // The file runs any agent that it is given, so each file must keep its agent from the network.
+    let enclosure = if facts.sandbox.is_some() { "in_sandbox" } else { "without_network" };
+    let start = format!("sys.exit(main({enclosure}({player}), [{}]))", facts.judgement.rules.join(", "));
     let code = code::needed_by(&start);
     let rows: String = facts.rows.iter().map(render_row).collect();
+    let certificate = if code.definitions.contains("TEST_CERTIFICATE") {
+        let pem = certificate::for_hosts(facts.sandbox.map_or(&[], |sandbox| &sandbox.hosts))?;
+        format!(
+            "\n# This key was made for this file, and protects nothing.\nTEST_CERTIFICATE = \"\"\"\n{pem}\"\"\"\n"
+        )
+    } else {
+        String::new()
+    };
     Ok(format!(
         "#!/usr/bin/env python3\n\"\"\"{}\n\n{USAGE}\n\"\"\"\n\nfrom __future__ import annotations\n\n{}\n\n{}\n\
-         {TABLE_NOTE}\nTABLE = [\n{rows}]\n\n\n{}\n\n\nif __name__ == \"__main__\":\n    {start}\n",
+         {TABLE_NOTE}\nTABLE = [\n{rows}]\n{certificate}\n\n{}\n\n\nif __name__ == \"__main__\":\n    {start}\n",
         describe(facts),
         code.imports,
         render_settings(facts, &tools),
@@ -113,7 +126,8 @@ fn choose_player(facts: &ScriptFacts<'_>) -> anyhow::Result<(String, Vec<String>
         Link::Virt => (String::from("play_virtd"), Vec::new()),
         Link::Ipmi => (String::from("as_tools(respond_as_ipmitool)"), names(&["ipmitool"])),
         Link::Program => {
-            let programs = facts.rows.iter().filter_map(|row| row.request.split(' ').next());
+            let programs =
+                facts.rows.iter().filter_map(|row| row.request.split(' ').find(|word| !word.contains('=')));
             let programs: Vec<&str> = programs.collect::<BTreeSet<_>>().into_iter().collect();
             let is_plain =
                 |name: &&str| name.chars().all(|it| it.is_ascii_alphanumeric() || "_-".contains(it));
@@ -155,7 +169,11 @@ fn render_settings(facts: &ScriptFacts<'_>, tools: &[String]) -> String {
     let environment: Map<String, Value> =
         call.environment.iter().map(|(name, value)| (name.clone(), value.as_str().into())).collect();
     let (limit, silence) = time_limits(facts);
-    let must_reach = if facts.has_contact { facts.judgement.must_reach } else { "" };
+    // For parity, the run with standard input may be the only one that gets there.
+    let can_reach = facts.has_contact || (finding.check == "parity" && !rows.is_empty());
+    let logout =
+        facts.logout.as_ref().map(|it| ("# The request that closes the session.\nLOGOUT", json!(it)));
+    let must_reach = if can_reach { facts.judgement.must_reach } else { "" };
     let settings = [
         ("# The call. The password is made up.\nAGENT", json!(finding.agent)),
         ("ARGUMENTS", json!(call.arguments)),
@@ -175,7 +193,8 @@ fn render_settings(facts: &ScriptFacts<'_>, tools: &[String]) -> String {
         ("# A run proves nothing unless the agent gets this far.\nMUST_REACH", json!(must_reach)),
         ("\n# The true states at the start, of the plugs that matter.\nPLUGS", plugs.into()),
     ];
-    let settings = settings.iter().chain(facts.sandbox.iter().flat_map(|sandbox| &sandbox.settings));
+    let settings =
+        settings.iter().chain(&logout).chain(facts.sandbox.iter().flat_map(|sandbox| &sandbox.settings));
     settings.map(|(name, value)| format!("{name} = {}\n", literal::wrapped(value, ""))).collect()
 }
 
@@ -185,11 +204,18 @@ fn time_limits(facts: &ScriptFacts<'_>) -> (u64, u64) {
     const START: u64 = 6;
     /// How long an agent without timeouts may wait for one answer, as in the property `bounded`.
     const UNANSWERED: u64 = 120;
+    /// The time that Pacemaker gives a fencing action.
+    const PACEMAKER_DEFAULT: u64 = 60;
     let ScriptFacts { finding, call, .. } = facts;
     let took = finding.truth.ended.saturating_sub(finding.truth.started).as_secs();
     if finding.class != BreachClass::Hang {
         let generous = took.saturating_mul(2).saturating_add(UNANSWERED);
         return (generous, generous);
+    }
+    if finding.check == "meets-deadline" {
+        // A fix may also drop the stated limit, and then has Pacemaker's default.
+        let limit = took.max(PACEMAKER_DEFAULT).saturating_add(START);
+        return (limit, limit);
     }
     let seconds =
         |name, default| call.option(name).and_then(|text| text.parse::<u32>().ok()).unwrap_or(default);

@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use fencelab_devices::Fault;
 use fencelab_devices::fault::FaultKind;
 
-use super::exchanges::{Answer, Dialogue, Exchange, Switch};
+use super::exchanges::{ANY, Answer, Dialogue, Exchange, MASK, Switch};
 
 /// What sets the run of a finding apart from the healthy ones.
 pub(super) struct Trouble<'a> {
@@ -43,6 +43,7 @@ pub(super) fn merge(
     asked: &[String],
     trouble: &Trouble<'_>,
 ) -> Vec<Row> {
+    let first = own.first().filter(|_| trouble.is_login).cloned();
     let mut runs = vec![restore_unrecorded(own, healthy, trouble)];
     runs.extend_from_slice(healthy);
     mark_repeated_orders(&mut runs);
@@ -84,7 +85,23 @@ pub(super) fn merge(
             rows.iter_mut().for_each(|row| row.answer.cut_at = Some(usize::from(size)));
         }
     }
+    rows.extend(first.and_then(|first| refusal_of_other_passwords(first, &all_rows)));
     rows
+}
+
+/// Returns the row for a call of a program with a password that the agent has changed, if the finding has such a call.
+fn refusal_of_other_passwords(first: Exchange, rows: &[Row]) -> Option<Row> {
+    let accepted = rows.iter().find(|row| row.request == first.request && row.request.contains(MASK))?;
+    let has_failed = first.answer.decoded.as_ref()?["exit"].as_i64().is_some_and(|code| code != 0);
+    (has_failed && accepted.answer != first.answer).then(|| Row {
+        request: first.request.replace(MASK, ANY),
+        after: None,
+        when: BTreeMap::new(),
+        answer: first.answer,
+        switches: Vec::new(),
+        times: None,
+        is_cause: false,
+    })
 }
 
 impl Trouble<'_> {

@@ -3,7 +3,7 @@
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
-use anyhow::{Context, anyhow};
+use anyhow::{Context, ensure};
 use clap::Args;
 use fencelab_suites::Finding;
 
@@ -33,6 +33,9 @@ pub(crate) struct ReproduceArgs {
     id: Option<String>,
     #[command(flatten)]
     output: OutputArgs,
+    /// An agent in which the bug is fixed. The file learns its further requests, and must pass with it.
+    #[arg(long, value_name = "AGENT")]
+    fixed: Option<PathBuf>,
     /// Do not run the file once to check that it shows the finding.
     #[arg(long)]
     no_check: bool,
@@ -50,9 +53,10 @@ pub(crate) fn run(args: &ReproduceArgs) -> Result<ExitKind, VerbError> {
             format!("finding {id} has no reproducer: {reason:#}; with fencelab, this shows it: {replay}");
         VerbError::new(ExitKind::Untested, harmless(&words))
     };
-    let reproducer = reproducer::build(&finding, &spec).map_err(refuse)?;
+    let fixed = args.fixed.as_deref().map(find_fixed).transpose()?;
+    let reproducer = reproducer::build(&finding, &spec, fixed.as_deref()).map_err(refuse)?;
     if !args.no_check {
-        check(&reproducer.text).map_err(refuse)?;
+        check(&reproducer.text, fixed.as_deref()).map_err(refuse)?;
     }
     if !reproducer.has_further_runs {
         eprintln!(
@@ -65,6 +69,13 @@ pub(crate) fn run(args: &ReproduceArgs) -> Result<ExitKind, VerbError> {
         None => output::to_stdout(reproducer.text.as_bytes())?,
     }
     Ok(ExitKind::Success)
+}
+
+fn find_fixed(agent: &Path) -> Result<PathBuf, VerbError> {
+    std::path::absolute(agent).ok().filter(|path| path.is_file()).ok_or_else(|| {
+        let words = format!("--fixed: {} is not a file; give the path of the fixed agent", agent.display());
+        VerbError::new(ExitKind::Input, harmless(&words))
+    })
 }
 
 fn load(source: &Path) -> Result<Vec<Finding>, VerbError> {
@@ -102,20 +113,29 @@ fn choose(mut findings: Vec<Finding>, args: &ReproduceArgs) -> Result<Finding, V
 }
 
 /// Runs a reproducer. One that passes although the bug is there would mislead its reader, so it is not handed out.
-fn check(text: &str) -> anyhow::Result<()> {
+fn check(text: &str, fixed: Option<&Path>) -> anyhow::Result<()> {
+    const HINT: &str = "(--no-check writes the file all the same)";
     let folder = tempfile::tempdir().context("cannot make a temporary folder")?;
     let path = folder.path().join("reproducer.py");
     output::to_file(&path, text.as_bytes()).map_err(|error| error.error)?;
-    let result = Command::new("python3").arg(&path).stdin(Stdio::null()).output();
+    let (code, verdict) = run_file(&path, None)?;
+    ensure!(
+        code == Some(1) && verdict.starts_with("BUG: "),
+        "the file does not show it ({verdict}), so the agent has changed, or a table cannot play this trouble {HINT}"
+    );
+    if fixed.is_some() {
+        let (code, verdict) = run_file(&path, fixed)?;
+        ensure!(code == Some(0), "the file does not pass with the fixed agent ({verdict}) {HINT}");
+    }
+    Ok(())
+}
+
+/// Returns the exit code and the last line of a reproducer.
+fn run_file(path: &Path, agent: Option<&Path>) -> anyhow::Result<(Option<i32>, String)> {
+    let result = Command::new("python3").arg(path).args(agent).stdin(Stdio::null()).output();
     let result =
         result.context("python3 cannot be run to check it (--no-check writes the file without that)")?;
     let said =
         String::from_utf8_lossy(if result.stdout.is_empty() { &result.stderr } else { &result.stdout });
-    match said.lines().last().unwrap_or_default() {
-        verdict if result.status.code() == Some(1) && verdict.starts_with("BUG: ") => Ok(()),
-        verdict => Err(anyhow!(
-            "the file does not show it ({verdict}), so the agent has changed, or a table cannot play this trouble \
-             (--no-check writes the file all the same)"
-        )),
-    }
+    Ok((result.status.code(), said.lines().last().unwrap_or_default().to_owned()))
 }

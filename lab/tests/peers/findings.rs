@@ -1,5 +1,7 @@
 //! Every command in `docs/findings` shows its finding in ClusterLabs' agents, and so does the reproducer of each finding.
 
+mod cloud;
+
 use std::path::Path;
 use std::process::Command;
 use std::sync::Mutex;
@@ -82,28 +84,16 @@ fn check_all<T: Send + std::fmt::Debug>(
     assert!(wrong.is_empty(), "{}", wrong.join("\n"));
 }
 
-/// Words of the commands in `docs/findings/newest` that have no reproducer, each with a part of the reason.
-const REFUSED: [(&str, &str); 11] = [
-    ("--property parity", "compares several runs"),
-    ("--property no-leftovers", "no rule for the property"),
-    ("variant=backup-tags", "contain the time"),
-    ("--call password=quotes", "outside the arguments"),
-    ("azure/resource-manager", "cannot play the host"),
-    ("aliyun/ecs", "cannot play the host"),
-    ("ovh/soapi", "cannot play the host"),
-    ("google/compute-engine", "cannot make the file"),
-    ("kubevirt/api", "cannot make the file"),
-    ("openstack/nova-services", "cannot make the file"),
-    ("openstack/nova", "only behind a proxy or at its usual port"),
-];
+/// `cargo xtask campaign agents` puts the newest agents on the path, and sets this variable.
+fn is_newest() -> bool {
+    std::env::var_os("FENCELAB_NEWEST_AGENTS").is_some()
+}
 
 #[test]
 fn every_command_and_every_reproducer_shows_its_finding() {
-    // `cargo xtask campaign agents` puts the newest agents on the path, and names the pages about them.
-    let is_newest = std::env::var_os("FENCELAB_NEWEST_AGENTS").is_some();
     // Agents mostly wait, except while they load an SDK.
     let (pages, least, jobs) =
-        if is_newest { ("docs/findings/newest", 20, 2) } else { ("docs/findings", 60, 6) };
+        if is_newest() { ("docs/findings/newest", 20, 2) } else { ("docs/findings", 60, 6) };
     let all = commands_in(pages);
     assert!(all.len() > least, "{all:?}");
     check_all(all, jobs, |line, folder| {
@@ -111,16 +101,12 @@ fn every_command_and_every_reproducer_shows_its_finding() {
         if ids.is_empty() {
             return Err(String::from("no finding was saved"));
         }
-        let refusal = REFUSED.iter().find(|(words, _)| is_newest && line.contains(words));
-        ids.iter().try_for_each(|id| match (write_reproducer(folder, id, &["--no-check"]), refusal) {
-            (Ok(()), None) => expect_verdict(folder, &[], 1, "BUG: "),
+        ids.iter().try_for_each(|id| match write_reproducer(folder, id, &["--no-check"]) {
             // This agent has no other action that could show the healthy device.
-            (Err(error), None) if line.contains("vmware/vmrun") && error.trim().starts_with("warning: ") => {
-                expect_verdict(folder, &[], 1, "BUG: ")
+            Err(error) if !(line.contains("vmware/vmrun") && error.trim().starts_with("warning: ")) => {
+                Err(error)
             }
-            (Ok(()), Some(_)) => Err(String::from("it has a reproducer now, so take it out of REFUSED")),
-            (Err(error), Some((_, reason))) if error.contains(reason) => Ok(()),
-            (Err(error), _) => Err(error),
+            _ => expect_verdict(folder, &[], 1, "BUG: "),
         })
     });
 }
@@ -184,19 +170,90 @@ const FIXES: [Fix; 6] = [
     },
 ];
 
+/// Fixes for findings of `docs/findings/newest`.
+const NEWEST_FIXES: [Fix; 8] = [
+    // Two hosts behind the proxy, and an operation that is polled.
+    Fix {
+        agent: "fence_azure_arm",
+        case: "azure/resource-manager --property no-false-off --action off --power on --fault 'state(hibernated)@status,nth=1'",
+        code: "def get_power_status(clients, options):\n \
+               view = azure_fence.get_vm_resource(clients[0], options['--resourceGroup'], options['--plug']).instance_view\n \
+               return 'off' if [it.code for it in view.statuses][-1] == 'PowerState/stopped' else 'on'",
+        exit: 0,
+    },
+    // A key file, and a signed login. It starts the instance in place of a reset.
+    Fix {
+        agent: "fence_gce",
+        case: "google/compute-engine --property every-action --action reboot --power off --option retrysleep=1 --fault ''",
+        code: "power_cycle = lambda conn, options: set_power_status(conn, {**options, '--action': 'on'}) or True",
+        exit: 0,
+    },
+    // A nonce, a time and a signature in each request.
+    Fix {
+        agent: "fence_aliyun",
+        case: "aliyun/ecs --action off --power off --plug i-bp67acfmxazb4p00003,i-bp67acfmxazb4p00002 --fault ''",
+        code: "old = set_power_status\nset_power_status = lambda *given: get_power_status(*given) == 'off' or old(*given)",
+        exit: 0,
+    },
+    // The address is in a file.
+    Fix {
+        agent: "fence_kubevirt",
+        case: "kubevirt/api --property no-leftovers --action reboot --power on --fault ''",
+        code: "import tempfile\nown = tempfile.TemporaryDirectory()\ntempfile.tempdir = own.name",
+        exit: 0,
+    },
+    // The address is in an option.
+    Fix {
+        agent: "fence_openstack",
+        case: "openstack/nova --property no-crash --action off --power on --fault 'error(http-409)@off'",
+        code: "old = fail_usage\nfail_usage = lambda error: old(str(error))",
+        exit: 1,
+    },
+    // The service repeats a time that the agent has sent.
+    Fix {
+        agent: "fence_aws_vpc_net",
+        case: "aws/vpc --property no-false-off --shape variant=backup-tags --action off --power on --option power_timeout=2 \
+               --fault 'not-done@off'",
+        code: "is_instance_fenced = check_sg_modifications",
+        exit: 1,
+    },
+    // The password is in a variable.
+    Fix {
+        agent: "fence_amt",
+        case: "intel/amttool --property every-action --action status --power on --call password=quotes --fault ''",
+        code: "quote = lambda text: f\"'{text}'\"",
+        exit: 0,
+    },
+    // Two runs are compared.
+    Fix {
+        agent: "fence_powerman",
+        case: "llnl/powerman --property parity --action status --power on --fault ''",
+        code: "old = process_input\nprocess_input = lambda names: names.append('port') or old(names)",
+        exit: 0,
+    },
+];
+
 /// Copies an installed agent into a folder, with further code before its start.
 fn write_changed_agent(folder: &Path, agent: &str, code: &str) {
-    let source = std::fs::read_to_string(Path::new("/usr/sbin").join(agent)).unwrap();
+    let path = std::env::var_os("PATH").unwrap();
+    let mut folders = std::env::split_paths(&path).chain(["/usr/sbin".into()]);
+    let source = folders.find_map(|folder| std::fs::read_to_string(folder.join(agent)).ok()).unwrap();
     let (definitions, start) = source.split_at(source.rfind("if __name__").unwrap());
+    install(folder, agent, &format!("{definitions}{code}\n{start}"));
+}
+
+fn install(folder: &Path, name: &str, source: &str) {
     let path = folder.join("changed.py");
-    std::fs::write(&path, format!("{definitions}{code}\n{start}")).unwrap();
+    std::fs::write(&path, source).unwrap();
     // Another thread may fork while this one has the file open, and a file that is open for writing cannot be run.
-    assert!(run(Command::new("install").arg(path).arg(folder.join(agent))).status.success());
+    assert!(run(Command::new("install").arg(path).arg(folder.join(name))).status.success());
 }
 
 #[test]
 fn a_reproducer_passes_after_a_fix() {
-    check_all(FIXES.into(), FIXES.len(), |Fix { agent, case, code, exit }, folder| {
+    let (fixes, jobs): (Vec<Fix>, usize) =
+        if is_newest() { (NEWEST_FIXES.into(), 2) } else { (FIXES.into(), FIXES.len()) };
+    check_all(fixes, jobs, |Fix { agent, case, code, exit }, folder| {
         let ids = find(&format!("fencelab test {case} --agent {agent}"), folder)?;
         write_reproducer(folder, &ids[0], &["--no-check"])?;
         write_changed_agent(folder, agent, code);
@@ -225,6 +282,50 @@ fn a_reproducer_passes_nothing_that_it_has_not_understood() {
         write_changed_agent(folder, "fence_ipmilan", code);
         expect_verdict(folder, &["./fence_ipmilan"], 2, &format!("CANNOT TELL: {reason}")).unwrap();
     }
+}
+
+#[test]
+fn a_reproducer_sees_a_session_that_stays_open() {
+    let temporary = tempfile::tempdir().unwrap();
+    let folder = temporary.path();
+    let forgetful =
+        "old = disconnect\ndisconnect = lambda conn: conn.getinfo(pycurl.HTTP_CODE) != 200 or old(conn)";
+    write_changed_agent(folder, "fence_vmware_rest", forgetful);
+    let case = "vmware/vcenter-rest --agent ./fence_vmware_rest --property closes-sessions --action status --power on \
+                --fault 'error(http-500)@status'";
+    let ids = find(&format!("fencelab test {case}"), folder).unwrap();
+    write_reproducer(folder, &ids[0], &["--no-check"]).unwrap();
+    expect_verdict(folder, &[], 1, "BUG: status has left its session open.").unwrap();
+    write_changed_agent(folder, "fence_vmware_rest", "");
+    expect_verdict(folder, &[], 0, "PASS: ").unwrap();
+}
+
+#[test]
+fn any_agent_runs_without_the_network_or_is_not_started() {
+    let temporary = tempfile::tempdir().unwrap();
+    let folder = temporary.path();
+    let case = "generic/ipmi-2.0 --agent fence_ipmilan --property no-false-off --action off --power on --fault empty";
+    let ids = find(&format!("fencelab test {case}"), folder).unwrap();
+    write_reproducer(folder, &ids[0], &["--no-check"]).unwrap();
+    let mark = folder.join("network");
+    install(folder, "other", &format!("#!/bin/sh\nreadlink /proc/self/ns/net >'{}'\n", mark.display()));
+
+    // The machine seems to have a network, and the limit holds only inside the namespace that `unshare` makes.
+    let script = "echo 0 > /proc/sys/user/max_user_namespaces && python3 -c \"$0\" ./other";
+    let start = "import runpy, socket\nsocket.if_nameindex = lambda: [(1, 'lo'), (2, 'eth0')]\n\
+                 runpy.run_path('bug.py', run_name='__main__')";
+    let output = run(Command::new("unshare").args(["-Ur", "sh", "-c", script, start]).current_dir(folder));
+    assert!(
+        all_output(&output).contains("CANNOT TELL: the network cannot be left"),
+        "{}",
+        all_output(&output)
+    );
+    assert_eq!((output.status.code(), mark.exists()), (Some(2), false));
+
+    expect_verdict(folder, &["./other"], 2, "CANNOT TELL: the agent has not reached the device").unwrap();
+    let own = std::fs::read_link("/proc/self/ns/net").unwrap();
+    let its = std::fs::read_to_string(mark).unwrap();
+    assert!(its.starts_with("net:") && Path::new(its.trim()) != own, "{its}");
 }
 
 #[test]
@@ -284,8 +385,8 @@ fn a_finding_without_a_reproducer_is_refused_and_text_stays_text() {
         .unwrap();
     let text = std::fs::read_to_string(folder.join("bug.py")).unwrap();
     assert!(text.contains("raise SystemExit(7)") && !text.contains("import ssl"), "{text}");
-    let error = reproduce_with("property", "parity".into()).unwrap_err();
-    assert!(error.contains("has no reproducer: the property parity compares several runs"), "{error}");
+    let error = reproduce_with("property", "heals".into()).unwrap_err();
+    assert!(error.contains("has no reproducer: the property heals depends on"), "{error}");
     // With the plug off, the agent's success is true.
     let error = reproduce_with("truth", serde_json::json!({"initial": {"25": "off"}})).unwrap_err();
     assert!(error.contains("the file does not show it (PASS"), "{error}");

@@ -1,4 +1,4 @@
-"""Services whose agents have the address built in, and are led to the played device by a proxy or by its usual port."""
+"""Services of clouds. An agent with a built-in address is led to the played device by a proxy or by `/etc/hosts`."""
 
 from __future__ import annotations
 
@@ -8,9 +8,9 @@ import socket
 import ssl
 
 from device import Device
-from finding import SERVICE_NAMES, SERVICE_PORT
+from finding import DIRECT_NAMES, HOST, SERVICE_NAMES, SERVICE_PORT, TEST_CERTIFICATE
 from sandbox import bind_file
-from streams import TEST_CERTIFICATE, listen_on_loopback, receive_exactly
+from streams import listen_on_loopback, receive_exactly
 from web import serve_http
 
 
@@ -23,6 +23,9 @@ def play_service(device: Device) -> None:
     # libcurl reads no variable for its authorities. Only the sandbox sees this change.
     for bundle in filter(os.path.isfile, ["/etc/ssl/certs/ca-certificates.crt", "/etc/pki/tls/certs/ca-bundle.crt"]):
         bind_file(str(certificate), bundle)
+    if DIRECT_NAMES:
+        (device.folder / "hosts").write_text(f"{HOST} localhost {' '.join(DIRECT_NAMES)}\n")
+        bind_file(str(device.folder / "hosts"), "/etc/hosts")
 
     def serve(device: Device, connection: socket.socket) -> None:
         if connection.recv(1, socket.MSG_PEEK) == b"C":

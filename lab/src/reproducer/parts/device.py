@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import contextlib
+import re
 import threading
 import time
 from collections.abc import Callable
@@ -11,17 +13,28 @@ from typing import Any
 from finding import HOST, PLUGS, TABLE
 
 
+def match_request(wanted: str, request: str) -> dict[str, str] | None:
+    """Returns the text that a request has for each {any} of a row, or None if it does not fit."""
+    parts = re.split(r"({any\d*})", wanted)
+    match = re.fullmatch("(.*)".join(map(re.escape, parts[::2])), request)
+    return dict(zip(parts[1::2], match.groups())) if match else None
+
+
 class Device:
     """Answers from the table, and keeps what really happens to the plugs."""
 
     def __init__(self, folder: Path) -> None:
         self.folder = folder
+        self.own_files: set[Path] = set()
+        self.cleanup = contextlib.ExitStack()
         self.port = 0
         self.was_connected = False
         self.lock = threading.Lock()
         self.rows = [dict(row, used=0) for row in TABLE]
         # Each order is a list of changes: when, which plug, and to which state.
         self.orders: list[list[tuple[float, str, str]]] = []
+        # What the agent has sent for each {any}.
+        self.values: dict[str, str] = {}
         self.tool_calls: list[list[str]] = []
         self.not_understood: list[str] = []
         # Why this run cannot pass, even if no rule is broken.
@@ -46,13 +59,17 @@ class Device:
         with self.lock:
             self.last_request = time.monotonic()
             self.log.append(request)
-            rows = [row for row in self.rows if plain(self.fill_in(row["request"])) == plain(request)]
+            text = plain(request)
+            known = [(row, plain(self.fill_in(row["request"]))) for row in self.rows]
+            rows = [row for row, wanted in known if wanted == text]
+            rows = rows or [row for row, wanted in known if match_request(wanted, text)]
             rows = [row for row in rows if plain(row.get("after", after)) == plain(after)]
             rows = [row for row in rows if row["used"] != row.get("times")]
             for exactly in (True, False):
                 for row in rows:
                     if all(self.is_in(plug, state, exactly) for plug, state in row.get("when", {}).items()):
                         row["used"] += 1
+                        self.values.update(match_request(plain(self.fill_in(row["request"])), text) or {})
                         if "switches" in row:
                             now = time.monotonic()
                             self.orders.append([(now + wait, plug, state) for plug, state, wait in row["switches"]])

@@ -17,12 +17,15 @@ SEPARATOR: str
 TIME_LIMIT: float
 SILENCE_LIMIT: float
 MUST_REACH: str
+LOGOUT: str
 PLUGS: dict[str, str]
 TABLE: list[dict[str, Any]]
+TEST_CERTIFICATE: str
 BLOCK_DEVICES: list[str]
 FILES: dict[str, str]
 SERVICE_NAMES: list[str]
 SERVICE_PORT: int
+DIRECT_NAMES: list[str]
 NODE: str
 NODE_KEYS: dict[str, str]
 DISKS: list[dict[str, Any]]

@@ -22,6 +22,7 @@ from finding import AGENT, ARGUMENTS, ENVIRONMENT, INPUT, MUST_REACH, PASSWORD, 
 class AgentRun(NamedTuple):
     """What the agent did. It has no exit code if it had to be killed."""
 
+    agent: str
     code: int | None
     stdout: str
     stderr: str
@@ -29,20 +30,28 @@ class AgentRun(NamedTuple):
     ended: float
 
 
-def run_agent(agent: str, device: Device) -> AgentRun:
+def fill_in_call(device: Device, text: str) -> str:
+    """Fills in the placeholders of an option, a variable or a file."""
+    text = device.fill_in(text).replace("{folder}", str(device.folder)).replace("{pid}", str(os.getpid()))
+    return text.replace("{path}", os.environ.get("PATH", os.defpath)).replace("{password}", PASSWORD)
+
+
+def kill_with_tools(process: subprocess.Popen[bytes]) -> None:
+    """Ends the agent and the programs that it has started."""
+    with contextlib.suppress(ProcessLookupError):
+        os.killpg(process.pid, signal.SIGKILL)
+    process.wait()
+
+
+def run_agent(agent: str, device: Device, arguments: list[str], lines: list[str]) -> AgentRun:
     """Calls the agent as a cluster would, and kills it with all its tools when its time is over."""
     folder = device.folder
-
-    def fill_in(text: str) -> str:
-        return device.fill_in(text).replace("{folder}", str(folder)).replace("{password}", PASSWORD)
-
-    # Few variables are passed on, so that no proxy can lead the agent away from this machine.
-    variables = {name: fill_in(value) for name, value in ENVIRONMENT.items()}
+    # Few variables are passed on, so that the agent finds no credentials and no proxy.
+    variables = {name: fill_in_call(device, value) for name, value in {"PATH": "{path}", **ENVIRONMENT}.items()}
     variables.update({name: os.environ[name] for name in ["PYTHONPATH"] if name in os.environ})
-    variables.update(HOME=str(folder), TMPDIR=str(folder), LANG="C.UTF-8")
-    variables["PATH"] = os.pathsep.join([str(folder), os.environ.get("PATH", os.defpath)])
-    lines = [fill_in(line) for line in INPUT]
-    arguments = [fill_in(argument) for argument in ARGUMENTS]
+    variables.update(HOME=str(folder), TMPDIR=str(folder), LANG="C.UTF-8", PATH=f"{folder}:{variables['PATH']}")
+    lines = [fill_in_call(device, line) for line in lines]
+    arguments = [fill_in_call(device, argument) for argument in arguments]
     for tool in TOOLS:
         if any(line.endswith(f"={folder / tool}") for line in lines + arguments):
             continue
@@ -52,36 +61,34 @@ def run_agent(agent: str, device: Device) -> AgentRun:
             lines.append(f"{tool}_path={folder / tool}")
     (folder / "stdin").write_text("".join(line + "\n" for line in lines), encoding="utf-8")
     with (folder / "stdin").open() as stdin, (folder / "out").open("w") as out, (folder / "err").open("w") as err:
+        device.own_files = set(folder.iterdir())
         command = [agent, *arguments]
         process = subprocess.Popen(
             command, stdin=stdin, stdout=out, stderr=err, cwd=folder, env=variables, start_new_session=True
         )
+    device.cleanup.callback(kill_with_tools, process)
     started = device.last_request = time.monotonic()
-    try:
-        while process.poll() is None:
-            if time.monotonic() > min(started + TIME_LIMIT, device.last_request + SILENCE_LIMIT):
-                break
-            time.sleep(0.02)
-        code, ended = process.returncode, time.monotonic()
-    finally:
-        with contextlib.suppress(ProcessLookupError):
-            os.killpg(process.pid, signal.SIGKILL)
-        process.wait()
+    while process.poll() is None and time.monotonic() < min(started + TIME_LIMIT, device.last_request + SILENCE_LIMIT):
+        time.sleep(0.02)
+    code, ended = process.returncode, time.monotonic()
+    if code is None:
+        kill_with_tools(process)
     stdout, stderr = ((folder / name).read_text("utf-8", "replace") for name in ("out", "err"))
-    return AgentRun(code, stdout, stderr, started, ended)
+    return AgentRun(agent, code, stdout, stderr, started, ended)
 
 
 def reach_verdict(run: AgentRun, device: Device, rules: list[Callable[[AgentRun, Device], str]]) -> tuple[int, str]:
     """Returns the exit code and its reason. A run passes only if the device has understood all of it."""
+    # This comes first, because a rule may run the agent again.
+    wrong = next(filter(None, (rule(run, device) for rule in rules)), "")
     if device.not_understood:
         return 2, f"CANNOT TELL: the table has no answer to {device.not_understood[0]!r}. Add a row for it."
     if "ModuleNotFoundError" in run.stderr or "ImportError" in run.stderr:
         return 2, "CANNOT TELL: the agent lacks a module. Install it, or set PYTHONPATH."
     if (MUST_REACH == "request" and not device.log) or (MUST_REACH == "connection" and not device.was_connected):
         return 2, "CANNOT TELL: the agent has not reached the device. Are the tools that it needs installed?"
-    for rule in rules:
-        if wrong := rule(run, device):
-            return 1, f"BUG: {wrong}"
+    if wrong:
+        return 1, f"BUG: {wrong}"
     if run.code not in (0, 1, 2) or "Traceback (most recent call last)" in run.stderr:
         return 2, "CANNOT TELL: the finding did not show, but the agent has crashed or has not ended."
     if device.doubt:
@@ -109,8 +116,9 @@ def main(play: Callable[[Device], None], rules: list[Callable[[AgentRun, Device]
         with tempfile.TemporaryDirectory() as folder:
             device = Device(Path(folder))
             play(device)
-            run = run_agent(str(Path(agent).absolute()), device)
-            code, reason = reach_verdict(run, device, rules)
+            with device.cleanup:
+                run = run_agent(str(Path(agent).absolute()), device, ARGUMENTS, INPUT)
+                code, reason = reach_verdict(run, device, rules)
     except Exception:
         # Python itself would exit with 1, which means that the bug is there.
         traceback.print_exc()

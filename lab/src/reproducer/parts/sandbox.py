@@ -2,23 +2,14 @@
 
 from __future__ import annotations
 
-import ctypes
-import fcntl
 import os
-import socket
-import struct
 from collections.abc import Callable
 from pathlib import Path
 
 from device import Device
 from finding import BLOCK_DEVICES, FILES
-
-
-def call_libc(name: str, *arguments: str | int | None) -> None:
-    """Makes a system call that Python 3.9 has no function for."""
-    values = [ctypes.c_ulong(it) if isinstance(it, int) else it and os.fsencode(it) for it in arguments]
-    if getattr(ctypes.CDLL(None, use_errno=True), name)(*values) != 0:
-        raise OSError(f"{name}: {os.strerror(ctypes.get_errno())}")
+from network import call_libc, leave_network
+from run import fill_in_call
 
 
 def bind_file(source: str, target: str) -> None:
@@ -31,20 +22,16 @@ def bind_file(source: str, target: str) -> None:
 
 def enter_namespaces() -> None:
     """Moves this process into new namespaces, whose only network is a loopback of their own."""
-    user, group = os.geteuid(), os.getegid()
-    call_libc("unshare", 0x10000000 | 0x20000 | 0x40000000)  # CLONE_NEWUSER, CLONE_NEWNS, CLONE_NEWNET
-    for name, text in [("setgroups", "deny"), ("uid_map", f"0 {user} 1"), ("gid_map", f"0 {group} 1")]:
-        Path("/proc/self", name).write_text(text, encoding="ascii")
+    leave_network(0, 0)
+    call_libc("unshare", 0x20000)  # CLONE_NEWNS
     call_libc("mount", None, "/", None, 0x4000 | 0x40000, None)  # MS_REC, MS_PRIVATE
-    with socket.socket() as any_socket:
-        fcntl.ioctl(any_socket, 0x8914, struct.pack("16sH22x", b"lo", 1))  # SIOCSIFFLAGS, IFF_UP
     # The agent is root here. Without capabilities, it cannot take away what covers the real files.
     for capability in range(int(Path("/proc/sys/kernel/cap_last_cap").read_text("ascii")) + 1):
         call_libc("prctl", 24, capability, 0, 0, 0)  # PR_CAPBSET_DROP
 
 
 def cover_real_files() -> None:
-    """Hides the devices, the runtime files and the credentials of this machine, and adds what the agent needs."""
+    """Hides the devices, the runtime files and the credentials of this machine, and adds the disks."""
     # These must be opened before they are covered. O_PATH does not touch the device itself.
     kept = {name: os.open(f"/dev/{name}", os.O_PATH) for name in ["null", "zero", "random", "urandom"]}
     nodes = sorted(filter(Path.is_block_device, Path("/dev").iterdir()), key=lambda it: "loop" not in it.name)
@@ -66,11 +53,17 @@ def cover_real_files() -> None:
         call_libc("mount", None, path, None, 0x1000 | 0x20 | 0xF, None)  # MS_BIND, MS_REMOUNT, ro,nosuid,nodev,noexec
         if not os.statvfs(path).f_flag & os.ST_NODEV:
             raise OSError(f"{path} would lead to a real disk")
-    for path, text in FILES.items():
-        if not any(Path(path).resolve().is_relative_to(it) for it in ["/run", "/sys/block"]):
+
+
+def write_files(device: Device) -> None:
+    """Writes the files of the device. Some of them have its address."""
+    for name, text in FILES.items():
+        path = (device.folder / name).resolve()
+        if not any(path.is_relative_to(it) for it in ["/run", "/sys/block", str(device.folder.resolve())]):
             raise OSError(f"{path} would be a real file")
-        Path(path).parent.mkdir(parents=True, exist_ok=True)
-        Path(path).write_text(text, encoding="utf-8")
+        path.parent.mkdir(parents=True, exist_ok=True)
+        path.write_text(fill_in_call(device, text), encoding="utf-8")
+        path.chmod(0o700 if text.startswith("#!") else 0o600)
 
 
 def in_sandbox(play: Callable[[Device], None]) -> Callable[[Device], None]:
@@ -85,5 +78,6 @@ def in_sandbox(play: Callable[[Device], None]) -> Callable[[Device], None]:
             print(f"CANNOT TELL: there is no sandbox ({error}), so the agent was not started.")
             raise SystemExit(2) from error
         play(device)
+        write_files(device)
 
     return enter_and_play

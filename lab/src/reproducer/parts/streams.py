@@ -10,32 +10,7 @@ from collections.abc import Callable
 from typing import Any
 
 from device import Device
-from finding import HOST
-
-# This key was made for these files, and protects nothing. No authority has signed the certificate.
-TEST_CERTIFICATE = """
------BEGIN PRIVATE KEY-----
-MIGHAgEAMBMGByqGSM49AgEGCCqGSM49AwEHBG0wawIBAQQgiuRFsAp323z0RgQK
-YjNZV9Xx6KaMVXdpGW1ZHkwDT0WhRANCAAQ/iosUHoB9itC7vfxIqmR4wHuPDLK1
-yNSNFZWuD7Fyvbp/Uhl6+P/iv3G50UPenYdcO/3XvDeWrQYRYWo+r8Jm
------END PRIVATE KEY-----
------BEGIN CERTIFICATE-----
-MIIChDCCAiugAwIBAgIUbzzU4M2++7SAVIf5sjeSRqBtR7gwCgYIKoZIzj0EAwIw
-FjEUMBIGA1UEAwwLdGVzdCBkZXZpY2UwIBcNMjYxMjI5MDQyNDAzWhgPMjEyNjEy
-MDUwNDI0MDNaMBYxFDASBgNVBAMMC3Rlc3QgZGV2aWNlMFkwEwYHKoZIzj0CAQYI
-KoZIzj0DAQcDQgAEP4qLFB6AfYrQu738SKpkeMB7jwyytcjUjRWVrg+xcr26f1IZ
-evj/4r9xudFD3p2HXDv917w3lq0GEWFqPq/CZqOCAVMwggFPMB0GA1UdDgQWBBQ1
-/9Y3GP1xzxkDT10idDUM8rMbWDAfBgNVHSMEGDAWgBQ1/9Y3GP1xzxkDT10idDUM
-8rMbWDAPBgNVHRMBAf8EBTADAQH/MIH7BgNVHREEgfMwgfCHBH8AAAGHEAAAAAAA
-AAAAAAAAAAAAAAGCG2VjMi51cy1lYXN0LTEuYW1hem9uYXdzLmNvbYINYXBpLnVr
-ZmFzdC5pb4IRYXBpLmhldHpuZXIuY2xvdWSCEWlhbS5jbG91ZC5pYm0uY29tghlw
-cml2YXRlLmlhbS5jbG91ZC5pYm0uY29tght1cy1zb3V0aC5pYWFzLmNsb3VkLmli
-bS5jb22CIXVzLXNvdXRoLnBvd2VyLWlhYXMuY2xvdWQuaWJtLmNvbYIpcHJpdmF0
-ZS51cy1zb3V0aC5wb3dlci1pYWFzLmNsb3VkLmlibS5jb20wCgYIKoZIzj0EAwID
-RwAwRAIgH1lEN/Rsvk2ujxFZOjWmJC2yYaU9rFeLU+S+qZ3CjP0CIEQ7M7hZ2Z+f
-6IfkMnqHdKt73ru0edrMDCjofdRfs8+z
------END CERTIFICATE-----
-"""
+from finding import HOST, TEST_CERTIFICATE
 
 
 def listen_on_loopback(device: Device, serve: Callable[[Device, socket.socket], None], port: int = 0) -> int:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import re
 import shutil
 import socket
 import sys
@@ -11,14 +12,15 @@ from collections.abc import Callable
 from typing import Any
 
 from device import Device
-from finding import PASSWORD, TOOLS
+from finding import PASSWORD, TABLE, TOOLS
 from streams import listen_on_loopback
 
-# It hands its arguments to the device, and does what the device answers.
+# It hands its arguments and variables to the device, and does what the device answers.
 TOOL_PROGRAM = """
 import json, os, socket, sys
 with socket.create_connection(ADDRESS) as connection:
-    connection.sendall(json.dumps([os.path.basename(sys.argv[0]), *sys.argv[1:]]).encode() + b"\\n")
+    call = [[os.path.basename(sys.argv[0]), *sys.argv[1:]], dict(os.environ)]
+    connection.sendall(json.dumps(call).encode() + b"\\n")
     result = json.loads(connection.makefile().read())
 if "real" in result:
     os.execv(result["real"], sys.argv)
@@ -39,8 +41,11 @@ def as_tools(respond: Callable[[Device, list[str]], dict[str, Any]]) -> Callable
     """Plays a device through the tools that the agent runs."""
 
     def serve(device: Device, connection: socket.socket) -> None:
-        words = json.loads(connection.makefile().readline())
+        words, variables = json.loads(connection.makefile().readline())
         device.tool_calls.append(words)
+        # A variable matters if a row begins with it.
+        names = {name for row in TABLE for name in re.findall(r"^(\w+)=", row["request"])}
+        words = [f"{name}={variables.get(name, '')}" for name in sorted(names)] + words
         connection.sendall(json.dumps(respond(device, words)).encode())
 
     def play(device: Device) -> None:

@@ -5,6 +5,7 @@ from __future__ import annotations
 import base64
 import http.client
 import json
+import re
 import socket
 import urllib.parse
 from xml.etree import ElementTree
@@ -17,8 +18,10 @@ from streams import send_answer
 def plain_request(request: str) -> str:
     """Removes the differences that mean nothing to a server: escapes, blanks, and the order of fields."""
     line, _, body = request.partition("\n")
-    # A request to a proxy has the whole URL. Only the metadata service of a cloud is asked without TLS.
-    line, body = line.replace(" http://169.254.169.254/", " /"), body.strip()
+    # A request to a proxy has the whole URL.
+    line, _, query = re.sub(r" http://[^/]+/", " /", line, count=1).partition("?")
+    # Each field gets a line, so that {any} ends with its field.
+    line, body = "\n&".join([line, *sorted(query.split("&"))]), body.strip()
     try:
         if body.startswith("<"):
             # SOAP has prefixes in the values of this attribute, too.
@@ -29,15 +32,11 @@ def plain_request(request: str) -> str:
         elif body.startswith(("{", "[")):
             body = json.dumps(json.loads(body), sort_keys=True).replace(json.dumps(PASSWORD)[1:-1], "********")
         else:
-            body = str(sorted((key, "********" if value == PASSWORD else value) for key, value in read_form(body)))
+            fields = sorted(urllib.parse.parse_qsl(body, keep_blank_values=True))
+            body = "\n".join(f"{key!r}={'********' if value == PASSWORD else value!r}" for key, value in fields)
     except (ValueError, ElementTree.ParseError):
         return "(malformed)"
     return f"{urllib.parse.unquote(line)}\n{body}".replace(PASSWORD, "********")
-
-
-def read_form(body: str) -> list[tuple[str, str]]:
-    """Returns the fields of a form."""
-    return urllib.parse.parse_qsl(body, keep_blank_values=True)
 
 
 def serve_http(device: Device, connection: socket.socket) -> None:
@@ -59,7 +58,9 @@ def serve_http(device: Device, connection: socket.socket) -> None:
             row = device.answer(request, plain=plain_request) or {"hangs_up": True}
             if "head" in row:
                 content = row.get("answer", "")
-                content = content if isinstance(content, bytes) else device.fill_in(content).encode()
+                if isinstance(content, str):
+                    content = re.sub(r"{any\d+}", lambda it: device.values.get(it[0], "0"), content)
+                    content = device.fill_in(content).encode()
                 head = "".join(f"{device.fill_in(field)}\r\n" for field in row["head"])
                 row = {**row, "answer": f"{head}Content-Length: {len(content)}\r\n\r\n".encode() + content}
             send_answer(device, connection, row)

@@ -1,15 +1,15 @@
 //! Fills in the placeholders of a sandbox's variables and files, and of the agent's options.
 
-/// The key of service accounts. It is published, so it protects nothing.
-const PRIVATE_KEY: &str = include_str!("lab_key_that_protects_nothing.pem");
-
 /// The values of the placeholders in one run, by their names. They include the password.
 pub struct Placeholders(Vec<(&'static str, String)>);
 
 impl Placeholders {
+    /// The key of service accounts. It is published, so it protects nothing.
+    pub const PRIVATE_KEY: &str = include_str!("lab_key_that_protects_nothing.pem");
+
     /// Takes the values that differ from run to run, and adds the others.
     pub(super) fn new(mut values: Vec<(&'static str, String)>) -> Self {
-        values.push(("private-key", PRIVATE_KEY.to_owned()));
+        values.push(("private-key", Self::PRIVATE_KEY.to_owned()));
         for name in ["user-json", "password-json", "private-key-json"] {
             let plain = values.iter().find(|(plain, _)| name.strip_suffix("-json") == Some(*plain));
             let quoted = plain.map(|(_, value)| serde_json::Value::from(value.as_str()).to_string());

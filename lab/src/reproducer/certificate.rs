@@ -1,0 +1,22 @@
+//! Makes the certificate that a played device shows.
+
+use data_encoding::BASE64;
+use rcgen::{BasicConstraints, CertificateParams, DnType, IsCa, KeyPair, KeyUsagePurpose};
+
+/// Returns a new key and its self-signed certificate as PEM. It is valid for loopback and for `hosts`.
+pub(super) fn for_hosts(hosts: &[String]) -> anyhow::Result<String> {
+    let loopback = ["localhost", "127.0.0.1", "::1"].map(String::from);
+    let mut params = CertificateParams::new([loopback.as_slice(), hosts].concat())?;
+    params.distinguished_name.push(DnType::CommonName, "test device");
+    // The agent gets the same file as its list of authorities.
+    params.is_ca = IsCa::Ca(BasicConstraints::Constrained(0));
+    params.key_usages = vec![KeyUsagePurpose::DigitalSignature, KeyUsagePurpose::KeyCertSign];
+    let key = KeyPair::generate()?;
+    let certificate = params.self_signed(&key)?;
+    Ok(pem("PRIVATE KEY", &key.serialize_der()) + &pem("CERTIFICATE", certificate.der()))
+}
+
+fn pem(label: &str, bytes: &[u8]) -> String {
+    let lines: Vec<String> = bytes.chunks(48).map(|line| BASE64.encode(line)).collect();
+    format!("-----BEGIN {label}-----\n{}\n-----END {label}-----\n", lines.join("\n"))
+}
