@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::ffi::OsString;
 
 use clap::{Args, ValueEnum};
+use fencelab_base::shell::split_words;
 use fencelab_fabric::bench::HostInspection;
 use fencelab_fabric::survey::Subnet;
 use fencelab_fabric::{HostLauncher, NodePlacement, shell_quote};
@@ -29,9 +30,9 @@ pub(super) struct HostArgs {
     /// The program that starts the nodes. The default is srun inside a Slurm allocation, and otherwise ssh.
     #[arg(long, value_enum, requires = "hosts")]
     launcher: Option<LauncherName>,
-    /// The command to use as ssh, with options separated by spaces, such as `ssh -F lab.conf`.
-    #[arg(long, value_name = "COMMAND", requires = "hosts", conflicts_with = "launcher")]
-    ssh: Option<String>,
+    /// The command to use as ssh, with its options, such as `ssh -F lab.conf`. Quotes and backslashes work as in a shell.
+    #[arg(long, value_name = "COMMAND", requires = "hosts", conflicts_with = "launcher", value_parser = parse_ssh)]
+    ssh: Option<SshCommand>,
     /// The shell command that runs fencelab on the hosts, such as `numactl -N 1 /opt/fencelab`. The default is the path of this
     /// program if it exists there, and otherwise `fencelab`.
     #[arg(long, value_name = "COMMAND", requires = "hosts")]
@@ -43,6 +44,18 @@ pub(super) struct HostArgs {
 enum LauncherName {
     Ssh,
     Srun,
+}
+
+/// The words of the command that is used as ssh.
+#[derive(Clone, Debug)]
+struct SshCommand(Vec<OsString>);
+
+fn parse_ssh(text: &str) -> Result<SshCommand, &'static str> {
+    let words = split_words(text).map_err(|_| "a quote is not closed")?;
+    if words.is_empty() {
+        return Err("expected a command such as `ssh -F lab.conf`");
+    }
+    Ok(SshCommand(words.into_iter().map(OsString::from).collect()))
 }
 
 fn parse_host(text: &str) -> Result<String, String> {
@@ -70,12 +83,11 @@ impl HostArgs {
             ));
         }
         let is_in_allocation = std::env::var_os("SLURM_JOB_ID").is_some();
-        let ssh = |words: &str| HostLauncher::Ssh(words.split_whitespace().map(OsString::from).collect());
         let launcher = match (self.launcher, &self.ssh) {
-            (_, Some(words)) => ssh(words),
+            (_, Some(SshCommand(words))) => HostLauncher::Ssh(words.clone()),
             (Some(LauncherName::Srun), None) => HostLauncher::Srun,
             (None, None) if is_in_allocation => HostLauncher::Srun,
-            (_, None) => ssh("ssh"),
+            (_, None) => HostLauncher::Ssh(vec!["ssh".into()]),
         };
         let script = match &self.remote_command {
             // `exec` would refuse `module load x; fencelab` and `NAME=value fencelab`.
@@ -116,4 +128,18 @@ pub(super) fn announce(inspection: &HostInspection, needs_network: bool) -> Resu
         ));
     }
     Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_command_for_ssh_is_split_as_in_a_shell() {
+        assert_eq!(
+            parse_ssh(r#"ssh -o 'A b' -F "my lab" c\ d"#).unwrap().0,
+            ["ssh", "-o", "A b", "-F", "my lab", "c d"]
+        );
+        assert!(parse_ssh("ssh -o 'A b").is_err() && parse_ssh(" ").is_err());
+    }
 }

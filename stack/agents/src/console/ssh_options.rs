@@ -1,6 +1,8 @@
 //! Parses the option `ssh_options`. It has arguments for OpenSSH's client, of which only the command at the
 //! end is used.
 
+use fencelab_base::shell::{UnclosedQuote, split_words};
+
 /// The parsed value of `ssh_options`.
 #[derive(Clone, Debug, Default, Eq, PartialEq)]
 pub(crate) struct SshOptions {
@@ -22,7 +24,7 @@ impl SshOptions {
     /// Parses the arguments, which are split as a shell would split them.
     pub(crate) fn parse(text: &str) -> Self {
         let mut options = Self::default();
-        let mut words = words(text).into_iter().peekable();
+        let mut words = split_words(text).unwrap_or_else(|UnclosedQuote(words)| words).into_iter().peekable();
         while let Some(word) = words.next_if(|word| word.len() > 1 && word.starts_with('-')) {
             if word == "--" {
                 break;
@@ -63,35 +65,6 @@ fn detour(letter: char, value: &str) -> Option<&'static str> {
     };
     let is_set = !value.trim_start_matches(['=', ' ', '\t']).eq_ignore_ascii_case("none");
     DETOURS.into_iter().find(|known| is_set && known.eq_ignore_ascii_case(keyword))
-}
-
-/// Splits a command line into words. Quotes and backslashes work as in a shell.
-fn words(text: &str) -> Vec<String> {
-    let mut words = Vec::new();
-    let mut word: Option<String> = None;
-    let mut quote = None;
-    let mut chars = text.chars().peekable();
-    while let Some(c) = chars.next() {
-        match (quote, c) {
-            (None, ' ' | '\t' | '\n') => words.extend(word.take()),
-            (None, '\'' | '"') => {
-                quote = Some(c);
-                word.get_or_insert_default();
-            }
-            (Some(open), close) if open == close => quote = None,
-            (None, '\\') => word.get_or_insert_default().extend(chars.next()),
-            (Some('"'), '\\') => {
-                let word = word.get_or_insert_default();
-                match chars.next_if(|next| matches!(next, '"' | '\\' | '$' | '`')) {
-                    Some(escaped) => word.push(escaped),
-                    None => word.push('\\'),
-                }
-            }
-            (_, c) => word.get_or_insert_default().push(c),
-        }
-    }
-    words.extend(word);
-    words
 }
 
 #[cfg(test)]
