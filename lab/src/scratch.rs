@@ -33,6 +33,11 @@ impl ScratchFolder {
         Self { owner, orphans: OrphanGuard::adopt().inspect_err(warn).ok() }
     }
 
+    /// Lets a child of this process outlive the run.
+    pub(crate) fn spare(&mut self, pid: u32) {
+        self.orphans.iter_mut().for_each(|orphans| orphans.spare(pid));
+    }
+
     /// Reaps the orphans that have ended, so that a long search does not use up the process ids.
     pub(crate) fn reap(&self) {
         self.orphans.iter().for_each(OrphanGuard::reap);

@@ -34,12 +34,14 @@ pub struct GuardedCall {
     pub(crate) origin: f64,
     /// When the agent ended, counted from `origin`.
     pub(crate) ended: Duration,
+    /// Whether no order of the call is expected to act: the device has refused each, or the login was wrong.
+    pub(crate) is_refused: bool,
 }
 
 impl GuardedCall {
     /// Returns the error for a failed call, with the first dropped request or else the agent's last line as
     /// the reason.
-    fn failure(&self, device: &RealDevice, doing: &str) -> Error {
+    pub(crate) fn failure(&self, device: &RealDevice, doing: &str) -> Error {
         let why = self.traffic.dropped.first().map_or_else(
             || mask_secrets(self.end.stderr.trim().lines().last().unwrap_or_default(), device),
             ToString::to_string,
@@ -125,7 +127,14 @@ impl DeviceAccess {
             self.caller.call(&job, stop).map(|(end, at)| (end, guard.now().saturating_sub(at.elapsed())));
         let traffic = guard.finish();
         let (end, ended) = ended.ok_or_else(|| Error::System("interrupted".to_owned()))?;
-        Ok(GuardedCall { end, traffic, origin, ended })
+        // Under a fault, the answer that follows an order may belong to another request.
+        let is_refusal = |at| {
+            case.faults.is_empty()
+                && traffic.answer_to(at).is_some_and(|answer| protocol::for_device(device).is_refusal(answer))
+        };
+        let is_refused =
+            case.login != LoginKind::Right || traffic.orders.iter().all(|(at, _)| is_refusal(*at));
+        Ok(GuardedCall { end, traffic, origin, ended, is_refused })
     }
 
     /// Finds the lab's own agents for a node now, so that restoring it later needs no files.
@@ -182,21 +191,15 @@ impl DeviceAccess {
         }
     }
 
-    /// Switches an outlet with the lab's own agent.
+    /// Asks the lab's own agent to switch an outlet.
     pub(crate) fn switch(
         &self,
         outlet: &NodeOutlet,
         power: Power,
         permit: SwitchPermit,
         stop: &StopHandle,
-    ) -> Result<(), Error> {
-        let called =
-            self.own_call(outlet, if power == Power::On { Action::On } else { Action::Off }, permit, stop)?;
-        if called.end.exit.is_success() {
-            Ok(())
-        } else {
-            Err(called.failure(&outlet.device, &format!("switch {outlet} {power}")))
-        }
+    ) -> Result<GuardedCall, Error> {
+        self.own_call(outlet, if power == Power::On { Action::On } else { Action::Off }, permit, stop)
     }
 
     /// Checks by the device's serial number and the outlet's name that an outlet is the one that the lab file

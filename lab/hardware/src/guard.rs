@@ -19,9 +19,9 @@ use fencelab_devices::{Device, Fault, PowerCommand};
 use fencelab_serve::{BoundEndpoint, DeviceHandle, PtyEndpoint};
 use fencelab_suites::exec::arguments::TargetAddress;
 use fencelab_suites::model::run::DeviceRequest;
-use fencelab_transcript::TranscriptEvent;
 use fencelab_transcript::redact::Redactor;
 use fencelab_transcript::scan::SecretScan;
+use fencelab_transcript::{EventKind, MessageBody, Side, TranscriptEvent};
 
 use crate::inventory::RealDevice;
 use crate::lock;
@@ -86,6 +86,18 @@ pub struct GuardTraffic {
     pub idle_faults: Vec<Fault>,
     /// The first megabyte that the device has sent.
     pub(crate) answers: Vec<u8>,
+}
+
+impl GuardTraffic {
+    /// Returns the answer to the request at a time, if the device has sent one before the agent went on.
+    pub(crate) fn answer_to(&self, at: Duration) -> Option<&MessageBody> {
+        let mut later = self.dialogue.iter().filter(|event| event.at >= at);
+        later.find_map(|event| match &event.kind {
+            EventKind::Say { from: Side::Device, body } => Some(Some(body)),
+            EventKind::Say { from: Side::Agent, .. } if event.at > at => Some(None),
+            _ => None,
+        })?
+    }
 }
 
 /// A running guard for one call of an agent.

@@ -6,20 +6,11 @@ use std::sync::Arc;
 
 use fencelab_devices::{Power, PowerCommand};
 
-use crate::inventory::LabNode;
-use crate::journal::{Journal, PendingRestore};
+use crate::inventory::{LabNode, NodeLimits};
+use crate::journal::{Journal, OrderPurpose, PendingRestore};
 use crate::reservation::{self, PlaceShare};
 use crate::supervisor_link::SupervisorLink;
 use crate::{Error, StateStore, clock};
-
-/// The reason for an order, which decides what checks it must pass.
-#[derive(Clone, Copy, Eq, PartialEq)]
-pub(crate) enum OrderPurpose {
-    /// The order passes only if it can be undone later.
-    Testing,
-    /// The order passes without the disk, the supervisor and the coordinator, and is not limited by the number of cycles.
-    Restoring,
-}
 
 /// The locks and journals of a reserved node, which approve each order for it. Its vectors are indexed like
 /// the node's outlets.
@@ -115,14 +106,33 @@ impl NodeInterlock {
         }
     }
 
-    /// Notes the state that a device has reported.
-    pub(crate) fn note_reported_state(&mut self, outlet: usize, power: Power) {
+    /// Notes an observation in the journal of an outlet. If that settles an order, the disk and the supervisor learn of it.
+    pub(crate) fn observe(&mut self, outlet: usize, note: impl FnOnce(&mut Journal, &NodeLimits)) {
         let journal = &mut self.journals[outlet];
-        journal.awaited.take_if(|(awaited, until)| *awaited == power || *until < clock::now());
-        if power == Power::On && journal.awaited.is_none() {
-            // The next order to switch off counts as a cycle again.
-            journal.off_since = None;
+        let before: Vec<_> = journal.orders.outstanding().collect();
+        note(journal, &self.node.limits);
+        if !journal.orders.outstanding().eq(before) {
+            // If this fails, whoever continues takes the order for outstanding, which is the safe mistake.
+            let _ = self.publish();
         }
+    }
+
+    /// Notes the newest beat of the node, with its time and its boot id.
+    pub(crate) fn note_beat(&mut self, beat: Option<(f64, u64)>) {
+        let Some((at, boot)) = beat else { return };
+        for outlet in 0..self.journals.len() {
+            self.observe(outlet, |journal, limits| journal.orders.note_beat(boot, at, limits));
+        }
+    }
+
+    /// Describes the outstanding orders that would undo the restored state, and returns when the last of them passed.
+    pub(crate) fn outstanding(&self) -> Option<(String, f64)> {
+        let all = self.node.outlets.iter().zip(&self.journals).zip(&self.found);
+        let orders = all.filter_map(|((outlet, journal), found)| {
+            let (command, at) = journal.orders.outstanding_against((*found)?)?;
+            Some((outlet.describe_outstanding(command), at))
+        });
+        orders.reduce(|(one, at), (other, other_at)| (format!("{one}, and {other}"), at.max(other_at)))
     }
 
     /// Approves or refuses orders. Those of a test pass only after the supervisor knows them and they are in
@@ -132,7 +142,7 @@ impl NodeInterlock {
         orders: &[(usize, PowerCommand)],
         purpose: OrderPurpose,
     ) -> Result<(), String> {
-        if purpose == OrderPurpose::Testing {
+        if purpose != OrderPurpose::Restoring {
             // A coordinator forgets its places when it restarts, and anybody can release one.
             self.hold_place(purpose).map_err(|error| error.to_string())?;
         }
@@ -144,34 +154,56 @@ impl NodeInterlock {
                 user: reservation::current_user(),
                 found: *found,
                 broken: None,
+                awaits_order: false,
                 snapshot: Some(node.snapshot.clone()),
             });
         }
         let mut journals = self.journals.clone();
+        let now = clock::now();
         for (outlet, command) in orders {
-            journals[*outlet].note_order(
-                &node,
-                &node.outlets[*outlet],
-                *command,
-                purpose == OrderPurpose::Restoring,
-            )?;
+            journals[*outlet].note_order(&node, &node.outlets[*outlet], *command, purpose, now)?;
         }
         match self.inform_supervisor(&journals).and(self.save(&journals)) {
-            Err(error) if purpose == OrderPurpose::Testing => return Err(error.to_string()),
+            Err(error) if purpose != OrderPurpose::Restoring => return Err(error.to_string()),
             _ => self.journals = journals,
         }
         Ok(())
     }
 
-    /// Notes that the node is restored, or why it is broken.
-    pub(crate) fn finish(&mut self, broken: Option<&str>) -> Result<(), Error> {
-        for journal in &mut self.journals {
-            journal.unfinished = journal
-                .unfinished
-                .take()
-                .zip(broken)
-                .map(|(run, why)| PendingRestore { broken: Some(why.to_owned()), ..run });
+    /// Notes that the node needs no restoring any more.
+    pub(crate) fn release(&mut self) -> Result<(), Error> {
+        self.journals.iter_mut().for_each(Journal::release);
+        self.publish()
+    }
+
+    /// Notes why the node is not restored, and returns the error that says so.
+    pub(crate) fn keep_reserved(&mut self, why: &str) -> Error {
+        let outstanding = self.outstanding().map(|(what, _)| what);
+        let why = match &outstanding {
+            Some(what) if what != why => format!("{why}; also, {what}"),
+            _ => why.to_owned(),
+        };
+        self.set_failure(Some(&why), outstanding.is_some());
+        self.unfinished().map_or(Error::Refused(why), PendingRestore::error)
+    }
+
+    /// Notes that no order is outstanding, so that other commands wait for the rest of restoring again.
+    pub(crate) fn note_end_of_waiting(&mut self) {
+        if self.unfinished().is_some_and(|run| run.awaits_order) {
+            self.set_failure(None, false);
         }
+    }
+
+    fn set_failure(&mut self, why: Option<&str>, awaits_order: bool) {
+        for run in self.journals.iter_mut().flat_map(|journal| &mut journal.unfinished) {
+            (run.broken, run.awaits_order) = (why.map(str::to_owned), awaits_order);
+        }
+        // The journal on the disk keeps the node reserved also without the reason.
+        let _ = self.publish();
+    }
+
+    /// Writes the journals, and sends them to the supervisor.
+    fn publish(&self) -> Result<(), Error> {
         let saved = self.save(&self.journals);
         // It does not matter if the supervisor has ended already.
         let _ = self.inform_supervisor(&self.journals);

@@ -11,7 +11,7 @@ use std::path::PathBuf;
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock};
 
 use fencelab_devices::spec::FaceTransport;
-use fencelab_devices::{ConsoleCarrier, ConsoleFace, DeviceLogin, DeviceSpec, Power};
+use fencelab_devices::{ConsoleCarrier, ConsoleFace, DeviceLogin, DeviceSpec, Power, PowerCommand};
 use fencelab_link::{LinkTarget, SshLogin, StreamTransport};
 use fencelab_suites::Action;
 
@@ -144,6 +144,11 @@ impl NodeOutlet {
         self.name.is_some()
     }
 
+    /// Says that an order for this outlet is outstanding.
+    pub(crate) fn describe_outstanding(&self, command: PowerCommand) -> String {
+        format!("the order \"{command}\" for {self} is outstanding")
+    }
+
     /// Returns the key and the name of the value that switches this outlet together with others. Two runs that wrote it would undo
     /// each other's orders.
     fn shared_value(&self) -> Option<(String, String)> {
@@ -186,6 +191,13 @@ pub(crate) struct NodeLimits {
     pub(crate) rest: f64,
     pub(crate) off_within: f64,
     pub(crate) up_within: f64,
+}
+
+impl NodeLimits {
+    /// Returns how long a command waits for an outstanding order. The supervisor waits without a limit.
+    pub(crate) fn order_patience(&self) -> f64 {
+        self.up_within.max(self.off_within)
+    }
 }
 
 /// A machine in the lab, with the outlets that power it and the witnesses that watch it.
@@ -231,14 +243,6 @@ impl LabNode {
             .zip(&self.outlets)
             .filter(|(meter, outlet)| meter.device.name != outlet.device.name)
             .map(|(meter, _)| meter)
-    }
-
-    /// Returns the error for a node that could not be restored.
-    pub(crate) fn broken_error(&self, why: &str) -> Error {
-        Error::Refused(format!(
-            "{0} is broken and stays reserved: {why}. Fix that, then run `fencelab lab restore {0}`",
-            self.name
-        ))
     }
 
     pub(crate) fn feeds(&self) -> impl Iterator<Item = &NodeOutlet> {

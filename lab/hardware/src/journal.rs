@@ -7,7 +7,8 @@ use fencelab_suites::Action;
 use serde::{Deserialize, Serialize};
 
 use crate::clock::{self, HOUR};
-use crate::inventory::{LabNode, NodeOutlet};
+use crate::inventory::{LabNode, NodeLimits, NodeOutlet};
+use crate::orders::OpenOrders;
 use crate::{Error, StateStore};
 
 /// The journal of one outlet. It is stored under the device's serial number, so all lab files that name the
@@ -23,9 +24,22 @@ pub(crate) struct Journal {
     pub(crate) off_since: Option<f64>,
     /// When the device should have carried out the last order.
     pub(crate) quiet_at: f64,
-    /// The state that was ordered and not seen yet, and the time until which a slow device may still reach
-    /// it.
-    pub(crate) awaited: Option<(Power, f64)>,
+    /// The orders that may still move the outlet.
+    pub(crate) orders: OpenOrders,
+    /// What earlier releases stored in place of `orders`: a state that was ordered and not seen yet, and a time after the order.
+    #[serde(skip_serializing)]
+    awaited: Option<(Power, f64)>,
+}
+
+/// The reason for an order, which decides what checks it must pass.
+#[derive(Clone, Copy, Eq, PartialEq)]
+pub(crate) enum OrderPurpose {
+    /// The agent under test gives it. It passes only if it can be undone later.
+    Testing,
+    /// The lab gives it before a case. It is checked like an order of the agent.
+    Preparing,
+    /// The order passes without the disk, the supervisor and the coordinator, and is not limited by the number of cycles.
+    Restoring,
 }
 
 /// The journal's record of a run that has not restored the outlet yet.
@@ -38,9 +52,34 @@ pub(crate) struct PendingRestore {
     pub(crate) found: Option<Power>,
     /// Why restoring has failed.
     pub(crate) broken: Option<String>,
+    /// Whether an order was outstanding when restoring failed.
+    #[serde(default, rename = "awaits-order")]
+    pub(crate) awaits_order: bool,
     /// The node as the lab's file described it then. Journals of earlier releases lack it.
     #[serde(default)]
     pub(crate) snapshot: Option<String>,
+}
+
+impl PendingRestore {
+    /// Returns the error that says why the node stays reserved, and what to do.
+    pub(crate) fn error(&self) -> Error {
+        let name = &self.node;
+        let why = self.broken.as_deref().unwrap_or("a run has not finished");
+        Error::Refused(if self.awaits_order {
+            format!("{name} stays reserved: {why}. {}", Self::advice_on_order(name))
+        } else {
+            format!(
+                "{name} is broken and stays reserved: {why}. Fix that, then run `fencelab lab restore {name}`"
+            )
+        })
+    }
+
+    /// Returns what to do about an outstanding order.
+    pub(crate) fn advice_on_order(node: &str) -> String {
+        format!(
+            "The device may still carry it out; if you know that it will not, run `fencelab lab restore {node} --forget`"
+        )
+    }
 }
 
 impl Journal {
@@ -48,7 +87,27 @@ impl Journal {
 
     /// Reads the journal of the outlet with this key.
     pub(crate) fn read(store: &StateStore, key: &str) -> Result<Self, Error> {
-        Ok(store.read(&format!("{key}{}", Self::SUFFIX))?.unwrap_or_default())
+        let mut journal: Self = store.read(&format!("{key}{}", Self::SUFFIX))?.unwrap_or_default();
+        if let Some((power, at)) = journal.awaited.take().filter(|_| journal.unfinished.is_some()) {
+            journal.orders = OpenOrders::awaiting(power, at);
+        }
+        journal.orders.limit_times(clock::now());
+        Ok(journal)
+    }
+
+    /// Ends the run, so that another one can have the outlet.
+    pub(crate) fn release(&mut self) {
+        self.unfinished = None;
+        self.orders.forget_outstanding();
+    }
+
+    /// Notes the state that a device has reported at a time.
+    pub(crate) fn note_state(&mut self, power: Power, at: f64, limits: &NodeLimits) {
+        if self.orders.note_state(power, at, limits) && power == Power::On {
+            // The time without power has not begun yet. If no order is left, the next one counts as a cycle again.
+            self.off_since =
+                self.off_since.filter(|_| self.orders.awaits(Power::Off)).map(|since| since.max(at));
+        }
     }
 
     /// Writes the journal, and returns only when it is on the disk.
@@ -71,9 +130,9 @@ impl Journal {
         node: &LabNode,
         outlet: &NodeOutlet,
         command: PowerCommand,
-        is_restoring: bool,
+        purpose: OrderPurpose,
+        now: f64,
     ) -> Result<(), String> {
-        let now = clock::now();
         let limits = node.limits;
         let timing = outlet.device.spec.plant.timing;
         let needs = match command {
@@ -85,6 +144,11 @@ impl Journal {
         if !node.allow.contains(&needs) {
             return Err(format!("the lab's file does not allow {needs} for {}", node.name));
         }
+        if command == PowerCommand::Cancel {
+            // It may come too late for an order that is under way.
+            self.quiet_at = self.quiet_at.max(now + timing.off.max(timing.on).as_secs_f64() + limits.rest);
+            return Ok(());
+        }
         let off_for = match command {
             PowerCommand::Cycle => Some(timing.cycle.as_secs_f64()),
             PowerCommand::On => self.off_since.map(|since| now - since),
@@ -95,7 +159,7 @@ impl Journal {
         }
         // A repeated "off" for an outlet that is already off is not another cycle.
         if needs == Action::Reboot || (needs == Action::Off && self.off_since.is_none()) {
-            if self.next_cycle(limits.cycles_per_hour) > now && !is_restoring {
+            if self.next_cycle(limits.cycles_per_hour) > now && purpose != OrderPurpose::Restoring {
                 return Err(format!(
                     "{outlet} has had its {} cycles for this hour (`cycles-per-hour`)",
                     limits.cycles_per_hour
@@ -106,10 +170,7 @@ impl Journal {
         }
         self.off_since =
             (needs == Action::Off).then(|| self.off_since.unwrap_or(now + timing.off.as_secs_f64()));
-        self.awaited = needs
-            .final_power()
-            .filter(|_| needs != Action::Reboot)
-            .map(|power| (power, now + limits.off_within));
+        self.orders.add(command, now, purpose == OrderPurpose::Testing, &limits);
         let back =
             if command == PowerCommand::Cycle { timing.cycle + timing.on } else { std::time::Duration::ZERO };
         self.quiet_at = self.quiet_at.max(now + (timing.until(command) + back).as_secs_f64() + limits.rest);

@@ -4,8 +4,8 @@
 //! - The [`guard`] relays between every agent and a device, and asks the interlock before each order.
 //! - Witnesses report whether a node is on, off, or in an unknown state.
 //! - A [`NodeSession`] reserves a node, keeps its journals, plays cases and restores it.
-//! - A second process restores the node if the first one dies ([`supervise`]). If both die, an
-//!   [`UnfinishedRun`] is left.
+//! - A second process restores the node if the first one dies, and stays while an order is outstanding ([`supervise`]). If both
+//!   die, an [`UnfinishedRun`] is left.
 //! - [`machine`] does the reverse: it lets emulated devices power real machines.
 
 pub mod access;
@@ -19,6 +19,7 @@ mod lab_file;
 #[cfg_attr(not(feature = "labgrid"), path = "without_labgrid.rs")]
 mod labgrid;
 pub mod machine;
+mod orders;
 mod plan;
 mod protocol;
 mod recovery;

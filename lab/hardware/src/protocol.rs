@@ -1,4 +1,4 @@
-//! Reads the serial number and the load of a device directly, without an agent. A protocol that has no row in
+//! Reads the serial number and the load of a device, and cancels its orders, without an agent. A protocol that has no row in
 //! [`for_device`] is treated as a console.
 
 mod console;
@@ -10,6 +10,7 @@ use std::time::Duration;
 
 use fencelab_link::live::LiveWorld;
 use fencelab_link::{DatagramLink, World};
+use fencelab_transcript::MessageBody;
 
 use crate::inventory::{LoadAt, NodeOutlet, RealDevice};
 
@@ -72,6 +73,21 @@ pub(crate) trait DeviceQueries {
     /// Returns whether [`watts`](Self::watts) can work.
     fn can_measure(&self, _: &NodeOutlet) -> bool {
         false
+    }
+
+    /// Returns whether an answer to an order says that the device will not carry it out. A timeout or an internal error does not.
+    fn is_refusal(&self, _: &MessageBody) -> bool {
+        false
+    }
+
+    /// Returns whether [`cancel`](Self::cancel) can work.
+    fn can_cancel(&self, _: &NodeOutlet) -> bool {
+        false
+    }
+
+    /// Cancels the orders for an outlet that the device has not carried out yet.
+    fn cancel(&self, _: &NodeOutlet) -> QueryResult<()> {
+        Err("the device has no request for that".into())
     }
 
     /// Reads the power draw of an outlet.

@@ -113,11 +113,11 @@ impl UnfinishedRun {
                 ));
                 return Ok(());
             };
-            if let Some(why) = run.broken.as_ref().filter(|_| !retries_broken) {
-                return Err(node.broken_error(why));
+            if run.broken.is_some() && !run.awaits_order && !retries_broken {
+                return Err(run.error());
             }
             NodeSession::for_restoring(interlock, &node, &DeviceAccess::for_restoring()?, store, notify)
-                .restore_within(0.0)
+                .restore_within(0.0, &|is_late| is_late)
         };
         let mut result = Err(self.no_description_error());
         for node in self.descriptions(sources) {
@@ -141,7 +141,7 @@ impl UnfinishedRun {
         ))
     }
 
-    /// Clears the journals without switching, after a person has taken care of the node.
+    /// Clears the journals without switching, after a person has taken care of the node. A supervisor that waits for an order ends.
     ///
     /// # Errors
     /// The node is in use, or a journal cannot be written.
@@ -151,15 +151,17 @@ impl UnfinishedRun {
         store: &StateStore,
         notify: &dyn Fn(&str),
     ) -> Result<(), Error> {
+        let requests = self.keys.iter().map(|key| reservation::ask_to_forget(store, key));
+        let _requests = requests.collect::<Result<Vec<_>, _>>()?;
         if let Some(node) = self.descriptions(sources).into_iter().flatten().next() {
             // This releases the place at labgrid, too.
-            return NodeInterlock::reserve(&Arc::new(node), store, notify)?.finish(None);
+            return NodeInterlock::reserve(&Arc::new(node), store, notify)?.release();
         }
         let locks = self.keys.iter().map(|key| reservation::lock(store, key, &self.node, notify));
         let _locks = locks.collect::<Result<Vec<_>, _>>()?;
         self.keys.iter().try_for_each(|key| {
             let mut journal = Journal::read(store, key)?;
-            journal.unfinished = None;
+            journal.release();
             journal.write(store, key)
         })
     }

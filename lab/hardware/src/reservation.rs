@@ -1,9 +1,14 @@
 //! Keeps other runs away from a node: by locks on this machine, and by a place at labgrid's coordinator.
 
 use std::fs::File;
+use std::time::Duration;
 
 use crate::inventory::LabNode;
+use crate::journal::Journal;
 use crate::{Error, StateStore, labgrid};
+
+/// What a user is told about a supervisor that waits for an order.
+pub(crate) const SUPERVISOR_STAYS: &str = "The supervisor stays, and restores the node after the order";
 
 /// Returns the user of this program in labgrid's form, `HOST/USER`.
 pub(crate) fn current_user() -> String {
@@ -20,16 +25,23 @@ pub(crate) fn current_user() -> String {
 }
 
 /// Takes the lock with this key. `what` names it in messages. If the supervisor of an earlier run is still
-/// restoring, this waits for it.
+/// restoring, this waits for it, unless that waits for an order which may never come.
 pub(crate) fn lock(store: &StateStore, key: &str, what: &str, notify: &dyn Fn(&str)) -> Result<File, Error> {
     let holder = format!("{key}.holder");
     let Some(lock) = store.try_lock(&format!("{key}.lock"))? else {
         let holder = store.read(&holder).ok().flatten().unwrap_or("another run".to_owned());
         return Err(Error::Refused(format!("{what} is reserved by {holder}; try again when that has ended")));
     };
-    if store.try_lock(&supervisor_lock_name(key))?.is_none() {
-        notify(&format!("Waiting for the supervisor of the last run, which restores {what}."));
-        store.lock(&supervisor_lock_name(key))?;
+    let mut is_announced = false;
+    while store.try_lock(&supervisor_lock_name(key))?.is_none() {
+        let run = Journal::read(store, key).ok().and_then(|journal| journal.unfinished);
+        if let Some(run) = run.filter(|run| run.awaits_order && !is_asked_to_forget(store, key)) {
+            return Err(Error::Refused(format!("{}. {SUPERVISOR_STAYS}", run.error())));
+        }
+        if !std::mem::replace(&mut is_announced, true) {
+            notify(&format!("Waiting for the supervisor of the last run, which restores {what}."));
+        }
+        std::thread::sleep(Duration::from_millis(50));
     }
     // Only the message above needs it, and restoring must work on a full disk.
     let _ = store.write(&holder, &format!("{}, process {}", current_user(), std::process::id()), false);
@@ -39,6 +51,16 @@ pub(crate) fn lock(store: &StateStore, key: &str, what: &str, notify: &dyn Fn(&s
 /// Takes the locks by which a supervisor keeps a node after its run has died.
 pub(crate) fn lock_for_supervisor(store: &StateStore, node: &LabNode) -> Result<Vec<File>, Error> {
     node.locks().iter().map(|(key, _)| store.lock(&supervisor_lock_name(key))).collect()
+}
+
+/// Asks a supervisor to stop waiting for the orders of an outlet. The request lasts until the file is dropped.
+pub(crate) fn ask_to_forget(store: &StateStore, key: &str) -> Result<File, Error> {
+    store.lock(&format!("{key}.forget"))
+}
+
+/// Returns whether any process has called [`ask_to_forget`] for an outlet.
+pub(crate) fn is_asked_to_forget(store: &StateStore, key: &str) -> bool {
+    store.is_locked(&format!("{key}.forget"))
 }
 
 fn supervisor_lock_name(key: &str) -> String {

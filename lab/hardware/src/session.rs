@@ -1,6 +1,8 @@
 //! One run's use of a node, from its reservation until it is restored.
 
 mod cases;
+mod outstanding;
+mod restoring;
 mod timeline;
 
 use std::fs::File;
@@ -12,8 +14,9 @@ use fencelab_suites::{Action, StopHandle};
 
 use crate::access::DeviceAccess;
 use crate::guard::SwitchPermit;
-use crate::interlock::{NodeInterlock, OrderPurpose};
+use crate::interlock::NodeInterlock;
 use crate::inventory::LabNode;
+use crate::journal::OrderPurpose;
 use crate::supervisor_link::SupervisorProcess;
 use crate::witness::{RUN_POLL_SECONDS, WitnessThreads};
 use crate::{Error, NodeStatus, StateStore, clock, lock, reservation};
@@ -51,7 +54,7 @@ impl<'a> NodeSession<'a> {
     ) -> Result<Self, Error> {
         let mut interlock = NodeInterlock::reserve(node, store, notify)?;
         if let Some(run) = interlock.unfinished() {
-            return Err(node.broken_error(run.broken.as_deref().unwrap_or("a run has not finished")));
+            return Err(run.error());
         }
         let wanted = store.lock(&format!("{}.wanted", node.key()))?;
         let watch = WitnessThreads::start(node, access, store, RUN_POLL_SECONDS)?;
@@ -59,7 +62,7 @@ impl<'a> NodeSession<'a> {
             .then(|| SupervisorProcess::start(supervisor, node, store))
             .transpose()?;
         interlock.supervisor = supervisor.as_ref().map(|supervisor| supervisor.link.clone());
-        interlock.hold_place(OrderPurpose::Testing)?;
+        interlock.hold_place(OrderPurpose::Preparing)?;
         let mut session = Self::new(interlock, node, access, store, watch, Some(wanted), notify);
         session.supervisor = supervisor;
         Ok(session)
@@ -101,49 +104,6 @@ impl<'a> NodeSession<'a> {
         }
     }
 
-    /// Brings the outlets back into the states in the journal, and has the witnesses confirm it. Ctrl-C does not stop this.
-    ///
-    /// # Errors
-    /// Restoring has failed, so the node is marked as broken and stays reserved; or the journal cannot be
-    /// written.
-    pub fn restore(&self) -> Result<(), Error> {
-        self.restore_within(self.node.limits.up_within)
-    }
-
-    /// Restores, and tries again for `patience` seconds while a device does not answer as it should.
-    pub(crate) fn restore_within(&self, patience: f64) -> Result<(), Error> {
-        if lock(&self.interlock).unfinished().is_none() {
-            return Ok(());
-        }
-        (self.notify)(&format!("Restoring {}.", self.node.name));
-        lock(&self.status).doing = Some("restoring".to_owned());
-        let found = lock(&self.interlock).found.clone();
-        let stop = StopHandle::default();
-        let held = lock(&self.interlock).hold_place(OrderPurpose::Restoring);
-        let mut result = held.and_then(|()| self.switch_and_confirm(&found, OrderPurpose::Restoring, &stop));
-        let until = clock::now() + patience;
-        // The pauses grow, because some devices block a client after a burst of failed logins.
-        let mut pause = 2.0;
-        while let Err(Error::Unreachable(why)) = &result
-            && clock::now() < until
-        {
-            (self.notify)(&format!("Trying again in {pause} s: {why}."));
-            clock::wait_until(clock::now() + pause, &stop);
-            pause = f64::min(pause * 2.0, 60.0);
-            result = self.switch_and_confirm(&found, OrderPurpose::Restoring, &stop);
-        }
-        let result = result.map_err(|error| error.to_string());
-        let saved = lock(&self.interlock).finish(result.as_ref().err().map(String::as_str));
-        let (power, _) = result.map_err(|why| self.node.broken_error(&why))?;
-        (self.notify)(&format!("{} is {power}, as its witnesses confirm.", self.node.name));
-        saved.map_err(|error| {
-            Error::System(format!(
-                "{0} is restored, but stays reserved: {error}; fix that, then run `fencelab lab restore {0}`",
-                self.node.name
-            ))
-        })
-    }
-
     /// Returns a permit for some outlets of one device.
     fn permit(&self, outlets: &[usize], purpose: OrderPurpose) -> SwitchPermit {
         let plugs: Vec<usize> = outlets.iter().map(|outlet| self.node.outlets[*outlet].index).collect();
@@ -157,7 +117,10 @@ impl<'a> NodeSession<'a> {
             // The states that were read before are now out of date, even if another feed is read next.
             orders.iter().for_each(|(outlet, _): &(usize, _)| lock(&status).plugs[*outlet].power = None);
             lock(&seen).are_feeds_off = false;
-            lock(&interlock).permit(&orders, purpose)
+            let beat = lock(&seen).evidence.last_beat();
+            let mut interlock = lock(&interlock);
+            interlock.note_beat(beat);
+            interlock.permit(&orders, purpose)
         };
         SwitchPermit { plugs, decide: Box::new(decide) }
     }
@@ -172,6 +135,7 @@ impl<'a> NodeSession<'a> {
     /// Waits until the last order has been carried out. Before that, a device may still report the old state.
     fn wait_for_devices(&self, stop: &StopHandle) -> Result<(), Error> {
         let time = lock(&self.interlock).quiet_at();
+        self.watch_cycles(time, stop);
         self.wait_until(time, "for the last order to take effect", stop)
     }
 
@@ -193,8 +157,10 @@ impl<'a> NodeSession<'a> {
         } else {
             lock(&self.interlock).quiet_at() + self.node.limits.up_within
         };
+        let mut asked = clock::now();
         let mut power = self.access.status(outlet, stop);
         while power.is_err() && clock::now() < until && clock::wait_until(clock::now() + 2.0, stop) {
+            asked = clock::now();
             power = self.access.status(outlet, stop);
         }
         let mut status = lock(&self.status);
@@ -202,7 +168,12 @@ impl<'a> NodeSession<'a> {
         let states: OutletStates = status.plugs.iter().map(|plug| plug.power).collect();
         drop(status);
         lock(&self.watch.seen).are_feeds_off = !self.node.is_fed(&states);
-        power.inspect(|power| lock(&self.interlock).note_reported_state(index, *power))
+        let power = power?;
+        let beat = lock(&self.watch.seen).evidence.last_beat();
+        let mut interlock = lock(&self.interlock);
+        interlock.observe(index, |journal, limits| journal.note_state(power, asked, limits));
+        interlock.note_beat(beat);
+        Ok(power)
     }
 
     /// Reads all outlets. The BMC is skipped while all its feeds are off.
@@ -221,13 +192,13 @@ impl<'a> NodeSession<'a> {
 
     /// Switches one outlet, unless it has this state already.
     fn set(&self, index: usize, power: Power, purpose: OrderPurpose, stop: &StopHandle) -> Result<(), Error> {
-        let mut now = self.read(index, stop)?;
-        // An order that is still on its way would undo what is set here.
-        while lock(&self.interlock).journals[index].awaited.is_some_and(|(awaited, _)| awaited != power) {
-            self.wait_until(clock::now() + RUN_POLL_SECONDS, "", stop)?;
-            now = self.read(index, stop)?;
+        // A second "off" would hide whether the first one has been carried out.
+        if purpose != OrderPurpose::Restoring
+            && lock(&self.interlock).journals[index].orders.awaits(Power::Off)
+        {
+            self.settle_orders(index, Power::On, purpose, stop)?;
         }
-        if now == power {
+        if self.settle_orders(index, power, purpose, stop)? == power {
             return Ok(());
         }
         if power == Power::Off && !self.node.allow.contains(&Action::Off) {
@@ -237,7 +208,7 @@ impl<'a> NodeSession<'a> {
                 "{outlet} is not switched off, because {file} protects an outlet of the node or cannot be read"
             )));
         }
-        if purpose == OrderPurpose::Testing || power == Power::On {
+        if purpose != OrderPurpose::Restoring || power == Power::On {
             self.wait_for_limits(index, power, stop)?;
         }
         let outlet = &self.node.outlets[index];
@@ -245,16 +216,22 @@ impl<'a> NodeSession<'a> {
         // The interlock is asked first: through the guard, a refusal would look like silence, and the agent
         // would keep trying.
         lock(&self.interlock).permit(&[], purpose).map_err(Error::Refused)?;
-        self.access.switch(outlet, power, self.permit(&[index], purpose), stop)
+        let called = self.access.switch(outlet, power, self.permit(&[index], purpose), stop)?;
+        self.note_call(&[index], &called);
+        if called.end.exit.is_success() {
+            Ok(())
+        } else {
+            Err(called.failure(&outlet.device, &format!("switch {outlet} {power}")))
+        }
     }
 
-    /// Brings the outlets into these states. Returns the state of the node, and a time after which the witnesses have confirmed it.
-    fn switch_and_confirm(
+    /// Brings the outlets into these states.
+    fn switch_all(
         &self,
         wanted: &[Option<Power>],
         purpose: OrderPurpose,
         stop: &StopHandle,
-    ) -> Result<(Power, f64), Error> {
+    ) -> Result<(), Error> {
         self.wait_for_devices(stop)?;
         let mut steps: Vec<(usize, Power)> =
             wanted.iter().enumerate().filter_map(|(index, power)| Some((index, (*power)?))).collect();
@@ -269,7 +246,11 @@ impl<'a> NodeSession<'a> {
                 result = result.and(self.set(index, power, purpose, stop));
             }
         }
-        result?;
+        result
+    }
+
+    /// Checks that the outlets have these states. Returns the state of the node, and a time after which the witnesses have confirmed it.
+    fn confirm_outlets(&self, wanted: &[Option<Power>], stop: &StopHandle) -> Result<(Power, f64), Error> {
         let states = self.read_all(stop)?;
         for (outlet, (state, wanted)) in self.node.outlets.iter().zip(states.iter().zip(wanted)) {
             if let Some((state, wanted)) = state.zip(*wanted).filter(|(state, wanted)| state != wanted) {

@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::access::DeviceAccess;
 use crate::inventory::LabNode;
-use crate::journal::Journal;
+use crate::journal::{Journal, PendingRestore};
 use crate::witness::{RUN_POLL_SECONDS, WitnessState, WitnessThreads};
 use crate::{Error, StateStore, clock, lock};
 
@@ -91,12 +91,26 @@ impl NodeStatus {
             Some(Ok(run)) if self.holder.is_none() => {
                 let what = run
                     .broken
+                    .filter(|_| !run.awaits_order)
                     .map_or("a run has not finished".to_owned(), |why| format!("it is broken: {why}"));
                 self.problems.push(format!("{what}; run `fencelab lab restore {}`", node.name));
                 self.holder = Some(run.user);
             }
             _ => {}
         }
+        for outlet in &node.outlets {
+            let orders = Journal::read(store, &outlet.key()).unwrap_or_default().orders;
+            // A running test nearly always has an order under way.
+            let overdue = orders.outstanding().filter(|(_, at)| clock::now() >= at + node.limits.off_within);
+            self.problems.extend(overdue.map(|(command, _)| {
+                format!(
+                    "{}. {}",
+                    outlet.describe_outstanding(command),
+                    PendingRestore::advice_on_order(&node.name)
+                )
+            }));
+        }
+        self.problems.dedup();
         self
     }
 

@@ -97,6 +97,12 @@ impl StateStore {
         }
     }
 
+    /// Returns whether somebody has an exclusive lock. Those who ask at the same time do not take each other for its holder.
+    pub(crate) fn is_locked(&self, name: &str) -> bool {
+        File::open(self.0.join(name))
+            .is_ok_and(|file| matches!(file.try_lock_shared(), Err(TryLockError::WouldBlock)))
+    }
+
     /// Waits for a shared lock.
     pub(crate) fn lock_shared(&self, name: &str) -> Result<File, Error> {
         let file = self.lock_file(name)?;

@@ -1,4 +1,4 @@
-//! A second process that restores a node if the process of the test does not.
+//! A second process that restores a node if the process of the test does not, and that waits for outstanding orders without a limit.
 //!
 //! The test sends lines of JSON through a pipe: first what the supervisor needs to know, and then the journals before each order.
 //! The kernel closes the pipe however the test ends. The supervisor then acts on the last journals, which it has in memory.
@@ -56,8 +56,10 @@ pub fn supervise(input: impl BufRead, mut output: impl Write, corpus: &Corpus) -
     let journals = last.unwrap_or_else(|| vec![Journal::default(); node.outlets.len()]);
     let interlock = NodeInterlock::new(&node, &store, journals, locks);
     // A broken node is one that the test has tried to restore already.
-    if interlock.unfinished().is_none_or(|run| run.broken.is_some()) {
+    if interlock.unfinished().is_none_or(|run| run.broken.is_some() && !run.awaits_order) {
         return Ok(());
     }
-    NodeSession::for_restoring(interlock, &node, &access, &store, &|_| {}).restore()
+    let is_forgotten = |_| reservation::is_asked_to_forget(&store, &node.key());
+    NodeSession::for_restoring(interlock, &node, &access, &store, &|_| {})
+        .restore_within(node.limits.up_within, &is_forgotten)
 }

@@ -2,6 +2,7 @@
 //!
 //! The test sends lines of JSON through a pipe: first a [`SupervisorSetup`], and then the journals before each order.
 
+use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
 use std::io::{BufRead, BufReader, Write};
 use std::path::PathBuf;
@@ -39,7 +40,9 @@ impl SupervisorLink {
 
 /// A running supervisor. Dropping it waits for its end, which after a panic includes restoring the node.
 pub(crate) struct SupervisorProcess {
-    process: Child,
+    process: RefCell<Child>,
+    /// Whether it outlives the test.
+    stays: Cell<bool>,
     pub(crate) link: SupervisorLink,
 }
 
@@ -51,7 +54,7 @@ impl SupervisorProcess {
         let mut process = spawned.map_err(|error| failure(error.to_string()))?;
         let answers = process.stdout.take();
         let link = SupervisorLink(Arc::new(Mutex::new(process.stdin.take())));
-        let supervisor = Self { process, link };
+        let supervisor = Self { process: RefCell::new(process), stays: Cell::new(false), link };
         supervisor.link.send(&SupervisorSetup {
             state: store.folder().to_owned(),
             file: node.file.clone(),
@@ -63,11 +66,23 @@ impl SupervisorProcess {
         answer.unwrap_or_else(|| Err("it has ended at once".to_owned())).map_err(failure)?;
         Ok(supervisor)
     }
+
+    pub(crate) fn id(&self) -> u32 {
+        self.process.borrow().id()
+    }
+
+    /// Lets the test end without waiting for the supervisor. Returns whether that still runs.
+    pub(crate) fn leave_running(&self) -> bool {
+        self.stays.set(true);
+        matches!(self.process.borrow_mut().try_wait(), Ok(None))
+    }
 }
 
 impl Drop for SupervisorProcess {
     fn drop(&mut self) {
         lock(&self.link.0).take();
-        let _ = self.process.wait();
+        if !self.stays.get() {
+            let _ = self.process.get_mut().wait();
+        }
     }
 }

@@ -2,6 +2,7 @@
 
 mod printer;
 mod restore;
+mod stopped_test;
 pub(super) mod suites;
 
 use std::path::PathBuf;
@@ -58,7 +59,8 @@ enum LabCommand {
     Restore {
         #[command(flatten)]
         nodes: LabNodeArgs,
-        /// Release the nodes without switching anything, because you have looked after them yourself.
+        /// Release the nodes without switching anything, because you have looked after them yourself, or know that an
+        /// outstanding order will never be carried out.
         #[arg(long, requires = "names")]
         forget: bool,
     },

@@ -3,6 +3,7 @@
 mod files;
 mod guard;
 mod interlocks;
+mod late_orders;
 mod machines;
 mod restoring;
 mod suites;

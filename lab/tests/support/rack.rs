@@ -216,6 +216,16 @@ impl TestRack {
         self.edit("lab.toml", "load =", "bmc = 'reader'\n# load =");
     }
 
+    /// Lets the lab reach the BMC by Redfish instead of IPMI.
+    pub(crate) fn use_redfish(&self) {
+        let [ipmi, redfish] = [1, 2].map(|at| self.devices.faces[at].address.to_string());
+        self.edit(
+            "lab.toml",
+            &ipmi,
+            &format!("{redfish}\"\nprotocol = \"redfish\"\nagent = \"builtin:fence_redfish"),
+        );
+    }
+
     /// Shortens `off-within` for a test in which it has to expire.
     pub(crate) fn shorten_off_within(&self) {
         self.edit("lab.toml", "off-within = \"120s\"", "off-within = \"6s\"");

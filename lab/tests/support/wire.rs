@@ -74,10 +74,12 @@ impl HoldingRelay {
     }
 }
 
-/// Returns what follows the id of a short SET request.
+/// Returns what follows the id of a short SET request. A cancellation is no order here, because the lab sends one only if a
+/// client has had to repeat itself.
 fn order_in(request: &[u8]) -> Option<&[u8]> {
     let [0xa3, _, 0x02, id_length, rest @ ..] = request else { return None };
-    rest.get(usize::from(*id_length)..)
+    const CANCEL: [u8; 3] = [0x02, 1, 7];
+    rest.get(usize::from(*id_length)..).filter(|order| !order.ends_with(&CANCEL))
 }
 
 fn passes(order: &[u8], state: &Mutex<HoldState>) -> bool {

@@ -14,8 +14,8 @@ use crate::procfs::{self, ProcessStat};
 /// It is meant for a program's main thread, which is where the kernel puts orphans, and not for a library.
 #[derive(Debug)]
 pub struct OrphanGuard {
-    /// A shell can hand children to the program that it becomes, such as the `tee` of `> >(tee log)`.
-    inherited: Vec<u32>,
+    /// The children that are left alone. A shell can hand some to the program that it becomes, such as the `tee` of `> >(tee log)`.
+    spared: Vec<u32>,
 }
 
 impl OrphanGuard {
@@ -25,7 +25,12 @@ impl OrphanGuard {
     /// The kernel refuses it.
     pub fn adopt() -> std::io::Result<Self> {
         crate::adopt_orphans()?;
-        Ok(Self { inherited: children() })
+        Ok(Self { spared: children() })
+    }
+
+    /// Lets a child outlive the guard.
+    pub fn spare(&mut self, pid: u32) {
+        self.spared.push(pid);
     }
 
     /// Reaps the children of this thread that have ended. Call it now and then, while the thread waits for no child of its own.
@@ -43,8 +48,7 @@ impl Drop for OrphanGuard {
             self.reap();
             let mut found = children();
             found.retain(|pid| {
-                !self.inherited.contains(pid)
-                    && OriginMarks::read(*pid).is_none_or(|marks| marks.may_be_ours())
+                !self.spared.contains(pid) && OriginMarks::read(*pid).is_none_or(|marks| marks.may_be_ours())
             });
             if found.is_empty() {
                 return;

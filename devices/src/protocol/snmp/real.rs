@@ -6,10 +6,11 @@ use std::sync::Arc;
 use fencelab_wire::Secret;
 use fencelab_wire::snmp::manager::Config;
 use fencelab_wire::snmp::usm::{AuthProtocol, PrivProtocol, SecurityLevel, User};
-use fencelab_wire::snmp::{Oid, Value, Version};
+use fencelab_wire::snmp::{Binding, Oid, Value, Version};
 
 use super::described::{InstanceRow, InstanceTable, SnmpFace, SnmpObject, ValueSource};
 use crate::credentials::DeviceLogin;
+use crate::plant::PowerCommand;
 use crate::spec::{DeviceLabels, PlantSpec};
 
 /// entPhysicalSerialNum of the first entity (RFC 6933), for a device whose own MIB has no serial number.
@@ -91,6 +92,17 @@ impl SnmpFace {
         let row_of = |wanted: &SnmpObject| loads.iter().find(|(_, object, _)| std::ptr::eq(*object, wanted));
         let (row, object, _) = self.objects.iter().find_map(row_of)?;
         Some((row.oid.clone(), object.watts?))
+    }
+
+    /// Returns the writes that together cancel the pending orders of a plug, and of no other. Some MIBs have one for each kind of order.
+    #[must_use]
+    pub fn cancellations(&self, plug: usize) -> Vec<Binding> {
+        let own = self.described_rows().filter(|(_, _, plugs)| *plugs == [plug]);
+        own.filter_map(|(row, object, _)| {
+            let (value, _) = object.orders.iter().find(|(_, command)| *command == PowerCommand::Cancel)?;
+            Some(Binding { object: row.oid.clone(), value: value.clone() })
+        })
+        .collect()
     }
 
     /// If a row holds the name of an outlet, returns all rows that do. A MIB repeats it in each of its tables.

@@ -4,6 +4,7 @@ use fencelab_base::hex;
 use fencelab_devices::{IpmiFace, Privilege};
 use fencelab_link::live::LiveWorld;
 use fencelab_link::{DatagramLink, World};
+use fencelab_transcript::MessageBody;
 use fencelab_wire::Secret;
 use fencelab_wire::ipmi::client::{Client, Config, Interface, Progress};
 use fencelab_wire::ipmi::command::number::{GET_SYSTEM_GUID, READ_FRU_DATA};
@@ -29,6 +30,12 @@ impl DeviceQueries for IpmiQueries {
         Vec::from_iter(
             device.login.get("kg").map(|key| ("hexadecimal_kg".to_owned(), hex::encode(key.as_bytes()))),
         )
+    }
+
+    fn is_refusal(&self, answer: &MessageBody) -> bool {
+        // IPMI 2.0, table 5-2: an invalid command, invalid data, too little privilege, the wrong state, and a disabled function.
+        const REFUSALS: [u64; 5] = [0xc1, 0xcc, 0xd4, 0xd5, 0xd6];
+        matches!(answer, MessageBody::Object { value, .. } if value["cc"].as_u64().is_some_and(|code| REFUSALS.contains(&code)))
     }
 
     fn reader_options(&self) -> AgentOptionList {

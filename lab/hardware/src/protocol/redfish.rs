@@ -4,6 +4,7 @@
 use fencelab_devices::RedfishFace;
 use fencelab_link::live::LiveWorld;
 use fencelab_link::{ReadResult, World};
+use fencelab_transcript::MessageBody;
 use fencelab_wire::http::{Request, ResponseParser};
 use serde_json::Value;
 
@@ -27,6 +28,10 @@ impl DeviceQueries for RedfishQueries {
             );
         }
         Ok(Some(texts))
+    }
+
+    fn is_refusal(&self, answer: &MessageBody) -> bool {
+        matches!(answer, MessageBody::Text(text) if text.starts_with("HTTP/1.1 4") || text.starts_with("HTTP/1.0 4"))
     }
 
     fn check_load_at(&self, load_at: &LoadAt) -> QueryResult<()> {

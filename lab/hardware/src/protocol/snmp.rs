@@ -3,8 +3,9 @@
 use fencelab_devices::SnmpFace;
 use fencelab_link::World;
 use fencelab_link::live::LiveWorld;
+use fencelab_transcript::MessageBody;
 use fencelab_wire::snmp::manager::{Manager, ManagerProgress};
-use fencelab_wire::snmp::{Binding, Oid, PduKind, Value};
+use fencelab_wire::snmp::{Binding, ErrorStatus, Oid, Pdu, PduKind, Value, body};
 
 use super::{AgentOptionList, DeviceQueries, ExchangeStep, QueryResult, exchange, fill_random};
 use crate::inventory::{NodeOutlet, RealDevice};
@@ -51,6 +52,36 @@ impl DeviceQueries for SnmpQueries {
         )
     }
 
+    fn is_refusal(&self, answer: &MessageBody) -> bool {
+        let MessageBody::Object { value, .. } = answer else { return false };
+        let may_act = [
+            ErrorStatus::NO_ERROR,
+            ErrorStatus::GEN_ERR,
+            ErrorStatus::COMMIT_FAILED,
+            ErrorStatus::UNDO_FAILED,
+        ];
+        body::from_json(value)
+            .is_ok_and(|(message, _)| message.pdu().is_some_and(|pdu| !may_act.contains(&pdu.error)))
+    }
+
+    fn can_cancel(&self, outlet: &NodeOutlet) -> bool {
+        face(&outlet.device).is_ok_and(|face| !face.cancellations(outlet.index).is_empty())
+    }
+
+    fn cancel(&self, outlet: &NodeOutlet) -> QueryResult<()> {
+        for binding in face(&outlet.device)?.cancellations(outlet.index) {
+            let error = request(&outlet.device, PduKind::Set, binding)?.error;
+            if !error.is_ok() {
+                return Err(format!(
+                    "the device answers {}",
+                    error.standard_name().unwrap_or("with an error")
+                )
+                .into());
+            }
+        }
+        Ok(())
+    }
+
     fn can_measure(&self, outlet: &NodeOutlet) -> bool {
         face(&outlet.device).is_ok_and(|face| face.load_object(outlet.index).is_some())
     }
@@ -73,12 +104,21 @@ fn face(device: &RealDevice) -> QueryResult<&SnmpFace> {
 
 /// Reads one object. Returns `None` if the device answers with an error or with another object.
 pub(crate) fn get(device: &RealDevice, object: Oid) -> QueryResult<Option<Value>> {
+    let answer = request(device, PduKind::Get, Binding::ask(object.clone()))?;
+    Ok(answer
+        .bindings
+        .iter()
+        .find(|binding| answer.error.is_ok() && binding.object == object)
+        .map(|binding| binding.value.clone()))
+}
+
+/// Sends a request about one object, and returns the answer.
+fn request(device: &RealDevice, kind: PduKind, binding: Binding) -> QueryResult<Pdu> {
     let mut world = LiveWorld::quiet();
     let mut link = world.datagrams(&device.target)?;
     let mut manager = Manager::new(face(device)?.manager(&device.login)?)?;
-    let first =
-        manager.request(world.now(), PduKind::Get, vec![Binding::ask(object.clone())], &mut fill_random);
-    let answer = exchange(&mut *link, &first, |datagram| {
+    let first = manager.request(world.now(), kind, vec![binding], &mut fill_random);
+    exchange(&mut *link, &first, |datagram| {
         let Some(datagram) = datagram else {
             return Ok(ExchangeStep::Send(manager.retransmit(world.now(), &mut fill_random)));
         };
@@ -87,10 +127,5 @@ pub(crate) fn get(device: &RealDevice, object: Oid) -> QueryResult<Option<Value>
             ManagerProgress::Answer(answer) => ExchangeStep::Done(answer),
             _ => ExchangeStep::Wait,
         })
-    })?;
-    Ok(answer
-        .bindings
-        .iter()
-        .find(|binding| answer.error.is_ok() && binding.object == object)
-        .map(|binding| binding.value.clone()))
+    })
 }

@@ -13,7 +13,7 @@ use super::timeline::CallFacts;
 use super::{NodeSession, OutletStates};
 use crate::access::GuardedCall;
 use crate::guard::{DropReason, SwitchPermit, mask_secrets};
-use crate::interlock::OrderPurpose;
+use crate::journal::OrderPurpose;
 use crate::witness::WitnessState;
 use crate::witness::evidence::HOLD_UP_SECONDS;
 use crate::{Error, TestPlan, clock, lock};
@@ -129,8 +129,9 @@ impl NodeCaseRunner<'_> {
     fn prepare(&self, case: &Case) -> Result<f64, Error> {
         let session = self.session;
         let stop = self.stop;
-        let (power, since) =
-            session.switch_and_confirm(&self.wanted_states(case.power), OrderPurpose::Testing, stop)?;
+        let wanted = self.wanted_states(case.power);
+        session.switch_all(&wanted, OrderPurpose::Preparing, stop)?;
+        let (power, since) = session.confirm_outlets(&wanted, stop)?;
         if power != case.power {
             return Err(Error::Refused(format!(
                 "{} is {power}, which is not the state for {}",
@@ -247,6 +248,7 @@ impl HardwareTarget for NodeCaseRunner<'_> {
             session.permit(&self.test.outlets, OrderPurpose::Testing)
         });
         let called = session.access.call(device, subject, case, permit, watches_tools, self.stop)?;
+        session.note_call(&self.test.outlets, &called);
         let target =
             since.map(|since| self.observe_timeline(case, &called, since)).transpose()?.unwrap_or_default();
         let GuardedCall { mut end, traffic, ended, .. } = called;
@@ -290,6 +292,7 @@ impl HardwareTarget for NodeCaseRunner<'_> {
             process: end.process,
             device: None,
             secret,
-        })
+        }
+        .without_secrets(&end.other_secrets))
     }
 }

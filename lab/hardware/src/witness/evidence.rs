@@ -87,6 +87,11 @@ impl PowerEvidence {
         })
     }
 
+    /// Returns the time and the boot id of the newest beat, unless two machines send beats.
+    pub(crate) fn last_beat(&self) -> Option<(f64, u64)> {
+        self.beats().next_back().filter(|_| !self.has_twins)
+    }
+
     /// Returns what the last reading of the load has meant, if there was one.
     pub(crate) fn last_load(&self) -> Option<Option<Power>> {
         self.signs

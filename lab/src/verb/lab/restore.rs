@@ -8,7 +8,7 @@ use anyhow::Context;
 use fencelab_hardware::inventory::{LabInventory, LabNode};
 use fencelab_hardware::{LabSources, StateStore, UnfinishedRun};
 
-use super::LabNodeArgs;
+use super::{LabNodeArgs, stopped_test};
 use crate::corpus::CorpusArgs;
 use crate::exit::{ExitKind, OrExit, VerbError};
 use crate::terminal::{harmless, print_notice};
@@ -103,6 +103,7 @@ pub(super) fn supervise(corpus: &CorpusArgs) -> Result<ExitKind, VerbError> {
     // The supervisor takes another name, so that `killall -9 fencelab` does not end it.
     let _ = nix::sys::prctl::set_name(c"lab-supervisor");
     signals::ignore_all()?;
+    stopped_test::interrupt_when_stopped();
     fencelab_hardware::supervise(io::stdin().lock(), io::stdout(), &corpus.all()?)?;
     Ok(ExitKind::Success)
 }

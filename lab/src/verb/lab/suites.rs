@@ -151,7 +151,7 @@ pub(super) fn plan(args: &TestArgs) -> Result<ExitKind, VerbError> {
 
 /// Runs `fencelab test --lab`.
 pub(in crate::verb) fn test(args: &TestArgs) -> Result<ExitKind, VerbError> {
-    let _scratch = ScratchFolder::start();
+    let mut scratch = ScratchFolder::start();
     let prepared = prepare(args)?;
     let PreparedTest { lab, node, store, plan, test, finding } = &prepared;
     let access = DeviceAccess::new()?;
@@ -166,9 +166,10 @@ pub(in crate::verb) fn test(args: &TestArgs) -> Result<ExitKind, VerbError> {
     };
     test.redeem(store, id)?;
     let session = NodeSession::open(node, &access, store, restore::supervisor(), &notify)?;
+    session.supervisor_id().into_iter().for_each(|id| scratch.spare(id));
     let outcome = suite_run::start_outcome("test", plan);
     let report = session.run(test, plan, &mut |progress| printer.show(progress));
-    let restored = session.restore();
+    let restored = session.restore(&plan.stop);
     drop(session);
     drop(printer);
     let mut report = report?;

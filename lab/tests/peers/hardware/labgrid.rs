@@ -7,7 +7,7 @@ use fencelab_peers::{ServerProcess, run};
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 
-use crate::support::rack::{FENCELAB, GIVES_UP, ONE_OFF, TestRack, ends, moves};
+use crate::support::rack::{FENCELAB, GIVES_UP, ONE_OFF, TestRack, ends, find_supervisor, moves};
 
 /// Returns the folder of labgrid's programs.
 fn programs() -> PathBuf {
@@ -96,12 +96,13 @@ fn a_place_is_held_for_the_run_and_checked_before_each_order() {
     let client = |line: &str| coordinator.client(line);
     let (run, held) = rack.wire.hold(0, || rack.spawn(&rack.plan(&format!("{ONE_OFF} {GIVES_UP}"))));
     // The run would acquire a free place again, as it must after a restart of the coordinator.
-    let signal = |signal| kill(Pid::from_raw(run.id().cast_signed()), signal).unwrap();
-    signal(Signal::SIGSTOP);
+    let (test, supervisor) = (Pid::from_raw(run.id().cast_signed()), find_supervisor(&run));
+    // A supervisor that runs would interrupt the stopped test.
+    [supervisor, test].into_iter().for_each(|process| kill(process, Signal::SIGSTOP).unwrap());
     assert!(client("release --kick").contains("desk/tester"));
     client("acquire");
     held.deliver();
-    signal(Signal::SIGCONT);
+    [test, supervisor].into_iter().for_each(|process| kill(process, Signal::SIGCONT).unwrap());
     ends(run, 4, "is held by far/colleague");
     rack.expect("lab restore", 4, "is held by far/colleague");
     assert_eq!(moves(&rack.devices), ["11 off"]);

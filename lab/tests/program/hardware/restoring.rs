@@ -276,7 +276,7 @@ fn after_a_crash_before_or_after_any_order_the_journal_restores() {
     let kill_at = |order: usize, arrives: bool| {
         let rack = TestRack::new();
         if order < 2 && !arrives {
-            // Restoring waits that long for a lost order to switch off.
+            // Restoring waits that long before it cancels a lost order.
             rack.shorten_off_within();
         }
         let (run, held) = rack.wire.hold(order, || rack.spawn(&rack.plan(ONE_OFF)));

@@ -14,12 +14,7 @@ fn a_truthful_agent_passes_through_the_pdu_and_through_both_protocols_of_the_bmc
             rack.use_bmc();
         }
         if agent == "redfish" {
-            let [ipmi, redfish] = [1, 2].map(|at| rack.devices.faces[at].address.to_string());
-            rack.edit(
-                "lab.toml",
-                &ipmi,
-                &format!("{redfish}\"\nprotocol = \"redfish\"\nagent = \"builtin:fence_redfish"),
-            );
+            rack.use_redfish();
         }
         rack.expect(&rack.plan(&format!("node1 --agent builtin:fence_{agent} {options}")), 0, " checks held");
         assert_eq!(rack.states(), "on on on on");
