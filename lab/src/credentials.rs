@@ -1,5 +1,6 @@
 //! The logins of emulated and real devices. They come from the environment or a file, never from an argument.
 
+pub(crate) mod arguments;
 pub(crate) mod file;
 
 use fencelab_devices::Credentials;

@@ -6,6 +6,7 @@
 use clap::{Command, CommandFactory, FromArgMatches};
 
 use crate::cli::Cli;
+use crate::credentials::arguments;
 use crate::terminal::{self, wrap_text};
 
 /// The headings of `fencelab --help` with their verbs, the main ones first.
@@ -28,7 +29,14 @@ const HEAD: &str = "{about-with-newline}\n{usage-heading} {usage}\n\n";
 /// Parses the command line. For `--help` or an error, it prints the text and exits.
 pub(crate) fn parse() -> Cli {
     let mut command = command(terminal::width().map_or(MAX_WIDTH, |width| width.min(MAX_WIDTH)));
-    let mut matches = command.get_matches_mut();
+    let mut matches = command.try_get_matches_from_mut(std::env::args_os()).unwrap_or_else(|error| {
+        let (text, masked) = (error.to_string(), arguments::mask_quoted(&error.to_string()));
+        if masked == text || !error.use_stderr() {
+            error.exit();
+        }
+        eprintln!("{}", masked.trim_end());
+        std::process::exit(error.exit_code())
+    });
     Cli::from_arg_matches_mut(&mut matches).unwrap_or_else(|error| error.format(&mut command).exit())
 }
 

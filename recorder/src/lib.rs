@@ -28,6 +28,7 @@ pub mod programs;
 pub mod proxy;
 pub mod redacting_writer;
 pub mod run;
+mod shared_input;
 pub mod walk;
 
 pub use link::DeviceLink;

@@ -1,5 +1,6 @@
 //! Records the programs that a command runs. Each has a [`wrapper`], which runs the real one and reports to a socket.
 
+mod input;
 mod secrets;
 pub mod wrapper;
 
@@ -23,6 +24,8 @@ pub struct RecordedSite {
     pub facts: Map,
     /// Its passwords.
     pub passwords: Vec<String>,
+    /// Its other secrets, such as communities, keys and tokens.
+    pub secrets: Vec<String>,
 }
 
 /// A recorder of the calls that wrappers report. It keeps them until the end, when all secrets are known.

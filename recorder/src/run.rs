@@ -3,14 +3,15 @@
 mod input;
 mod intent;
 
-use std::ffi::OsString;
 use std::io;
+use std::os::fd::AsFd;
 use std::process::{Command, ExitStatus, Stdio};
 
+use fencelab_secrets::{given, is_order_word};
 use fencelab_transcript::ActionMark;
 
 use crate::RecordingProxy;
-use input::PipedOptions;
+use input::{PATIENCE, PipedOptions};
 pub use intent::CommandIntent;
 
 /// A command that is to run against a proxy.
@@ -25,9 +26,9 @@ impl RecordedCommand {
     /// Reads the action and the plug from a command's arguments. A command without arguments gets its options
     /// on standard input, as fence agents do, so that is read too unless it is a terminal.
     pub fn new(command: &[String]) -> Self {
-        let input = if command.len() == 1 { PipedOptions::take() } else { None };
-        let intent = match input.as_ref().and_then(PipedOptions::text) {
-            Some(text) => CommandIntent::from_input(text),
+        let input = if command.len() == 1 { PipedOptions::peek(io::stdin().as_fd(), PATIENCE) } else { None };
+        let intent = match &input {
+            Some(input) => CommandIntent::from_input(&input.text),
             None => CommandIntent::from_command(command),
         };
         Self { command: command.to_vec(), input, intent }
@@ -46,65 +47,87 @@ impl RecordedCommand {
         &self.intent
     }
 
-    /// Runs the command and waits for it. `{host}` and `{port}`, or `{path}`, in its arguments and options
-    /// are replaced by the proxy's. Its begin and end are marked with action, plug and exit code. It inherits
-    /// our output.
+    /// Runs the command as [`Self::run`] does. `{host}` and `{port}`, or `{path}`, in its arguments and options are replaced by
+    /// the proxy's. Its begin and end are marked with action, plug and exit code.
     ///
     /// # Errors
     /// The command cannot be started.
-    pub fn run_against(self, proxy: &RecordingProxy) -> io::Result<ExitStatus> {
+    pub fn run_against(
+        self,
+        proxy: &RecordingProxy,
+        runner: impl FnOnce(&[String], Stdio) -> CommandResult,
+    ) -> CommandResult {
         if self.command.is_empty() {
             return Err(no_command());
         }
         let intent = self.intent.clone();
         proxy.mark(intent.mark(ActionMark::BEGIN));
-        let status = self.run(|words| proxy.location().substitute(words), None);
+        let status = self.run(|words| proxy.location().substitute(words), runner);
         proxy.settle();
-        let exit = status.as_ref().ok().and_then(|status| exit_code(*status));
-        proxy.mark(ActionMark { exit, ..intent.mark(ActionMark::END) });
+        // An action that was interrupted has no end.
+        if !matches!(status, Ok(None)) {
+            let exit = status.as_ref().ok().and_then(|status| exit_code((*status)?));
+            proxy.mark(ActionMark { exit, ..intent.mark(ActionMark::END) });
+        }
         status
     }
 
-    /// Runs the command without marks. `fill` replaces the placeholders in its arguments and options, and
-    /// `search_path` replaces its `PATH`.
+    /// Runs the command without marks. `fill` replaces the placeholders in its arguments and options. `runner` gets its words and
+    /// its input, starts it and waits for it.
     ///
     /// # Errors
     /// The command cannot be started.
     pub fn run(
         self,
         fill: impl Fn(&[String]) -> Vec<String>,
-        search_path: Option<OsString>,
-    ) -> io::Result<ExitStatus> {
+        runner: impl FnOnce(&[String], Stdio) -> CommandResult,
+    ) -> CommandResult {
         let command = fill(&self.command);
-        let (program, args) = command.split_first().ok_or_else(no_command)?;
-        let mut child = Command::new(program);
-        child.args(args).envs(search_path.map(|path| ("PATH", path)));
-        if self.input.is_some() {
-            child.stdin(Stdio::piped());
-        }
-        let status = child.spawn().and_then(|mut child| {
-            if let (Some(input), Some(stdin)) = (self.input, child.stdin.take()) {
-                input.pass_on(stdin, fill);
-            }
-            child.wait()
-        });
+        let program = command.first().ok_or_else(no_command)?;
+        let stdin = self.input.map_or_else(|| Ok(Stdio::inherit()), |input| input.into_stdin(fill));
+        let status = stdin.and_then(|stdin| runner(&command, stdin));
         status.map_err(|error| io::Error::new(error.kind(), format!("cannot run {program}: {error}")))
     }
 
     /// Returns the value of a standard option of fence agents, which has a letter and these names.
     pub fn agent_option(&self, letter: char, names: &[&str]) -> Option<String> {
-        match self.input.as_ref().and_then(PipedOptions::text) {
-            Some(text) => intent::input_value(text, names),
+        match &self.input {
+            Some(input) => intent::input_value(&input.text, names),
             None => intent::argument_value(&self.command, letter, names),
         }
     }
+
+    /// Returns the secrets in the options of the command, and in the variables that it inherits. The name of its plug is none.
+    pub fn secrets(&self) -> Vec<String> {
+        let mut words = intent::words(&self.command);
+        words.extend(self.input.iter().flat_map(|input| input.text.lines().map(str::trim)));
+        let mut secrets: Vec<String> = given::in_words(&words).into_iter().map(str::to_owned).collect();
+        secrets.extend(self.agent_option('p', &["password", "passwd"]));
+        for (name, value) in std::env::vars_os() {
+            let (name, value) = (name.to_string_lossy(), value.to_string_lossy());
+            // These may not be meant for this command, to which a small number is more likely a plug.
+            let found =
+                given::in_value(&name, &value).into_iter().filter(|secret| secret.parse::<u8>().is_err());
+            secrets.extend(found.map(str::to_owned));
+        }
+        secrets.retain(|secret| !self.intent.has_word(secret));
+        secrets
+    }
 }
+
+/// The exit status of a command, or `None` if it was interrupted.
+pub type CommandResult = io::Result<Option<ExitStatus>>;
 
 fn no_command() -> io::Error {
     io::Error::new(io::ErrorKind::InvalidInput, "no command is given after `--`")
 }
 
 impl CommandIntent {
+    /// Returns whether a word is the name of the plug or of an order. Masking it everywhere would hide what the command does.
+    pub fn has_word(&self, word: &str) -> bool {
+        self.plug.as_deref() == Some(word) || is_order_word(word.as_bytes())
+    }
+
     /// Returns the mark for the begin or the end of the command.
     pub fn mark(&self, phase: &str) -> ActionMark {
         ActionMark { action: self.action.clone(), plug: self.plug.clone(), ..ActionMark::new(phase) }
@@ -116,8 +139,13 @@ impl CommandIntent {
 /// # Errors
 /// The command cannot be started.
 pub fn run(command: &[String], proxy: &RecordingProxy) -> io::Result<ExitStatus> {
+    let runner = |words: &[String], stdin: Stdio| {
+        let (program, arguments) = words.split_first().ok_or_else(no_command)?;
+        Command::new(program).args(arguments).stdin(stdin).status().map(Some)
+    };
     RecordedCommand { command: command.to_vec(), input: None, intent: CommandIntent::from_command(command) }
-        .run_against(proxy)
+        .run_against(proxy, runner)?
+        .ok_or_else(|| io::ErrorKind::Interrupted.into())
 }
 
 /// Returns the exit code as a shell reports it: 128 plus the signal if the command was killed.

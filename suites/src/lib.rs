@@ -31,7 +31,7 @@ pub use model::expected::{ExpectedError, FixedFinding, KnownFindings};
 pub use model::fault_run::FaultRun;
 pub use model::finding::{Confirmation, Finding, ReportedState};
 pub use model::origin::{LoadedLibrary, OmittedAgents};
-pub use model::protocol::is_secret_option;
+pub use model::protocol::is_login_option;
 pub use model::run::{AgentCall, AgentResult};
 pub use model::shell::shell_quote;
 pub use model::source_report::{

@@ -8,7 +8,7 @@ use std::ops::Range;
 pub use fencelab_secrets::PLACEHOLDER;
 use fencelab_secrets::fields::{FieldFinder, TextSyntax};
 use fencelab_secrets::http;
-use fencelab_secrets::names::{NameKind, classify};
+use fencelab_secrets::names::is_password_or_token;
 use serde_json::Value;
 
 use crate::joined::{JoinedLine, LineJoiner, SecretParts};
@@ -203,7 +203,7 @@ pub fn is_secret_field(field: &str) -> bool {
     // The names in these fields are those of plugs.
     let is_plug = ["before.", "after.", "tells."].iter().any(|start| field.starts_with(start));
     let name = field.rsplit('.').next().unwrap_or(field);
-    !is_plug && matches!(classify(name), Some(NameKind::Password | NameKind::Token))
+    !is_plug && is_password_or_token(name)
 }
 
 /// Returns bytes as text if they are UTF-8 and the line stays short enough, else as hex.

@@ -8,7 +8,7 @@ use std::fmt;
 
 use fencelab_secrets::fields::{FieldFinder, TextSyntax};
 use fencelab_secrets::{PLACEHOLDER, SecretMasker, audit};
-pub use fencelab_secrets::{SHORTEST, Secret};
+pub use fencelab_secrets::{SHORTEST, Secret, given};
 
 /// The earlier name of [`SecretScan`].
 pub use SecretScan as Scan;
@@ -59,6 +59,13 @@ impl SecretScan {
         self
     }
 
+    /// Adds the password of a user. The hashes of both together are masked too.
+    #[must_use]
+    pub fn with_login(mut self, user: &str, password: &[u8]) -> Self {
+        self.masker.known.add_login(user, password);
+        self.with("password", password)
+    }
+
     /// Returns whether there are no secrets.
     pub fn is_empty(&self) -> bool {
         self.secrets().is_empty()
@@ -79,6 +86,11 @@ impl SecretScan {
         let masked = self.masker.mask(text, Some(FieldFinder::new(TextSyntax::Data)));
         let short = self.secrets().iter().filter(|secret| secret.value.len() < SHORTEST);
         short.fold(masked, |text, secret| text.replace(&*String::from_utf8_lossy(&secret.value), PLACEHOLDER))
+    }
+
+    /// Returns a text without these secrets. All other values stay, whatever their names are.
+    pub fn mask_known(&self, text: &str) -> String {
+        self.masker.mask(text, None)
     }
 
     /// Returns whether a text holds one of the secrets, in any encoding.

@@ -275,3 +275,21 @@ fn a_mark_must_name_the_row_that_changes_unless_the_list_counts_from_zero() {
     }
     assert!(learn_between(&list([0, 1, 2, 3], 2), &["POST /set relay=2&to=$S"]).unwrap().proof.serves());
 }
+
+#[test]
+fn a_login_of_json_rpc_is_answered_with_the_id_of_its_call() {
+    let login = |password: &str, id: u8| {
+        format!(
+            r#"POST /rpc {{"method":"user.login","params":{{"user":"lab","password":"{password}"}},"id":{id}}}"#
+        )
+    };
+    let recordings = [("off", "on"), ("on", "off")].map(|(action, before)| {
+        let status = |state: &str| ("GET /state?outlet=3".to_owned(), format!(r#"{{"state":"{state}"}}"#));
+        let logged_in = (login("********", 1), r#"{"result":"ok","id":1}"#.to_owned());
+        let order = (format!("POST /set outlet=3&to={action}"), "ok".to_owned());
+        recording(action, &[logged_in, status(before), order, status(action)])
+    });
+    let mut device = Device::new(with_plugs(&recordings).unwrap().spec, &Credentials::default(), 1);
+    let answer = ask(&mut device, &login("fencelab", 41));
+    assert!(answer.replace(' ', "").ends_with(r#""id":41}"#), "{answer}");
+}

@@ -11,7 +11,7 @@ use std::sync::Arc;
 use fencelab_devices::corpus::Corpus;
 use fencelab_devices::{DeviceLabels, DeviceLogin, DeviceSpec, SiteVariation};
 use fencelab_link::LinkTarget;
-use fencelab_suites::{Action, is_secret_option};
+use fencelab_suites::{Action, is_login_option};
 
 use crate::inventory::logins::{self, LoginTable};
 use crate::inventory::{LabInventory, LabNode, NodeLimits, NodeOutlet, RealDevice};
@@ -152,7 +152,7 @@ impl InventoryBuilder<'_> {
         };
         let face =
             face.ok_or_else(|| format!("`protocol` must be one of these: {}", protocols.join(", ")))?;
-        if let Some(option) = entry.options.keys().find(|option| is_secret_option(option)) {
+        if let Some(option) = entry.options.keys().find(|option| is_login_option(option)) {
             return Err(format!("`{option}` is a secret; it belongs into {}", self.credentials.display()));
         }
         let target = parse_target(&entry.address, spec.faces[face].default_port())

@@ -6,23 +6,29 @@ use std::process::ExitCode;
 
 use anyhow::Context;
 use fencelab_devices::spec::FaceSpec;
+use fencelab_process::foreground;
 use fencelab_recorder::ListenLocation;
 use fencelab_recorder::programs::wrapper;
 use fencelab_serve::stand_in;
 
-pub(crate) use super::console::read_logins;
 use crate::exit::{ExitKind, OrExit, VerbError};
 use crate::scratch;
 
 /// The field of an endpoint's line of JSON that names the folder of its stand-ins.
 pub(crate) const FIELD: &str = "stand-ins";
 
-/// Acts as a stand-in or a wrapper if a script has started this program as one. An agent may run dozens, so this comes before all other work.
+/// The first argument with which this program starts itself as the keeper of a recorded command.
+pub(crate) const KEEPER_VERB: &str = "keep-command";
+
+/// Acts as a stand-in, a wrapper or a keeper if this program was started as one. An agent may run dozens, so this comes before all other work.
 pub(crate) fn run_if_started_as_one() -> Option<ExitCode> {
     let mut arguments = std::env::args_os().skip(1);
     match arguments.next().as_ref().and_then(|verb| verb.to_str()) {
         Some(stand_in::VERB) => return Some(stand_in::run(arguments.collect()).into()),
         Some(wrapper::VERB) => return Some(wrapper::run(&Vec::from_iter(arguments)).into()),
+        Some(KEEPER_VERB) => {
+            return Some(u8::from(foreground::keep(&Vec::from_iter(arguments)).is_err()).into());
+        }
         _ => {}
     }
     std::env::current_exe().into_iter().for_each(stand_in::set_own_program);

@@ -11,7 +11,7 @@ use fencelab_learn::{self as learn, LearnError, LearnOptions, LearnedDevice, Nam
 use crate::exit::{ExitKind, OrExit, VerbError};
 use crate::input;
 use crate::output;
-use crate::terminal::print_notice;
+use crate::terminal::{harmless_lines, print_notice};
 
 /// The most differences that are printed.
 const SHOWN_MAX: usize = 20;
@@ -168,12 +168,14 @@ pub(super) fn with_commands(error: &LearnError, named: &[NamedTranscript]) -> St
 
 /// Prints what was learnt, how sure that is, and how the learnt device answers what was recorded.
 fn report(folder: &Path, learned: &LearnedDevice) -> Result<ExitKind, VerbError> {
+    // These lines quote the recordings.
+    let print = |line: String| output::line(harmless_lines(&line));
     for note in &learned.notes {
-        output::line(note)?;
+        print(note.to_string())?;
     }
     let proof = &learned.proof;
     for reason in &proof.excluded {
-        output::line(format_args!("not compared: {reason}"))?;
+        print(format!("not compared: {reason}"))?;
     }
     let (grave, remarks): (Vec<_>, Vec<_>) =
         proof.differences.iter().partition(|difference| difference.power);
@@ -192,7 +194,7 @@ fn report(folder: &Path, learned: &LearnedDevice) -> Result<ExitKind, VerbError>
     }
     for (word, difference, count) in shown.iter().take(SHOWN_MAX) {
         let times = if *count > 1 { format!(" ({count} times)") } else { String::new() };
-        output::line(format_args!("{word}{times}: {difference}"))?;
+        print(format!("{word}{times}: {difference}"))?;
     }
     if let Some(more) = shown.len().checked_sub(SHOWN_MAX).filter(|more| *more > 0) {
         output::line(format_args!("and {more} more differences"))?;

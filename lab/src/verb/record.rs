@@ -1,5 +1,6 @@
 //! `fencelab record`: records the traffic between a client and a real device, or reads all that the device has.
 
+mod command;
 mod outcome;
 mod programs;
 mod real_device;
@@ -7,13 +8,12 @@ mod real_device;
 use std::net::{Ipv4Addr, SocketAddr};
 use std::path::{Path, PathBuf};
 use std::process::ExitStatus;
-use std::sync::Arc;
 
 use clap::{Args, ValueEnum};
 use fencelab_recorder::run::{CommandIntent, RecordedCommand};
 use fencelab_recorder::{RedactingWriter, redacting_writer};
 use fencelab_suites::exec::testability::refuse_confined;
-use fencelab_transcript::scan::SecretScan;
+use fencelab_transcript::scan::{SHORTEST, SecretScan};
 use fencelab_transcript::{ActionMark, ClientIdentity, LinkInfo, TranscriptHeader};
 use real_device::RecordedDevice;
 use serde_json::{Map, Value, json};
@@ -88,7 +88,7 @@ pub(crate) struct RecordArgs {
     ///
     /// IPMI: user, password, and kg if the BMC has a key of its own. SNMP: community; or user, password, auth (SHA),
     /// privacy (AES) and privacy-password. HTTP: user and password. Consoles: user, password, identity (the file of an SSH key), and prompt if the
-    /// device asks for a password in unusual words.
+    /// device asks for a password in unusual words. Programs: user, password, community, privacy-password, kg and token.
     ///
     /// Without the file, the logins come from the environment: FENCELAB_BMC_USER, FENCELAB_BMC_PASSWORD and FENCELAB_BMC_KG;
     /// FENCELAB_SNMP_COMMUNITY, FENCELAB_SNMP_USER, _PASSWORD, _AUTH, _PRIVACY and _PRIVACY_PASSWORD;
@@ -143,14 +143,25 @@ pub(crate) fn run(args: RecordArgs) -> Result<ExitKind, VerbError> {
     {
         eprintln!("fencelab: {hint}");
     }
-    let recording = start(&path, args.force, header(&args, link.info(device.port_number())), link.secrets())?;
+    let given = CommandIntent { action: args.action.clone(), plug: args.plug.clone() };
+    let command =
+        (!args.command.is_empty()).then(|| RecordedCommand::new(&args.command).with_intent(given.clone()));
+    let mut recording =
+        start(&path, args.force, header(&args, link.info(device.port_number())), link.secrets())?;
+    // Without a name around it, a short secret cannot be told from the number of a plug.
+    let named = command.iter().flat_map(RecordedCommand::secrets).filter(|secret| secret.len() >= SHORTEST);
+    recording
+        .add_secrets(named.fold(SecretScan::new(), |scan, secret| scan.with("secret", secret)).secrets());
     let runtime = runtime()?;
     let mut signals = runtime.block_on(async { ShutdownSignals::catch() })?;
     let protocol = link.protocol().name();
     let proxy = device.proxy(&args, link, recording)?;
     let place = proxy.location().clone();
-    let given = CommandIntent { action: args.action.clone(), plug: args.plug.clone() };
-    let (ended, intent, proxy) = if args.command.is_empty() {
+    let (ended, intent) = if let Some(command) = command {
+        let intent = command.intent().clone();
+        let runner = |words: &[String], stdin| command::run(words, stdin, None, &runtime, &mut signals);
+        (command.run_against(&proxy, runner), intent)
+    } else {
         let mut ready = Map::from_iter([("link".to_owned(), json!(protocol))]);
         ready.extend(address_fields(&place));
         ready.insert("device".to_owned(), device.to_string().into());
@@ -163,13 +174,7 @@ pub(crate) fn run(args: RecordArgs) -> Result<ExitKind, VerbError> {
         if given.action.is_some() {
             proxy.mark(given.mark(ActionMark::END));
         }
-        (Ok(None), given, Arc::new(proxy))
-    } else {
-        let command = RecordedCommand::new(&args.command).with_intent(given);
-        let intent = command.intent().clone();
-        let proxy = Arc::new(proxy);
-        let shared = Arc::clone(&proxy);
-        (run_until_signal(move || command.run_against(&shared), &runtime, &mut signals), intent, proxy)
+        (Ok(None), given)
     };
     let summary = proxy.finish().or_exit(ExitKind::System)?;
     let ended = ended.or_exit(ExitKind::Command)?;
@@ -185,10 +190,11 @@ pub(crate) fn run(args: RecordArgs) -> Result<ExitKind, VerbError> {
 /// Fails if the recorded command was killed.
 fn check_end(args: &RecordArgs, ended: Option<ExitStatus>) -> Result<ExitKind, VerbError> {
     match ended {
-        Some(status) if status.code().is_none() => Err(VerbError::new(
-            ExitKind::Command,
-            format!("{} was ended by a signal ({status})", args.command.join(" ")),
-        )),
+        Some(status) if status.code().is_none() => {
+            // Its arguments may hold secrets.
+            let program = args.command.first().map_or("the command", String::as_str);
+            Err(VerbError::new(ExitKind::Command, format!("{program} was ended by a signal ({status})")))
+        }
         _ => Ok(ExitKind::Success),
     }
 }
@@ -210,26 +216,6 @@ fn start(
     }
     secrets.warnings().for_each(crate::terminal::print_notice);
     RedactingWriter::create_on_answer(path, force, header, secrets.clone()).or_exit(ExitKind::System)
-}
-
-/// The exit status of the recorded command, or `None` if a signal came first.
-type CommandResult = Result<Option<ExitStatus>, std::io::Error>;
-
-/// Runs the recorded command. A signal ends the wait, so that the caller can still finish the recording.
-fn run_until_signal(
-    run: impl FnOnce() -> std::io::Result<ExitStatus> + Send + 'static,
-    runtime: &tokio::runtime::Runtime,
-    signals: &mut ShutdownSignals,
-) -> CommandResult {
-    let (done, ends) = tokio::sync::oneshot::channel();
-    // The receiver is gone if a signal came first.
-    std::thread::spawn(move || drop(done.send(run())));
-    runtime.block_on(async {
-        tokio::select! {
-            ended = ends => ended.map_or(Ok(None), |status| status.map(Some)),
-            () = signals.wait() => Ok(None),
-        }
-    })
 }
 
 fn header(args: &RecordArgs, link: LinkInfo) -> TranscriptHeader {

@@ -17,6 +17,7 @@ use fencelab_suites::{
 use self::args::{ReportArgs, SearchArgs, missing_agents};
 use self::checkouts::RunCheckouts;
 use crate::compare::{compare, describe_unreadable, excuse_what_is_not_worse};
+use crate::credentials::arguments;
 use crate::exit::{ExitKind, VerbError};
 use crate::outcome::RunOutcome;
 use crate::output;
@@ -190,9 +191,9 @@ impl RunWatcher for ProgressWatcher {
     }
 }
 
-/// Returns the command line as it was typed. It holds no secret, because no option takes one.
+/// Returns the command line as it was typed, without the secrets in it.
 pub(crate) fn command_line() -> String {
-    let words = std::env::args().skip(1).map(|word| {
+    let words = arguments::masked().map(|word| {
         let plain = !word.is_empty() && word.chars().all(|c| c.is_alphanumeric() || "-_./:=@,+".contains(c));
         if plain { word } else { format!("'{}'", word.replace('\'', r"'\''")) }
     });

@@ -5,7 +5,8 @@ use std::path::Path;
 use std::process::{Command, Stdio};
 
 use fencelab_peers::{ProgramOutput, run};
-use nix::sys::signal::Signal;
+use nix::sys::signal::{Signal, kill};
+use nix::unistd::Pid;
 
 use crate::process::{ServingProgram, fencelab};
 use crate::support::rack::WorkFolder;
@@ -55,7 +56,6 @@ fn a_recording_is_shown_and_replayed_strictly() {
     folder.expect(&format!("{replay} --password=fencelab --plug=node2"), 1, "show node2`; recorded is");
     let refused = folder.expect(&format!("{replay} --password=mistyped --plug=node1"), 1, "another password");
     assert!(!refused.contains("mistyped"), "{refused}");
-    folder.expect("contribute off.jsonl", 4, "is a recording of programs");
 }
 
 #[test]
@@ -69,6 +69,10 @@ fn a_learnt_tool_catches_a_lie_and_fits_only_its_recordings() {
         folder.expect(&format!("{off} {fault} --env LIE=1"), 1, "no-false-off");
     }
     folder.expect("verify learnt off.jsonl", 0, "");
+    let facts = "--vendor ACME --model Switch --firmware 1 --licence CC0-1.0 --contributor Bo";
+    let contribute = format!("contribute off.jsonl status.jsonl on.jsonl {facts} -o new");
+    folder.expect(&format!("{contribute} --keep-rest"), 0, "pdu7 -> xxx1");
+    folder.expect("test new --agent ./fence_switch --suite regression", 0, "");
     folder.edit("off.jsonl", "rests", "sleeps");
     folder.expect("verify learnt off.jsonl", 1, "sleeps");
     folder.expect("learn status.jsonl -o nothing", 3, "no call has one answer for on and another for off");
@@ -185,4 +189,123 @@ fn an_agent_without_an_address_is_not_left_its_real_program() {
         "{}",
         ran.text()
     );
+}
+
+#[test]
+fn a_recorded_tool_leaves_the_input_that_it_does_not_read() {
+    let folder = WorkFolder::new();
+    folder.write("tool", "#!/bin/sh\n[ $1 = off ] || read -r answer\necho $* $answer\n");
+    folder.write("plugs", "3\n11\n");
+    for (script, expected) in [
+        ("cat plugs | while read plug; do tool off $plug; done", "off 3\noff 11\n"),
+        ("while read plug; do tool off $plug; done <plugs", "off 3\noff 11\n"),
+        ("cat plugs | { tool ask; tool ask; }", "ask 3\nask 11\n"),
+    ] {
+        folder.write("agent", &format!("#!/bin/sh\n{script}\n"));
+        let ran =
+            run(&mut folder.command("record --link command --device ./tool --force -o t.jsonl -- ./agent"));
+        assert_eq!(ran.stdout, expected, "{script}: {}", ran.text());
+        assert_eq!(folder.read("t.jsonl").contains("\"input\""), script.contains("ask"), "{script}");
+    }
+    // The recorder itself may be in such a loop.
+    folder.write("agent", "#!/bin/sh\ntool off $PLUG\n");
+    let script = "cat plugs | while read p; do PLUG=$p \"$0\" record --link command --device ./tool -o $p.jsonl -- ./agent; done";
+    let ran = run(Command::new("sh")
+        .args(["-c", script, env!("CARGO_BIN_EXE_fencelab")])
+        .current_dir(folder.path("")));
+    assert_eq!(ran.stdout, "off 3\noff 11\n", "{}", ran.text());
+}
+
+#[test]
+fn what_a_recorder_starts_ends_with_it() {
+    let folder = WorkFolder::new();
+    folder.write("tool", "#!/bin/sh\ntrap '' TERM\necho ready\nexec sleep 9000\n");
+    folder.write("agent", "#!/bin/sh\n(setsid sleep 9000 &)\n[ $1 = leaves ] || ./tool\necho ready\n");
+    for link in ["command --device ./tool", "raw --device 127.0.0.1:1"] {
+        for signal in [None, Some(Signal::SIGTERM), Some(Signal::SIGKILL)] {
+            let how = if signal.is_some() { "stays" } else { "leaves" };
+            let mut recorder = folder.command(&format!("record --link {link} -o t.jsonl -- ./agent {how}"));
+            let mut recorder =
+                recorder.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::null()).spawn().unwrap();
+            let mut lines = BufReader::new(recorder.stdout.take().unwrap()).lines();
+            assert_eq!(lines.next().unwrap().unwrap(), "ready");
+            kill(Pid::from_raw(recorder.id().cast_signed()), signal).unwrap();
+            recorder.wait().unwrap();
+            // The output ends only when all processes that share it have gone.
+            assert!(lines.next().is_none(), "{link}, {signal:?}");
+        }
+    }
+}
+
+#[test]
+fn every_secret_that_an_agent_is_given_is_masked_in_the_calls_of_its_tool() {
+    let folder = WorkFolder::new();
+    folder.write("tool", "#!/bin/sh\necho \"got $*\"\n");
+    folder.write("agent", "#!/bin/sh\n[ $# = 0 ] || word=${1#*=}\n[ $# != 0 ] || read -r word\ntool -z \"${2:-${MY_TOKEN:-${word#*=}}}\" off 3\n");
+    folder.write("login.txt", &format!("community={SECRET}\n"));
+    folder.write("options", &format!("api_token={SECRET}\n"));
+    let record = "record --link command --device ./tool --force -o t.jsonl";
+    let options = ["community=", "snmp-priv-passwd=", "hexadecimal-kg=", "api-token ", "auth="];
+    let mut commands =
+        Vec::from(options.map(|option| folder.command(&format!("{record} -- ./agent --{option}{SECRET}"))));
+    commands.push(folder.command(&format!("{record} --credentials login.txt -- ./agent {SECRET}")));
+    commands.push(folder.command(&format!("{record} -- ./agent x")));
+    commands.last_mut().unwrap().env("MY_TOKEN", SECRET);
+    commands.push(folder.command(&format!("{record} -- ./agent")));
+    for mut command in commands {
+        let output = command.stdin(std::fs::File::open(folder.path("options")).unwrap()).output().unwrap();
+        assert_eq!(output.stdout, format!("got -z {SECRET} off 3\n").as_bytes(), "{command:?}");
+        let text = folder.read("t.jsonl");
+        assert!(
+            text.contains(r#"["-z","********","off","3"]"#) && !text.contains(SECRET),
+            "{command:?}: {text}"
+        );
+    }
+}
+
+#[test]
+fn a_mask_never_hides_the_order_or_the_plug() {
+    let folder = WorkFolder::new();
+    folder.write("tool", "#!/bin/sh\necho done\n");
+    folder.write("agent", "#!/bin/sh\nUSE_TOKEN=1 tool --password node7 --use-key off node7 1\n");
+    let record = "record --link command --device ./tool -o t.jsonl -- ./agent --action=off --plug=node7 --password=node7";
+    folder.expect(record, 0, "masked only where it is named");
+    let text = folder.read("t.jsonl");
+    assert!(text.contains(r#"["--password","********","--use-key","off","node7","1"]"#), "{text}");
+}
+
+#[test]
+fn learn_prints_the_escape_sequences_of_a_recording_as_text() {
+    let folder = recorded();
+    for name in ["off.jsonl", "status.jsonl", "on.jsonl"] {
+        folder.edit(name, r#""-h","#, r#""\u001b[31m","-h","#);
+    }
+    let said = folder.expect("learn off.jsonl status.jsonl on.jsonl -o learnt", 0, "[31m");
+    assert!(!said.contains('\x1b'), "{said}");
+}
+
+#[test]
+fn the_secrets_of_options_and_variables_reach_the_agent_and_no_report() {
+    let folder = recorded();
+    folder.expect("learn off.jsonl status.jsonl on.jsonl -o learnt", 0, "");
+    let agent = folder
+        .read("fence_switch")
+        .replace("\ttool) tool=$2 ;;", "\ttool) tool=$2 ;;\n\tapi_token) given=$2 ;;")
+        .replace("action ip username", "action api_token ip username")
+        .replace(
+            "\nask() {",
+            "\necho \"sends $given $MY_TOKEN $OWN $OTHER_KEY, $(echo $given | tr -d 0-9)\" >&2\nask() {",
+        );
+    folder.write("loud", &agent);
+    let line = "test learnt --agent ./loud --suite properties --property no-false-off --action off --power on --fault close \
+                --env LIE=1 --env MY_TOKEN --env OWN --env=OTHER_KEY=Walnut771 --option api_token=Walnut772 --findings out \
+                --json out.json --html out.html --junit out.xml --markdown out.md --sarif out.sarif";
+    let ran = run(folder.command(line).env("MY_TOKEN", "Walnut773").env("OWN", "Walnut774"));
+    assert_eq!(ran.code, Some(1), "{}", ran.text());
+    assert!(folder.read("out.json").contains("sends ******** ******** ******** ********, Walnut"));
+    let found =
+        run(Command::new("sh").args(["-c", "grep -r Walnut7 out out.*"]).current_dir(folder.path("")));
+    assert!(found.code == Some(1) && !ran.text().contains("Walnut7"), "{}{}", found.text(), ran.text());
+    let refused = folder.expect("hunt --option password=Walnut775", 2, "gives passwords");
+    assert!(!refused.contains("Walnut7"), "{refused}");
 }

@@ -62,3 +62,24 @@ fn a_board_of_the_simulator_fits_only_its_manufacturer() {
     std::fs::write(&path, "mc_setbmc 0x20\nmc_add 0x20 32 no-device-sdrs 1 2 70 0xdf 674 0x100\n").unwrap();
     assert_eq!(["dell/idrac8", "hpe/ilo4"].map(|device| verify(device, &path).0), [Some(0), Some(1)]);
 }
+
+#[test]
+fn of_a_log_of_ribcl_only_the_password_is_masked() {
+    let declaration = "<?xml version=\"1.0\"?>\r\n";
+    let answer = format!("{declaration}<RIBCL VERSION=\"2.22\"/>\n<RESPONSE STATUS=\"0x0000\"/>\n</RIBCL>\n");
+    let turns = [
+        ("client", declaration),
+        ("server", &answer),
+        ("client", "<LOGIN USER_LOGIN = \"lab\" PASSWORD = \"Walnut77\">\r\n"),
+        ("client", "<SERVER_INFO MODE = \"write\"><HOLD_PWR_BTN TOGGLE=\"yes\" />\r\n"),
+        ("server", &answer),
+    ];
+    let line = |(at, (side, text)): (usize, &(&str, &str))| {
+        format!("{at}.0000\t{side}\t0x{}\n", fencelab_base::hex::encode(text.as_bytes()))
+    };
+    let folder = crate::support::rack::WorkFolder::new();
+    folder.write("relay.log", &turns.iter().enumerate().map(line).collect::<String>());
+    folder.expect("import relay.log --link ribcl -o t.jsonl", 0, "");
+    let text = folder.read("t.jsonl");
+    assert!(text.contains("HOLD_PWR_BTN") && !text.contains("Walnut77"), "{text}");
+}

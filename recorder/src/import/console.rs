@@ -157,11 +157,14 @@ pub enum ImportError {
     },
     /// The protocol cannot be determined from the file.
     #[error(
-        "{file}: nothing in it tells how the device was spoken to; say so by --link telnet, ssh, serial or raw"
+        "{file}: nothing in it tells how the device was spoken to; say so by --link telnet, ssh, serial or raw{}",
+        .warnings.iter().flat_map(|warning| ["\n", warning]).collect::<String>()
     )]
     NoProtocol {
         /// The file.
         file: String,
+        /// The warnings from reading it, one of which may be the cause.
+        warnings: Vec<String>,
     },
 }
 
@@ -283,7 +286,9 @@ pub fn import(
         BTreeMap::new();
     for session in sessions {
         let known_protocol = options.protocol.or_else(|| session_protocol(&session));
-        let protocol = known_protocol.ok_or_else(|| ImportError::NoProtocol { file: file.name.into() })?;
+        let Some(protocol) = known_protocol else {
+            return Err(ImportError::NoProtocol { file: file.name.into(), warnings });
+        };
         by_protocol.entry(protocol.name()).or_insert((protocol, Vec::new())).1.push(session);
     }
     let short = file.name.rsplit('/').next().unwrap_or(file.name);

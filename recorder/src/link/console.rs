@@ -113,8 +113,11 @@ fn link(
 
 /// Returns the secrets of these logins.
 pub(super) fn secrets(logins: &[ConsoleCredential]) -> SecretScan {
-    let passwords = logins.iter().filter_map(|login| login.password.as_ref());
-    passwords.fold(SecretScan::new(), |scan, password| scan.with("password", password.expose()))
+    logins.iter().fold(SecretScan::new(), |scan, login| match (&login.user, &login.password) {
+        (Some(user), Some(password)) => scan.with_login(user, password.expose()),
+        (None, Some(password)) => scan.with("password", password.expose()),
+        (_, None) => scan,
+    })
 }
 
 impl fmt::Debug for StreamCarrier {

@@ -1,17 +1,18 @@
 //! Finds the secrets in the calls and answers of programs that are not known, and warns where it cannot tell.
 
-use fencelab_secrets::PLACEHOLDER;
 use fencelab_secrets::fields::{FieldFinder, TextSyntax};
-use fencelab_secrets::names::{NameKind, classify};
-use fencelab_wire::command::{CommandCall, is_password_variable, is_secret_variable};
+use fencelab_secrets::names::{NameKind, classify, is_password_or_token};
+use fencelab_secrets::{PLACEHOLDER, given, is_order_word};
+use fencelab_wire::command::{CommandCall, OptionValue};
 
 use super::{RecordedSite, ReportedCall};
 
 /// The options after which many programs take a password, and others something else.
 const DOUBTFUL_OPTIONS: [&str; 2] = ["-p", "-P"];
 
-/// A shorter value of a variable such as `USE_TOKEN` is a setting.
-const SHORTEST_TOKEN: usize = 8;
+/// The short options that take a secret, by the start of the program's name.
+const SECRET_LETTERS: [(&str, &[&str]); 2] =
+    [("snmp", &["-c", "-A", "-X"]), ("ipmitool", &["-P", "-k", "-y"])];
 
 /// Masks the secrets of all calls, and returns those that must not appear in any output either. `plug` is that of the action.
 pub(super) fn mask(
@@ -20,21 +21,42 @@ pub(super) fn mask(
     plug: Option<&str>,
     warnings: &mut Vec<String>,
 ) -> Vec<String> {
-    let mut secrets = site.passwords.clone();
+    let mut secrets = [&site.passwords[..], &site.secrets].concat();
     let harmless = [plug, site.facts.get("port").and_then(|port| port.as_str())];
     for ReportedCall { call, answer, .. } in &mut *calls {
-        secrets.extend(take_inherited(call));
+        // The secrets of inherited variables are in those of the site.
+        call.variables.retain(|name, value| !std::env::var(name).is_ok_and(|own| own == *value));
         secrets.extend(call.mask_named_secrets());
+        if let Some((_, letters)) = SECRET_LETTERS.iter().find(|(name, _)| call.program.starts_with(name)) {
+            secrets.extend(
+                call.option_values(|option| letters.contains(&option)).into_iter().map(OptionValue::mask),
+            );
+        }
+        let words: Vec<&str> = call.arguments.iter().map(String::as_str).collect();
+        secrets.extend(given::in_words(&words).into_iter().map(str::to_owned));
         let outputs = answer.iter().flat_map(|(_, answer)| [&answer.stdout, &answer.stderr]);
-        secrets.extend(
-            call.arguments.iter().chain([&call.input]).chain(outputs).flat_map(|text| named_in(text)),
-        );
+        for text in call.arguments.iter().chain([&call.input]).chain(outputs) {
+            secrets.extend(
+                [TextSyntax::Log, TextSyntax::Console].into_iter().flat_map(|syntax| named_in(text, syntax)),
+            );
+        }
         if site.passwords.is_empty() {
             secrets.extend(mask_doubtful(call, &harmless, warnings));
         }
+        // A password such as `secret` must not be taken for the name of the next argument.
+        let words = call.arguments.iter().map(|word| if secrets.contains(word) { PLACEHOLDER } else { word });
+        let line = words.collect::<Vec<_>>().join(" ");
+        secrets.extend(named_in(&line, TextSyntax::Console));
     }
     secrets.sort();
     secrets.dedup();
+    secrets.retain(|secret| !secret.is_empty() && secret != PLACEHOLDER);
+    let is_in_order = |secret: &mut String| plug == Some(secret.as_str()) || is_order_word(secret.as_bytes());
+    if secrets.extract_if(.., is_in_order).count() > 0 {
+        let words =
+            "a secret is also the name of the plug or of an order, so it is masked only where it is named";
+        warnings.push(words.to_owned());
+    }
     for ReportedCall { call, .. } in calls {
         secrets.iter().for_each(|secret| call.mask(secret));
         if site.passwords.is_empty() && !call.input.is_empty() && !call.input.contains(PLACEHOLDER) {
@@ -52,19 +74,10 @@ pub(super) fn mask(
     secrets
 }
 
-/// Removes the variables that the command has only inherited, and returns their secrets, which the program may print.
-fn take_inherited(call: &mut CommandCall) -> Vec<String> {
-    let is_inherited = |name: &String, value: &mut String| std::env::var(name).is_ok_and(|own| own == *value);
-    let is_secret = |(name, value): &(String, String)| {
-        is_password_variable(name) || is_secret_variable(name) && value.len() >= SHORTEST_TOKEN
-    };
-    call.variables.extract_if(.., is_inherited).filter(is_secret).map(|(_, value)| value).collect()
-}
-
 /// Returns the passwords and tokens that a text names, as in JSON, a header field or a table. A mere `Key=` may be that of a
 /// reservation.
-fn named_in(text: &str) -> Vec<String> {
-    let fields = FieldFinder::new(TextSyntax::Log).find(text.as_bytes());
+fn named_in(text: &str, syntax: TextSyntax) -> Vec<String> {
+    let fields = FieldFinder::new(syntax).find(text.as_bytes());
     let named = fields.iter().filter(|field| matches!(field.kind, NameKind::Password | NameKind::Token));
     let secrets = named.flat_map(|field| field.secrets()).filter_map(|secret| String::from_utf8(secret).ok());
     secrets.chain(text.lines().filter_map(named_in_row)).collect()
@@ -73,7 +86,7 @@ fn named_in(text: &str) -> Vec<String> {
 /// Returns the secret of a row such as `| password | VALUE |`.
 fn named_in_row(line: &str) -> Option<String> {
     let (name, value) = line.trim().strip_prefix('|')?.strip_suffix('|')?.split_once('|')?;
-    let is_secret = matches!(classify(name.trim()), Some(NameKind::Password | NameKind::Token));
+    let is_secret = is_password_or_token(name.trim());
     // These words stand for a value that is not set.
     let value = Some(value.trim()).filter(|value| !["", "None", "null", "-"].contains(value));
     value.filter(|_| is_secret).map(str::to_owned)
@@ -87,7 +100,7 @@ fn mask_doubtful(
 ) -> Vec<String> {
     let mut secrets = Vec::new();
     for value in call.option_values(|option| DOUBTFUL_OPTIONS.contains(&option)) {
-        if harmless.contains(&Some(value.text())) {
+        if harmless.contains(&Some(value.text())) || is_order_word(value.text().as_bytes()) {
             continue;
         }
         let what = if value.is_joined() && value.text().bytes().all(|byte| byte.is_ascii_lowercase()) {
@@ -107,6 +120,9 @@ mod tests {
 
     #[test]
     fn a_row_of_a_table_names_a_secret() {
-        assert_eq!(named_in("| name | n1 |\n| password | a|b |\n| token | None |\n"), ["a|b"]);
+        assert_eq!(
+            named_in("| name | n1 |\n| password | a|b |\n| token | None |\n", TextSyntax::Log),
+            ["a|b"]
+        );
     }
 }

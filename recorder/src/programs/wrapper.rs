@@ -2,7 +2,8 @@
 
 use std::collections::BTreeMap;
 use std::ffi::OsString;
-use std::io::{self, IsTerminal, Read, Write};
+use std::io::{self, Read, Write};
+use std::os::fd::AsFd;
 use std::os::unix::net::UnixStream;
 use std::os::unix::process::CommandExt;
 use std::process::{Command, Stdio};
@@ -12,6 +13,7 @@ use fencelab_wire::command::{CommandAnswer, CommandCall, CommandMessage, MESSAGE
 use nix::sys::prctl::set_pdeathsig;
 use nix::sys::signal::Signal;
 
+use super::input::WatchedInput;
 use crate::run::exit_code;
 
 /// The first argument with which a script starts this program as a wrapper.
@@ -56,21 +58,25 @@ fn wrap(socket: &OsString, name: &OsString, path: &OsString, arguments: &[OsStri
     };
     let mut recorder = UnixStream::connect(socket)?;
     recorder.write_all(&call.to_line())?;
+    let (input, stdin) = WatchedInput::start(io::stdin().as_fd())?;
     let mut child = Command::new(std::env::current_exe()?)
         .args([VERB, BECOME])
         .arg(path)
         .args(arguments)
-        .stdin(if io::stdin().is_terminal() { Stdio::inherit() } else { Stdio::piped() })
+        .stdin(stdin.unwrap_or_else(Stdio::inherit))
         .stdout(Stdio::piped())
         .stderr(Stdio::piped())
         .spawn()?;
-    let input = child.stdin.take().map(|to| copy(io::stdin(), to));
     let stdout = child.stdout.take().map(|from| copy(from, io::stdout()));
     let stderr = child.stderr.take().map(|from| copy(from, io::stderr()));
     let exit = exit_code(child.wait()?).and_then(|code| u8::try_from(code).ok()).unwrap_or(u8::MAX);
     let [stdout, stderr] = [stdout, stderr].map(|pieces| joined(pieces.into_iter().flatten()));
-    // The input may never end, so only what has been passed on counts.
-    call.input = joined(input.iter().flat_map(Receiver::try_iter));
+    match input.finish() {
+        Ok(bytes) => call.input = String::from_utf8_lossy(&bytes).into_owned(),
+        Err(error) => {
+            drop(writeln!(io::stderr(), "fencelab: cannot pass on the input of {}: {error}", call.program))
+        }
+    }
     // The program has run, so the agent must learn its result even if the recorder has gone.
     let report = [call.to_line(), CommandAnswer { stdout, stderr, exit }.to_line()].concat();
     // The recorder hangs up when it has taken the report.

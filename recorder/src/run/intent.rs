@@ -155,7 +155,7 @@ fn tool(word: &str) -> Option<KnownTool> {
 }
 
 /// Returns the words of a command, or those of the script if it is a shell with `-c`.
-fn words(command: &[String]) -> Vec<&str> {
+pub(super) fn words(command: &[String]) -> Vec<&str> {
     let name = command.first().map(|program| program.rsplit('/').next().unwrap_or(program));
     match command {
         [_, flag, script, ..] if flag == "-c" && name.is_some_and(|name| SHELLS.contains(&name)) => script

@@ -21,5 +21,5 @@ pub mod xpath;
 pub use element::{Element, ElementPosition, is_name, is_true};
 pub use encoding::decode_xml;
 pub use error::{CibErrorKind, Error, Result};
-pub use secret::is_secret;
+pub use secret::{is_secret, secrets_in};
 pub use version::COUNTERS;

@@ -5,8 +5,10 @@
 //! - [`leftovers`] finds the processes that have left their group, for example with `setsid` or `timeout`.
 //! - [`orphans`] ends what even that cannot find, at the end of the program.
 //! - [`tree`] keeps a command and all its descendants, in a process of its own.
+//! - [`foreground`] does the same for a command that shares the terminal and the input of this program.
 //! - [`trace`] notes the arguments of every program that a process starts.
 
+pub mod foreground;
 mod group;
 pub mod leftovers;
 pub mod orphans;

@@ -21,29 +21,47 @@ use crate::procfs::{self, ProcessStat};
 /// # Errors
 /// The command cannot be started, or its descendants could not be found.
 pub fn keep(mut command: Command) -> io::Result<()> {
-    // After `unshare --pid` without a new mount, /proc has other ids than those that we can signal.
-    let own_ids = procfs::namespace_ids("self").unwrap_or_default();
-    let root = *own_ids.first().ok_or_else(|| io::Error::other("/proc is not mounted"))?;
-    let depth = own_ids.len() - 1;
-    crate::adopt_orphans()?;
+    let tree = ProcessTree::adopt()?;
     // In a group of its own, the command cannot end this process by `kill 0`.
     command.process_group(0).spawn()?;
-    std::thread::spawn(move || {
-        for _ in io::stdin().lock().lines().map_while(Result::ok) {
-            signal_descendants(root, depth, Signal::SIGTERM);
-        }
-        // A process may fork before the signal arrives.
-        for pause in 1.. {
-            signal_descendants(root, depth, Signal::SIGKILL);
-            std::thread::sleep(Duration::from_millis(pause.min(1000)));
-        }
-    });
+    std::thread::spawn(move || tree.end_on(io::stdin().lock()));
     while wait() != Err(Errno::ECHILD) {}
     Ok(())
 }
 
-/// `root` is our id in `/proc`, and `depth` the number of PID namespaces between that one and ours.
-fn signal_descendants(root: u32, depth: usize, signal: Signal) {
+/// The descendants of this process.
+#[derive(Clone, Copy)]
+pub(crate) struct ProcessTree {
+    /// Our id in `/proc`.
+    root: u32,
+    /// The number of PID namespaces between that of `/proc` and ours.
+    depth: usize,
+}
+
+impl ProcessTree {
+    /// Makes this process the parent of all its descendants that lose their own.
+    pub(crate) fn adopt() -> io::Result<Self> {
+        // After `unshare --pid` without a new mount, /proc has other ids than those that we can signal.
+        let own_ids = procfs::namespace_ids("self").unwrap_or_default();
+        let root = *own_ids.first().ok_or_else(|| io::Error::other("/proc is not mounted"))?;
+        crate::adopt_orphans()?;
+        Ok(Self { root, depth: own_ids.len() - 1 })
+    }
+
+    /// Sends SIGTERM to all descendants for each line of `orders`, and kills them when it ends.
+    pub(crate) fn end_on(self, orders: impl BufRead) {
+        for _ in orders.lines().map_while(Result::ok) {
+            signal_descendants(self, Signal::SIGTERM);
+        }
+        // A process may fork before the signal arrives.
+        for pause in 1.. {
+            signal_descendants(self, Signal::SIGKILL);
+            std::thread::sleep(Duration::from_millis(pause.min(1000)));
+        }
+    }
+}
+
+fn signal_descendants(ProcessTree { root, depth }: ProcessTree, signal: Signal) {
     let mut children = BTreeMap::<u32, Vec<u32>>::new();
     for pid in procfs::pids().unwrap_or_default() {
         ProcessStat::read(pid)

@@ -7,7 +7,9 @@ mod field;
 mod finder;
 mod markup;
 mod pairs;
+pub(crate) mod spaced;
 
-pub(crate) use field::SEPARATORS;
 pub use field::SensitiveField;
+pub(crate) use field::{SEPARATORS, SETTINGS};
+pub(crate) use finder::is_setting;
 pub use finder::{FieldFinder, TextSyntax};

@@ -6,6 +6,7 @@
 use std::ops::Range;
 
 use crate::fields::{FieldFinder, TextSyntax};
+use crate::ordinary::is_generated;
 use crate::websocket::is_frames;
 use crate::{MaskEdit, PLACEHOLDER, SecretMasker, apply, position, tail};
 
@@ -87,6 +88,9 @@ pub fn split(mut bytes: &[u8]) -> (Vec<RawHttpMessage<'_>>, &[u8]) {
 pub fn learn(masker: &mut SecretMasker, bytes: &[u8]) {
     for (text, syntax) in texts(bytes) {
         masker.learn(&text, FieldFinder::new(syntax));
+    }
+    for token in split(bytes).0.iter().flat_map(RawHttpMessage::redirect_tokens) {
+        masker.known.add("redirect token", token);
     }
 }
 
@@ -277,6 +281,15 @@ impl<'a> RawHttpMessage<'a> {
         };
         let kept: Vec<&[u8]> = lines(&self.bytes[..self.head]).filter(|line| !is_dropped(line)).collect();
         [&kept.concat(), format!("Content-Length: {}\r\n\r\n", content.len()).as_bytes(), content].concat()
+    }
+
+    /// Returns the random parts of the address to which a redirect leads. Some devices put the session there, as in `/NMC/TOKEN/`.
+    fn redirect_tokens(&self) -> Vec<&'a [u8]> {
+        let head = &self.bytes[..self.head];
+        let is_redirect = head.starts_with(b"HTTP/1.") && head.get(9) == Some(&b'3');
+        let addresses = lines(head).filter(|_| is_redirect).filter_map(|line| header_value(line, "location"));
+        let parts = addresses.flat_map(|address| address.split(|byte| b"/?&=;,#()".contains(byte)));
+        parts.filter(|part| is_generated(part)).collect()
     }
 
     /// Returns what follows the last chunk with content.

@@ -5,6 +5,8 @@ use std::fmt;
 use std::ops::Range;
 
 use crate::escapes::each_decoding;
+use crate::login_forms::{base64_forms, hashes, login_hashes};
+use crate::names::{NameKind, classify};
 use crate::ordinary::{is_common_word, is_used_as_password};
 
 /// The least length, in bytes, of a secret that is searched for inside longer values. A shorter one would match everywhere.
@@ -49,6 +51,7 @@ impl fmt::Debug for Secret {
 ///
 /// A secret is found in either case, in UTF-8, Latin-1 and UTF-16, as hex and as base64, and under up to three nested layers of
 /// the escapes of URLs, JSON and XML. A [common word](Secret::is_common_word) is not found in prompts, keys, paths and sentences.
+/// The MD5, SHA-1, SHA-256 and SHA-512 of a password are found too.
 #[derive(Clone, Default)]
 pub struct KnownSecrets {
     secrets: Vec<Secret>,
@@ -92,6 +95,10 @@ impl KnownSecrets {
             return false;
         }
         self.secrets.push(Secret { name: name.to_owned(), value: value.to_vec() });
+        // A token cannot be guessed from its hash, and a recording may have thousands of tokens.
+        if !matches!(classify(name), Some(NameKind::Token | NameKind::Ambiguous)) {
+            hashes(value).into_iter().for_each(|hash| self.index_hash(hash));
+        }
         if value.len() < SHORTEST {
             return true;
         }
@@ -114,9 +121,18 @@ impl KnownSecrets {
                 }
                 self.index(digits.into_bytes(), MatchRule::Base64);
             }
+            self.index_whole_base64(&form);
             self.index(form, if is_common_word(value) { MatchRule::Word } else { MatchRule::Text });
         }
         true
+    }
+
+    /// Adds a password, and also the hashes that some clients make of it together with the name of its user.
+    pub fn add_login(&mut self, user: &str, password: &[u8]) {
+        self.add("password", password);
+        if !password.is_empty() {
+            login_hashes(user, password).into_iter().for_each(|hash| self.index_hash(hash));
+        }
     }
 
     /// Returns the secrets in the order in which they were added.
@@ -145,6 +161,16 @@ impl KnownSecrets {
             });
         }
         found
+    }
+
+    fn index_hash(&mut self, hash: Vec<u8>) {
+        self.index_whole_base64(&hash);
+        self.index(hash, MatchRule::Text);
+    }
+
+    /// The last digit and the padding must be masked too, or the mask would differ from that of another password.
+    fn index_whole_base64(&mut self, value: &[u8]) {
+        base64_forms(value).into_iter().for_each(|digits| self.index(digits.into_bytes(), MatchRule::Base64));
     }
 
     fn index(&mut self, bytes: Vec<u8>, form: MatchRule) {

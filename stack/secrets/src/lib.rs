@@ -2,7 +2,8 @@
 //!
 //! - [`names`] has the one list of words that mark a name as that of a secret.
 //! - [`fields`] finds the values of such names in JSON, XML, forms, multipart and logs, also nested in each other.
-//! - [`KnownSecrets`] finds values that are already known, in any encoding.
+//! - [`given`] finds them in the options and variables of a program.
+//! - [`KnownSecrets`] finds values that are already known, in any encoding and as hashes.
 //! - [`SecretMasker`] combines the two, and [`http`] keeps the lengths of the messages right.
 //! - [`audit`] checks the result. It shares no code with the rest, so that one mistake cannot defeat both.
 //!
@@ -11,8 +12,10 @@
 pub mod audit;
 mod escapes;
 pub mod fields;
+pub mod given;
 pub mod http;
 mod known;
+mod login_forms;
 mod mask;
 pub mod names;
 mod ordinary;
@@ -20,7 +23,9 @@ mod review;
 mod websocket;
 
 pub use known::{KnownSecrets, SHORTEST, Secret};
+pub use login_forms::password_forms;
 pub use mask::{MaskEdit, PLACEHOLDER, SecretMasker, apply};
+pub use ordinary::is_order_word;
 pub use review::MaskingReview;
 
 /// Returns the position of the first `needle` at or after `from`.

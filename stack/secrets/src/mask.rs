@@ -1,10 +1,11 @@
 //! Replaces secrets by a placeholder.
 
+use std::cell::LazyCell;
 use std::ops::Range;
 
-use crate::KnownSecrets;
 use crate::fields::{FieldFinder, SEPARATORS, SensitiveField};
 use crate::names::NameKind;
+use crate::{KnownSecrets, position, tail};
 
 /// What replaces a secret. Its width is fixed, so that the length of the secret does not show.
 pub const PLACEHOLDER: &str = "********";
@@ -49,7 +50,14 @@ impl SecretMasker {
             range: self.known_start(text, &field).unwrap_or(field.range),
             needs_quotes: field.is_number,
         });
-        let known = self.known.find(text).into_iter().map(|range| MaskEdit { range, needs_quotes: false });
+        let numbers = LazyCell::new(|| json_numbers(text));
+        let known = self.known.find(text).into_iter().map(|range| {
+            let number = numbers.as_slice().get(numbers.partition_point(|number| number.end < range.end));
+            match number.filter(|number| number.start <= range.start) {
+                Some(number) => MaskEdit { range: number.clone(), needs_quotes: true },
+                None => MaskEdit { range, needs_quotes: false },
+            }
+        });
         let mut found: Vec<MaskEdit> = named.chain(known).collect();
         found.sort_by_key(|edit| edit.range.start);
         let utf_8 = (!found.is_empty()).then(|| std::str::from_utf8(text).ok()).flatten();
@@ -89,6 +97,30 @@ impl SecretMasker {
     }
 }
 
+/// Returns where the numbers of a text of JSON are. A mask without quotes in one of them would make the text invalid.
+fn json_numbers(text: &[u8]) -> Vec<Range<usize>> {
+    let mut numbers = Vec::new();
+    let is_json = matches!(text.trim_ascii_start().first(), Some(b'{' | b'['));
+    let mut is_in_string = false;
+    let mut at = 0;
+    while let Some(byte) = text.get(at).filter(|_| is_json) {
+        let start = at;
+        at += 1;
+        match byte {
+            b'"' => is_in_string = !is_in_string,
+            b'\\' => at += 1,
+            b'-' | b'0'..=b'9' if !is_in_string => {
+                at = position(text, at, |byte| !byte.is_ascii_digit() && !b"+-.Ee".contains(&byte));
+                if matches!(tail(text, at).trim_ascii_start().first(), Some(b',' | b']' | b'}')) {
+                    numbers.push(start..at);
+                }
+            }
+            _ => {}
+        }
+    }
+    numbers
+}
+
 /// Returns a text with a placeholder for each of the edits that [`SecretMasker::edits`] returned for it.
 #[must_use]
 pub fn apply(text: &[u8], edits: &[MaskEdit], placeholder: &str) -> Vec<u8> {
@@ -100,6 +132,6 @@ pub fn apply(text: &[u8], edits: &[MaskEdit], placeholder: &str) -> Vec<u8> {
         masked.extend([quote, placeholder, quote].concat().bytes());
         done = edit.range.end;
     }
-    masked.extend_from_slice(crate::tail(text, done));
+    masked.extend_from_slice(tail(text, done));
     masked
 }

@@ -33,11 +33,13 @@ const TOKEN_ENDINGS: &str =
     "apisession authcode authorization bearer cookie cookies csrf jwt key sessid sessionid token tokens xsrf";
 /// A name whose main word is one of these may hold a token.
 const AMBIGUOUS_WORDS: &str = "auth authentication key keys sess session sid signature ticket";
+/// The tokens of an iDRAC. In lower case, these names are more often the states of outlets.
+const AMBIGUOUS_NAMES: &str = "ST1 ST2";
 /// These only look like the words above.
 const HARMLESS_WORDS: &str = "bypass compass hotkey lkey monkey pkey pubkey qkey rkey secretary";
 /// A key of one of these kinds is an identifier.
 const HARMLESS_KEYS: &str =
-    "cache foreign host hot op operation partition primary pub public sort task transition";
+    "cache foreign host hot op operation partition primary pub public reservation sort task transition";
 /// These say which form or copy of a value is meant. The word before them is the main word.
 const NEUTRAL_WORDS: &str = "again b base bytes code confirm content current data enc encoded encrypted hash hex id new old \
     plain raw str string strings text txt v val value values";
@@ -70,6 +72,9 @@ pub fn classify(name: &str) -> Option<NameKind> {
 }
 
 fn classify_words(name: &str) -> Option<NameKind> {
+    if is_in(AMBIGUOUS_NAMES, name) {
+        return Some(NameKind::Ambiguous);
+    }
     let words = words(name);
     let main = words.iter().rposition(|word| !is_in(NEUTRAL_WORDS, word))?;
     let last = words[main].as_str();
@@ -105,6 +110,36 @@ fn classify_words(name: &str) -> Option<NameKind> {
 #[must_use]
 pub fn is_secret(name: &str) -> bool {
     matches!(classify(name), Some(NameKind::Password | NameKind::Token | NameKind::Ambiguous))
+}
+
+/// Returns whether a name leaves no doubt that its value is a password or a token.
+#[must_use]
+pub fn is_password_or_token(name: &str) -> bool {
+    matches!(classify(name), Some(NameKind::Password | NameKind::Token))
+}
+
+/// Returns whether an option only mentions a secret and takes no value, as `--no-password` and `--read-keys` do.
+#[must_use]
+pub fn is_switch(option: &str) -> bool {
+    let name = option.trim_start_matches('-');
+    name.split_once('-').is_some_and(|(first, _)| is_in("ask no prompt show use without", first))
+        || ["-keys", "-stdin"].iter().any(|end| name.ends_with(end))
+}
+
+/// Returns whether a word only says which form of a value is meant, as in `community string`.
+pub(crate) fn is_neutral(word: &str) -> bool {
+    is_in(NEUTRAL_WORDS, word)
+}
+
+/// Returns whether a word names a property of a secret, as in `password length`.
+pub(crate) fn is_descriptive(word: &str) -> bool {
+    is_in(DESCRIPTIVE_WORDS, word)
+}
+
+/// Returns whether a name has a word such as "password" in full, and not only an abbreviation such as "pw".
+pub(crate) fn has_password_stem(name: &str) -> bool {
+    let name = name.to_ascii_lowercase();
+    PASSWORD_STEMS.split(' ').any(|stem| name.contains(stem))
 }
 
 /// Returns the kind of a member of a secret, such as `new` in `"password": {"new": …}`.
@@ -185,13 +220,13 @@ mod tests {
                 Some(NameKind::Token),
                 "X-Auth-Token session_key erlang_cookie totem.key apikey APIKey JSESSIONID PHPSESSID outCookie access_token",
             ),
-            (Some(NameKind::Ambiguous), "key auth sid vmware-api-session-id ticket SessionID"),
+            (Some(NameKind::Ambiguous), "key auth sid vmware-api-session-id ticket SessionID ST2"),
             (Some(NameKind::Command), "passwd_script password-command passwordscript"),
             (Some(NameKind::User), "UserName USER_LOGIN user_id inName"),
             (
                 None,
                 "MinPasswordLength PasswordExpired password_file passwordfile SessionTimeout Sessions WWW-Authenticate passed \
-                 bypass passive ping keyboard transition-key PublicKey token_retransmits author PowerState value 12",
+                 bypass passive ping keyboard transition-key PublicKey token_retransmits author PowerState value 12 st2",
             ),
         ] {
             for name in names.split(' ') {

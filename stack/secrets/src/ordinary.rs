@@ -4,6 +4,9 @@ use crate::names;
 
 /// The values of a setting that is on or off.
 pub(crate) const SWITCHES: &str = "disable disabled enable enabled no off on yes";
+/// The words of orders. A mask in their place would hide what a recording does.
+const ORDERS: &str =
+    "cycle off on powercycle powerdown poweroff poweron powerup reboot reset restart shutdown status";
 /// Words of the prompts, commands, keys and paths of devices. Any other word is masked everywhere.
 const COMMON_WORDS: &str = "absent access account accounts action actions admin administrator always auto basic blade boot \
     chassis cisco close cluster command computer config connect console content control custom cycle data default delay dell \
@@ -22,6 +25,25 @@ pub(crate) fn is_common_word(value: &[u8]) -> bool {
         let word = String::from_utf8_lossy(value).to_ascii_lowercase();
         names::is_in(COMMON_WORDS, &word) || names::is_in(SWITCHES, &word) || names::is_keyword(&word)
     }
+}
+
+/// Returns whether a value is the word of an order, such as `off` or `reboot`.
+#[must_use]
+pub fn is_order_word(value: &[u8]) -> bool {
+    ORDERS.split(' ').any(|word| word.as_bytes().eq_ignore_ascii_case(value))
+}
+
+/// Returns whether a value is a long run of random letters in both cases. Names, numbers and the ids of machines are not.
+pub(crate) fn is_generated(value: &[u8]) -> bool {
+    let lower = value.iter().filter(|byte| byte.is_ascii_lowercase()).count();
+    let upper = value.iter().filter(|byte| byte.is_ascii_uppercase()).count();
+    let changes =
+        value.windows(2).filter(|pair| pair[0].is_ascii_lowercase() != pair[1].is_ascii_lowercase());
+    value.len() >= 16
+        && value.iter().all(|byte| byte.is_ascii_alphanumeric() || b"%+-_".contains(byte))
+        && upper >= 3
+        && lower * 3 <= value.len() * 2
+        && changes.count() * 3 >= value.len()
 }
 
 /// Returns whether a value is a path or the name of a web page. Base64 can start with a slash, too.

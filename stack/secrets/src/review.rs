@@ -1,8 +1,8 @@
 //! Lists what is masked in a file, and what still looks like a secret. It never shows a value.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
-use crate::fields::{FieldFinder, SensitiveField, TextSyntax};
+use crate::fields::{FieldFinder, SensitiveField, TextSyntax, spaced};
 use crate::{PLACEHOLDER, find};
 
 /// The most entries that one line lists.
@@ -24,6 +24,7 @@ impl MaskingReview {
     /// Looks at a text. `place` says where it is, for example `line 3`.
     pub fn add_text(&mut self, place: &str, text: &[u8], syntax: TextSyntax) {
         // What is not masked on a console, because it may be a prompt, is still worth a look.
+        let mut spaced = if syntax == TextSyntax::Console { spaced::suspects(text) } else { Vec::new() };
         let syntax = if syntax == TextSyntax::Console { TextSyntax::Log } else { syntax };
         let fields: Vec<SensitiveField> =
             FieldFinder::new(syntax).find(text).into_iter().filter(SensitiveField::is_secret).collect();
@@ -33,13 +34,19 @@ impl MaskingReview {
             at = crate::position(text, start, |byte| byte != b'*');
             masks += usize::from(at - start == PLACEHOLDER.len());
         }
+        let mut listed = BTreeSet::new();
         for field in &fields {
             if field.is_masked() {
                 masks = masks.saturating_sub(1);
                 self.add_masked(&field.name, 1);
             } else if syntax != TextSyntax::Log || !field.secrets().is_empty() {
                 count(&mut self.suspects, format!("the value of `{}`", field.name), place);
+                listed.insert(field.range.start);
             }
+        }
+        spaced.retain(|value| !listed.contains(&value.range.start));
+        for value in spaced {
+            count(&mut self.suspects, format!("the value of `{}`", value.name), place);
         }
         self.add_masked("typed or known secrets", masks);
         let is_random = |word: &[u8]| {

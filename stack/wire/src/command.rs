@@ -7,8 +7,8 @@ use std::fmt;
 use std::net::Ipv4Addr;
 
 use fencelab_base::shell::shell_quote;
-use fencelab_secrets::PLACEHOLDER;
-use fencelab_secrets::names::{NameKind, classify};
+use fencelab_secrets::names::{NameKind, classify, is_password_or_token, is_switch};
+use fencelab_secrets::{PLACEHOLDER, given, is_order_word};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
@@ -112,8 +112,9 @@ impl CommandCall {
     /// Masks the variables and the options whose names say that they hold a secret, and the passwords in URLs and in
     /// `-u USER:PASSWORD`. Returns what they held.
     pub fn mask_named_secrets(&mut self) -> Vec<String> {
+        let is_no_value = |word: &str| looks_like_option(word) || is_order_word(word.as_bytes());
         let mut secrets: Vec<String> =
-            self.values_unless(takes_secret, looks_like_option).into_iter().map(OptionValue::mask).collect();
+            self.values_unless(takes_secret, is_no_value).into_iter().map(OptionValue::mask).collect();
         for mut login in self.values_unless(takes_login, looks_like_option) {
             // The same options also take a URL, or an address with its port. A name with a number may be either, and is masked.
             let is_login = |(first, rest): &(&str, &str)| {
@@ -136,8 +137,11 @@ impl CommandCall {
                 secrets.push(line);
             }
         }
-        let variables = self.variables.iter_mut().filter(|(name, _)| is_secret_variable(name));
-        secrets.extend(variables.map(|(_, value)| std::mem::replace(value, PLACEHOLDER.to_owned())));
+        for (name, value) in self.variables.iter_mut().filter(|(name, _)| is_secret_variable(name)) {
+            // The `1` of `USE_TOKEN=1` must not be masked where it is a plug.
+            secrets.extend(given::in_value(name, value).into_iter().map(str::to_owned));
+            PLACEHOLDER.clone_into(value);
+        }
         secrets.retain(|secret| !secret.is_empty() && secret != PLACEHOLDER);
         secrets
     }
@@ -183,13 +187,11 @@ fn takes_login(option: &str) -> bool {
 /// Returns whether the value of an option is a secret. A switch such as `--no-password` or `--read-keys` has no value.
 fn takes_secret(option: &str) -> bool {
     let name = option.trim_start_matches('-');
-    let is_switch = ["ask-", "no-", "prompt-"].iter().any(|start| name.starts_with(start))
-        || ["-keys", "-stdin"].iter().any(|end| name.ends_with(end));
     // `-pSecret1` is no name, but has its value with it.
     let is_name = option.starts_with("--")
         || option.starts_with('-')
             && name.bytes().all(|byte| byte.is_ascii_lowercase() || b"-_".contains(&byte));
-    is_name && !is_switch && matches!(classify(name), Some(NameKind::Password | NameKind::Token))
+    is_name && !is_switch(name) && is_password_or_token(name)
 }
 
 /// Masks the password of `SCHEME://USER:PASSWORD@HOST`, and returns it.
@@ -211,7 +213,7 @@ fn mask_url_password(word: &mut String) -> Option<String> {
 #[must_use]
 pub fn is_secret_variable(name: &str) -> bool {
     // A shell keeps its folders in these.
-    !["PWD", "OLDPWD"].contains(&name) && matches!(classify(name), Some(NameKind::Password | NameKind::Token))
+    !["PWD", "OLDPWD"].contains(&name) && is_password_or_token(name)
 }
 
 /// Returns whether the name of an environment variable says that it holds a password, and not a token.
@@ -338,6 +340,7 @@ mod tests {
         for (line, masked) in [
             ("--show-password --token S", "--show-password --token #"),
             ("--use-token -p S --password -S1", "--use-token -p S --password #"),
+            ("--renew-token off 3", "--renew-token off 3"),
             ("-u me:48151", "-u me:#"),
             ("-su me:S --proxy-user me:S", "-su me:# --proxy-user me:#"),
             ("https://me:S/T@h/x", "https://me:#@h/x"),

@@ -15,6 +15,7 @@ use fencelab_agents::Invocation;
 use fencelab_clock::{Clock, VirtualTime};
 use fencelab_devices::DeviceSpec;
 use fencelab_serve::DeviceHandle;
+use fencelab_transcript::scan::given;
 
 use self::files::RunFolder;
 use self::watched::EndedProcess;
@@ -250,10 +251,17 @@ impl AgentRunner {
             call.stdin += &format!("{name}={value}\n");
             hidden.push(value);
         }
+        // The options for a real device come from the lab's file. Those for an emulated one are made up.
+        let real_options = case.options.iter().filter(|_| job.device.is_none());
+        let real_secrets: Vec<&str> =
+            real_options.flat_map(|(name, value)| given::in_value(name, value)).collect();
+        let other_secrets = subject.environment.secrets(&real_secrets, &secret);
+        hidden.extend(real_secrets);
         let mut shown = subject.environment.redacted_values();
         shown.extend(AgentInput::environment(&case));
         shown.extend(protocol.variables(&case));
         let mut shown = call.to_redacted_call(&subject.agent.argument(), &shown, &hidden);
+        call.fill_secrets(&subject.environment);
         if job.sandbox.is_some() {
             // A reader may paste the command, which must not start the agent outside a sandbox.
             shown.command.splice(..0, ["fencelab", "emulate", &spec.id, "--run"].map(str::to_owned));
@@ -343,7 +351,9 @@ impl AgentRunner {
         let log = std::fs::read_to_string(folder.join(DEBUG_FILE)).unwrap_or_default();
         Ok(finished.map(|ProcessOutput { exit, stdout, stderr, children }| {
             let stderr = subject.agent.with_source_paths(stderr + &log);
-            (AgentResult { call: shown, exit, stdout, stderr, children, process, secret }, at)
+            let result =
+                AgentResult { call: shown, exit, stdout, stderr, children, process, secret, other_secrets };
+            (result.masked(), at)
         }))
     }
 

@@ -10,6 +10,7 @@ use crate::exec::connection;
 use crate::model::account::Account;
 use crate::model::call_detail::CallDetail;
 use crate::model::case::{Action, Case, OptionMode};
+use crate::model::environment::AgentVariables;
 use crate::model::flag;
 use crate::model::metadata::AgentMetadata;
 use crate::model::protocol::{self, DeviceProtocol};
@@ -95,10 +96,12 @@ impl AgentInput {
             {
                 let default = metadata.parameters.get(PLUG_SEPARATOR).and_then(|it| it.default.as_deref());
                 let separator = options.get(PLUG_SEPARATOR).map(String::as_str).or(default).unwrap_or(",");
-                put(
-                    PLUG,
-                    &case.plugs().map(|plug| case.plug_argument(plug)).collect::<Vec<_>>().join(separator),
-                );
+                if protocol.credentials_name_plug(&case.plug) {
+                    put(PLUG, pacemaker::NODE);
+                } else {
+                    let plugs: Vec<_> = case.plugs().map(|plug| case.plug_argument(plug)).collect();
+                    put(PLUG, &plugs.join(separator));
+                }
             }
         }
         // Options that the agent does not list are left out, because they would only cause a warning.
@@ -168,6 +171,11 @@ impl AgentInput {
         AgentCall { command, stdin: self.stdin.lines().map(show).collect() }
     }
 
+    /// Replaces the placeholders of the user's secret options by their values.
+    pub(crate) fn fill_secrets(&mut self, given: &AgentVariables) {
+        self.args.iter_mut().chain([&mut self.stdin]).for_each(|text| given.fill_options(text));
+    }
+
     /// Returns the environment variables that the case adds.
     pub fn environment(case: &Case) -> BTreeMap<String, String> {
         let service = ("PCMK_service".to_owned(), "pacemaker-fenced".to_owned());
@@ -229,6 +237,25 @@ mod tests {
         let account = Account { user: "lab".to_owned(), password: "abc".to_owned() };
         let place = TargetAddress { host: "127.0.0.1".to_owned(), port: 6230 };
         AgentInput::new(&case, &metadata(), &*protocol::any_bmc(), &place, &account, "/tmp/pw")
+    }
+
+    #[test]
+    fn a_key_is_the_only_option_that_identifies_its_node() {
+        let text = "format = '1.0'\n[device]\nvendor = 'ACME'\nmodel = 'Disks'\n\
+                    provenance = { kind = 'described', from = ['this test'] }\n\
+                    [plant]\nplugs = [{ name = 'a2' }]\n[face.reservations]\nlocal = 'a1'\nby-key = true\n\
+                    nodes = [{ name = 'a1', key = 'a1' }, { name = 'a2', key = 'a2' }]\n\
+                    disks = [{ multipath = '/dev/mapper/mpatha', paths = ['/dev/sda'], holder = 'a1' }]\n";
+        let description =
+            fencelab_devices::ParsedDescription::parse("device.toml".as_ref(), text.to_owned(), ".".as_ref());
+        let spec = description.unwrap().shaped(&fencelab_devices::SiteVariation::default()).unwrap();
+        let parameters = ["key", "plug"].map(|name| (name.to_owned(), AgentParameter::default()));
+        let metadata = AgentMetadata { parameters: parameters.into(), ..AgentMetadata::default() };
+        let case = Case::healthy("acme/disks", "agent", Action::Off, "a2", Power::On);
+        let place = TargetAddress { host: String::new(), port: 0 };
+        let disks = protocol::for_device(&spec);
+        let input = AgentInput::new(&case, &metadata, &*disks, &place, &Account::from_seed(1), "");
+        assert_eq!(input.stdin, "action=off\nkey=a2\nplug=cluster-node-b\n");
     }
 
     #[test]

@@ -205,8 +205,10 @@ impl AgentUnderTest {
         environment: &AgentVariables,
         is_sandboxed: bool,
     ) -> Result<Self, AgentError> {
-        let no_metadata =
-            |why| AgentError::NoMetadata { agent: agent.to_string(), why: agent.with_source_paths(why) };
+        let no_metadata = |why| AgentError::NoMetadata {
+            agent: agent.to_string(),
+            why: environment.secrets(&[], "").mask_known(&agent.with_source_paths(why)),
+        };
         let mut environment = environment.clone();
         if let Some(origin) = agent.origin() {
             origin.defect.clone().map_or(Ok(()), Err).map_err(no_metadata)?;

@@ -216,5 +216,6 @@ impl DeviceObservations {
             device: Some(self.notes),
             secret: agent.secret,
         }
+        .without_secrets(&agent.other_secrets)
     }
 }

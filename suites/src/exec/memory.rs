@@ -263,10 +263,11 @@ impl MemoryDevices {
             DeviceSnapshot::new(&self.target.borrow().device, &self.neighbour.borrow().device, started);
 
         let case = &emulation::with_plug_names(&self.spec, case);
-        let call = AgentInput::new(case, &subject.metadata, &*protocol, &place, &self.account, SCRIPT);
+        let mut call = AgentInput::new(case, &subject.metadata, &*protocol, &place, &self.account, SCRIPT);
         let env = AgentInput::environment(case);
         let password = self.account.for_login(case.login).password;
         let shown = call.to_redacted_call(subject.agent.name(), &env, &[&password, SCRIPT]);
+        call.fill_secrets(&subject.environment);
         let invocation = Invocation {
             program: subject.agent.name().to_owned(),
             stdin: call.args.is_empty().then_some(call.stdin),
@@ -292,8 +293,10 @@ impl MemoryDevices {
             // A built-in agent starts no programs.
             children: Some(Vec::new()),
             process: None,
+            other_secrets: subject.environment.secrets(&[], &password),
             secret: password,
-        };
+        }
+        .masked();
         let after =
             before.observe_since(case, &mut self.target.borrow_mut().device, &self.neighbour.borrow().device);
         let mut run = after.into_run(&self.spec, end, (started, ended), self.record);

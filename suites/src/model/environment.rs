@@ -1,11 +1,17 @@
-//! The environment variables that the user gives to external agents, which inherit no others.
+//! The environment variables that the user gives to external agents, which inherit no others, and the secrets among the options.
 
 use std::collections::BTreeMap;
 use std::fmt;
 
-/// The environment variables for external agents, by name.
+use fencelab_transcript::scan::{SHORTEST, SecretScan, given};
+
+/// The environment variables for external agents, and the values of the options that are secret.
 #[derive(Clone, Default, Eq, PartialEq)]
-pub struct AgentVariables(BTreeMap<String, VariableValue>);
+pub struct AgentVariables {
+    variables: BTreeMap<String, VariableValue>,
+    /// The secret values of options, by name. Cases, and therefore reports and journals, have only placeholders for them.
+    options: BTreeMap<String, String>,
+}
 
 /// The value of one variable.
 #[derive(Clone, Eq, PartialEq)]
@@ -16,25 +22,56 @@ struct VariableValue {
 }
 
 impl AgentVariables {
-    /// Sets a variable whose value reports may show, because the user typed it on the command line.
+    /// Sets a variable that the user typed on the command line. Reports show its value, unless that holds a secret.
     pub fn set(&mut self, name: &str, value: &str) {
-        self.0.insert(name.to_owned(), VariableValue { value: value.to_owned(), is_open: true });
+        let is_open = given::in_value(name, value).is_empty();
+        self.variables.insert(name.to_owned(), VariableValue { value: value.to_owned(), is_open });
     }
 
     /// Sets a variable whose value may be a secret. Reports show its name only.
     pub fn set_hidden(&mut self, name: &str, value: &str) {
-        self.0.insert(name.to_owned(), VariableValue { value: value.to_owned(), is_open: false });
+        self.variables.insert(name.to_owned(), VariableValue { value: value.to_owned(), is_open: false });
+    }
+
+    /// Returns the value that a plan must have for an option. If it holds a secret, that is `<NAME>`, and the real value is kept
+    /// here until the agent is called.
+    pub fn hide_option(&mut self, name: &str, value: &str) -> String {
+        if given::in_value(name, value).is_empty() {
+            return value.to_owned();
+        }
+        self.options.insert(name.to_owned(), value.to_owned());
+        format!("<{name}>")
+    }
+
+    /// Puts the real values of the secret options into the input or an argument of an agent.
+    pub(crate) fn fill_options(&self, text: &mut String) {
+        for (name, value) in &self.options {
+            *text = text.replace(&format!("<{name}>"), value);
+        }
+    }
+
+    /// Returns the secrets that an agent is given here or in `others`. Any part of its `password` is left out, because a leak of that
+    /// must be seen before it is masked.
+    pub(crate) fn secrets(&self, others: &[&str], password: &str) -> SecretScan {
+        let mut secrets = others.to_vec();
+        secrets.extend(self.options.iter().flat_map(|(name, value)| given::in_value(name, value)));
+        for (name, VariableValue { value, is_open }) in &self.variables {
+            secrets.extend(given::in_value(name, value));
+            secrets.extend((!is_open && given::looks_like_token(value)).then_some(value.as_str()));
+        }
+        secrets.retain(|secret| secret.len() >= SHORTEST && !password.contains(secret));
+        secrets.iter().fold(SecretScan::new(), |scan, secret| scan.with("secret", secret))
     }
 
     /// Returns whether there is no variable.
     #[must_use]
     pub fn is_empty(&self) -> bool {
-        self.0.is_empty()
+        self.variables.is_empty()
     }
 
     /// Returns each variable as `--env` takes it: `NAME=VALUE`, or `NAME` where the value is hidden.
     pub fn arguments(&self) -> impl Iterator<Item = String> {
-        self.0.iter().map(|(name, variable)| match variable.is_open {
+        self.variables.iter().map(|(name, variable)| match variable.is_open {
             true => format!("{name}={}", variable.value),
             false => name.clone(),
         })
@@ -42,7 +79,7 @@ impl AgentVariables {
 
     /// Returns the variables as an agent gets them.
     pub(crate) fn values(&self) -> BTreeMap<String, String> {
-        self.0.iter().map(|(name, variable)| (name.clone(), variable.value.clone())).collect()
+        self.variables.iter().map(|(name, variable)| (name.clone(), variable.value.clone())).collect()
     }
 
     /// Returns the variables as a report shows them, with `<NAME>` in place of a hidden value.
@@ -51,7 +88,7 @@ impl AgentVariables {
             let value = if variable.is_open { variable.value.clone() } else { format!("<{name}>") };
             (name.clone(), value)
         };
-        self.0.iter().map(show).collect()
+        self.variables.iter().map(show).collect()
     }
 }
 
@@ -74,5 +111,26 @@ mod tests {
         assert_eq!(environment.values()["TOKEN"], "geheim");
         assert_eq!(environment.redacted_values()["TOKEN"], "<TOKEN>");
         assert!(!format!("{environment:?}").contains("geheim"));
+    }
+
+    #[test]
+    fn a_value_that_is_named_like_a_secret_is_hidden_and_masked() {
+        let mut environment = AgentVariables::default();
+        environment.set("MY_TOKEN", "walnut");
+        environment.set("MY_PASSWORD", "fencelab");
+        environment.set_hidden("UNNAMED", "Zk7mQ9vx");
+        environment.set_hidden("STATE", "running");
+        assert_eq!(environment.hide_option("plug", "3"), "3");
+        let mut option = environment.hide_option("api_token", "hazelnut");
+        assert_eq!(option, "<api_token>");
+        environment.fill_options(&mut option);
+        assert_eq!(option, "hazelnut");
+        assert!(environment.arguments().all(|argument| !argument.contains('=')));
+        assert_eq!(
+            environment
+                .secrets(&[], "fencelab")
+                .mask_known("walnut hazelnut Zk7mQ9vx running password=fencelab"),
+            "******** ******** ******** running password=fencelab"
+        );
     }
 }

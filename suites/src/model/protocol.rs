@@ -64,9 +64,9 @@ pub(crate) const DOMAIN_PROTOCOLS: [&str; 3] = ["http", "https", "redfish"];
 /// Variables that point the tools of a protocol at the agent's own folder.
 pub(crate) const FOLDER_VARIABLES: [&str; 1] = [snmp::STATE_FOLDER];
 
-/// Returns whether an option of an agent takes a secret, or a program that prints one.
+/// Returns whether the suites themselves give the secret of the login in this option, so that nobody else may set it.
 #[must_use]
-pub fn is_secret_option(name: &str) -> bool {
+pub fn is_login_option(name: &str) -> bool {
     [PASSWORD, PASSWORD_SCRIPT].iter().chain(&snmp::SECRETS).any(|names| names.contains(&name))
 }
 
@@ -224,6 +224,12 @@ pub(crate) trait DeviceProtocol: Debug + Send + Sync {
 
     /// Returns whether an agent must be given the plug even if it has `port_as_ip`, as `fence_powerman` must.
     fn needs_plug(&self) -> bool {
+        false
+    }
+
+    /// Returns whether the [`credentials`](Self::credentials) identify this plug. Its own option then has the name of the node, as in
+    /// a cluster, so an agent that overlooks the other option fails.
+    fn credentials_name_plug(&self, _plug: &str) -> bool {
         false
     }
 

@@ -7,6 +7,8 @@ use fencelab_devices::fault::RequestKind;
 pub use fencelab_devices::spec::PowerClaim;
 use fencelab_devices::{Fault, Power, PowerCommand, RequestEffect, RequestOutcome};
 use fencelab_transcript::TranscriptEvent;
+use fencelab_transcript::redact::Redactor;
+use fencelab_transcript::scan::SecretScan;
 use serde::{Deserialize, Serialize};
 
 use crate::model::conduct::{DeviceNotes, ProcessNotes};
@@ -77,6 +79,21 @@ pub struct AgentResult {
     pub process: Option<ProcessNotes>,
     /// The password that it was given.
     pub secret: String,
+    /// The other secrets that it was given, in options and variables.
+    pub other_secrets: SecretScan,
+}
+
+impl AgentResult {
+    /// Masks the other secrets in the output and in the arguments of the programs.
+    pub(crate) fn masked(mut self) -> Self {
+        if !self.other_secrets.is_empty() {
+            let arguments = self.children.iter_mut().flatten().flatten();
+            for text in arguments.chain([&mut self.stdout, &mut self.stderr]) {
+                *text = self.other_secrets.mask_known(text);
+            }
+        }
+        self
+    }
 }
 
 /// A request that reached a device, and what the device did with it.
@@ -181,6 +198,20 @@ pub struct AgentRun {
 }
 
 impl AgentRun {
+    /// Masks the [other secrets](AgentResult::other_secrets) of the agent in what has reached the devices.
+    #[must_use]
+    pub fn without_secrets(mut self, secrets: &SecretScan) -> Self {
+        if !secrets.is_empty() {
+            let redactor = Redactor::new(secrets.clone());
+            self.dialogue.iter_mut().for_each(|event| drop(redactor.redact(event)));
+            let requests = self.requests.iter_mut().chain(&mut self.strayed);
+            for text in requests.flat_map(|it| [&mut it.request, &mut it.answer]) {
+                *text = secrets.mask_known(text);
+            }
+        }
+        self
+    }
+
     /// Returns how long the agent ran.
     pub fn took(&self) -> Duration {
         self.ended.saturating_sub(self.started)

@@ -14,7 +14,7 @@ use crate::exec::executor::CaseExecutor;
 use crate::model::case::{Action, Case};
 use crate::model::case_runs::{PlayedCase, RequiredRuns};
 use crate::model::crash::CrashReport;
-use crate::model::protocol::is_secret_option;
+use crate::model::protocol::is_login_option;
 use crate::model::run::{AgentExit, AgentRun};
 use crate::model::source::{AgentSources, DecisionKind, Point, RunTrace};
 use crate::model::source_change::SourceChange;
@@ -110,7 +110,7 @@ fn crash_point(sources: &AgentSources, run: &AgentRun) -> Option<Point> {
 fn secret_point(sources: &AgentSources, failing: &FailingRun<'_>, trace: &RunTrace) -> Option<Point> {
     let last_use = |prefix: &str, is_candidate: &dyn Fn(Point) -> bool| {
         let is_secret = |text: &String| {
-            text.starts_with(prefix) && is_secret_option(&text.trim_start_matches('-').replace('-', "_"))
+            text.starts_with(prefix) && is_login_option(&text.trim_start_matches('-').replace('-', "_"))
         };
         trace.steps.iter().copied().filter(|point| is_candidate(*point)).rfind(|point| {
             let statement = sources.statement(*point).filter(|it| !it.is_compound);

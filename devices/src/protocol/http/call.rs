@@ -134,17 +134,26 @@ impl DescribedCall {
             masked = masked.replace(secret, PLACEHOLDER);
         }
         if self.spec(face).is_some_and(|spec| spec.structure.is_some()) {
-            if secret.is_some() {
-                // The line has the password in an encoding that is not known here.
-                masked =
-                    format!("{} {}", request.method, request.target.split('?').next().unwrap_or_default());
-            }
-            let is_secret = |name: &str, text: &str| {
-                ["password", "assertion"].contains(&name)
-                    || name != "plug" && self.line.contains(text) && !masked.contains(text)
+            // The groups have decoded values, so the password is found in them whatever its encoding was.
+            let password = secret.map(str::to_owned);
+            let is_secret = |name: &str, text: &str| match name {
+                "password" | "assertion" => true,
+                // The answer must repeat these.
+                "plug" | "call" => false,
+                _ => {
+                    password.as_deref().is_some_and(|password| text.contains(password))
+                        || self.line.contains(text) && !masked.contains(text)
+                }
             };
-            let scheme = face.login.as_ref().and_then(|login| login.signature);
-            self.input.mask(&scheme.map_or_else(|| masked.clone(), |it| it.unsigned(&masked)), is_secret);
+            let line = match face.login.as_ref().and_then(|login| login.signature) {
+                // The line has the password in an encoding that is not known here.
+                _ if password.is_some() => {
+                    format!("{} {}", request.method, request.target.split('?').next().unwrap_or_default())
+                }
+                Some(scheme) => scheme.unsigned(&masked),
+                None => masked.clone(),
+            };
+            self.input.mask(&line, is_secret);
         } else if masked != self.line {
             let again = self.input.command_index().and_then(|index| console.parse_request(index, &masked));
             self.input = again.unwrap_or_else(|| ParsedInput::unknown(masked));

@@ -10,9 +10,9 @@ use std::net::SocketAddr;
 use std::time::Duration;
 
 use data_encoding::BASE64;
-use fencelab_secrets::SecretMasker;
 use fencelab_secrets::fields::{FieldFinder, SensitiveField, TextSyntax};
 use fencelab_secrets::names::NameKind;
+use fencelab_secrets::{SecretMasker, password_forms};
 use fencelab_transcript::Transcript;
 use fencelab_wire::http::relay::{WebServer, move_answers, move_links};
 use fencelab_wire::http::{Request, Response};
@@ -103,7 +103,8 @@ impl HttpHandler for HttpPlayer {
                 let (method, target) = exchange.method_and_target();
                 (exchange.line, format!("`{method} {target}`"))
             };
-            self.divergences.note(now, expected.map(words), || describe_request(request));
+            self.divergences
+                .note(now, expected.map(words), || describe_request(request, expected, &self.masker));
             let answer = Response::new(501).with_header("Connection", "close").to_bytes(false);
             replies.push(FaceReply::new(answer, Duration::ZERO, RequestKind::Other));
             return true;
@@ -148,7 +149,7 @@ impl HttpHandler for HttpPlayer {
 impl HttpPlayer {
     fn new(transcript: &Transcript, credentials: &Credentials) -> Self {
         let mut masker = SecretMasker::default();
-        masker.known.add("password", credentials.password.as_bytes());
+        masker.known.add_login(&credentials.user, credentials.password.as_bytes());
         Self {
             masker,
             script: HttpScript::from_transcript(transcript),
@@ -167,12 +168,14 @@ fn rewrite_links(request: &Request, from: &WebServer, to: &WebServer) -> Request
     Request { target, body: move_links(&request.body, from, to), ..request.clone() }
 }
 
-/// Returns a request as readable text.
-fn describe_request(request: &Request) -> String {
-    format!("`{} {}`", request.method, request.target)
+/// Describes a request that differs from the expected one, without its secrets.
+fn describe_request(request: &Request, expected: Option<&HttpExchange>, masker: &SecretMasker) -> String {
+    let target = masker.mask(&request.target, Some(FieldFinder::new(TextSyntax::Data)));
+    let is_same = expected.is_some_and(|it| it.method_and_target() == (&request.method, &target));
+    format!("`{} {target}`{}", request.method, if is_same { " with other content" } else { "" })
 }
 
-/// Returns whether each password in a request is the lab's, or the one that an old recording has in the
+/// Returns whether each password in a request is the lab's, also encoded or hashed, or the one that an old recording has in the
 /// clear. Tokens are not checked, because the replay has issued them and knows them only masked.
 fn is_let_in(request: &Request, content: &[u8], recorded: &[u8], lab: &Credentials) -> bool {
     let login = BASE64.encode(format!("{}:{}", lab.user, lab.password).as_bytes());
@@ -185,6 +188,7 @@ fn is_let_in(request: &Request, content: &[u8], recorded: &[u8], lab: &Credentia
     };
     let mut accepted: Vec<Vec<u8>> = passwords(recorded).flat_map(|field| field.readings()).collect();
     accepted.push(lab.password.clone().into_bytes());
+    accepted.extend(password_forms(&lab.user, lab.password.as_bytes()).into_iter().map(String::into_bytes));
     let is_accepted = |field: SensitiveField| {
         field.is_masked() || accepted.iter().any(|password| field.shows(content, password))
     };
@@ -212,6 +216,7 @@ mod tests {
         assert!(
             is_accepted("pin=3&state=0") && is_accepted("pass=a+b+cmd=off") && is_accepted("pass=a+b,off")
         );
+        assert!(is_accepted("password=YSti") && !is_accepted("password=YStj"));
         assert!(!is_accepted("pin=4711&state=0") && !is_accepted("pass=a+bc+cmd=off"));
         assert!(!is_accepted("user=x&password=a%2Bc") && !is_accepted(r#"{"Password":"a"}"#));
     }

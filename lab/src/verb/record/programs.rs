@@ -7,14 +7,35 @@ use anyhow::Context;
 use fencelab_recorder::programs::{ProgramRecorder, RecordedSite, wrapper};
 use fencelab_recorder::run::{CommandIntent, RecordedCommand, exit_code};
 use fencelab_serve::stand_in;
+use fencelab_transcript::redact::is_secret_field;
 use fencelab_transcript::scan::SecretScan;
 use fencelab_transcript::{ActionMark, LinkInfo};
 
 use super::RecordArgs;
+use crate::credentials::file::{self, LoginFileFormat};
+use crate::credentials::variable;
 use crate::exit::{ExitKind, OrExit, VerbError};
 use crate::protocol::stand_ins;
 use crate::scratch;
 use crate::signals::{ShutdownSignals, runtime};
+
+/// The logins for programs. A file that was written for the protocol of the device is accepted too.
+const LOGINS: LoginFileFormat = LoginFileFormat {
+    begin: &["user"],
+    keys: &[
+        "user",
+        "password",
+        "community",
+        "privacy-password",
+        "kg",
+        "token",
+        "auth",
+        "privacy",
+        "identity",
+        "prompt",
+    ],
+    hint: "write lines user=…, password=…, community=…, privacy-password=…, kg=… and token=…",
+};
 
 pub(super) fn run(args: &RecordArgs, path: &Path) -> Result<ExitKind, VerbError> {
     if args.command.is_empty() {
@@ -28,18 +49,19 @@ pub(super) fn run(args: &RecordArgs, path: &Path) -> Result<ExitKind, VerbError>
     let site = site(args, &command)?;
     let mut header = super::header(args, LinkInfo::new(fencelab_wire::command::NAME, "pipe", None));
     header.redacted = vec!["password".to_owned(), "token".to_owned()];
-    let secrets =
-        site.passwords.iter().fold(SecretScan::new(), |scan, password| scan.with("password", password));
+    let passwords = site.passwords.iter().filter(|password| !intent.has_word(password));
+    let secrets = passwords.fold(SecretScan::new(), |scan, password| scan.with("password", password));
     let mut writer = super::start(path, args.force, header, &secrets)?;
     let (folder, mut recorder) =
         wrap(&programs).context("cannot write the stand-ins").or_exit(ExitKind::System)?;
     let runtime = runtime()?;
     let mut signals = runtime.block_on(async { ShutdownSignals::catch() })?;
     recorder.mark(intent.mark(ActionMark::BEGIN));
-    let run = move || {
-        command.run(|words| stand_ins::substitute(words, &folder), Some(stand_ins::search_path(&folder)))
-    };
-    let ended = super::run_until_signal(run, &runtime, &mut signals);
+    let search_path = Some(stand_ins::search_path(&folder));
+    let ended = command.run(
+        |words| stand_ins::substitute(words, &folder),
+        |words, stdin| super::command::run(words, stdin, search_path, &runtime, &mut signals),
+    );
     let exit = ended.as_ref().ok().and_then(|status| exit_code((*status)?));
     recorder.mark(ActionMark { exit, ..intent.mark(ActionMark::END) });
     let summary = recorder.finish(&site, &mut writer).or_exit(ExitKind::System)?;
@@ -91,18 +113,24 @@ fn wrap(programs: &[PathBuf]) -> std::io::Result<(PathBuf, ProgramRecorder)> {
 
 /// Reads the address and the login of the device from the credentials and from the options of a fence agent.
 fn site(args: &RecordArgs, command: &RecordedCommand) -> Result<RecordedSite, VerbError> {
-    let logins = stand_ins::read_logins(args.credentials.as_deref())?;
-    let user = logins.iter().find_map(|login| login.user.clone());
+    let logins = args.credentials.as_deref().map(|path| file::read(path, &LOGINS)).transpose()?;
+    let values = |key: &str| match &logins {
+        Some(logins) => logins.iter().filter_map(|login| login.get(key)).collect(),
+        None => Vec::from_iter(variable(&format!("FENCELAB_CONSOLE_{}", key.to_uppercase()))),
+    };
+    let user = values("user").into_iter().next();
     let facts = [
         ("host", command.agent_option('a', &["ip", "ipaddr"])),
         ("port", command.agent_option('u', &["ipport"])),
         ("user", user.or_else(|| command.agent_option('l', &["username", "login"]))),
     ];
-    let known = logins
-        .iter()
-        .filter_map(|login| Some(String::from_utf8_lossy(login.password.as_ref()?.expose()).into_owned()));
+    let others = LOGINS.keys.iter().filter(|key| is_secret_field(key)).flat_map(|key| values(key));
     Ok(RecordedSite {
         facts: facts.into_iter().filter_map(|(name, value)| Some((name.to_owned(), value?.into()))).collect(),
-        passwords: known.chain(command.agent_option('p', &["password", "passwd"])).collect(),
+        passwords: values("password")
+            .into_iter()
+            .chain(command.agent_option('p', &["password", "passwd"]))
+            .collect(),
+        secrets: others.chain(command.secrets()).collect(),
     })
 }

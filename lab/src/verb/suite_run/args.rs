@@ -79,8 +79,8 @@ pub(crate) struct AgentArgs {
     pub(crate) option: Vec<(String, String)>,
     /// Give external agents this variable, or the one of this name in your environment. May be repeated.
     ///
-    /// Agents start with an almost empty environment. Reports show values that are written here, and of other variables only the
-    /// names.
+    /// Agents start with an almost empty environment. Reports show only the name of a variable that is named like a secret, or
+    /// whose value is not written here.
     #[arg(long, value_name = "NAME[=VALUE]", value_parser = parse_variable)]
     pub(crate) env: Vec<AgentVariable>,
 }
@@ -95,7 +95,14 @@ impl AgentArgs {
                 environment.set_hidden(name, value);
             }
         }
+        self.option.iter().for_each(|(name, value)| drop(environment.hide_option(name, value)));
         environment
+    }
+
+    /// Returns the options, with placeholders for the secrets that [`Self::environment`] holds.
+    pub(crate) fn options(&self) -> BTreeMap<String, String> {
+        let mut hidden = AgentVariables::default();
+        self.option.iter().map(|(name, value)| (name.clone(), hidden.hide_option(name, value))).collect()
     }
 }
 
@@ -147,7 +154,7 @@ impl SearchArgs {
     pub(crate) fn fill(&self, plan: &mut Plan) {
         plan.property = self.property;
         plan.action = self.action;
-        plan.options = self.given.option.iter().cloned().collect::<BTreeMap<_, _>>();
+        plan.options = self.given.options();
         plan.environment = self.given.environment();
         plan.seed = self.seed;
         plan.cases = self.cases;
@@ -223,7 +230,7 @@ pub(crate) fn check_file(path: &Path) -> Result<(), VerbError> {
 
 fn parse_option(text: &str) -> Result<(String, String), String> {
     let (key, value) = text.split_once('=').ok_or("write KEY=VALUE")?;
-    if fencelab_suites::is_secret_option(&key.replace('-', "_")) {
+    if fencelab_suites::is_login_option(&key.replace('-', "_")) {
         return Err(String::from("fencelab gives passwords and communities to the agent itself"));
     }
     Ok((key.to_owned(), value.to_owned()))

@@ -9,7 +9,7 @@ use crate::names::{self, NameKind};
 use crate::ordinary::{is_common_word, is_path, looks_random};
 
 /// Values that are settings under any name.
-pub(super) const SETTINGS: &str = "false nil none null true undefined";
+pub(crate) const SETTINGS: &str = "false nil none null true undefined";
 
 /// What may separate a password without quotes from the rest of a request.
 pub(crate) const SEPARATORS: &[u8] = b"+;,|/\\";

@@ -5,10 +5,10 @@ use std::ops::Range;
 
 use super::field::{SETTINGS, SensitiveField};
 use super::pairs::{NamedValue, ValueShape};
-use super::{markup, pairs};
+use super::{markup, pairs, spaced};
 use crate::escapes::each_decoding;
 use crate::names::{self, NameKind};
-use crate::ordinary::SWITCHES;
+use crate::ordinary::{SWITCHES, is_order_word};
 use crate::{SHORTEST, find, position};
 
 /// Names whose value is the name of another value, as in `{"name": "password", "value": …}`.
@@ -143,6 +143,11 @@ impl DecodingReader<'_> {
         for (name, range) in markup::multipart(self.text) {
             if let Some(kind) = finder.classify(&name) {
                 self.push(kind, &name, range, ValueShape::Quoted);
+            }
+        }
+        if finder.syntax == TextSyntax::Console {
+            for value in spaced::secrets(self.text) {
+                self.push(value.kind, &value.name, value.range, ValueShape::Loose);
             }
         }
         for (name, range) in markup::unnamed(self.text) {
@@ -286,11 +291,12 @@ impl DecodingReader<'_> {
                 NameKind::Password => {
                     is_setting && shape != ValueShape::Quoted || lower.starts_with("/redfish/")
                 }
-                NameKind::Token => is_setting || is_log_number,
+                NameKind::Token => is_setting || is_log_number || is_order_word(value),
                 NameKind::Ambiguous => {
                     value.len() < SHORTEST
                         || is_setting
                         || is_link
+                        || is_order_word(value)
                         || crate::ordinary::is_object_name(value)
                         || is_log_number
                         || names::is_in(METHODS, &lower)
@@ -340,7 +346,7 @@ fn plain_name(name: &str) -> String {
 }
 
 /// Returns whether a value shows that its name only looks like that of a password.
-fn is_setting(name: &str, value: &[u8]) -> bool {
+pub(crate) fn is_setting(name: &str, value: &[u8]) -> bool {
     let is_switch = SWITCHES.split(' ').any(|word| word.as_bytes().eq_ignore_ascii_case(value));
     let is_small_number = value.len() < SHORTEST && value.iter().all(u8::is_ascii_digit);
     // sudo logs the working directory.

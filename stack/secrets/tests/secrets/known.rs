@@ -105,3 +105,36 @@ fn a_common_word_is_masked_only_where_it_is_a_password() {
     assert!(masker.known.as_slice()[0].warning().is_some_and(|warning| !warning.contains("system")));
     assert_eq!(knowing("calvin").known.as_slice()[0].warning(), None);
 }
+
+#[test]
+fn the_hashes_of_a_password_are_masked() {
+    let mut masker = SecretMasker::default();
+    masker.known.add_login("a", b"bc");
+    masker.known.add("password", b"");
+    // These are the hashes of "abc" from RFC 1321 and FIPS 180.
+    for masker in [masker, knowing("abc")] {
+        for hash in [
+            "900150983cd24fb0d6963f7d28e17f72",
+            "kAFQmDzST7DWlj99KOF%2Fcg%3D%3D",
+            "A9993E364706816ABA3E25717850C26C9CD0D89D",
+            "ba7816bf8f01cfea414140de5dae2223b00361a396177a9cb410ff61f20015ad",
+        ] {
+            assert_eq!(masker.mask(&format!("r={hash}&to=off"), None), "r=********&to=off");
+        }
+    }
+}
+
+#[test]
+fn a_short_password_in_base64_is_masked_whole() {
+    for form in ["ZmVuY2VsYWI=", "ZmVuY2VsYWI%3D", "ZmVuY2VsYWI"] {
+        assert_eq!(knowing("fencelab").mask(&format!("word={form}&to=off"), None), "word=********&to=off");
+    }
+}
+
+#[test]
+fn json_stays_valid_if_a_number_holds_a_secret() {
+    assert_eq!(
+        knowing("481516").mask(r#"{"a":481516,"b":[-1.4815162],"c":"\" 481516, ","d":3}"#, None),
+        r#"{"a":"********","b":["********"],"c":"\" ********, ","d":3}"#
+    );
+}

@@ -194,3 +194,67 @@ fn the_review_names_no_value() {
         ]
     );
 }
+
+#[test]
+fn a_secret_may_follow_its_name_after_a_blank() {
+    check(
+        TextSyntax::Console,
+        &[
+            "snmp-server community «Kestrel4ward» rw\r\n",
+            "set user oper password «Kestrel4ward»\r\noff 3\r\n",
+            "racadm set iDRAC.Users.3.Password «Kestrel4ward»",
+            "user -n oper -pw «Kestrel4ward» -e enable",
+            "Set community ..... «Kestrel4ward»\r\nWrite community: «Walnut77»\r\nCommunity Name : «Hazel_nut»",
+            "username oper password 7 «0822455D0A16»\r\nsecret sha256 \"«two words1»\"\r\nAPI key «Zk7mQ9vx»",
+            "Password incorrect\r\nPassword: AP7900\r\npassword for node12:\r\npassword\r\nnode12\r\npassword <new_value>",
+            "pw outlet3 off\r\npassword plug=3\r\nPress any key pdu-1>\r\npassword length 123456",
+        ],
+    );
+}
+
+#[test]
+fn the_review_lists_a_word_after_the_name_of_a_secret() {
+    let is_listed = |line: &str| {
+        let mut review = MaskingReview::default();
+        review.add_text("line 2", line.as_bytes(), TextSyntax::Console);
+        review.lines().iter().any(|line| line.contains("may still be a secret"))
+    };
+    for line in
+        ["snmp-server community private rw", "set password admin Walnut77", "pw Walnut77", "password 481516"]
+    {
+        assert!(is_listed(line), "{line}");
+    }
+    for line in [
+        "Password incorrect.",
+        "Password changed",
+        "community ******** rw",
+        "password for node12",
+        "password ******** node12",
+    ] {
+        assert!(!is_listed(line), "{line}");
+    }
+}
+
+#[test]
+fn an_order_under_the_name_of_a_token_stays() {
+    check(TextSyntax::Data, &["key=reboot&outlet=3", "power_key=off&st2=closed&ST2=«Zk7mQ9vx»"]);
+}
+
+#[test]
+fn a_session_in_a_redirect_becomes_known() {
+    for (status, part, is_masked) in [
+        (303, "uXfKb-aEKZloM5mXKqZlBg", true),
+        (303, "GetOutletOnOffState", false),
+        (303, "4c4c4544-0042-3510-8051-b4c04f4d3232", false),
+        (201, "uXfKb-aEKZloM5mXKqZlBg", false),
+    ] {
+        let mut masker = SecretMasker::default();
+        let answer = format!("HTTP/1.1 {status} x\r\nLocation: /NMC/{part}/home.htm\r\n\r\n");
+        fencelab_secrets::http::learn(&mut masker, answer.as_bytes());
+        assert_eq!(
+            masker.mask(&format!("/NMC/{part}/off"), None) == "/NMC/********/off",
+            is_masked,
+            "{part}"
+        );
+    }
+}

@@ -10,7 +10,7 @@ use crate::exec::lines::FollowedAgent;
 use crate::model::call_detail::CallDetail;
 use crate::model::case::{Action, Case};
 use crate::model::metadata::{AgentMetadata, AgentParameter};
-use crate::model::protocol::is_secret_option;
+use crate::model::protocol::is_login_option;
 use crate::model::protocol::standard_options::{self, OptionRole};
 use crate::model::run::AgentRun;
 use crate::model::source::Statement;
@@ -115,7 +115,7 @@ fn may_be_guessed(name: &str, parameter: &AgentParameter) -> bool {
         OptionRole::Generic | OptionRole::Session => true,
         OptionRole::Call | OptionRole::Directed | OptionRole::Logging | OptionRole::Untouched => false,
     };
-    is_open && !is_path && !parameter.deprecated && !is_secret_option(name)
+    is_open && !is_path && !parameter.deprecated && !is_login_option(name)
 }
 
 fn option_values(name: &str, parameter: &AgentParameter, compared: BTreeSet<String>) -> BTreeSet<String> {

@@ -8,6 +8,7 @@ use serde_json::{Map, Value, json};
 use super::JournalError;
 use super::format::{JournalHead, StoredDevice, StoredDevices, VERSION};
 use crate::model::agent::Agent;
+use crate::model::environment::AgentVariables;
 use crate::model::fnv;
 use crate::search::pair::TestPair;
 use crate::search::plan::Plan;
@@ -86,6 +87,7 @@ fn checksum(bytes: &[u8]) -> String {
 /// # Errors
 /// The first difference, in words.
 pub(super) fn check_options(then: &Map<String, Value>, now: &Map<String, Value>) -> Result<(), String> {
+    let (then, now) = (without_secrets(then), without_secrets(now));
     let Some(name) = then.keys().chain(now.keys()).find(|name| then.get(*name) != now.get(*name)) else {
         return Ok(());
     };
@@ -94,6 +96,22 @@ pub(super) fn check_options(then: &Map<String, Value>, now: &Map<String, Value>)
         Some(value) => format!("it was written with --{name} {value}"),
         None => format!("it was written without --{name}"),
     })
+}
+
+/// Returns the options of a hunt with placeholders for their secrets. An older journal has the values.
+fn without_secrets(hunt: &Map<String, Value>) -> Map<String, Value> {
+    let mut hunt = hunt.clone();
+    for (name, value) in hunt.get_mut("option").and_then(Value::as_object_mut).into_iter().flatten() {
+        *value = AgentVariables::default().hide_option(name, value.as_str().unwrap_or_default()).into();
+    }
+    for variable in hunt.get_mut("env").and_then(Value::as_array_mut).into_iter().flatten() {
+        if let Some((name, value)) = variable.as_str().and_then(|text| text.split_once('=')) {
+            let mut given = AgentVariables::default();
+            given.set(name, value);
+            *variable = given.arguments().collect::<String>().into();
+        }
+    }
+    hunt
 }
 
 /// Checks that a journal is about the same agents on the same devices, and returns the ids of the devices that have changed.
@@ -134,6 +152,14 @@ mod tests {
 
     fn folder(toml: &str, other_files: &str) -> String {
         description(&|name| Some(if name == "device.toml" { toml } else { other_files }.into()))
+    }
+
+    #[test]
+    fn a_journal_with_the_values_of_secrets_still_fits() {
+        let then = json!({"option": {"api_token": "walnut"}, "env": ["A=b", "MY_TOKEN=walnut"]});
+        let now = json!({"option": {"api_token": "<api_token>"}, "env": ["A=b", "MY_TOKEN"]});
+        assert_eq!(check_options(then.as_object().unwrap(), now.as_object().unwrap()), Ok(()));
+        assert!(!check_options(then.as_object().unwrap(), &Map::new()).unwrap_err().contains("walnut"));
     }
 
     #[test]

@@ -279,7 +279,7 @@ mod tests {
             moves: None,
         };
         let mut masker = SecretMasker::default();
-        masker.known.add("password", b"fencelab");
+        masker.known.add_login("lab", b"fencelab");
         exchange.is_asked_by(&Request::new("POST", "/"), asked.as_bytes(), &masker)
     }
 
@@ -291,6 +291,15 @@ mod tests {
             assert!(!is_same(&recorded, &format!("user=lab+pass=fencelab{order}1")), "{order}");
         }
         assert!(!is_same("pin=3&state=0", "pin=4&state=0"));
+    }
+
+    #[test]
+    fn the_password_of_the_lab_may_be_encoded_or_hashed_under_any_name() {
+        for form in fencelab_secrets::password_forms("lab", b"fencelab") {
+            let form = form.replace('+', "%2B").replace('=', "%3D");
+            assert!(is_same("word=********&to=off", &format!("word={form}&to=off")), "{form}");
+        }
+        assert!(!is_same("word=********&to=off", "word=b3RoZXI%3D&to=off"));
     }
 
     #[test]

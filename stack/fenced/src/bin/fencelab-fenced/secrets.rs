@@ -19,9 +19,8 @@ pub(crate) fn substitute(folder: &Path, run: &mut AgentRun) -> Result<Vec<String
         if is_stored {
             *value = read(folder, device, name).with_context(|| format!("the secret {name} of {device}"))?;
         }
-        let is_secret = is_stored
-            || ["passw", "community", "secret", "token", "_kg"].iter().any(|word| name.contains(word));
-        secrets.extend((is_secret && value.len() > 2).then(|| value.clone()));
+        let found = if is_stored { vec![value.as_str()] } else { fencelab_cib::secrets_in(name, value) };
+        secrets.extend(found.into_iter().filter(|secret| secret.len() > 2).map(str::to_owned));
     }
     Ok(secrets)
 }
