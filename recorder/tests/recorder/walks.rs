@@ -123,7 +123,7 @@ fn odd_types_and_long_strings_survive_the_way_through_a_transcript() {
                 .1.3.6.1.1.8 = Gauge32: 4294967295\n\
                 .1.3.6.1.1.9 = No more variables left in this MIB View\n";
     let imported = read(text);
-    assert_eq!(imported.warnings, [""; 0]);
+    assert!(matches!(&imported.warnings[..], [one] if one.starts_with("walk:3: this line is taken as part")));
     let values: Vec<Value> =
         bindings(&imported.transcript).into_iter().map(|binding| binding.value).collect();
     assert_eq!(

@@ -30,7 +30,7 @@ pub(super) fn find(bytes: &[u8]) -> Option<(ConsoleFormat, RecordedText<'_>)> {
         } else {
             RecordedText::read(bytes, &format)
         };
-        let mut text = text.filter(|text| format.is_format_of(&text.bytes))?;
+        let mut text = text.map(without_first_return).filter(|text| format.is_format_of(&text.bytes))?;
         // The last line of a typescript looks like its first.
         let is_whole = format != ConsoleFormat::Script || text.bytes.trim_ascii().contains(&b'\n');
         format.note_line_ends(&text.bytes, &mut text.notes);
@@ -56,6 +56,15 @@ fn read_typescript(bytes: &[u8]) -> Option<RecordedText<'_>> {
     Some(RecordedText { notes, ..found })
 }
 
+/// Removes the carriage return that bash prints before the output of a command, if indentation has stood before it.
+fn without_first_return(mut text: RecordedText<'_>) -> RecordedText<'_> {
+    let above = text.bytes.iter().take_while(|byte| **byte == b'\n').count();
+    if text.bytes.get(above) == Some(&b'\r') {
+        text.bytes.to_mut().remove(above);
+    }
+    text
+}
+
 impl ConsoleFormat {
     fn is_format_of(self, bytes: &[u8]) -> bool {
         match self {
@@ -71,18 +80,23 @@ impl ConsoleFormat {
     /// Notes if the first line is wrapped or does not end as its program ends it,
     /// or if the carriage returns of the device are gone.
     fn note_line_ends(self, bytes: &[u8], notes: &mut TextNotes) {
+        let Some((number, (_, first))) = (1..).zip(lines(bytes)).find(|(_, (_, line))| !line.is_empty())
+        else {
+            return;
+        };
+        let is_cut = match self {
+            // From version 2 on, the header of a cast has one line.
+            Self::Asciicast => !first.trim_ascii_end().ends_with(b"}") && cast::version(bytes) != Some(1),
+            _ => self != Self::AgentLog && self.is_cut(first),
+        };
+        if is_cut {
+            return notes.add_wrapped_line(number);
+        }
         let own = match self {
             Self::Script | Self::AgentLog => 0,
             Self::Putty => 1,
             Self::Relayed | Self::Asciicast | Self::Pexpect => return,
         };
-        let Some((number, (_, first))) = (1..).zip(lines(bytes)).find(|(_, (_, line))| !line.is_empty())
-        else {
-            return;
-        };
-        if self != Self::AgentLog && self.is_cut(first) {
-            return notes.add_wrapped_line(number);
-        }
         // A log that begins in the middle of a session begins with a line of the device.
         let is_dialogue = source::find(first, b"Received: ").or(source::find(first, b"Sent: ")).is_some();
         let is_changed = !is_dialogue && first.iter().rev().take_while(|byte| **byte == b'\r').count() != own;
@@ -94,6 +108,7 @@ impl ConsoleFormat {
 
 impl RecordingFormat for ConsoleFormat {
     fn is_own_line(&self, line: &[u8]) -> bool {
+        let line = line.strip_prefix(b"\r").unwrap_or(line);
         match self {
             // Lines of other logs have times and brackets too.
             Self::Script => {

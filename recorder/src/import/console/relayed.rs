@@ -27,7 +27,7 @@ pub(super) fn read(source: SourceFile<'_>, warnings: &mut Vec<String>) -> Import
     for (at, line) in lines(source.bytes).filter(|(_, line)| !line.trim_ascii().is_empty()) {
         let Some((time, side, bytes)) = parse_line(line) else {
             warnings.push(format!(
-                "{}: this is no line of the form `TIME client|server 0xHEX`; it is left out",
+                "{}: this is no line of the form `TIME client|server 0xHEX`, or a part of a wrapped one; it is left out",
                 source.position(at)
             ));
             continue;
