@@ -80,6 +80,8 @@ promise!(type fencelab_transcript::scan::Scan {
     fn is_in(&It, &str) -> bool;
     fn header(&It, &TranscriptHeader) -> Vec<SecretLeak>;
     fn event(&It, &TranscriptEvent) -> Vec<SecretLeak>;
+    fn with_login(It, &str, &[u8]) -> It;
+    fn mask_known(&It, &str) -> String;
 });
 
 promise!(type fencelab_transcript::redact::Redactor {

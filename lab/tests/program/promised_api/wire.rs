@@ -368,6 +368,7 @@ promise!(type fencelab_wire::snmp::walk::ParsedWalk {
     pub ..;
     let entries: Vec<Binding>;
     let skipped: Vec<SkippedLine>;
+    let notes: fencelab_base::text::TextNotes;
     let unsorted: Vec<usize>;
     let guessed: Vec<usize>;
     let unknown: Vec<usize>;
