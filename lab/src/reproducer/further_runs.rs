@@ -138,6 +138,10 @@ fn read_trial(trial: FaultRun) -> Option<FurtherRun> {
     let initial = before.iter().filter_map(|(plug, state)| Some((plug.clone(), power(state.as_str()?)?)));
     let mut timeline = PlugTimeline::new(initial);
     timeline.changes = ordered_changes(&trial.timeline);
+    // On a virtual clock, a plug without a delay can move in the first instant. The mark then has its new state already.
+    for change in timeline.changes.iter().rev().filter(|change| change.at.is_zero()) {
+        timeline.initial.insert(change.plug.clone(), change.power.opposite());
+    }
     Some(FurtherRun { transcript, timeline })
 }
 
