@@ -6,6 +6,7 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use fencelab_devices::Power;
+use fencelab_devices::fault::{FaultDirection, FaultKind};
 use fencelab_suites::model::account::Account;
 use fencelab_suites::model::run::AgentExit;
 use fencelab_suites::{
@@ -34,7 +35,7 @@ pub struct GuardedCall {
     pub(crate) origin: f64,
     /// When the agent ended, counted from `origin`.
     pub(crate) ended: Duration,
-    /// Whether no order of the call is expected to act: the device has refused each, or the login was wrong.
+    /// Whether no order of the call is expected to act: the device has refused or ignored each, or the login was wrong.
     pub(crate) is_refused: bool,
 }
 
@@ -132,8 +133,15 @@ impl DeviceAccess {
             case.faults.is_empty()
                 && traffic.answer_to(at).is_some_and(|answer| protocol::for_device(device).is_refusal(answer))
         };
-        let is_refused =
-            case.login != LoginKind::Right || traffic.orders.iter().all(|(at, _)| is_refusal(*at));
+        let only_delays_requests = !case.faults.is_empty()
+            && case.faults.iter().all(|fault| {
+                matches!(fault.kind, FaultKind::Delay(_))
+                    && fault.scope.direction == Some(FaultDirection::ToDevice)
+            });
+        let is_refused = case.login != LoginKind::Right
+            || traffic.orders.iter().all(|(at, _)| is_refusal(*at))
+            || (only_delays_requests
+                && protocol::for_device(device).has_ignored_delayed_orders(&traffic.dialogue));
         Ok(GuardedCall { end, traffic, origin, ended, is_refused })
     }
 

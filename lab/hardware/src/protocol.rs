@@ -10,7 +10,7 @@ use std::time::Duration;
 
 use fencelab_link::live::LiveWorld;
 use fencelab_link::{DatagramLink, World};
-use fencelab_transcript::MessageBody;
+use fencelab_transcript::{MessageBody, TranscriptEvent};
 
 use crate::inventory::{LoadAt, NodeOutlet, RealDevice};
 
@@ -77,6 +77,11 @@ pub(crate) trait DeviceQueries {
 
     /// Returns whether an answer to an order says that the device will not carry it out. A timeout or an internal error does not.
     fn is_refusal(&self, _: &MessageBody) -> bool {
+        false
+    }
+
+    /// Returns whether the orders that the guard has delayed came after the end of their session, so that the device has ignored them.
+    fn has_ignored_delayed_orders(&self, _: &[TranscriptEvent]) -> bool {
         false
     }
 

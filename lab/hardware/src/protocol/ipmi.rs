@@ -4,7 +4,7 @@ use fencelab_base::hex;
 use fencelab_devices::{IpmiFace, Privilege};
 use fencelab_link::live::LiveWorld;
 use fencelab_link::{DatagramLink, World};
-use fencelab_transcript::MessageBody;
+use fencelab_transcript::{EventKind, MessageBody, TranscriptEvent};
 use fencelab_wire::Secret;
 use fencelab_wire::ipmi::client::{Client, Config, Interface, Progress};
 use fencelab_wire::ipmi::command::number::{GET_SYSTEM_GUID, READ_FRU_DATA};
@@ -36,6 +36,17 @@ impl DeviceQueries for IpmiQueries {
         // IPMI 2.0, table 5-2: an invalid command, invalid data, too little privilege, the wrong state, and a disabled function.
         const REFUSALS: [u64; 5] = [0xc1, 0xcc, 0xd4, 0xd5, 0xd6];
         matches!(answer, MessageBody::Object { value, .. } if value["cc"].as_u64().is_some_and(|code| REFUSALS.contains(&code)))
+    }
+
+    fn has_ignored_delayed_orders(&self, dialogue: &[TranscriptEvent]) -> bool {
+        // Chassis Control, and Send Message, which may carry it. Within a session, a BMC answers both.
+        const ORDERS: [u64; 2] = [0x02, 0x34];
+        !dialogue.iter().any(|event| {
+            let EventKind::Say { body: MessageBody::Object { value, .. }, .. } = &event.kind else {
+                return false;
+            };
+            value["cc"].is_u64() && value["cmd"].as_u64().is_some_and(|command| ORDERS.contains(&command))
+        })
     }
 
     fn reader_options(&self) -> AgentOptionList {
