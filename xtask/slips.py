@@ -36,6 +36,8 @@ LIBRARY_SHARE = 0.02
 # These only describe an agent, so a slip there cannot change what it does to a node.
 DESCRIBING_FUNCTIONS = {"usage", "metadata", "show_docs", "_encode_html_entities", "_join_wrap"}
 DESCRIBING_LINE = re.compile(r'\s*(logging\.|docs\b|all_opt\[[^]]*\]( = \{|\["(help|shortdesc|order)"\]))')
+# The library's handler only closes standard output, which matters only on a full disk.
+CLOSING_LINE = "atexit.register(atexit_handler)"
 SWAPS = [
     ("==", "!="), (" not in ", " in "), (" and ", " or "), (">=", "<"), (" > ", " <= "), ("True", "False"),
     ('"on"', '"off"'), (" + 1", " - 1"), ("--power-timeout", "--shell-timeout"), ("--login-timeout", "--shell-timeout"),
@@ -81,6 +83,8 @@ def slips_of(tree: Path, file: str) -> list[Slip]:
             if not isinstance(node, ast.stmt) or node is function or DESCRIBING_LINE.match(lines[node.lineno - 1]):
                 continue
             text = lines[node.lineno - 1]
+            if text.strip() == CLOSING_LINE or (text.strip() == "return" and node is function.body[-1]):
+                continue
             found |= {Slip(file, node.lineno, text, after) for after in variations(node, text) if after != text}
     return sorted(found, key=lambda slip: (slip.line, slip.after))
 

@@ -200,7 +200,9 @@ fn argument(metadata: &AgentMetadata, key: &str, value: &str) -> Vec<String> {
 
 #[cfg(test)]
 mod tests {
-    use fencelab_devices::Power;
+    use std::path::Path;
+
+    use fencelab_devices::{ParsedDescription, Power, SiteVariation};
 
     use super::*;
     use crate::model::case::LoginKind;
@@ -246,9 +248,8 @@ mod tests {
                     [plant]\nplugs = [{ name = 'a2' }]\n[face.reservations]\nlocal = 'a1'\nby-key = true\n\
                     nodes = [{ name = 'a1', key = 'a1' }, { name = 'a2', key = 'a2' }]\n\
                     disks = [{ multipath = '/dev/mapper/mpatha', paths = ['/dev/sda'], holder = 'a1' }]\n";
-        let description =
-            fencelab_devices::ParsedDescription::parse("device.toml".as_ref(), text.to_owned(), ".".as_ref());
-        let spec = description.unwrap().shaped(&fencelab_devices::SiteVariation::default()).unwrap();
+        let description = ParsedDescription::parse(Path::new("device.toml"), text.to_owned(), Path::new("."));
+        let spec = description.unwrap().shaped(&SiteVariation::default()).unwrap();
         let parameters = ["key", "plug"].map(|name| (name.to_owned(), AgentParameter::default()));
         let metadata = AgentMetadata { parameters: parameters.into(), ..AgentMetadata::default() };
         let case = Case::healthy("acme/disks", "agent", Action::Off, "a2", Power::On);

@@ -11,7 +11,7 @@ use crate::model::case::{Action, Case};
 use crate::model::metadata::AgentMetadata;
 
 /// The node that is fenced. No emulated plug has this name, so an agent that takes it for the plug cannot succeed by chance.
-const NODE: &str = "cluster-node-b";
+pub(super) const NODE: &str = "cluster-node-b";
 /// The corosync id of that node.
 const NODE_ID: &str = "2";
 

@@ -66,6 +66,10 @@ impl DeviceProtocol for StorageProtocol {
         key.map(|key| (&["key"][..], key)).into_iter().collect()
     }
 
+    fn credentials_name_plug(&self, plug: &str) -> bool {
+        self.reservations().is_some_and(|face| face.given_key(plug).is_some())
+    }
+
     fn variables(&self, case: &Case) -> BTreeMap<String, String> {
         // Only a node itself can register its paths, so Pacemaker runs `on` there.
         let is_on_target = self.reservations().is_some() && case.action.final_power() == Some(Power::On);
