@@ -1,6 +1,7 @@
 //! Collects what the runs have reached of the sources of their agents.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::path::PathBuf;
 
 use crate::exec::discovery::AgentUnderTest;
 use crate::model::source_report::{ReachGap, SourceCoverage, UnknownCoverage, UnreachedLine};
@@ -50,8 +51,10 @@ fn unreached(subject: &AgentUnderTest) -> BTreeSet<UnreachedLine> {
     if let Some(change) = subject.followed().and_then(|agent| agent.change.as_ref()) {
         return change.unreached().cloned().collect();
     }
-    let [new, old] =
-        [subject, earlier].map(|it| it.agent.program().and_then(|path| std::fs::read(path).ok()));
+    let [new, old] = [subject, earlier].map(|it| {
+        let files = it.agent.program().into_iter().chain(it.library.iter().map(PathBuf::as_path));
+        Vec::from_iter(files.map(|path| std::fs::read(path).ok()))
+    });
     let Some(program) = subject.agent.program().filter(|_| new != old) else { return BTreeSet::new() };
     let path = subject.agent.with_source_paths(program.display().to_string());
     [UnreachedLine { path, line: 1, gap: ReachGap::NotFollowed, text: String::new() }].into()
