@@ -85,9 +85,14 @@ fn is_secret(kind: NameKind, name: &str, value: &str) -> bool {
         NameKind::Token => value.len() >= SHORTEST && !is_file,
         NameKind::Ambiguous => {
             // The key of a SCSI reservation says which node an order is for.
-            let is_reservation = names::words(name).iter().any(|word| word == "key")
+            let words = names::words(name);
+            let is_reservation = words.iter().any(|word| word == "key")
                 && u64::from_str_radix(lower.trim_start_matches("0x"), 16).is_ok();
-            looks_like_token(value) && !is_reservation
+            let is_login = value.split_once(':').is_some_and(|(user, password)| {
+                is_name(user) && password.len() >= SHORTEST && !password.starts_with("//")
+            });
+            let is_named_token = names::has_inner_token(&words) && is_secret(NameKind::Token, name, value);
+            is_named_token || is_login || looks_like_token(value) && !is_reservation
         }
         NameKind::Command | NameKind::User => false,
     }

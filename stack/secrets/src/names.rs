@@ -33,8 +33,12 @@ const TOKEN_ENDINGS: &str =
     "apisession authcode authorization bearer cookie cookies csrf jwt key sessid sessionid token tokens xsrf";
 /// A name whose main word is one of these may hold a token.
 const AMBIGUOUS_WORDS: &str = "auth authentication key keys sess session sid signature ticket";
+/// These mark a token also where other words follow, as in `PDU_TOKEN_PROD`.
+const INNER_TOKEN_WORDS: &str = "accesskey apikey apitoken authtoken bearer jwt token";
 /// The tokens of an iDRAC. In lower case, these names are more often the states of outlets.
 const AMBIGUOUS_NAMES: &str = "ST1 ST2";
+/// These make a name such as `token_retransmits` a setting of corosync's ring, or the address of a service.
+const OTHER_TOKEN_WORDS: &str = "coefficient endpoint retransmit retransmits warning";
 /// These only look like the words above.
 const HARMLESS_WORDS: &str = "bypass compass hotkey lkey monkey pkey pubkey qkey rkey secretary";
 /// A key of one of these kinds is an identifier.
@@ -101,9 +105,21 @@ fn classify_words(name: &str) -> Option<NameKind> {
         Some(NameKind::Token)
     } else if is_in(COMMAND_WORDS, last) && before.is_some_and(|word| matches!(word, "token" | "key")) {
         Some(NameKind::Command)
+    } else if has_inner_token(&words) {
+        Some(NameKind::Ambiguous)
     } else {
         is_in(USER_NAMES, &words.concat()).then_some(NameKind::User)
     }
+}
+
+/// Returns whether the words of a name speak of a token, and then only say which one is meant.
+pub(crate) fn has_inner_token(words: &[String]) -> bool {
+    let is_token = |at: &usize| {
+        is_in(INNER_TOKEN_WORDS, &words[*at])
+            || *at > 0 && words[*at] == "key" && is_in("access api auth", &words[at - 1])
+    };
+    let describes = |word: &String| is_in(DESCRIPTIVE_WORDS, word) || is_in(OTHER_TOKEN_WORDS, word);
+    (0..words.len()).find(is_token).is_some_and(|at| !words[at + 1..].iter().any(describes))
 }
 
 /// Returns whether the value of a name is, or may be, a secret.
@@ -220,13 +236,16 @@ mod tests {
                 Some(NameKind::Token),
                 "X-Auth-Token session_key erlang_cookie totem.key apikey APIKey JSESSIONID PHPSESSID outCookie access_token",
             ),
-            (Some(NameKind::Ambiguous), "key auth sid vmware-api-session-id ticket SessionID ST2"),
+            (
+                Some(NameKind::Ambiguous),
+                "key auth sid vmware-api-session-id ticket SessionID ST2 TOKEN_PDU1 API_KEY_RW",
+            ),
             (Some(NameKind::Command), "passwd_script password-command passwordscript"),
             (Some(NameKind::User), "UserName USER_LOGIN user_id inName"),
             (
                 None,
                 "MinPasswordLength PasswordExpired password_file passwordfile SessionTimeout Sessions WWW-Authenticate passed \
-                 bypass passive ping keyboard transition-key PublicKey token_retransmits author PowerState value 12 st2",
+                 bypass passive ping keyboard transition-key PublicKey token_retransmits token_file_2 author PowerState value 12 st2",
             ),
         ] {
             for name in names.split(' ') {

@@ -25,3 +25,13 @@ fn only_a_script_that_prints_its_argument_holds_a_secret() {
     assert_eq!(given::in_value("password-script", "/bin/echo -n 'Walnut77'"), ["Walnut77"]);
     assert!(given::in_value("password-script", "/usr/bin/ask node1").is_empty());
 }
+
+#[test]
+fn a_token_may_be_named_by_any_word_and_a_login_by_its_form() {
+    for (name, value) in [("PDU_TOKEN_PROD", "walnut"), ("api-key-rw", "12ab34"), ("auth", "ops:walnut")] {
+        assert_eq!(given::in_value(name, value), [value], "{name}");
+    }
+    for (name, value) in [("token_retransmit", "3000"), ("TOKEN_PROD_FILE", "walnut"), ("auth", "basic")] {
+        assert!(given::in_value(name, value).is_empty(), "{name}");
+    }
+}
