@@ -1,7 +1,9 @@
 //! Records the programs that a command runs. Each has a [`wrapper`], which runs the real one and reports to a socket.
 
 mod input;
+mod output;
 mod secrets;
+mod signals;
 pub mod wrapper;
 
 use std::io::{self, BufRead, BufReader, Read};

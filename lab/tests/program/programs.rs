@@ -179,6 +179,17 @@ fn a_learnt_tool_checks_a_password_that_is_joined_to_its_option() {
 }
 
 #[test]
+fn a_learnt_tool_does_not_take_a_token_for_the_password() {
+    let folder = recorded();
+    for name in ["off.jsonl", "status.jsonl", "on.jsonl"] {
+        folder.write(name, &folder.read(name).replace(r#""-u","root","-p","#, r#""-t","#));
+    }
+    folder.expect("learn off.jsonl status.jsonl on.jsonl -o learnt", 0, "");
+    let line = "switch -h 127.0.0.1 -t any-token show node1 | grep -c node1";
+    assert_eq!(with_stand_ins(&[&folder.path("learnt")], line).stdout, "1\n");
+}
+
+#[test]
 fn an_agent_without_an_address_is_not_left_its_real_program() {
     let folder = WorkFolder::new();
     let script = std::fs::read_to_string(Path::new(SCRIPTS).join("fence_switch")).unwrap();
@@ -214,6 +225,28 @@ fn a_recorded_tool_leaves_the_input_that_it_does_not_read() {
         .args(["-c", script, env!("CARGO_BIN_EXE_fencelab")])
         .current_dir(folder.path("")));
     assert_eq!(ran.stdout, "off 3\noff 11\n", "{}", ran.text());
+}
+
+#[test]
+fn a_recorded_tool_gets_signals_and_ends_as_it_would_without_the_recorder() {
+    let folder = WorkFolder::new();
+    for (tool, agent, expected) in [
+        ("sleep 9000 >/dev/null & echo started", "tool", "started\n"),
+        ("(read -r _ <fifo; echo late) & echo early", "{ tool; echo >fifo; } | cat", "early\nlate\n"),
+        ("for n in 1 2; do echo out$n; echo err$n >&2; done", "tool 2>&1", "out1\nerr1\nout2\nerr2\n"),
+        (
+            "trap 'echo tidy; exit 3' TERM; sleep 9000 >/dev/null & echo >fifo; wait",
+            "tool & read -r _ <fifo; kill $!; wait $!; echo $?",
+            "tidy\n3\n",
+        ),
+        ("kill $$", "LC_ALL=C sh -c 'tool; :' 2>&1", "Terminated\n"),
+    ] {
+        folder.write("tool", &format!("#!/bin/sh\n{tool}\n"));
+        folder.write("agent", &format!("#!/bin/sh\n[ -p fifo ] || mkfifo fifo\n{agent}\n"));
+        let ran =
+            run(&mut folder.command("record --link command --device ./tool --force -o t.jsonl -- ./agent"));
+        assert!(ran.code == Some(0) && ran.stdout.contains(expected), "{tool}: {}", ran.text());
+    }
 }
 
 #[test]

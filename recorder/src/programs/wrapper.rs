@@ -5,15 +5,16 @@ use std::ffi::OsString;
 use std::io::{self, Read, Write};
 use std::os::fd::AsFd;
 use std::os::unix::net::UnixStream;
-use std::os::unix::process::CommandExt;
+use std::os::unix::process::{CommandExt, ExitStatusExt};
 use std::process::{Command, Stdio};
-use std::sync::mpsc::{self, Receiver};
 
-use fencelab_wire::command::{CommandAnswer, CommandCall, CommandMessage, MESSAGE_MAX, is_secret_variable};
+use fencelab_wire::command::{CommandAnswer, CommandCall, CommandMessage, is_secret_variable};
 use nix::sys::prctl::set_pdeathsig;
 use nix::sys::signal::Signal;
 
 use super::input::WatchedInput;
+use super::output::{WatchedOutput, have_one_reader};
+use super::signals::{HeldSignals, end_by};
 use crate::run::exit_code;
 
 /// The first argument with which a script starts this program as a wrapper.
@@ -42,9 +43,9 @@ pub fn run(arguments: &[OsString]) -> u8 {
 
 /// Becomes the real program. An agent kills a program that takes too long, and that must end the real one and not only its wrapper.
 fn become_program(path: &OsString, arguments: &[OsString]) -> io::Error {
-    match set_pdeathsig(Signal::SIGKILL) {
+    match HeldSignals::release().and_then(|()| Ok(set_pdeathsig(Signal::SIGKILL)?)) {
         Ok(()) => Command::new(path).args(arguments).exec(),
-        Err(error) => error.into(),
+        Err(error) => error,
     }
 }
 
@@ -58,19 +59,26 @@ fn wrap(socket: &OsString, name: &OsString, path: &OsString, arguments: &[OsStri
     };
     let mut recorder = UnixStream::connect(socket)?;
     recorder.write_all(&call.to_line())?;
+    let signals = HeldSignals::hold()?;
     let (input, stdin) = WatchedInput::start(io::stdin().as_fd())?;
+    let (stdout, to_stdout) = WatchedOutput::start(io::stdout().as_fd())?;
+    let (stderr, to_stderr) = if have_one_reader([io::stdout().as_fd(), io::stderr().as_fd()]) {
+        (None, to_stdout.try_clone()?)
+    } else {
+        WatchedOutput::start(io::stderr().as_fd()).map(|(output, pipe)| (Some(output), pipe))?
+    };
     let mut child = Command::new(std::env::current_exe()?)
         .args([VERB, BECOME])
         .arg(path)
         .args(arguments)
         .stdin(stdin.unwrap_or_else(Stdio::inherit))
-        .stdout(Stdio::piped())
-        .stderr(Stdio::piped())
+        .stdout(to_stdout)
+        .stderr(to_stderr)
         .spawn()?;
-    let stdout = child.stdout.take().map(|from| copy(from, io::stdout()));
-    let stderr = child.stderr.take().map(|from| copy(from, io::stderr()));
-    let exit = exit_code(child.wait()?).and_then(|code| u8::try_from(code).ok()).unwrap_or(u8::MAX);
-    let [stdout, stderr] = [stdout, stderr].map(|pieces| joined(pieces.into_iter().flatten()));
+    signals.forward_to(child.id());
+    let status = child.wait()?;
+    let exit = exit_code(status).and_then(|code| u8::try_from(code).ok()).unwrap_or(u8::MAX);
+    let (stdout, stderr) = (stdout.finish(), stderr.map(WatchedOutput::finish).unwrap_or_default());
     match input.finish() {
         Ok(bytes) => call.input = String::from_utf8_lossy(&bytes).into_owned(),
         Err(error) => {
@@ -81,6 +89,10 @@ fn wrap(socket: &OsString, name: &OsString, path: &OsString, arguments: &[OsStri
     let report = [call.to_line(), CommandAnswer { stdout, stderr, exit }.to_line()].concat();
     // The recorder hangs up when it has taken the report.
     let _ = recorder.write_all(&report).and_then(|()| recorder.read(&mut [0]));
+    if let Some(signal) = status.signal() {
+        // The exit code says the same to a shell.
+        let _ = end_by(signal);
+    }
     Ok(exit)
 }
 
@@ -94,27 +106,4 @@ fn login_variables() -> BTreeMap<String, String> {
     let variables = std::env::vars_os()
         .filter_map(|(name, value)| Some((name.into_string().ok()?, value.into_string().ok()?)));
     variables.filter(|(name, _)| is_login(name)).collect()
-}
-
-/// Copies a stream in a thread, and returns the pieces. More than a message can hold are not kept.
-fn copy(mut from: impl Read + Send + 'static, mut to: impl Write + Send + 'static) -> Receiver<Vec<u8>> {
-    let (sender, pieces) = mpsc::channel();
-    std::thread::spawn(move || {
-        let mut piece = [0; 4096];
-        let mut kept = 0;
-        while let Ok(length @ 1..) = from.read(&mut piece) {
-            if kept <= MESSAGE_MAX {
-                kept += length;
-                let _ = sender.send(piece[..length].to_vec());
-            }
-            if to.write_all(&piece[..length]).and_then(|()| to.flush()).is_err() {
-                break;
-            }
-        }
-    });
-    pieces
-}
-
-fn joined(pieces: impl Iterator<Item = Vec<u8>>) -> String {
-    String::from_utf8_lossy(&pieces.flatten().collect::<Vec<u8>>()).into_owned()
 }

@@ -142,8 +142,14 @@ fn login(step: &CallStep) -> Vec<(&'static str, String)> {
         .and_then(|user| option_of(user).or_else(|| variable(&|_, value| value == user)));
     let joined = call.arguments.iter().filter_map(|word| word.strip_suffix(PLACEHOLDER));
     let letter = || joined.clone().find(|it| it.len() == 2 && it.starts_with('-')).map(str::to_owned);
-    let password =
-        option_of(PLACEHOLDER).or_else(letter).or_else(|| variable(&|name, _| is_password_variable(name)));
+    // A masked value without a user may be a token, which the agent of a test gets from its own options.
+    let is_password = |option: &String| {
+        user.is_some()
+            || option.eq_ignore_ascii_case("-p")
+            || is_password_variable(option.trim_start_matches('-'))
+    };
+    let option = option_of(PLACEHOLDER).or_else(letter).filter(is_password);
+    let password = option.or_else(|| variable(&|name, _| is_password_variable(name)));
     [("user", user), ("password", password)]
         .into_iter()
         .filter_map(|(key, source)| Some((key, source?)))
