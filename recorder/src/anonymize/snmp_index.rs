@@ -44,6 +44,16 @@ const INET_TABLES: [&[u32]; 8] = [
     &[7, 7, 1],
 ];
 
+/// The entries of bridges (RFC 4188 and RFC 4363) that have a MAC address in their index, with its place in it.
+const MAC_TABLES: [(&[u32], usize); 6] = [
+    (&[17, 4, 3, 1], 0),
+    (&[17, 5, 1, 1], 0),
+    (&[17, 7, 1, 2, 2, 1], 1),
+    (&[17, 7, 1, 2, 3, 1], 1),
+    (&[17, 7, 1, 3, 1, 1], 1),
+    (&[17, 7, 1, 3, 2, 1], 1),
+];
+
 pub(super) fn parse(oid: &str) -> Option<Vec<u32>> {
     oid.split('.').map(|arc| arc.parse().ok()).collect()
 }
@@ -68,6 +78,10 @@ fn standard_addresses(arcs: &[u32]) -> Vec<(usize, PrivateValue)> {
         let last = arcs.len().saturating_sub(4).max(index(entry));
         return places.iter().filter_map(|place| v4(last.min(index(entry) + place))).collect();
     }
+    if let Some((entry, place)) = MAC_TABLES.iter().find(|(entry, _)| below.starts_with(entry)) {
+        let at = index(entry) + place;
+        return Vec::from_iter(octets::<6>(arcs, at).map(|mac| (at, PrivateValue::Bytes(mac.into()))));
+    }
     let mut found = Vec::new();
     let mut at =
         INET_TABLES.iter().find(|entry| below.starts_with(entry)).map_or(arcs.len(), |entry| index(entry));
@@ -86,6 +100,20 @@ fn standard_addresses(arcs: &[u32]) -> Vec<(usize, PrivateValue)> {
         found.extend(address);
     }
     found
+}
+
+/// Returns whether four arcs are too large for the path to a column, such as 10.1.1.1.
+fn is_unlike_a_path(address: Ipv4Addr) -> bool {
+    is_distinctive_v4(address) || address.octets().iter().filter(|octet| **octet >= 10).count() >= 3
+}
+
+/// Returns the MAC address that seems to end the index of a vendor's table.
+fn last_mac(arcs: &[u32]) -> Option<[u8; 6]> {
+    let at = arcs.len().checked_sub(6).filter(|at| *at >= FIRST_ADDRESS && !arcs.starts_with(&MIB_2))?;
+    let mac = octets::<6>(arcs, at)?;
+    // A name in an index has only arcs below 128.
+    let large = |least: u8| mac.iter().filter(|octet| **octet >= least).count();
+    (large(128) >= 1 && large(16) >= 4).then_some(mac)
 }
 
 fn is_in_address_group(arcs: &[u32]) -> bool {
@@ -111,9 +139,11 @@ pub(super) fn survey(survey: &mut PrivacySurvey, arcs: &[u32]) {
     if let Some(address) = octets::<4>(arcs, last).map(Ipv4Addr::from)
         && last >= FIRST_ADDRESS
         && address.is_private()
-        && (is_distinctive_v4(address) || is_in_address_group(arcs))
+        && (is_unlike_a_path(address) || is_in_address_group(arcs))
     {
         survey.add_guess(PrivateKind::Address, PrivateValue::V4(address));
+    } else if let Some(mac) = last_mac(arcs) {
+        survey.add_guess(PrivateKind::Mac, PrivateValue::Bytes(mac.into()));
     }
     // The users of USM are indexed by the engine and the name, each after its length.
     if let Some([_, length, rest @ ..]) = arcs.strip_prefix(&[1, 3, 6, 1, 6, 3, 15, 1, 2, 2, 1])
@@ -154,7 +184,7 @@ impl AddressTables {
                 table.has_v4(*address)
                     && !is_replaced[at..at + 4].contains(&true)
                     && (at >= FIRST_ADDRESS && is_in_address_group(arcs)
-                        || is_distinctive_v4(*address)
+                        || is_unlike_a_path(*address)
                         || self.0.contains(&(arcs[..at - 1].to_vec(), at)))
             };
             let old = octets::<4>(arcs, at).map(Ipv4Addr::from).filter(is_address);

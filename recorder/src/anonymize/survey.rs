@@ -190,7 +190,11 @@ impl PrivacySurvey {
             PrivateValue::Word(word) => {
                 let is_chosen = !is_guess
                     && matches!(kind, PrivateKind::Host | PrivateKind::Name | PrivateKind::Location);
-                (kind, is_ordinary(word) && !(is_chosen && vocabulary::is_numbered_by_owner(word)))
+                let is_place_or_number = !is_guess
+                    && matches!(kind, PrivateKind::Location | PrivateKind::Contact)
+                    && vocabulary::is_short_code(word);
+                let is_own = is_place_or_number || is_chosen && vocabulary::is_numbered_by_owner(word);
+                (kind, is_ordinary(word) && !is_own)
             }
         };
         if !is_common {

@@ -207,6 +207,31 @@ fn an_address_is_replaced_in_any_index_of_the_tables_of_ip() {
 }
 
 #[test]
+fn the_addresses_in_the_indexes_of_bridges_and_vendors_are_replaced() {
+    let (events, _) = cleaned(walk(json!([
+        ["1.3.6.1.2.1.17.4.3.1.2.0.192.183.17.34.153", "integer", 1],
+        ["1.3.6.1.2.1.17.7.1.2.2.1.2.5.0.192.183.17.35.154", "integer", 1],
+        ["1.3.6.1.4.1.9999.3.1.2.10.20.30.40", "integer", 1],
+        ["1.3.6.1.4.1.9999.4.1.2.0.192.183.17.36.155", "integer", 1],
+    ])));
+    let text = body(&events[0]).to_string();
+    assert!(!text.contains(".192.183.") && !text.contains("10.20.30.40"), "{text}");
+}
+
+#[test]
+fn rooms_telephone_numbers_and_coordinates_are_replaced_although_their_numbers_are_small() {
+    let place = json!({"PostalAddress": {"Room": "4.117"}, "Rack": "R14", "PhoneNumber": "4471"});
+    let crawl = cleaned_crawl(json!({"/redfish/v1/Chassis/1": place}), PrivacySurvey::default()).to_string();
+    assert!(["4.117", "R14", "4471"].iter().all(|value| !crawl.contains(value)), "{crawl}");
+    let (events, _) = cleaned(walk(json!([
+        ["1.3.6.1.4.1.9999.1.0", "string", "(030) 5557-9876"],
+        ["1.3.6.1.4.1.9999.2.0", "string", "52.52001, 13.40495"],
+    ])));
+    let text = body(&events[0]).to_string();
+    assert!(["5557", "9876", "52001", "40495"].iter().all(|value| !text.contains(value)), "{text}");
+}
+
+#[test]
 fn the_unknown_values_of_a_walk_are_replaced_without_a_question() {
     let variables = json!([
         ["1.3.6.1.2.1.1.1.0", "string", "Switched PDU v2.1 $ snmpwalk -A Kestrel4ward"],

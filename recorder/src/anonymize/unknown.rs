@@ -96,6 +96,12 @@ impl<'a> UnknownSearch<'a> {
             pattern(r"\b(?:\d{4}-\d\d-\d\dT)?\d\d:\d\d:\d\d(?:\.\d{1,9})?Z?\b|\b1\.3\.6\.1(?:\.\d+)+\b")
         });
         static DUMP: LazyLock<Regex> = LazyLock::new(|| pattern(r"\b[0-9a-f]{2}(?: [0-9a-f]{2}){3,}\b"));
+        // Telephone numbers and coordinates consist of numbers that are small enough to be understood.
+        static GROUPED_NUMBER: LazyLock<Regex> = LazyLock::new(|| {
+            pattern(
+                r"(?:\+\d{1,3} |\(\d{2,5}\) ?)\d{2,5}(?:[ /-]\d{2,5}){1,3}\b|\b\d{1,2}\.\d{4,}, ?-?\d{1,3}\.\d{4,}\b",
+            )
+        });
         let mut plain = text.to_vec();
         TIME.find_iter(text).for_each(|time| plain[time.range()].fill(b' '));
         let mut unknown = self.accepted.unknown_words(&plain);
@@ -104,6 +110,14 @@ impl<'a> UnknownSearch<'a> {
             !self.accepted.has_word(&digits)
                 && !self.words_in_binary(&hex::decode(&digits).unwrap_or_default()).is_empty()
         };
+        for number in GROUPED_NUMBER.find_iter(&plain) {
+            let parts = words(number.as_bytes());
+            if let (Some(first), Some(last)) = (parts.first(), parts.last())
+                && !self.accepted.has_any_word_of(number.as_bytes())
+            {
+                unknown.push(number.start() + first.start..number.start() + last.end);
+            }
+        }
         unknown.extend(DUMP.find_iter(text).filter(spells_word).map(|dump| dump.range()));
         unknown
     }

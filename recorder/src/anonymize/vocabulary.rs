@@ -64,6 +64,14 @@ pub(super) fn is_numbered_by_owner(name: &[u8]) -> bool {
         && !FACTORY.split(' ').any(|word| name.contains(word))
 }
 
+/// Returns whether a text has the form of a room or an extension, such as `R14` or `4.117`.
+pub(super) fn is_short_code(text: &[u8]) -> bool {
+    let count = |class: fn(&u8) -> bool| text.iter().filter(|byte| class(byte)).count();
+    count(u8::is_ascii_alphabetic) <= 2
+        && count(u8::is_ascii_alphanumeric) >= 3
+        && count(|byte| matches!(byte, b'1'..=b'9')) > 0
+}
+
 fn camel_case(mut word: &str) -> impl Iterator<Item = &str> {
     std::iter::from_fn(move || {
         let is_border = |pair: &[u8]| pair[0].is_ascii_lowercase() && pair[1].is_ascii_uppercase();
