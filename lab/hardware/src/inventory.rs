@@ -66,6 +66,8 @@ pub struct RealDevice {
     pub(crate) target: LinkTarget,
     pub(crate) login: DeviceLogin,
     pub(crate) serial_at: Vec<String>,
+    /// Whether the lab's file says that a cancellation stops the device's orders. An accepted request does not prove that.
+    pub(crate) cancels: bool,
     pub(crate) load_at: Option<LoadAt>,
     /// For each plug, the location of its load reading, once the device has named it.
     pub(crate) found_load_at: Vec<OnceLock<LoadAt>>,
@@ -92,6 +94,7 @@ impl RealDevice {
             target,
             login,
             serial_at: Vec::new(),
+            cancels: false,
             agent: None,
             options: BTreeMap::new(),
         }

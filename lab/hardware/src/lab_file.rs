@@ -165,6 +165,7 @@ impl InventoryBuilder<'_> {
             name: name.to_owned(),
             serial: entry.serial.trim().to_owned(),
             serial_at: entry.serial_at.clone(),
+            cancels: entry.cancels,
             load_at: entry.load_at.clone(),
             agent: entry.agent.as_ref().map(agent),
             options: entry.options.clone(),

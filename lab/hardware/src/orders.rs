@@ -25,6 +25,10 @@ pub(crate) struct OpenOrders {
     changed_at: f64,
     /// The boot id that the node has had since the outlet went on.
     boot: Option<u64>,
+    /// When the outlet was first seen after the newest order.
+    first_seen: Option<f64>,
+    /// Whether the node has kept its boot beyond that time. A later restart then says nothing about an "off".
+    has_outlived: bool,
     /// How long the orders of the agent under test have taken.
     #[serde(skip)]
     agent_delays: Vec<(PowerCommand, f64)>,
@@ -136,6 +140,7 @@ impl OpenOrders {
             order.expires = Some(at + slowest.unwrap_or(limits.off_within));
         }
         self.list.push(order);
+        (self.first_seen, self.has_outlived) = (None, false);
     }
 
     /// Notes that the orders since a time are not expected to act, for example because the device has refused them. They still get
@@ -150,6 +155,9 @@ impl OpenOrders {
     pub(crate) fn note_state(&mut self, power: Power, at: f64, limits: &NodeLimits) -> bool {
         if at < self.changed_at {
             return false;
+        }
+        if self.list.last().is_some_and(|order| order.at <= at) {
+            self.first_seen.get_or_insert(at);
         }
         if self.state != Some(power) {
             (self.state, self.changed_at, self.boot) = (Some(power), at, None);
@@ -210,13 +218,19 @@ impl OpenOrders {
         if self.boot.is_some_and(|before| before != boot) {
             let commands: Vec<_> = self.outstanding().map(|(command, _)| command).collect();
             let mut from_off = commands.iter().skip_while(|command| **command == PowerCommand::On);
+            // A cycle that is wrongly taken for done still ends with power, but an "off" does not.
+            let could_hide = !self.has_outlived || from_off.clone().next() == Some(&PowerCommand::Cycle);
             if commands.contains(&PowerCommand::Reset) {
                 self.list.retain(|order| order.command != PowerCommand::Reset);
-            } else if from_off.any(|command| matches!(command, PowerCommand::Cycle | PowerCommand::On)) {
+            } else if could_hide
+                && from_off.any(|command| matches!(command, PowerCommand::Cycle | PowerCommand::On))
+            {
                 // After a lone "off" the outlet would still be off, so the node has restarted for another reason.
                 self.note_state(Power::Off, at, limits);
                 self.note_state(Power::On, at, limits);
             }
+        } else {
+            self.has_outlived |= self.first_seen.is_some_and(|seen| seen <= at);
         }
         self.boot = Some(boot);
     }

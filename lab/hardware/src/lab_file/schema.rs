@@ -58,6 +58,8 @@ pub(super) struct Device {
     pub(super) agent: Option<String>,
     #[serde(default)]
     pub(super) serial_at: Vec<String>,
+    #[serde(default)]
+    pub(super) cancels: bool,
     pub(super) load_at: Option<LoadAt>,
     #[serde(default)]
     pub(super) options: BTreeMap<String, String>,

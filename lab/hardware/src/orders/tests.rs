@@ -187,6 +187,20 @@ fn a_repetition_that_passes_before_the_lab_learns_of_the_change_is_not_outstandi
 }
 
 #[test]
+fn a_restart_by_itself_does_not_settle_an_off_that_comes_after_its_on() {
+    let mut outlet = SlowOutlet::new(Power::On, (0.0, 25.0), false);
+    for command in [Off, On] {
+        outlet.order(command, true, true);
+        outlet.wait(0.1);
+    }
+    outlet.read();
+    outlet.boot += 1;
+    outlet.wait(5.0);
+    outlet.read();
+    assert!(outlet.orders.awaits(Power::Off), "{outlet:#?}");
+}
+
+#[test]
 fn a_reset_is_done_at_the_next_boot() {
     let mut outlet = SlowOutlet::new(Power::On, (0.0, 0.0), true);
     outlet.order(Reset, true, false);

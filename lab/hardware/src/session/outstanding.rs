@@ -58,7 +58,7 @@ impl NodeSession<'_> {
         stop: &StopHandle,
     ) -> Result<Power, Error> {
         let outlet = &self.node.outlets[index];
-        let can_cancel = protocol::for_device(&outlet.device).can_cancel(outlet);
+        let can_cancel = outlet.device.cancels && protocol::for_device(&outlet.device).can_cancel(outlet);
         let mut is_announced = false;
         loop {
             let power = self.read(index, stop)?;

@@ -143,6 +143,7 @@ fn no_change_of_a_plug_is_left_when_the_test_and_its_supervisor_have_ended() {
         let rack = if by_bmc { faulty_bmc(&fault) } else { TestRack::new() };
         if !by_bmc {
             rack.shorten_off_within();
+            rack.edit("lab.toml", "cancels = true\n", "");
             rack.put("/devices/0/faults", &json!([fault]).to_string());
         }
         let test =
@@ -155,7 +156,7 @@ fn no_change_of_a_plug_is_left_when_the_test_and_its_supervisor_have_ended() {
         } else {
             rack.wait_for_supervisor();
             let offs = moves(&rack.devices).iter().filter(|change| change.ends_with("off")).count();
-            assert!(offs + count_cancellations(&rack) >= 2, "{story}");
+            assert!(offs > 0 && count_cancellations(&rack) == 0, "{story}");
         }
         assert_eq!(rack.states(), "on on on on", "{story}");
         rack.expect("lab restore", 0, "nothing to restore");
