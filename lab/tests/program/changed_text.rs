@@ -275,6 +275,35 @@ fn recordings_of_consoles() {
 }
 
 #[test]
+fn text_that_has_lost_its_line_breaks_or_its_heading_is_never_misread_silently() {
+    let desk = WorkFolder::new();
+    let latency = "tcp_lat:\n    latency = 31.2 us\n";
+    let table = "#bytes #iterations BW peak[Gb/sec] BW average[Gb/sec] MsgRate[Mpps]\n4096 5000 92.50 92.50 2.822876\n------\n";
+    let run = format!("RDMA_Write BW Test\nNumber of qps : 1\nConnection type : RC\n------\n{table}");
+    for (text, code, words) in [
+        (
+            ".1.3.6.1.2.1.1.7.0 = INTEGER: 72\n.1.3.6.1.2.1.2.2.1.7.1 = INTEGER: up(1) .1.3.6.1.2.1.2.2.1.7.2 = INTEGER: down(2)\n"
+                .to_owned(),
+            0,
+            "several objects",
+        ),
+        (format!("{latency}\n    latency = 2.1 us\n"), 0, "heading of their test is missing"),
+        ("tcp_bw:\n bw = 1.17 GB/sec tcp_lat:\n latency = 31 us\n".to_owned(), 3, "bw is not a positive number"),
+        (format!("{latency}node2: rc_lat:\nnode2:     latency = 2.1 us\n"), 0, "is left out"),
+        (format!("{run}{table}"), 3, "the lines that name the test"),
+        (format!("{run}{}", prefixed(&run, "node2: ")), 0, "is left out"),
+    ] {
+        desk.write("in", &text);
+        desk.expect("import in", code, words);
+    }
+    let log = "2026-01-02 03:04:04,000 INFO: Running command: /usr/bin/telnet\n\
+               2026-01-02 03:04:05,000 DEBUG: Received: apc>\n2026-01-02 03:04:06,000 DEBUG: Sent: 4\r\n\n";
+    let [clean, signed] = [log.to_owned(), format!("{log}\nRegards,\nthe night shift\n")]
+        .map(|text| outcome(&desk, "import in", text.as_bytes()).result.unwrap());
+    assert_eq!(signed, clean);
+}
+
+#[test]
 fn a_slip_in_a_crawl_is_refused_with_its_line() {
     let desk = WorkFolder::new();
     let text = crawl(1);

@@ -72,6 +72,7 @@ pub(super) fn records(bytes: &[u8]) -> Vec<LogRecord> {
     };
     let has_stamps = lines(bytes).any(|(_, line)| parse_start(line).is_some());
     let start = |line: &[u8]| if has_stamps { parse_start(line) } else { parse_bare_start(line) };
+    let last_start = lines(bytes).filter(|(_, line)| start(line).is_some()).last().map_or(0, |(at, _)| at);
     let mut all = (1..).zip(lines(bytes)).peekable();
     while let Some((number, (at, line))) = all.next() {
         // What the agent prints has no timestamp. A device may say the same, but then its prompt follows.
@@ -82,7 +83,13 @@ pub(super) fn records(bytes: &[u8]) -> Vec<LogRecord> {
         let shell = || {
             let last = records.last()?;
             let is_received = bytes.get(last.words.start..)?.starts_with(b"Received: ");
-            is_of_shell(line, is_received).then_some((last.time, SHELL, 0))
+            // An agent sends one line at a time, so text below the last one is the user's, such as the signature of a mail.
+            let is_below_log = last.at == last_start
+                && bytes.get(last.words.start..)?.starts_with(b"Sent: ")
+                && bytes.get(..at)?.ends_with(b"\n\n")
+                && !bytes.get(at..)?.trim_ascii().is_empty()
+                && !begins_a_stamp(line);
+            (is_below_log || is_of_shell(line, is_received)).then_some((last.time, SHELL, 0))
         };
         if let Some((time, level, words)) = start(line).or(result).or_else(shell) {
             end_last(&mut records, at);

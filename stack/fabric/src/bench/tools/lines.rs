@@ -44,7 +44,10 @@ impl LineFormat for ToolLines {
                 && name.chars().all(|sign| sign.is_ascii_alphanumeric() || " \t_*.-".contains(sign))
         };
         let is_setting = line.split_once([':', '=']).is_some_and(|(name, value)| {
-            is_name(name) && value.chars().next().is_none_or(char::is_whitespace)
+            // Programs such as pdsh put the name of a host before each line.
+            let is_prefixed = ["---", "#bytes"].iter().any(|start| value.trim_start().starts_with(start))
+                || !name.contains(char::is_whitespace) && value.contains(" = ");
+            is_name(name) && value.chars().next().is_none_or(char::is_whitespace) && !is_prefixed
         });
         let is_histogram = line.split_once(", ").is_some_and(|(number, _)| number.parse::<u64>().is_ok());
         STARTS.iter().any(|start| line.starts_with(start))

@@ -89,6 +89,7 @@ pub(super) fn read(
 
 fn read_text(text: &str, found: &mut ToolFigures, notes: &mut TextNotes) -> Result<(), ToolOutputError> {
     let mut run = PerftestRun::default();
+    let mut is_after_row = false;
     for (index, line) in text.lines().map(str::trim).enumerate() {
         let error = |problem: &str| ToolOutputError::at(index, problem);
         let words: Vec<&str> = line.split_whitespace().collect();
@@ -114,6 +115,10 @@ fn read_text(text: &str, found: &mut ToolFigures, notes: &mut TextNotes) -> Resu
             notes.add(NO_HEADING, index + 1);
         } else if line.starts_with("---") {
             run.columns.clear();
+            // A further table is that of another run, except where each direction has one.
+            if is_after_row && !run.title.contains("Bidirectional") {
+                run = PerftestRun::default();
+            }
         } else {
             run.has_events |= line.starts_with("Test with events");
             run.has_two_ports |= value("Dual-port") == Some("ON");
@@ -122,6 +127,7 @@ fn read_text(text: &str, found: &mut ToolFigures, notes: &mut TextNotes) -> Resu
             run.connection = value("Connection type").map(str::to_owned).or(run.connection);
             run.queue_pairs = value("Number of qps").and_then(|count| count.parse().ok()).or(run.queue_pairs);
         }
+        is_after_row = is_row(line) || is_after_row && line.is_empty();
     }
     Ok(())
 }

@@ -70,8 +70,14 @@ fn tests<'a>(text: &'a str, notes: &mut TextNotes) -> Vec<QperfTest<'a>> {
     // Pasting changes the white space.
     for (index, line) in text.lines().map(str::trim).enumerate().filter(|(_, line)| !line.is_empty()) {
         match (line.split_once('=').filter(|(name, _)| is_word(name.trim())), &mut current) {
-            (Some((name, value)), Some(test)) => drop(test.lines.insert(name.trim(), (index, value.trim()))),
-            (Some(_), None) => notes.add(NO_HEADING, index + 1),
+            (Some((name, value)), Some(test)) if !test.lines.contains_key(name.trim()) => {
+                test.lines.insert(name.trim(), (index, value.trim()));
+            }
+            // A name that comes again belongs to another test.
+            (Some(_), _) => {
+                all.extend(current.take());
+                notes.add(NO_HEADING, index + 1);
+            }
             _ => {
                 all.extend(current);
                 current = line.strip_suffix(':').filter(is_name).map(|name| QperfTest {
@@ -173,6 +179,8 @@ fn quantity(lines: &TestLines<'_>, name: &str, units: UnitTable) -> Result<Optio
     let number =
         words.next().filter(has_groups).and_then(|number| number.replace(',', "").parse::<f64>().ok());
     let unit = words.next().and_then(|unit| units.iter().find(|(known, _)| *known == unit));
+    // Only the exact number may follow, as in `64 KiB (65,536)`.
+    let unit = unit.filter(|_| words.all(|word| word.starts_with('(')));
     match number.zip(unit).map(|(number, (_, factor))| number * factor) {
         Some(value) if value.is_finite() && value > 0.0 => Ok(Some(value)),
         _ => Err(ToolOutputError::at(

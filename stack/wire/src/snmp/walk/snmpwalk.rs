@@ -11,6 +11,9 @@ use super::{ParsedWalk, WalkBuilder, WalkEntry, foreign, typed};
 const IN_TEXT: &str =
     "this line is taken as part of the text before it; remove it if the device has not sent it";
 
+/// The note about a line that has lost its line breaks.
+const JOINED: &str = "this line holds several objects, and is split between them";
+
 pub(super) fn read(PrintedText { lines, notes }: PrintedText<'_>) -> ParsedWalk {
     let mut reader = WalkParser {
         has_types: lines.iter().any(|line| start(&line.bytes).is_some_and(|(_, text)| has_type(text))),
@@ -75,9 +78,14 @@ impl<'a> WalkParser<'a> {
             self.flush();
             return self.collected.skip_command(number);
         }
-        if let Some((object, text)) = start(line)
+        if let Some((mut object, mut text)) = start(line)
             .filter(|(object, text)| !in_quotes || is_surely_object(object) && typed::is_typed(text))
         {
+            while let Some((value, next, rest)) = split_at_object(text) {
+                self.begin(number, object, value.into());
+                self.collected.notes.add(JOINED, number);
+                (object, text) = (next, rest);
+            }
             return self.begin(number, object, text.into());
         }
         if let Some((object, text)) = foreign::start(line) {
@@ -169,6 +177,16 @@ impl PendingValue<'_> {
             _ => {}
         }
     }
+}
+
+/// Splits a value where it runs into `OBJECT = TYPE: …`, as it does after a mail program has removed a line break. Returns the
+/// value, the next object and the text after that.
+fn split_at_object(text: &[u8]) -> Option<(&[u8], &[u8], &[u8])> {
+    (0..text.len()).filter(|at| text[*at] == b' ' && text.get(at + 1) != Some(&b' ')).find_map(|at| {
+        let (object, rest) = start(&text[at + 1..])?;
+        (is_surely_object(object) && typed::is_typed(rest))
+            .then(|| (text[..at].trim_ascii_end(), object, rest))
+    })
 }
 
 /// Returns whether a line is a message of a tool.
