@@ -112,7 +112,7 @@ impl NodeInterlock {
         let before: Vec<_> = journal.orders.outstanding().collect();
         note(journal, &self.node.limits);
         if !journal.orders.outstanding().eq(before) {
-            // If this fails, whoever continues takes the order for outstanding, which is the safe mistake.
+            // If this fails, the next run treats the order as outstanding, which is safe.
             let _ = self.publish();
         }
     }
