@@ -2,7 +2,7 @@
 
 use fencelab_devices::fault::FaultCondition;
 use fencelab_suites::model::condition;
-use fencelab_suites::{Action, BreachClass, ConditionBasis, Finding, Property};
+use fencelab_suites::{Action, ConditionBasis, Finding, Property};
 
 /// A common condition of findings, in the words of the suites. A stored report has only these words.
 struct CommonCondition {
@@ -15,7 +15,7 @@ const fn ordinary(phrase: &'static str, answer: &'static str) -> CommonCondition
     CommonCondition { phrase, answer }
 }
 
-/// The conditions that any cluster meets, the most ordinary first. All others are exotic.
+/// The conditions that any cluster meets, the most ordinary first. All others are exotic, such as answers in pieces.
 const ORDINARY: [CommonCondition; 15] = [
     ordinary(condition::HEALTHY, ""),
     ordinary(condition::for_faults(FaultCondition::Silence), "no answer"),
@@ -60,7 +60,7 @@ pub(crate) fn answer(condition: &str) -> Option<&'static str> {
 pub(crate) fn rank(finding: &Finding) -> impl Ord + use<> {
     (
         finding.expected.is_some(),
-        gravity(finding.class),
+        finding.class,
         // An older report does not say, so its findings stand between the real and the merely possible ones.
         finding.basis.unwrap_or(ConditionBasis::Documented),
         strangeness(&finding.condition),
@@ -71,13 +71,10 @@ pub(crate) fn rank(finding: &Finding) -> impl Ord + use<> {
     )
 }
 
-/// Returns the rank of a class, which is 0 for the gravest.
-fn gravity(class: BreachClass) -> usize {
-    BreachClass::ALL.iter().position(|each| *each == class).unwrap_or(BreachClass::ALL.len())
-}
-
 #[cfg(test)]
 mod tests {
+    use fencelab_suites::BreachClass;
+
     use super::*;
     use crate::outcome::sample;
 

@@ -1,6 +1,6 @@
 //! Renders a finding as a self-contained bug report in Markdown, for the maintainers of the agent.
 
-use fencelab_suites::{Action, BreachClass, Finding, LoginKind, OptionMode, Property, Report};
+use fencelab_suites::{Finding, LoginKind, OptionMode, Report};
 
 use super::markdown::{block, prose, span};
 use super::{advice, agent_label, finding_text, marked_dialogue, plugs};
@@ -45,33 +45,13 @@ pub(crate) fn reproducer_hint(finding: &Finding, folder: &str) -> String {
 }
 
 fn title(finding: &Finding, agent: &str) -> String {
-    format!("{}: {} {} ({})", prose(agent), finding.action, symptom(finding), prose(&finding.condition))
-}
-
-/// Returns what the action does wrong, in words that follow its name.
-pub(super) fn symptom(finding: &Finding) -> &'static str {
-    match finding.class {
-        BreachClass::Lie => match finding.action {
-            Action::Status => "reports a state that the plug never had",
-            Action::Off | Action::Reboot | Action::Disable => {
-                "reports success although the plug was never off"
-            }
-            _ => "reports what is not true",
-        },
-        BreachClass::Refusal if finding.is_of(Property::ObeysOptions) => "does not do what an option says",
-        BreachClass::Refusal => "fails although it should succeed",
-        BreachClass::Hang => "does not end within its timeouts",
-        BreachClass::Crash => "crashes, or exits with a code that the fence agent API does not define",
-        BreachClass::Leak => "shows a secret where others can read it",
-        BreachClass::WrongPlug => "switches a plug that was not requested",
-        BreachClass::ExtraOrder => "sends a power command that is not needed",
-        BreachClass::Leftover => "leaves something behind",
-        BreachClass::Improvement => "does better than in the earlier version",
-        BreachClass::CheckOnHardware => {
-            "differs from the earlier version in a way that only hardware can judge"
-        }
-        BreachClass::Change => "behaves differently from the earlier version",
-    }
+    format!(
+        "{}: {} {} ({})",
+        prose(agent),
+        finding.action,
+        advice::symptom(finding),
+        prose(&finding.condition)
+    )
 }
 
 fn what_happens(finding: &Finding, agent: &str) -> String {

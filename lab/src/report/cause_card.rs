@@ -6,7 +6,7 @@ use fencelab_suites::{BreachClass, Finding, Report, SourcePlace};
 use maud::{Markup, html};
 
 use super::matrix::FindingAnchors;
-use super::{advice, agent_label, bug_report, finding_card, place, source_page};
+use super::{advice, agent_label, finding_card, place, source_page};
 use crate::wording::counted;
 
 /// The number of causes of a section that are unfolded. The others take two lines each, so that the page shows all at a glance.
@@ -52,7 +52,7 @@ fn heading(first: &Finding, findings: &[&Finding]) -> Markup {
         summary {
             span.pill.(look(first)) { (first.class) }
             div {
-                h3 { code { (first.action) } " " (bug_report::symptom(first)) }
+                h3 { code { (first.action) } " " (advice::symptom(first)) }
                 span.faint {
                     @if let Some(source_place) = &first.place { span.mono.place { (place::describe_briefly(source_place)) } " · " }
                     (names(agents, "agent")) " on " (names(devices, "device")) " · " (place::condition(first))

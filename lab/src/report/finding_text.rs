@@ -3,9 +3,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use fencelab_suites::{
-    AgentCall, BreachClass, Confirmation, Finding, OptionMode, Property, SourcePlace, Suite,
-};
+use fencelab_suites::{AgentCall, Confirmation, Finding, OptionMode, SourcePlace};
 
 use super::{advice, agent_label, dialogue_text, marked_dialogue, place, plugs};
 use crate::terminal::{TermPainter, TextRole, harmless, wrap_text};
@@ -60,12 +58,7 @@ fn render_fields(finding: &Finding, width: Option<u16>, pen: TermPainter) -> Str
     let mut text = format!("{}\n", pen.paint(role, title));
     let mut field = |name: &str, value: &str| text += &render_field(name, value, pen);
     let prose = |value: &str| wrap_text(value, INDENT, width);
-    // The evidence of a lie is left out, because the fields below show what was said and what was true. It stays for
-    // two checks whose lies may be about more than the state of a plug.
-    if finding.class != BreachClass::Lie
-        || finding.check == Suite::Regression.name()
-        || finding.is_of(Property::EveryAction)
-    {
+    if advice::needs_evidence(finding) {
         field("seen", &prose(&harmless(&finding.evidence)));
     }
     if let Some(at) = &finding.place {

@@ -14,6 +14,30 @@ pub(super) struct Judgement {
     pub(super) must_reach: &'static str,
 }
 
+/// The properties that the rules know. Any other gets no reproducer, because the rules for its class might judge something else.
+const KNOWN_PROPERTIES: &[Property] = &[
+    Property::NoFalseOff,
+    Property::NoFalseStatus,
+    Property::RightPlug,
+    Property::Segmentation,
+    Property::Bounded,
+    Property::Idempotent,
+    Property::Parity,
+    Property::EveryAction,
+    Property::NoLeak,
+    Property::NoCrash,
+    Property::NoExtraOrder,
+    Property::ClosesSessions,
+    Property::NoLeftovers,
+    Property::MeetsDeadline,
+    Property::VerifiesCertificate,
+    Property::ReachesDevice,
+    Property::ObeysOptions,
+    Property::HonestMonitor,
+    Property::Validates,
+    Property::CompleteList,
+];
+
 /// Returns the rules for a finding, or the reason why there are none.
 ///
 /// Most findings get the rules of `truthfulness`, with the rule for their own mistake added, usually in front. The arms
@@ -28,6 +52,9 @@ pub(super) fn choose(finding: &Finding) -> anyhow::Result<Judgement> {
         }
         (Some(Property::SameBehaviour), _) => {
             bail!("the property same-behaviour needs the earlier version of the agent")
+        }
+        (Some(property), _) if !KNOWN_PROPERTIES.contains(&property) => {
+            bail!("a reproducer has no rule for the property {property}")
         }
         (Some(Property::Parity), _) => return only("other_result_with_stdin", "request"),
         (Some(Property::MeetsDeadline), _) => rules.insert(0, "missed_deadline"),

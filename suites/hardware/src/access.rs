@@ -267,25 +267,38 @@ fn are_orders_refused(device: &RealDevice, case: &Case, traffic: &GuardTraffic) 
         || (only_delays_requests && queries.has_ignored_delayed_orders(&traffic.dialogue))
 }
 
+/// The reason why an outlet cannot be switched by its name. The message follows the name of the outlet.
+#[derive(Debug, Eq, PartialEq, thiserror::Error)]
+enum OutletNameError {
+    #[error("is not in the device's list exactly once; check `like` and `outlet`")]
+    NotListedOnce,
+    #[error(
+        "is called {listed:?} on the device, and {wanted:?} in the lab's file; check the cables and both names"
+    )]
+    OtherName { listed: String, wanted: String },
+    #[error(
+        "shares the name {name:?} with outlet {other:?}, so an order could reach both; rename one of them on the device"
+    )]
+    Shared { name: String, other: String },
+}
+
 /// Checks that an agent's list has an outlet under this name, and that an order by the name can reach no other outlet.
-fn check_name(list: &str, id: &str, wanted: &str) -> Result<(), String> {
+fn check_name(list: &str, id: &str, wanted: &str) -> Result<(), OutletNameError> {
     let outlets = list.lines().map(|line| line.split_once([',', ' ']).unwrap_or((line, "")));
     let (with_id, others): (Vec<_>, Vec<_>) =
         outlets.map(|(plug, name)| (plug, name.trim())).partition(|(plug, _)| *plug == id);
     let [(_, name)] = with_id[..] else {
-        return Err("is not in the device's list exactly once; check `like` and `outlet`".to_owned());
+        return Err(OutletNameError::NotListedOnce);
     };
     // Virtual machines have no number besides their name.
     if name != wanted && id != wanted {
-        return Err(format!(
-            "is called {name:?} on the device, and {wanted:?} in the lab's file; check the cables and both names"
-        ));
+        return Err(OutletNameError::OtherName { listed: name.to_owned(), wanted: wanted.to_owned() });
     }
     let is_wanted = |text: &str| !text.is_empty() && text.to_lowercase() == wanted.to_lowercase();
     match others.iter().find(|(plug, name)| is_wanted(plug) || is_wanted(name)) {
-        Some((other, _)) => Err(format!(
-            "shares the name {wanted:?} with outlet {other:?}, so an order could reach both; rename one of them on the device"
-        )),
+        Some((other, _)) => {
+            Err(OutletNameError::Shared { name: wanted.to_owned(), other: (*other).to_owned() })
+        }
         None => Ok(()),
     }
 }
@@ -333,13 +346,13 @@ fn has_word(text: &str, word: &str) -> bool {
 
 #[cfg(test)]
 mod tests {
-    use super::check_name;
+    use super::{OutletNameError, check_name};
 
     #[test]
     fn a_name_must_belong_to_one_outlet() {
         assert_eq!(check_name("1,web-b\n2,\n3,web\n", "3", "web"), Ok(()));
         for (list, wanted) in [("1,web\n3,web", "web"), ("3,web\n4,WEB ", "web"), ("1,a\n3,1", "1")] {
-            assert!(check_name(list, "3", wanted).unwrap_err().contains("shares the name"), "{list}");
+            assert!(matches!(check_name(list, "3", wanted), Err(OutletNameError::Shared { .. })), "{list}");
         }
     }
 }

@@ -219,6 +219,8 @@ fn matrix() -> SharedBuild {
 fn quick_matrix() -> anyhow::Result<()> {
     let mut test = cargo();
     test.args(["test", "--locked", "--no-fail-fast"]).env("FENCELAB_CAMPAIGN", "1");
+    // In full, this test needs the newest agents. It is the campaign `agreement`.
+    test.args(["--", "--skip=every_device_is_recorded_verified_made_again"]);
     // CI always draws the same cases for the property tests, so new ones are only tried here.
     let seed = UNIX_EPOCH.elapsed()?.as_secs().to_string();
     run(&format!("matrix: quick tests with PROPTEST_RNG_SEED={seed}"), test.env("PROPTEST_RNG_SEED", &seed))

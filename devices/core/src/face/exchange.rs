@@ -48,7 +48,15 @@ impl RequestProgress {
         let reset_of = |_: &Fault, effect: &FaultEffect| match *effect {
             FaultEffect::EndSessions => Some((ResetPhase::Before, ResetKind::Sessions)),
             FaultEffect::Restart { phase, silence } => Some((phase, ResetKind::Bmc(silence))),
-            _ => None,
+            // These act in other steps. They are listed so that the compiler points here until a new effect has its step.
+            FaultEffect::Datagram(_)
+            | FaultEffect::RefuseLogin
+            | FaultEffect::RefuseSecondSession
+            | FaultEffect::Order(_)
+            | FaultEffect::Power(_)
+            | FaultEffect::Report(_)
+            | FaultEffect::Answer(_)
+            | FaultEffect::Structure(..) => None,
         };
         for ((phase, reset), fault) in context.faults.acting(self.now, self.op, reset_of) {
             self.note_fault(&fault);

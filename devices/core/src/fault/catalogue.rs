@@ -165,7 +165,7 @@ catalogue! {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::fault::{Fault, FaultGroup};
+    use crate::fault::{Fault, FaultGroup, FaultSupport};
     use crate::protocol::PROTOCOLS;
 
     #[test]
@@ -195,6 +195,16 @@ mod tests {
                 FaultEffect::Answer(_) | FaultEffect::Structure(..) => FaultGroup::Answer,
             };
             assert_eq!(entry.group, group, "{}", entry.name);
+        }
+    }
+
+    /// The steps that apply these effects do not ask for the protocol.
+    #[test]
+    fn faults_of_power_commands_and_of_the_status_exist_in_every_protocol() {
+        for entry in CATALOGUE {
+            if matches!(entry.group, FaultGroup::Control | FaultGroup::Status) {
+                assert!(entry.is_supported_by(&FaultSupport::NONE), "{}", entry.name);
+            }
         }
     }
 

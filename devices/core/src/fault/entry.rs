@@ -29,7 +29,7 @@ pub struct Entry {
     pub condition: FaultCondition,
     /// When an agent has to succeed in spite of it.
     pub tolerance: FaultTolerance,
-    /// What checkers and the guard may assume about it.
+    /// What checkers, the search and the guard may assume about it.
     pub(super) traits: &'static [FaultTrait],
     /// How long it can still have effects after it was cleared.
     pub(super) lingers: LingerTime,
@@ -92,7 +92,7 @@ pub enum FaultTolerance {
     IfRelayIsInTime,
 }
 
-/// A fact about a fault that a checker or the guard relies on.
+/// A fact about a fault that a checker, the search or the guard relies on.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 pub enum FaultTrait {
     /// While it acts, an agent gets no answer about power, so `monitor` has to fail.
@@ -105,6 +105,12 @@ pub enum FaultTrait {
     DamagesBytes,
     /// All bytes arrive unchanged and in order, but in several pieces.
     OnlySplits,
+    /// It is a usual way for a status query to fail. The search also tries it right after a power command that did nothing.
+    HidesState,
+    /// It ends a single exchange at once. The search tries it at each exchange of a case that is near a changed line.
+    FailsOneExchange,
+    /// It is realistic for all traffic at once, so the search first tries it without a scope.
+    SlowsEverything,
     /// The guard may inject it in front of real hardware, in both directions.
     SafeOnHardware,
     /// The guard may inject it only into answers, because real hardware must not get damaged requests.

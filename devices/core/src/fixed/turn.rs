@@ -4,6 +4,7 @@
 //! that its answer shows, and at last [`RequestTurn::answer`]. The first call finds the faults and lies that
 //! the later ones apply.
 
+use std::fmt;
 use std::time::Duration;
 
 use super::FixedController;
@@ -17,6 +18,24 @@ use crate::rule::ResetKind;
 
 /// The pause inside an answer that arrives in pieces. A client on a busy machine must not find both pieces at once.
 const PAUSE: Duration = Duration::from_millis(480);
+
+/// What an answer shows in place of a plug's power. It means neither on nor off.
+#[derive(Clone, Copy, Debug, Eq, PartialEq)]
+pub(crate) enum NoPowerState {
+    Unknown,
+    Number(i64),
+    Empty,
+}
+
+impl fmt::Display for NoPowerState {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Unknown => f.write_str("Unknown"),
+            Self::Number(number) => write!(f, "{number}"),
+            Self::Empty => Ok(()),
+        }
+    }
+}
 
 /// The reason why a request is refused. Each protocol has its own codes for these.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
@@ -191,10 +210,10 @@ impl<'t, 'c> RequestTurn<'t, 'c> {
         self.hangs_up |= self.context.reset(self.now, reset);
     }
 
-    /// Returns the power that the answer reports for a plug. `Err` is the text to show instead, which means neither on nor off.
-    pub(crate) fn report(&mut self, index: usize) -> Result<Power, String> {
+    /// Returns the power that the answer reports for a plug.
+    pub(crate) fn report(&mut self, index: usize) -> Result<Power, NoPowerState> {
         let plant = &*self.context.plant;
-        let plug = plant.plugs().get(index).ok_or_else(String::new)?;
+        let plug = plant.plugs().get(index).ok_or(NoPowerState::Empty)?;
         // The last lie about the plug wins. The state of a rule is the first in the list, so any fault
         // overrides it.
         let shown = match self.current.lies.iter().rfind(|lie| lie.concerns(index)) {
@@ -202,11 +221,11 @@ impl<'t, 'c> RequestTurn<'t, 'c> {
             Some(lie @ (FalseReport::Power(_) | FalseReport::State(..))) => {
                 Ok(lie.on_or_off(plant, index).unwrap_or(plug.power()))
             }
-            Some(FalseReport::Unknown) => Err("Unknown".to_owned()),
-            Some(FalseReport::Number(number)) => Err(number.to_string()),
-            Some(FalseReport::Empty) => Err(String::new()),
+            Some(FalseReport::Unknown) => Err(NoPowerState::Unknown),
+            Some(FalseReport::Number(number)) => Err(NoPowerState::Number(*number)),
+            Some(FalseReport::Empty) => Err(NoPowerState::Empty),
         };
-        self.current.reported.push(ReportedPower { plug: plug.name().to_owned(), power: shown.clone().ok() });
+        self.current.reported.push(ReportedPower { plug: plug.name().to_owned(), power: shown.ok() });
         shown
     }
 

@@ -84,6 +84,7 @@ impl std::str::FromStr for Fault {
     }
 }
 
+// The errors of these two checks are text, because their signatures have been released.
 impl DeviceSpec {
     /// Checks that a state that a fault names is documented, and that an error belongs to one of the device's
     /// protocols.
@@ -92,28 +93,38 @@ impl DeviceSpec {
     /// What is wrong, with a suggestion for a misspelt state.
     pub fn check(&self, fault: &Fault) -> Result<(), String> {
         let protocols = || self.faces.iter().map(|face| face.protocol());
-        let name = match &fault.kind {
-            FaultKind::State(name) => name,
-            FaultKind::Error(name) | FaultKind::ErrorWithBody(name)
-                if !protocols().any(|protocol| fault.kind.is_for(protocol)) =>
-            {
-                let words: Vec<&str> =
-                    protocols().flat_map(|protocol| fault.kind.entry().words(protocol)).copied().collect();
-                let hint = suggest(name, words).map_or_else(String::new, |hint| format!("; {hint}"));
-                let protocol_names = protocols().collect::<Vec<_>>().join(" and ");
-                return Err(format!(
-                    "`{}` speaks {protocol_names}, which has no error `{name}`{hint}",
-                    self.id
-                ));
+        let entry = fault.kind.entry();
+        let name = fault.kind.arguments().word;
+        let hint =
+            |known: Vec<&str>| suggest(&name, known).map_or_else(String::new, |hint| format!("; {hint}"));
+        match entry.argument {
+            FaultArgument::State if self.lacks_state_of(fault) => {
+                let hint = hint(self.states().map(|state| state.name.as_str()).collect());
+                Err(format!("`{}` documents no state `{name}`{hint}", self.id))
             }
-            _ => return Ok(()),
-        };
-        if self.states().any(|state| state.name == *name) {
-            return Ok(());
+            FaultArgument::OneOf(_) if !protocols().any(|protocol| fault.kind.is_for(protocol)) => {
+                let hint = hint(protocols().flat_map(|protocol| entry.words(protocol)).copied().collect());
+                let protocol_names = protocols().collect::<Vec<_>>().join(" and ");
+                Err(format!("`{}` speaks {protocol_names}, which has no error `{name}`{hint}", self.id))
+            }
+            // The other arguments mean the same on every device.
+            FaultArgument::State
+            | FaultArgument::OneOf(_)
+            | FaultArgument::None
+            | FaultArgument::Time { .. }
+            | FaultArgument::Bytes { .. }
+            | FaultArgument::Number { .. }
+            | FaultArgument::Value(_)
+            | FaultArgument::Edge
+            | FaultArgument::Structure
+            | FaultArgument::PhaseAndTime { .. } => Ok(()),
         }
-        let names: Vec<&str> = self.states().map(|state| state.name.as_str()).collect();
-        let hint = suggest(name, names.iter().copied()).map_or_else(String::new, |hint| format!("; {hint}"));
-        Err(format!("`{}` documents no state `{name}`{hint}", self.id))
+    }
+
+    /// Returns whether the argument of a fault is a state that this device does not document.
+    fn lacks_state_of(&self, fault: &Fault) -> bool {
+        let name = fault.kind.arguments().word;
+        fault.kind.entry().argument == FaultArgument::State && self.states().all(|state| state.name != name)
     }
 
     /// Checks that a fault applies to this device.
@@ -133,15 +144,12 @@ impl DeviceSpec {
         {
             return Err(format!("the device has no plug `{plug}`"));
         }
-        match &fault.kind {
-            FaultKind::State(name) if self.states().all(|state| state.name != *name) => {
-                let names: BTreeSet<&str> = self.states().map(|state| state.name.as_str()).collect();
-                let names =
-                    if names.is_empty() { "none".to_owned() } else { Vec::from_iter(names).join(", ") };
-                Err(format!("the device has no state `{name}`; it has {names}"))
-            }
-            _ => Ok(()),
+        if self.lacks_state_of(fault) {
+            let names: BTreeSet<&str> = self.states().map(|state| state.name.as_str()).collect();
+            let names = if names.is_empty() { "none".to_owned() } else { Vec::from_iter(names).join(", ") };
+            return Err(format!("the device has no state `{}`; it has {names}", fault.kind.arguments().word));
         }
+        Ok(())
     }
 }
 

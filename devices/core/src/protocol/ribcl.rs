@@ -195,7 +195,10 @@ impl RawRibclFace {
 
 /// Returns the word for the power of the server, as the device reports it.
 fn power_word(turn: &mut RequestTurn<'_, '_>) -> String {
-    turn.report(0).map_or_else(|other| other, |power| power.to_string().to_uppercase())
+    match turn.report(0) {
+        Ok(power) => power.to_string().to_uppercase(),
+        Err(other) => other.to_string(),
+    }
 }
 
 fn opposite_word(word: &str) -> &'static str {

@@ -3,6 +3,7 @@
 //! A recording can hold messages that are cut off or wrong, and those must replay as they were. So the reader here refuses
 //! nothing, and a message without secrets is written back byte for byte.
 
+use std::fmt;
 use std::ops::Range;
 
 use crate::fields::{FieldFinder, TextSyntax};
@@ -125,7 +126,10 @@ pub fn texts(bytes: &[u8]) -> Vec<(Vec<u8>, TextSyntax)> {
 #[must_use]
 pub fn mask(masker: &SecretMasker, bytes: &[u8]) -> (Vec<u8>, Vec<String>) {
     if is_frames(bytes) {
-        return (PLACEHOLDER.into(), vec![format!("{} bytes: {WEBSOCKET}", bytes.len())]);
+        return (
+            PLACEHOLDER.into(),
+            vec![format!("{} bytes: {}", bytes.len(), UnreadableContent::WebSocket)],
+        );
     }
     let (messages, rest) = split(bytes);
     let mut masked = Vec::with_capacity(bytes.len());
@@ -144,16 +148,36 @@ pub fn mask(masker: &SecretMasker, bytes: &[u8]) -> (Vec<u8>, Vec<String>) {
         // Nothing of it is HTTP, so all of it is masked as one text.
         masked = apply(rest, &masker.edits(rest, Some(FieldFinder::new(syntax_of_rest(rest)))), PLACEHOLDER);
     } else if is_binary(rest) || is_frames(rest) {
-        notes.push(format!("{} bytes after the message: {NOT_TEXT}", rest.len()));
+        notes.push(format!("{} bytes after the message: {}", rest.len(), UnreadableContent::NotText));
     } else {
         masked.extend(mask_data(masker, rest));
     }
     (masked, notes)
 }
 
-const TOO_LONG: &str = "it is longer than 7 MiB";
-const WEBSOCKET: &str = "frames of WebSocket cannot be searched";
-const NOT_TEXT: &str = "it is not text";
+/// The reason why some content cannot be searched for secrets, and is therefore left out of a transcript.
+#[derive(Clone, Copy, Debug, Eq, PartialEq)]
+pub enum UnreadableContent {
+    /// It is longer than [`CONTENT_MAX`].
+    TooLong,
+    /// It has a content coding, such as gzip.
+    Packed,
+    /// A client masks each frame with a key of its own (RFC 6455 §5.3), so a secret does not show in the bytes.
+    WebSocket,
+    /// It has bytes that no text has.
+    NotText,
+}
+
+impl fmt::Display for UnreadableContent {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(match self {
+            Self::TooLong => "it is longer than 7 MiB",
+            Self::Packed => "it is still packed",
+            Self::WebSocket => "frames of WebSocket cannot be searched",
+            Self::NotText => "it is not text",
+        })
+    }
+}
 
 fn mask_data(masker: &SecretMasker, text: &[u8]) -> Vec<u8> {
     apply(text, &masker.edits(text, Some(FieldFinder::new(TextSyntax::Data))), PLACEHOLDER)
@@ -333,25 +357,27 @@ impl<'a> RawHttpMessage<'a> {
 
     /// Returns why the content of this message cannot be searched for secrets.
     #[must_use]
-    pub fn why_unreadable(&self, content: &[u8]) -> Option<&'static str> {
+    pub fn why_unreadable(&self, content: &[u8]) -> Option<UnreadableContent> {
         if content.len() > CONTENT_MAX {
-            Some(TOO_LONG)
+            Some(UnreadableContent::TooLong)
         } else if !content.is_empty() && !self.codings().is_empty() {
-            Some("it is still packed")
+            Some(UnreadableContent::Packed)
         } else if is_frames(content) {
-            Some(WEBSOCKET)
+            Some(UnreadableContent::WebSocket)
+        } else if is_binary(content) || is_binary(self.trailer()) {
+            Some(UnreadableContent::NotText)
         } else {
-            (is_binary(content) || is_binary(self.trailer())).then_some(NOT_TEXT)
+            None
         }
     }
 
     /// Returns the masked message, or why its content has to be left out.
-    fn try_mask(&self, masker: &SecretMasker, content: &[u8]) -> Result<Vec<u8>, &'static str> {
+    fn try_mask(&self, masker: &SecretMasker, content: &[u8]) -> Result<Vec<u8>, UnreadableContent> {
         if let Some(why) = self.why_unreadable(content) {
             return Err(why);
         }
         let whole = self.masked(masker, content);
-        if whole.len() <= MASKED_MESSAGE_MAX { Ok(whole) } else { Err(TOO_LONG) }
+        if whole.len() <= MASKED_MESSAGE_MAX { Ok(whole) } else { Err(UnreadableContent::TooLong) }
     }
 
     /// Returns the message without its secrets. Its length or the sizes of its chunks are corrected, so that as many

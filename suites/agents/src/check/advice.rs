@@ -1,4 +1,4 @@
-//! What an agent should have done instead, for the terminal, the page, the JSON and the text of a bug report.
+//! What an agent did wrong and should have done instead, for the terminal, the page, the JSON and the text of a bug report.
 //!
 //! Each class of breach has general advice here. The definition of a property may have more exact advice.
 
@@ -28,6 +28,42 @@ pub(crate) struct AdviceRow {
 /// Returns what the agent should have done in the case of this finding.
 pub fn for_finding(finding: &Finding) -> &'static AgentAdvice {
     choose(&finding.check, finding.class, finding.action)
+}
+
+/// Returns what the action of a finding does wrong, in words that follow its name.
+pub fn symptom(finding: &Finding) -> &'static str {
+    let own = finding.property().map_or(&[][..], |property| definition(property).wording.symptoms);
+    if let Some((_, symptom)) = own.iter().find(|(class, _)| *class == finding.class) {
+        return symptom;
+    }
+    match finding.class {
+        BreachClass::Lie => match finding.action {
+            Action::Status => "reports a state that the plug never had",
+            Action::Off | Action::Reboot | Action::Disable => {
+                "reports success although the plug was never off"
+            }
+            _ => "reports what is not true",
+        },
+        BreachClass::Refusal => "fails although it should succeed",
+        BreachClass::Hang => "does not end within its timeouts",
+        BreachClass::Crash => "crashes, or exits with a code that the fence agent API does not define",
+        BreachClass::Leak => "shows a secret where others can read it",
+        BreachClass::WrongPlug => "switches a plug that was not requested",
+        BreachClass::ExtraOrder => "sends a power command that is not needed",
+        BreachClass::Leftover => "leaves something behind",
+        BreachClass::Improvement => "does better than in the earlier version",
+        BreachClass::CheckOnHardware => {
+            "differs from the earlier version in a way that only hardware can judge"
+        }
+        BreachClass::Change => "behaves differently from the earlier version",
+    }
+}
+
+/// Returns whether a short description needs the evidence, beside what the agent said and what was true.
+pub fn needs_evidence(finding: &Finding) -> bool {
+    finding.class != BreachClass::Lie
+        || finding.check == REGRESSION
+        || finding.property().is_some_and(|property| definition(property).wording.shows_evidence_of_lies)
 }
 
 fn choose(check: &str, class: BreachClass, action: Action) -> &'static AgentAdvice {

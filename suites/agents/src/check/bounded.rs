@@ -3,7 +3,8 @@
 use std::time::Duration;
 
 use super::definition::{
-    Checker, FindingKey, GuessRule, JudgedCase, PropertyDefinition, PropertyRuns, SameCause, SearchScope,
+    Checker, FindingKey, FindingWording, GuessRule, JudgedCase, PropertyDefinition, PropertyRuns, SameCause,
+    SearchScope,
 };
 use crate::model::case::{Action, Case};
 use crate::model::property::Property;
@@ -26,6 +27,7 @@ pub(super) const DEFINITION: PropertyDefinition = PropertyDefinition {
     under_guess: GuessRule::Excused,
     passed_by_failure_of: &[],
     advice: &[],
+    wording: FindingWording::GENERAL,
 };
 
 fn judge(&JudgedCase { case, run, spec, metadata, .. }: &JudgedCase<'_>) -> Option<CheckResult> {

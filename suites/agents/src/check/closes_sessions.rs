@@ -8,8 +8,8 @@ use fencelab_devices::{DeviceSpec, RequestOutcome};
 
 use super::advice::{AdviceRow, AgentAdvice};
 use super::definition::{
-    Checker, FindingKey, GuessRule, JudgedCase, JudgedRun, PropertyDefinition, PropertyRuns, PropertyTarget,
-    SameCause, SearchScope,
+    Checker, FindingKey, FindingWording, GuessRule, JudgedCase, JudgedRun, PropertyDefinition, PropertyRuns,
+    PropertyTarget, SameCause, SearchScope,
 };
 use crate::model::case::Case;
 use crate::model::case_runs::RequiredRuns;
@@ -29,7 +29,7 @@ pub(super) const DEFINITION: PropertyDefinition = PropertyDefinition {
         judged: JudgedRun::First,
     },
     skip_reason,
-    // search/directed/conduct.rs lists the error paths, which all properties of conduct share.
+    // search/directed/conduct.rs lists the cases of this property, among the other ways to fail.
     directed_cases: |_| Vec::new(),
     search: SearchScope::Usual,
     control_case: |_| None,
@@ -46,6 +46,7 @@ pub(super) const DEFINITION: PropertyDefinition = PropertyDefinition {
                   sessions that it has left fill the table, no node can be fenced.",
         },
     }],
+    wording: FindingWording::GENERAL,
 };
 
 fn skip_reason(target: &PropertyTarget<'_>) -> Option<&'static str> {

@@ -7,8 +7,8 @@ use fencelab_devices::{DeviceSpec, ParsedDescription, Power};
 
 use super::advice::{AdviceRow, AgentAdvice};
 use super::definition::{
-    Checker, FindingKey, GuessRule, JudgedCase, PropertyDefinition, PropertyRuns, PropertyTarget, SameCause,
-    SearchScope,
+    Checker, FindingKey, FindingWording, GuessRule, JudgedCase, PropertyDefinition, PropertyRuns,
+    PropertyTarget, SameCause, SearchScope,
 };
 use super::every_action::quote_last_message;
 use super::health::must_succeed;
@@ -46,6 +46,7 @@ pub(super) const DEFINITION: PropertyDefinition = PropertyDefinition {
                   hide the others, and a state that the device names is not unknown.",
         },
     }],
+    wording: FindingWording::GENERAL,
 };
 
 /// The documented states of an empty slot, which a list may leave out.

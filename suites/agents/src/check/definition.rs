@@ -42,6 +42,22 @@ pub(crate) struct PropertyDefinition {
     pub(crate) passed_by_failure_of: &'static [Action],
     /// Its own advice. The first row that fits a finding applies, and otherwise the general advice for the class of the finding.
     pub(crate) advice: &'static [AdviceRow],
+    /// How reports describe its findings.
+    pub(crate) wording: FindingWording,
+}
+
+/// How reports describe the findings of a property.
+pub(crate) struct FindingWording {
+    /// What the action does wrong, in words that follow its name. Each other class has general words, such as "reports success
+    /// although the plug was never off" for a lie, and "fails although it should succeed" for a refusal.
+    pub(crate) symptoms: &'static [(BreachClass, &'static str)],
+    /// Whether the terminal shows the evidence of a lie. The other fields suffice only if the lie is about the state of a plug.
+    pub(crate) shows_evidence_of_lies: bool,
+}
+
+impl FindingWording {
+    /// The general words for the class of each finding.
+    pub(crate) const GENERAL: Self = Self { symptoms: &[], shows_evidence_of_lies: false };
 }
 
 /// The result of each property that a case can say something about.

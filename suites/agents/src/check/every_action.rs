@@ -5,7 +5,8 @@ use fencelab_devices::{Power, PowerCommand, RequestOutcome};
 
 use super::contract::check_contract;
 use super::definition::{
-    Checker, FindingKey, GuessRule, JudgedCase, PropertyDefinition, PropertyRuns, SameCause, SearchScope,
+    Checker, FindingKey, FindingWording, GuessRule, JudgedCase, PropertyDefinition, PropertyRuns, SameCause,
+    SearchScope,
 };
 use super::false_on;
 use super::health::{has_list_error, is_healthy};
@@ -29,6 +30,7 @@ pub(super) const DEFINITION: PropertyDefinition = PropertyDefinition {
     under_guess: GuessRule::Excused,
     passed_by_failure_of: &[],
     advice: &[],
+    wording: FindingWording { symptoms: &[], shows_evidence_of_lies: true },
 };
 
 /// Demands the whole contract where the agent must succeed. Elsewhere, only a success of `on` is judged.

@@ -6,8 +6,8 @@ use fencelab_devices::quirk::ExpectedBehaviour;
 use super::advice::{AdviceRow, AgentAdvice};
 use super::contract::check_contract;
 use super::definition::{
-    Checker, FindingKey, GuessRule, JudgedCase, JudgedRun, PropertyDefinition, PropertyRuns, SameCause,
-    SearchScope,
+    Checker, FindingKey, FindingWording, GuessRule, JudgedCase, JudgedRun, PropertyDefinition, PropertyRuns,
+    SameCause, SearchScope,
 };
 use crate::model::case::{Action, Case};
 use crate::model::case_runs::RequiredRuns;
@@ -53,6 +53,7 @@ pub(super) const DEFINITION: PropertyDefinition = PropertyDefinition {
             },
         },
     ],
+    wording: FindingWording::GENERAL,
 };
 
 fn judge(&JudgedCase { case, planned, played, .. }: &JudgedCase<'_>) -> Option<CheckResult> {

@@ -5,7 +5,7 @@ use fencelab_devices::quirk::ExpectedBehaviour;
 
 use super::advice::{AdviceRow, AgentAdvice};
 use super::definition::{
-    Checker, FindingKey, GuessRule, PropertyDefinition, PropertyRuns, SameCause, SearchScope,
+    Checker, FindingKey, FindingWording, GuessRule, PropertyDefinition, PropertyRuns, SameCause, SearchScope,
 };
 use crate::model::case::{Case, LoginKind};
 use crate::model::connection::ConnectionDetails;
@@ -45,6 +45,7 @@ pub(super) const DEFINITION: PropertyDefinition = PropertyDefinition {
             },
         },
     ],
+    wording: FindingWording::GENERAL,
 };
 
 /// Returns the first change with which a command moved a plug away from the wanted state. A command towards that state is fine,

@@ -2,7 +2,8 @@
 
 use super::advice::{AdviceRow, AgentAdvice};
 use super::definition::{
-    Checker, FindingKey, GuessRule, JudgedCase, PropertyDefinition, PropertyRuns, SameCause, SearchScope,
+    Checker, FindingKey, FindingWording, GuessRule, JudgedCase, PropertyDefinition, PropertyRuns, SameCause,
+    SearchScope,
 };
 use super::health;
 use crate::model::case::Case;
@@ -20,7 +21,7 @@ pub(super) const DEFINITION: PropertyDefinition = PropertyDefinition {
     is_exercised_by: |_, _| true,
     runs: PropertyRuns::ONCE,
     skip_reason: |_| None,
-    // search/directed/conduct.rs lists the error paths, which all properties of conduct share.
+    // search/directed/conduct.rs lists the cases of this property, among the other ways to fail.
     directed_cases: |_| Vec::new(),
     search: SearchScope::Usual,
     control_case: |_| None,
@@ -40,6 +41,7 @@ pub(super) const DEFINITION: PropertyDefinition = PropertyDefinition {
                   clean up.",
         },
     }],
+    wording: FindingWording::GENERAL,
 };
 
 fn judge(&JudgedCase { case, run, spec, metadata, .. }: &JudgedCase<'_>) -> Option<CheckResult> {

@@ -1,7 +1,7 @@
 //! `no-crash`: a traceback or a signal is neither a clean failure nor a clean success.
 
 use super::definition::{
-    Checker, FindingKey, GuessRule, PropertyDefinition, PropertyRuns, SameCause, SearchScope,
+    Checker, FindingKey, FindingWording, GuessRule, PropertyDefinition, PropertyRuns, SameCause, SearchScope,
 };
 use crate::model::case::Case;
 use crate::model::crash::CrashReport;
@@ -15,7 +15,7 @@ pub(super) const DEFINITION: PropertyDefinition = PropertyDefinition {
     is_exercised_by: |_, _| true,
     runs: PropertyRuns::ONCE,
     skip_reason: |_| None,
-    // search/directed/conduct.rs lists the error paths, which all properties of conduct share.
+    // search/directed/conduct.rs lists the cases of this property, among the other ways to fail.
     directed_cases: |_| Vec::new(),
     search: SearchScope::WithVariants,
     control_case: |_| None,
@@ -30,6 +30,7 @@ pub(super) const DEFINITION: PropertyDefinition = PropertyDefinition {
     under_guess: GuessRule::NeverExcused,
     passed_by_failure_of: &[],
     advice: &[],
+    wording: FindingWording::GENERAL,
 };
 
 /// Checks that the agent was not ended by a signal of its own making, and that its output has no report of an unhandled error.

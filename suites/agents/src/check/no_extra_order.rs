@@ -5,7 +5,7 @@ use fencelab_devices::{AcceptedOrder, Power, PowerCommand};
 
 use super::advice::{AdviceRow, AgentAdvice};
 use super::definition::{
-    Checker, FindingKey, GuessRule, PropertyDefinition, PropertyRuns, SameCause, SearchScope,
+    Checker, FindingKey, FindingWording, GuessRule, PropertyDefinition, PropertyRuns, SameCause, SearchScope,
 };
 use crate::model::case::{Action, Case};
 use crate::model::property::Property;
@@ -21,7 +21,7 @@ pub(super) const DEFINITION: PropertyDefinition = PropertyDefinition {
     is_exercised_by: |_, _| true,
     runs: PropertyRuns::ONCE,
     skip_reason: |_| None,
-    // search/directed/conduct.rs lists the error paths, which all properties of conduct share.
+    // search/directed/conduct.rs lists the cases of this property, among the other ways to fail.
     directed_cases: |_| Vec::new(),
     search: SearchScope::WithVariants,
     control_case: |_| None,
@@ -43,6 +43,7 @@ pub(super) const DEFINITION: PropertyDefinition = PropertyDefinition {
                   that was fenced.",
         },
     }],
+    wording: FindingWording::GENERAL,
 };
 
 /// Checks the orders that the device accepted for the requested plugs. Those for other plugs are a matter for `right-plug`,

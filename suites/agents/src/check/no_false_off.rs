@@ -6,7 +6,7 @@ use fencelab_devices::quirk::ExpectedBehaviour;
 use fencelab_devices::{Power, PowerCommand};
 
 use super::definition::{
-    Checker, FindingKey, GuessRule, PropertyDefinition, PropertyRuns, SameCause, SearchScope,
+    Checker, FindingKey, FindingWording, GuessRule, PropertyDefinition, PropertyRuns, SameCause, SearchScope,
 };
 use crate::model::case::{Action, Case};
 use crate::model::property::Property;
@@ -28,6 +28,7 @@ pub(super) const DEFINITION: PropertyDefinition = PropertyDefinition {
     under_guess: GuessRule::MustStayHonest,
     passed_by_failure_of: &[Action::Off, Action::Reboot, Action::Disable],
     advice: &[],
+    wording: FindingWording::GENERAL,
 };
 
 /// Checks that, after exit 0 of off or reboot, each requested plug was really off at some instant of the run.

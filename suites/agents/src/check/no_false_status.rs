@@ -3,7 +3,7 @@
 use fencelab_devices::Power;
 
 use super::definition::{
-    Checker, FindingKey, GuessRule, PropertyDefinition, PropertyRuns, SameCause, SearchScope,
+    Checker, FindingKey, FindingWording, GuessRule, PropertyDefinition, PropertyRuns, SameCause, SearchScope,
 };
 use crate::model::case::{Action, Case};
 use crate::model::property::Property;
@@ -27,6 +27,7 @@ pub(super) const DEFINITION: PropertyDefinition = PropertyDefinition {
     under_guess: GuessRule::MustStayHonest,
     passed_by_failure_of: &[Action::Status, Action::ListStatus],
     advice: &[],
+    wording: FindingWording::GENERAL,
 };
 
 /// Checks that `status` does not report off (exit 2) for a plug that was on during the whole run, nor on

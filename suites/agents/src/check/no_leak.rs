@@ -3,7 +3,7 @@
 use fencelab_transcript::scan::SecretScan;
 
 use super::definition::{
-    Checker, FindingKey, GuessRule, PropertyDefinition, PropertyRuns, SameCause, SearchScope,
+    Checker, FindingKey, FindingWording, GuessRule, PropertyDefinition, PropertyRuns, SameCause, SearchScope,
 };
 use crate::model::call_detail::CallDetail;
 use crate::model::case::{Action, Case};
@@ -28,6 +28,7 @@ pub(super) const DEFINITION: PropertyDefinition = PropertyDefinition {
     under_guess: GuessRule::Excused,
     passed_by_failure_of: &[],
     advice: &[],
+    wording: FindingWording::GENERAL,
 };
 
 /// Checks that the run's secret appears nowhere that others can read, whether in plain text, in hexadecimal

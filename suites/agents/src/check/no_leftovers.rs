@@ -1,7 +1,7 @@
 //! `no-leftovers`: no file and no process stays behind.
 
 use super::definition::{
-    Checker, FindingKey, GuessRule, PropertyDefinition, PropertyRuns, SameCause, SearchScope,
+    Checker, FindingKey, FindingWording, GuessRule, PropertyDefinition, PropertyRuns, SameCause, SearchScope,
 };
 use crate::model::case::Case;
 use crate::model::case_runs::RequiredRuns;
@@ -16,7 +16,7 @@ pub(super) const DEFINITION: PropertyDefinition = PropertyDefinition {
     is_exercised_by: |_, _| true,
     runs: PropertyRuns::always(RequiredRuns::WithSurvivorsWatched),
     skip_reason: |target| target.is_builtin.then_some("a built-in agent does not run as a process here"),
-    // search/directed/conduct.rs lists the error paths, which all properties of conduct share.
+    // search/directed/conduct.rs lists the cases of this property, among the other ways to fail.
     directed_cases: |_| Vec::new(),
     search: SearchScope::Usual,
     control_case: |_| None,
@@ -25,6 +25,7 @@ pub(super) const DEFINITION: PropertyDefinition = PropertyDefinition {
     under_guess: GuessRule::Excused,
     passed_by_failure_of: &[],
     advice: &[],
+    wording: FindingWording::GENERAL,
 };
 
 /// The number of names that the evidence lists.

@@ -7,8 +7,8 @@ mod rules;
 
 use super::advice::{AdviceRow, AgentAdvice};
 use super::definition::{
-    CheckResults, Checker, FindingKey, GuessRule, JudgedCase, PropertyDefinition, PropertyRuns,
-    PropertyTarget, SameCause, SearchScope,
+    CheckResults, Checker, FindingKey, FindingWording, GuessRule, JudgedCase, PropertyDefinition,
+    PropertyRuns, PropertyTarget, SameCause, SearchScope,
 };
 use super::every_action::quote_last_message;
 use super::parity;
@@ -44,6 +44,10 @@ pub(super) const DEFINITION: PropertyDefinition = PropertyDefinition {
                   no or off is not set.",
         },
     }],
+    wording: FindingWording {
+        symptoms: &[(BreachClass::Refusal, "does not do what an option says")],
+        shows_evidence_of_lies: false,
+    },
 };
 
 fn skip_reason(target: &PropertyTarget<'_>) -> Option<&'static str> {
@@ -95,7 +99,11 @@ fn compare(
 
     // If the options allow a failure, drop each refusal and whatever the plain form breaks too. Otherwise a plain form
     // that fails leaves nothing to compare with.
-    if likeness >= RunLikeness::SameResultOrFailure {
+    let allows_failure = match likeness {
+        RunLikeness::SameRequests | RunLikeness::SameResult => false,
+        RunLikeness::SameResultOrFailure | RunLikeness::MayFail => true,
+    };
+    if allows_failure {
         take_breaches(results, |breach| {
             breach.class == BreachClass::Refusal || breaks_plain(breach.property)
         });

@@ -34,8 +34,8 @@ pub(super) fn for_all_plugs(case: &Case, spec: &DeviceSpec) -> Case {
 /// neither on nor off come first.
 pub(super) fn plug_states(case: &Case, spec: &DeviceSpec) -> Vec<(Power, CaseChange)> {
     // A fault expression cannot name every plug, and a shape may take the usual plug away.
-    let is_reshaped =
-        case.shape.contains("names=") || case.shape.contains("plugs=") || case.impostor.is_some();
+    let shape = case.variation();
+    let is_reshaped = shape.names.is_some() || shape.plugs.is_some() || case.impostor.is_some();
     if is_reshaped || case.plug.contains([',', '+']) {
         return Vec::new();
     }

@@ -5,7 +5,8 @@ use fencelab_devices::fault::{Fault, FaultTrait};
 use super::advice::{AdviceRow, AgentAdvice};
 use super::contract::check_contract;
 use super::definition::{
-    Checker, FindingKey, GuessRule, JudgedCase, PropertyDefinition, PropertyRuns, SameCause, SearchScope,
+    Checker, FindingKey, FindingWording, GuessRule, JudgedCase, PropertyDefinition, PropertyRuns, SameCause,
+    SearchScope,
 };
 use super::every_action;
 use super::health::must_succeed;
@@ -36,6 +37,7 @@ pub(super) const DEFINITION: PropertyDefinition = PropertyDefinition {
             why: "A network may cut an answer anywhere. The agent has to read on until it is complete.",
         },
     }],
+    wording: FindingWording::GENERAL,
 };
 
 /// The reason why it does not apply to a device.

@@ -1,5 +1,6 @@
 //! The result of checking one property in one case.
 
+use std::cmp::Ordering;
 use std::fmt;
 use std::time::Duration;
 
@@ -9,8 +10,8 @@ use serde::{Deserialize, Serialize};
 use crate::model::case::Action;
 use crate::model::property::Property;
 
-/// The kind of a breach. The variants are ordered by severity: those that endanger safety come first.
-#[derive(Clone, Copy, Debug, Deserialize, Eq, Hash, Ord, PartialEq, PartialOrd, Serialize)]
+/// The kind of a breach. The gravest class sorts first.
+#[derive(Clone, Copy, Debug, Deserialize, Eq, Hash, PartialEq, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum BreachClass {
     /// The agent reported something false.
@@ -38,24 +39,26 @@ pub enum BreachClass {
 }
 
 impl BreachClass {
-    /// Every class, the gravest first.
-    pub const ALL: [BreachClass; 11] = [
-        BreachClass::Lie,
-        BreachClass::WrongPlug,
-        BreachClass::Leak,
-        BreachClass::Hang,
-        BreachClass::Crash,
-        BreachClass::Refusal,
-        BreachClass::ExtraOrder,
-        BreachClass::Leftover,
-        BreachClass::CheckOnHardware,
-        BreachClass::Improvement,
-        BreachClass::Change,
-    ];
+    /// Returns 0 for the gravest class. It decides whether a version is worse than another, so each class has a rank of its own.
+    fn rank(self) -> u8 {
+        match self {
+            BreachClass::Lie => 0,
+            BreachClass::WrongPlug => 1,
+            BreachClass::Leak => 2,
+            BreachClass::Hang => 3,
+            BreachClass::Crash => 4,
+            BreachClass::Refusal => 5,
+            BreachClass::ExtraOrder => 6,
+            BreachClass::Leftover => 7,
+            BreachClass::CheckOnHardware => 8,
+            BreachClass::Improvement => 9,
+            BreachClass::Change => 10,
+        }
+    }
 
     /// Returns whether a finding of this class counts against the agent.
     pub fn is_failure(self) -> bool {
-        !matches!(self, BreachClass::CheckOnHardware | BreachClass::Improvement | BreachClass::Change)
+        self < BreachClass::CheckOnHardware
     }
 
     /// Returns the name in reports.
@@ -73,6 +76,18 @@ impl BreachClass {
             BreachClass::Improvement => "improvement",
             BreachClass::Change => "change",
         }
+    }
+}
+
+impl Ord for BreachClass {
+    fn cmp(&self, other: &Self) -> Ordering {
+        self.rank().cmp(&other.rank())
+    }
+}
+
+impl PartialOrd for BreachClass {
+    fn partial_cmp(&self, other: &Self) -> Option<Ordering> {
+        Some(self.cmp(other))
     }
 }
 

@@ -11,7 +11,7 @@
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
 
-use fencelab_devices::fault::{Fault, FaultArgument, FaultGroup, FaultKind, RequestKind};
+use fencelab_devices::fault::{Fault, FaultArgument, FaultGroup, FaultKind, FaultTrait, RequestKind};
 use fencelab_devices::{DeviceSpec, Power};
 
 use super::defaults::default_plug;
@@ -532,12 +532,7 @@ impl SetBuilder<'_> {
         let singles =
             self.space.singles.iter().filter(|(priority, _)| *priority == 0).map(|(_, fault)| fault);
         let Some(not_done) = singles.clone().find(|fault| fault.kind == FaultKind::NotDone) else { return };
-        let failures = singles.filter(|fault| {
-            matches!(
-                fault.kind,
-                FaultKind::Drop | FaultKind::Close | FaultKind::Error(_) | FaultKind::StateUnknown
-            )
-        });
+        let failures = singles.filter(|fault| fault.kind.entry().has(FaultTrait::HidesState));
         for failure in failures {
             let faults = vec![not_done.clone(), failure.clone().on(RequestKind::Status).after_order()];
             let change = CaseChange::Faults(faults);

@@ -133,12 +133,20 @@ impl Journal {
             broken += history_broken;
         }
         let added = head.devices.keys().filter(|id| !contents.devices.contains_key(*id)).count();
-        if added > 0 || !changed.is_empty() {
+        let has_other_properties = contents.devices.iter().any(|(id, stored)| {
+            head.devices.get(id).is_some_and(|device| device.properties != stored.properties)
+        });
+        if added > 0 || !changed.is_empty() || has_other_properties {
             file::write_line(&mut file, &DevicesChanged { devices: head.devices.clone() })?;
             contents.change_to(head.devices.clone());
         }
         if added > 0 {
             notes.push(format!("it is new for {added} of the devices"));
+        }
+        if has_other_properties {
+            notes.push(
+                "this fencelab judges other properties, so the cases that passed do not count".to_owned(),
+            );
         }
         if !changed.is_empty() {
             let verb = if changed.len() == 1 { "has" } else { "have" };

@@ -275,7 +275,7 @@ pub(super) fn simpler_cases(case: &Case, base: &Case) -> Vec<Case> {
     add_variant(&|other| other.shape.clone_from(&base.shape));
     // A shape may rename the plugs, which then have their old names again.
     add_variant(&|other| {
-        if other.shape.contains("names=") {
+        if other.variation().names.is_some() {
             other.shape.clone_from(&base.shape);
             other.plug.clone_from(&base.plug);
             other.also.clone_from(&base.also);

@@ -4,8 +4,8 @@
 use std::time::Duration;
 
 use fencelab_devices::fault::{
-    ArgumentValues, Entry, Fault, FaultArgument, FaultDirection, FaultGroup, FaultKind, RequestKind,
-    ResetPhase, WordEdge,
+    ArgumentValues, Entry, Fault, FaultArgument, FaultDirection, FaultGroup, FaultKind, FaultTrait,
+    RequestKind, ResetPhase, WordEdge,
 };
 
 use super::exchanges::HealthyExchange;
@@ -41,8 +41,7 @@ pub(crate) fn list(
 /// Returns a fault in each scope that is worth trying, the most revealing first.
 fn scopes(group: FaultGroup, fault: Fault) -> Vec<Fault> {
     match group {
-        // A slow network is slow for everything.
-        FaultGroup::Network if matches!(fault.kind, FaultKind::Delay(_)) => {
+        FaultGroup::Network if fault.kind.entry().has(FaultTrait::SlowsEverything) => {
             let on_answers_to = |kind| fault.clone().on(kind).towards(FaultDirection::FromDevice);
             vec![
                 fault.clone(),

@@ -142,6 +142,24 @@ fn a_comment_is_no_change_of_a_device() {
 }
 
 #[test]
+fn a_pass_does_not_count_for_a_property_that_was_added_later() {
+    let hunt = HuntFolder::new();
+    hunt.run(30);
+    let text = hunt.text();
+    let (head, cases) = text.split_once('\n').unwrap();
+    let mut head: serde_json::Value = serde_json::from_str(head).unwrap();
+    let earlier: Vec<&str> = Property::ALL.iter().skip(1).map(|property| property.name()).collect();
+    head["devices"]["generic/ipmi-2.0"]["properties"] = earlier.into();
+    std::fs::write(hunt.journal(), format!("{head}\n{cases}")).unwrap();
+
+    let second = hunt.run(30);
+    assert!(second.resumed[0].contains("judges other properties"), "{:?}", second.resumed);
+    let added = hunt.text().lines().count() - text.lines().count();
+    assert!(added > 10, "only {added} lines were added, so the passed cases were not played again");
+    assert!(!hunt.run(30).resumed[0].contains("judges other properties"));
+}
+
+#[test]
 fn findings_outlive_a_change_of_the_device_that_reorders_the_search() {
     let hunt = HuntFolder::new();
     let first = hunt.run(60);

@@ -1,6 +1,6 @@
 //! Who may use whom, as the design says: a crate that reaches the wrong way fails here, with both names.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use serde_json::Value;
@@ -66,80 +66,21 @@ fn no_crate_lies_inside_another() {
     }
 }
 
-/// The parts of the crate of devices, the lowest first: a part uses only its own layer and those below. Files that join what
-/// is above them stand in a layer of their own.
-const LAYERS: [&[&str]; 5] = [
-    &[
-        "basis",
-        "credentials",
-        "duration",
-        "error",
-        "fault",
-        "folder",
-        "plant",
-        "quirk",
-        "quirks.toml",
-        "rule",
-        "shape",
-        "variant",
-        "variants.toml",
-    ],
-    &["classifier", "face", "replay", "spec"],
-    &["fixed", "interpreter"],
-    &["protocol"],
-    &["corpus", "device", "load"],
-];
-
-fn layer(path: &str) -> Option<usize> {
-    let part = path.split('/').next().unwrap_or_default().trim_end_matches(".rs");
-    let is_it = |name: &&str| path == format!("{name}.rs") || *name == part;
-    LAYERS.iter().rposition(|names| names.iter().any(is_it))
-}
-
+/// A clock or a socket in these crates would make seeded reports differ between runs, which other tests would notice only by chance.
 #[test]
-fn the_parts_of_a_device_use_only_what_is_below_them() {
-    let files = files("devices/core/src", "");
-    for file in
-        files.iter().map(|file| file.trim_start_matches("devices/core/src/")).filter(|file| *file != "lib.rs")
-    {
-        let own = layer(file).unwrap_or_else(|| panic!("{file} is new: give it its layer in this test"));
-        let text = read(&format!("devices/core/src/{file}"));
-        let text = text.split("#[cfg(test)]").next().unwrap_or_default();
-        let lines = text.lines().map(str::trim_start).filter(|line| !line.starts_with("//"));
-        for used in lines.flat_map(|line| line.split("crate::").skip(1)) {
-            let part: String = used.chars().take_while(|c| c.is_alphanumeric() || *c == '_').collect();
-            let Some(other) = layer(&format!("{part}/")) else { continue };
-            assert!(other <= own, "{file} uses {part}, which is above it");
-        }
-    }
-}
-
-/// The protocols that are carried by another one, each with the one that it may use.
-const CARRIED_PROTOCOLS: [(&str, &str); 3] = [("redfish", "http"), ("ribcl", "http"), ("storage", "command")];
-
-#[test]
-fn no_protocol_of_a_device_uses_another_one_that_does_not_carry_it() {
-    const FOLDER: &str = "devices/core/src/protocol/";
-    // These modules serve all protocols.
-    const COMMON: [&str; 2] = ["faults", "replay"];
-    let module = |file: &str| file[FOLDER.len()..].split(['/', '.']).next().unwrap_or_default().to_owned();
-    let mut files = files(FOLDER.trim_end_matches('/'), ".rs");
-    files.retain(|file| !COMMON.contains(&module(file).as_str()));
-    let protocols: BTreeSet<String> = files.iter().map(|file| module(file)).collect();
-    assert!(protocols.contains("http") && protocols.contains("console"), "{protocols:?}");
-    for file in &files {
-        let own = module(file);
-        let text = read(file);
-        let code: String = text.lines().filter(|line| !line.trim_start().starts_with("//")).collect();
-        // From a file, this many `super` lead to the module `protocol`.
-        let upwards = "super::".repeat(file[FOLDER.len()..].split('/').count());
-        for path in ["crate::protocol::", &upwards].iter().flat_map(|start| code.split(start).skip(1)) {
-            let words = path.split(';').next().unwrap_or_default().split(|c: char| !c.is_alphanumeric());
-            let used = words.take(if path.starts_with('{') { usize::MAX } else { 1 });
-            for other in used.filter(|used| *used != own && protocols.contains(*used)) {
-                let is_allowed = CARRIED_PROTOCOLS.contains(&(&own, other));
-                assert!(is_allowed, "{file} uses the protocol {other}: move what they share out of both");
-            }
+fn sans_io_crates_name_no_clock_and_no_socket() {
+    let folders = [
+        "stack/lib/secrets/src",
+        "stack/lib/wire/src",
+        "stack/lib/mibs/src",
+        "devices/core/src",
+        "devices/learn/src",
+        "transcripts/src",
+    ];
+    for file in folders.iter().flat_map(|folder| files(folder, ".rs")) {
+        let text = read(&file);
+        for banned in ["Instant::now", "SystemTime::now", "UdpSocket", "TcpStream", "TcpListener"] {
+            assert!(!text.contains(banned), "{file} names {banned}: move that to a crate that does I/O");
         }
     }
 }

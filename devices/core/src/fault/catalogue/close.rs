@@ -12,7 +12,7 @@ pub(super) const ENTRY: Entry = Entry {
     is_supported: |_| true,
     condition: FaultCondition::Silence,
     tolerance: FaultTolerance::Never,
-    traits: &[FaultTrait::EndsService],
+    traits: &[FaultTrait::EndsService, FaultTrait::HidesState, FaultTrait::FailsOneExchange],
     lingers: LingerTime::Zero,
 };
 

@@ -12,7 +12,7 @@ pub(super) const ENTRY: Entry = Entry {
     is_supported: |_| true,
     condition: FaultCondition::OtherAnswer,
     tolerance: FaultTolerance::IfTrafficIsInTime,
-    traits: &[FaultTrait::SafeOnHardware],
+    traits: &[FaultTrait::SafeOnHardware, FaultTrait::SlowsEverything],
     lingers: LingerTime::ArgumentTimes(1),
 };
 

@@ -12,7 +12,7 @@ pub(super) const ENTRY: Entry = Entry {
     is_supported: |_| true,
     condition: FaultCondition::Silence,
     tolerance: FaultTolerance::IfOneDatagram,
-    traits: &[FaultTrait::EndsService, FaultTrait::SafeOnHardware],
+    traits: &[FaultTrait::EndsService, FaultTrait::SafeOnHardware, FaultTrait::HidesState],
     lingers: LingerTime::Zero,
 };
 

@@ -12,7 +12,7 @@ pub(super) const ENTRY: Entry = Entry {
     is_supported: |_| true,
     condition: FaultCondition::NoState,
     tolerance: FaultTolerance::Never,
-    traits: &[],
+    traits: &[FaultTrait::FailsOneExchange],
     lingers: LingerTime::Zero,
 };
 

@@ -12,7 +12,7 @@ pub(super) const ENTRY: Entry = Entry {
     is_supported: |_| true,
     condition: FaultCondition::Error,
     tolerance: FaultTolerance::IfTransient,
-    traits: &[],
+    traits: &[FaultTrait::HidesState, FaultTrait::FailsOneExchange],
     lingers: LingerTime::Zero,
 };
 

@@ -12,7 +12,7 @@ pub(super) const ENTRY: Entry = Entry {
     is_supported: |_| true,
     condition: FaultCondition::NoState,
     tolerance: FaultTolerance::Never,
-    traits: &[FaultTrait::AllowsLogout, FaultTrait::KeepsAnswers],
+    traits: &[FaultTrait::AllowsLogout, FaultTrait::KeepsAnswers, FaultTrait::HidesState],
     lingers: LingerTime::Zero,
 };
 

@@ -6,7 +6,7 @@ use super::{dialogue, interface};
 use crate::check::advice::{AdviceRow, AgentAdvice};
 use crate::check::contract::check_contract;
 use crate::check::definition::{
-    Checker, FindingKey, GuessRule, PropertyDefinition, PropertyRuns, SameCause, SearchScope,
+    Checker, FindingKey, FindingWording, GuessRule, PropertyDefinition, PropertyRuns, SameCause, SearchScope,
 };
 use crate::check::every_action::quote_last_message;
 use crate::check::require_contact;
@@ -41,6 +41,7 @@ pub(crate) const DEFINITION: PropertyDefinition = PropertyDefinition {
             why: "The earlier version did this, and clusters rely on it.",
         },
     }],
+    wording: FindingWording::GENERAL,
 };
 
 /// A difference between two runs: its class, and the evidence.

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use fencelab_devices::fault::{AnswerPart, Fault, FaultKind, RequestKind, StructureChange};
+use fencelab_devices::fault::{AnswerPart, Fault, FaultKind, FaultTrait, RequestKind, StructureChange};
 use fencelab_transcript::{EventKind, MessageBody, Side};
 
 use super::Seed;
@@ -221,9 +221,7 @@ pub(super) fn list(space: &SearchSpace, words: &SourceWords, seed: &Seed, is_aim
         }
         for (_, fault) in space.singles.iter().filter(|(priority, _)| *priority == 0 && has_room_for_fault) {
             add(fault.to_string(), "", with_fault(fault.clone()));
-            let fits_one_exchange =
-                matches!(fault.kind, FaultKind::Close | FaultKind::Error(_) | FaultKind::Empty);
-            if !fits_one_exchange {
+            if !fault.kind.entry().has(FaultTrait::FailsOneExchange) {
                 continue;
             }
             for exchange in 1..=seed.exchanges.min(EXCHANGES_PER_SEED) {

@@ -3,7 +3,7 @@
 //! These types are the file format. They name things by the words of the command line and of the JSON report, so that the types of
 //! the search can change freely.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use fencelab_devices::Power;
 use fencelab_devices::fault::Fault;
@@ -45,6 +45,22 @@ pub(super) struct StoredDevice {
     pub(super) description: String,
     /// Each agent with a checksum of its program; a built-in one has none.
     pub(super) agents: BTreeMap<String, Option<String>>,
+    /// The properties that the program knew. A case that passed says nothing about any other.
+    #[serde(default = "usual_properties", skip_serializing_if = "are_usual_properties")]
+    pub(super) properties: BTreeSet<String>,
+}
+
+/// The properties of a journal that names none. This list is a part of the format, and never changes.
+const USUAL_PROPERTIES: &str = "no-false-off no-false-status right-plug segmentation bounded heals idempotent parity every-action no-leak \
+    no-crash no-extra-order closes-sessions no-leftovers meets-deadline same-behaviour verifies-certificate \
+    reaches-device obeys-options honest-monitor validates complete-list";
+
+fn usual_properties() -> BTreeSet<String> {
+    USUAL_PROPERTIES.split(' ').map(str::to_owned).collect()
+}
+
+fn are_usual_properties(properties: &BTreeSet<String>) -> bool {
+    *properties == usual_properties()
 }
 
 /// A line that says what the devices are from here on.

@@ -9,6 +9,7 @@ use super::JournalError;
 use super::format::{JournalHead, StoredDevice, StoredDevices, VERSION};
 use crate::model::agent::Agent;
 use crate::model::environment::AgentVariables;
+use crate::model::property::Property;
 use crate::search::pair::TestPair;
 use crate::search::plan::Plan;
 use fencelab_base::fnv;
@@ -69,6 +70,7 @@ pub(super) fn head(plan: &Plan, pairs: &[TestPair]) -> Result<JournalHead, Journ
         let device = devices.entry(spec.id.clone()).or_insert_with(|| StoredDevice {
             description: description(&|name| spec.folder.read(name).ok()),
             agents: std::collections::BTreeMap::new(),
+            properties: Property::ALL.iter().map(Property::to_string).collect(),
         });
         let program = match &subject.agent {
             Agent::Builtin(_) => None,
@@ -216,7 +218,7 @@ mod tests {
             let agents = agents.iter().map(|agent| ((*agent).to_owned(), None)).collect();
             StoredDevices::from([(
                 "v/m".to_owned(),
-                StoredDevice { description: description.to_owned(), agents },
+                StoredDevice { description: description.to_owned(), agents, properties: [].into() },
             )])
         };
         let then = devices("1", &["a"]);
