@@ -29,8 +29,6 @@ HEARTBEAT = 0.8 * TIMEOUT
 # A state counts as final if it lasts longer than the timer of lms, which is a quarter of the heartbeat.
 QUIET = 0.6 * HEARTBEAT
 SETTLE_LIMIT = 60
-# A difference counts as a rare race in corosync only if this number of further plays all agree.
-CONFIRMATIONS = 2
 FOLDER = Path("/run/lab")
 
 Step = tuple[str, list[list[int]]]
@@ -386,15 +384,25 @@ def predict(seed: int) -> list[list[State]]:
     ]
 
 
-def votes(state: State) -> State:
-    """Returns a state without the column that says who is quorate."""
-    return [[node, counted, needed] for node, _, counted, needed in state]
+def columns(state: State, *wanted: int) -> State:
+    """Returns some columns of a state."""
+    return [[row[column] for column in wanted] for row in state]
 
 
-def agrees(record: dict[str, Any]) -> bool:
-    """Returns whether a scenario was played to its end, with a predicted state after each step."""
-    steps = zip(record["states"], predict(record["seed"]))
-    return record["disturbance"] is None and all(state in outcomes for state, outcomes in steps)
+def is_listed(file: str, steps: list[Step], state: State, outcomes: list[State]) -> bool:
+    """Returns whether docs/stack/quorum.md lists this difference among the limits of the prediction."""
+
+    def agrees_in(*wanted: int) -> bool:
+        return any(columns(state, *wanted) == columns(outcome, *wanted) for outcome in outcomes)
+
+    node, counted, needed = 0, 2, 3
+    # Only which nodes wait for all differs.
+    if "wait_for_all" in file and agrees_in(node, counted, needed):
+        return True
+    # A node that has started again does not expect the vote of the device yet, and the order of messages decides
+    # whose expectation spreads.
+    has_restart = any(name == "up" for name, _ in steps)
+    return "votes: 1" in file and has_restart and agrees_in(node, counted) and not agrees_in(node, needed)
 
 
 def compare(record: dict[str, Any], tally: Counter[str]) -> None:
@@ -404,17 +412,9 @@ def compare(record: dict[str, Any], tally: Counter[str]) -> None:
     tally.update(scenarios=1, disturbed=int(record["disturbance"] is not None))
     for count, (state, outcomes) in enumerate(zip(record["states"], predict(seed))):
         if state not in outcomes:
-            # The manual lists this difference: the votes are equal, and only which nodes wait for all is not.
-            if "wait_for_all" in file and votes(state) in map(votes, outcomes):
-                kind = "listed"
-            # The order of votequorum's messages in a new ring is a matter of chance, and fencelab simulates one order.
-            elif all(agrees(play_in_namespaces(seed)) for _ in range(CONFIRMATIONS)):
-                kind = "race"
-            else:
-                kind = "differ"
-            tally[kind] += 1
+            tally["listed" if is_listed(file, steps[:count], state, outcomes) else "differ"] += 1
             words = " ".join(word for step in steps[:count] for word in option(step))
-            print(f"seed {seed} differs ({kind}) after: {words}\n  {' '.join(file[file.index('quorum {') :].split())}")
+            print(f"seed {seed} differs after: {words}\n  {' '.join(file[file.index('quorum {') :].split())}")
             print(f"  [id, quorate, votes, needed]\n  corosync: {state}\n  fencelab: {outcomes}", flush=True)
             return
         tally.update(steps=int(count > 0), open=int(len(outcomes) > 1))
@@ -452,7 +452,7 @@ def main() -> int:
             compare(record, tally)
     print(
         f"{tally['scenarios']} scenarios, of which {tally['differ']} differ, {tally['listed']} differ as the manual"
-        f" lists, {tally['race']} differ in only one play, and {tally['disturbed']} were disturbed."
+        f" lists, and {tally['disturbed']} were disturbed."
         f" {tally['steps']} steps agree; for {tally['open']} of them fencelab gives several outcomes."
     )
     return int(tally["differ"] > 0 or tally["steps"] == 0)

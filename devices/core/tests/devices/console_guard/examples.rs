@@ -57,6 +57,35 @@ fn a_line_that_may_reach_another_plug_is_dropped_whatever_follows() {
 }
 
 #[test]
+fn a_refused_login_command_does_not_lead_to_the_next_mode() {
+    let folder = ConsoleFolder::named("netio/netio4");
+    assert_eq!(dropped(&mut at(&folder, &folder), "login lab fencelab|port 3 0"), None);
+
+    let mut impatient = at(&folder, &folder);
+    assert!(impatient.send("login la fencelab\r"));
+    assert!(!impatient.send("port 3 0\r"));
+
+    // This device has another login than the guard knows.
+    let other = folder.edited(|command| {
+        if command.contains_key("login") {
+            command.insert("match".to_owned(), r"login (?<password>\S+) (?<user>\S+)".into());
+        }
+    });
+    let mut refused = at(&folder, &other);
+    assert_eq!(dropped(&mut refused, "login lab fencelab|port 3 0"), Some("port 3 0"));
+}
+
+#[test]
+fn a_pager_must_not_leave_the_end_of_a_line_that_may_switch() {
+    let folder = ConsoleFolder::named("servertech/sentry-cdu");
+    let spec = folder.description().shaped(&"plugs=100".parse().unwrap()).unwrap();
+    let connect = || GuardedConsole::new(&spec, &spec, 0, OWN);
+    assert_eq!(dropped(&mut connect(), "version"), None);
+    // Five keys turn the pages, and `on` is left.
+    assert_eq!(dropped(&mut connect(), "status all|version"), Some("version"));
+}
+
+#[test]
 fn an_order_is_in_the_journal_once_and_before_its_confirmation() {
     for (id, order, rest) in [
         ("wti/nps", "/off 3", "y|/s"),

@@ -123,8 +123,9 @@ impl ConsoleClassifier {
     /// Returns whether the answer holds one of the error messages of the description.
     fn has_refused(&self, console: &InterpreterSpec) -> bool {
         let commands = self.if_refused.modes(console).flat_map(|mode| &mode.commands);
-        let absent = commands.filter(|command| command.go.is_some()).map(|command| &command.absent);
-        let messages = absent.chain(console.errors.iter().map(|(_, text)| text));
+        let mode_changes = commands.filter(|command| command.go.is_some());
+        let refusals = mode_changes.flat_map(|command| [Some(&command.absent), command.refused.as_ref()]);
+        let messages = refusals.flatten().chain(console.errors.iter().map(|(_, text)| text));
         let messages: BTreeSet<String> = messages.map(|text| console.texts.beginning(text)).collect();
         messages.iter().any(|message| contains(&self.answer, message.as_bytes()))
     }
@@ -222,24 +223,34 @@ impl ConsoleClassifier {
         // password in a login command may have special characters.
         let name = format!("`{line}`");
         let modes = || self.positions.modes(console);
-        let logs_in = modes().flat_map(|mode| &mode.commands).any(|command| {
-            command.login && matches!(&command.on, CommandTrigger::Line(pattern) if pattern.is_match(line))
+        let login = modes().flat_map(|mode| &mode.commands).find_map(|command| match &command.on {
+            CommandTrigger::Line(pattern) if command.login => pattern.captures(line),
+            CommandTrigger::Line(_) | CommandTrigger::Key(_) => None,
         });
-        let text = if logs_in { line.replace(&self.credentials.password, "") } else { line.to_owned() };
+        let is_other_login = login.as_ref().is_some_and(|groups| {
+            let differs =
+                |group, known: &str| groups.name(group).is_some_and(|typed| typed.as_str() != known);
+            differs("user", &self.credentials.user) || differs("password", &self.credentials.password)
+        });
+        let text =
+            if login.is_some() { line.replace(&self.credentials.password, "") } else { line.to_owned() };
         let has_key = modes().any(|mode| line.bytes().any(|byte| key_name(mode, byte).is_some()));
         if words::has_special_characters(&text) || has_key {
             return (name, RequestIntent::Unknown);
         }
 
         // A pager takes the first keys of a line, and leaves the rest to be a command. While one may be
-        // waiting, no suffix of the line may be a command that switches or changes the mode.
+        // waiting, no suffix of the line may be a command that may switch or that changes the mode.
         let may_page = |pager: &PagerSpec| self.shows(&pager.prompt) || self.last_answer().is_empty();
         let is_paged = modes().filter_map(|mode| mode.pager.as_ref()).any(may_page);
         let plant = Arc::clone(&self.plant);
         let old_positions = self.positions.clone();
         let menus = MenuModel { console, plant: &plant };
         let mut suffixes = line.char_indices().skip(1).map(|(at, _)| &line[at..]);
-        if is_paged && suffixes.any(|suffix| menus.has_consequences(&old_positions, suffix)) {
+        let matters = |suffix| {
+            menus.has_consequences(&old_positions, suffix) || menus.may_be_harmful(&old_positions, suffix)
+        };
+        if is_paged && suffixes.any(matters) {
             return (name, RequestIntent::Unknown);
         }
 
@@ -254,6 +265,10 @@ impl ConsoleClassifier {
             }
             intent => intent,
         };
+        // The device probably refuses this login, and the client need not wait for that answer.
+        if is_other_login {
+            self.positions.add(&old_positions);
+        }
         // The pager may have taken the whole line, or all of it but the Enter.
         if is_paged {
             self.positions.add(&old_positions);

@@ -157,6 +157,13 @@ impl<'a> MenuModel<'a> {
         commands.any(|(command, _)| command.orders.is_some() || command.go.is_some())
     }
 
+    /// Returns whether this is a command that is not known to be harmless in any of the positions.
+    pub(super) fn may_be_harmful(self, positions: &MenuPositions, text: &str) -> bool {
+        let mut commands =
+            positions.modes(self.console).filter_map(|mode| find(mode, ClientText::Text(text)));
+        commands.any(|(command, _)| !matches!(self.console.effect(command), PowerEffect::Harmless))
+    }
+
     /// Returns the step for a line that is meant for another position.
     fn ignored(self, index: usize, choice: &PlugChoice, typed: ClientText<'_>) -> MenuStep {
         let (Some(mode), ClientText::Text(text)) = (self.console.mode(index), typed) else {
