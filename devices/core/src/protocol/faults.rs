@@ -107,7 +107,7 @@ impl DeviceSpec {
                 let protocol_names = protocols().collect::<Vec<_>>().join(" and ");
                 Err(format!("`{}` speaks {protocol_names}, which has no error `{name}`{hint}", self.id))
             }
-            // The other arguments mean the same on every device.
+            // The device has this state or error, or the argument means the same on every device.
             FaultArgument::State
             | FaultArgument::OneOf(_)
             | FaultArgument::None

@@ -240,7 +240,7 @@ impl ConsoleClassifier {
         }
 
         // A pager takes the first keys of a line, and leaves the rest to be a command. While one may be
-        // waiting, no suffix of the line may be a command that may switch or that changes the mode.
+        // waiting, each suffix of the line that is a command must be harmless and stay in its mode.
         let may_page = |pager: &PagerSpec| self.shows(&pager.prompt) || self.last_answer().is_empty();
         let is_paged = modes().filter_map(|mode| mode.pager.as_ref()).any(may_page);
         let plant = Arc::clone(&self.plant);

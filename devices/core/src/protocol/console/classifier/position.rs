@@ -157,7 +157,7 @@ impl<'a> MenuModel<'a> {
         commands.any(|(command, _)| command.orders.is_some() || command.go.is_some())
     }
 
-    /// Returns whether this is a command that is not known to be harmless in any of the positions.
+    /// Returns whether, in at least one position, this is a command that is not known to be harmless.
     pub(super) fn may_be_harmful(self, positions: &MenuPositions, text: &str) -> bool {
         let mut commands =
             positions.modes(self.console).filter_map(|mode| find(mode, ClientText::Text(text)));
