@@ -8,6 +8,7 @@ use crate::escapes::each_decoding;
 use crate::login_forms::{base64_forms, hashes, login_hashes};
 use crate::names::{NameKind, classify};
 use crate::ordinary::{is_common_word, is_used_as_password};
+use crate::position;
 
 /// The least length, in bytes, of a secret that is searched for inside longer values. A shorter one would match everywhere.
 pub const SHORTEST: usize = 4;
@@ -221,8 +222,7 @@ impl KnownSecrets {
         self.candidates(*text.first_chunk()?)?.iter().filter(matches).map(|needle| needle.bytes.len()).max()
     }
 
-    /// Returns the length of a secret in hex at the start of a text. It may have one separator between its
-    /// bytes.
+    /// Returns the length of a secret in hex at the start of a text. It may have separators between its digits.
     fn hex_at(&self, text: &[u8]) -> Option<usize> {
         let next = |at: &mut usize| next_hex_byte(text, at);
         let at = &mut 0;
@@ -239,15 +239,20 @@ impl KnownSecrets {
     }
 }
 
-/// Reads two hexadecimal digits and advances `at` past them. Except at the start, it first skips one separator.
+/// Reads two hexadecimal digits and advances `at` past them.
 fn next_hex_byte(text: &[u8], at: &mut usize) -> Option<u8> {
-    if *at > 0 && matches!(text.get(*at), Some(b' ' | b':' | b'-' | b',')) {
-        *at += 1;
+    u8::try_from(next_hex_digit(text, at)? << 4 | next_hex_digit(text, at)?).ok()
+}
+
+/// Reads one hexadecimal digit and advances `at` past it. Except at the start, it first skips any separators, because dumps
+/// group their digits in many ways.
+fn next_hex_digit(text: &[u8], at: &mut usize) -> Option<u32> {
+    if *at > 0 {
+        *at = position(text, *at, |byte| !b" :-,".contains(&byte));
     }
-    let start = *at;
-    *at += 2;
-    let digit = |index: usize| char::from(*text.get(index)?).to_digit(16);
-    u8::try_from(digit(start)? << 4 | digit(start + 1)?).ok()
+    let digit = char::from(*text.get(*at)?).to_digit(16)?;
+    *at += 1;
+    Some(digit)
 }
 
 /// Maps the bytes that count as equal to one of them. Forms write a blank as `+`.

@@ -24,6 +24,7 @@ fn every_encoding_is_masked_and_found_by_the_audit() {
         "Tom%26amp%3BJ%20%5C%26quot%3Bé/😀",
         "546f6d264a2022c3a92ff09f9880",
         "54:6F 6D-26,4A:20:22:C3:A9:2F:F0:9F:98:80",
+        "5:46f 6d26  4a20 22c3, a92f - f09f9880",
         "VG9tJkogIsOpL/CfmIA=",
         "bGFiOlRvbSZKICLDqS/wn5iA",
     ] {
