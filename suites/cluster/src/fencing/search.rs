@@ -55,6 +55,12 @@ mod tests {
         );
     }
 
+    /// A leader misses its own announcement of a success, and is then asked to fence the node again.
+    #[test]
+    fn a_request_does_not_share_a_result_that_is_older_than_itself() {
+        play(125_729, &mut RequestTally::default()).unwrap_or_else(|finding| panic!("{finding:#?}"));
+    }
+
     #[test]
     fn misbehaving_daemons_are_found() {
         fn skip_delays(message: &mut PeerMessage) {

@@ -31,6 +31,15 @@ pub(super) enum OperationStage {
     Announced(Box<ResultAnnouncement>),
 }
 
+/// The way in which the result of an operation has come to this daemon.
+#[derive(Clone, Copy, Eq, PartialEq)]
+pub(super) enum ResultSource {
+    /// It has just been announced.
+    Announcement,
+    /// It is this daemon's copy of an announcement that never came back. It may be older than the requests that wait for it.
+    OwnCopy,
+}
+
 /// A request to fence or unfence a node that this daemon leads.
 pub(super) struct FenceOperation {
     /// The client, unless a peer has relayed the request.
@@ -241,6 +250,7 @@ impl FencerCore {
         ended: &OperationInfo,
         delegate: Option<&str>,
         outcome: &ActionOutcome,
+        source: ResultSource,
     ) {
         self.each_operation(|fencer, operation| {
             let subject = &operation.subject;
@@ -254,7 +264,8 @@ impl FencerCore {
             };
             if has_ended {
                 fencer.answer(operation.asker.as_ref(), &operation.header, outcome.clone(), delegate);
-            } else if matches!(operation.stage, OperationStage::Querying | OperationStage::Queued)
+            } else if source == ResultSource::Announcement
+                && matches!(operation.stage, OperationStage::Querying | OperationStage::Queued)
                 && fencer.can_share_result(subject, ended)
             {
                 tracing::info!(
@@ -332,7 +343,14 @@ impl FencerCore {
             }
             true
         });
-        undelivered.into_iter().for_each(|result| self.receive_result(result));
+        if undelivered.is_empty() {
+            return;
+        }
+        for result in undelivered {
+            self.receive_result(result, ResultSource::OwnCopy);
+        }
+        // The operations that have waited for these can take their turn.
+        self.advance_operations();
     }
 
     /// Returns whether the query can end: all members have answered, or the grace period is over and other

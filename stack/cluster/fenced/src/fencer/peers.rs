@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use super::operation::ResultSource;
 use super::state::{FencerCore, ReplyRecipient};
 use crate::message::{
     ClientNotice, FenceJob, Header, HistoryRecord, MessageVerb, NoticeTopic, OperationEnd, OperationInfo,
@@ -60,7 +61,7 @@ impl FencerCore {
                 tracing::trace!(peer, id = reply.header.operation, verb = ?reply.verb, "reply");
                 self.receive_reply(&peer, &reply);
             }
-            PeerMessage::Result(result) => self.receive_result(result),
+            PeerMessage::Result(result) => self.receive_result(result, ResultSource::Announcement),
             PeerMessage::ClearHistory(target) => {
                 self.history.clear(target.as_deref());
                 self.notify(&ClientNotice::Plain(NoticeTopic::HistoryChanged));
@@ -93,12 +94,12 @@ impl FencerCore {
         result
     }
 
-    pub(super) fn receive_result(&mut self, result: ResultAnnouncement) {
+    pub(super) fn receive_result(&mut self, result: ResultAnnouncement, source: ResultSource) {
         let ResultAnnouncement { id, subject, delegate, outcome } = result;
         let Some(subject) = self.history.get(&id).map(|known| known.subject.clone()).or(subject) else {
             return tracing::warn!("The unknown operation {id} has ended with {outcome}");
         };
-        self.settle_operations(&subject, delegate.as_deref(), &outcome);
+        self.settle_operations(&subject, delegate.as_deref(), &outcome, source);
         let completion =
             OperationEnd { delegate: delegate.clone(), outcome: outcome.without_output(), date: self.date };
         let is_new = self.record(HistoryRecord { subject: subject.clone(), completion: Some(completion) });
@@ -133,7 +134,7 @@ impl FencerCore {
                 let outcome =
                     ActionOutcome::failed(ExecutionStatus::Error, "the daemon that led it was restarted");
                 let result = self.announce(&record.subject, None, outcome);
-                self.receive_result(result);
+                self.receive_result(result, ResultSource::Announcement);
             }
         }
         let is_shared = |local: &HistoryRecord| {
