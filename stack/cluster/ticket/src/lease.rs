@@ -126,6 +126,8 @@ pub struct TicketLease<'a> {
     /// The boothd that has this member's vote, and until when.
     ballot: Option<(usize, Duration)>,
     round: Option<RequestRound>,
+    /// For each other candidate, the number of the round for which this site has last given up its own election.
+    gave_way_to: BTreeMap<usize, u32>,
     /// The number of the latest round. It starts at the seed, so that no answer from before a restart fits.
     rounds: u32,
     /// When to renew the lease, or to try to get it.
@@ -180,6 +182,7 @@ impl<'a> TicketLease<'a> {
             highest_term: stored.term,
             ballot: None,
             round: None,
+            gave_way_to: BTreeMap::new(),
             rounds: seed,
             next_try: zero,
             next_question: zero,

@@ -62,6 +62,12 @@ mod tests {
     #[test]
     fn two_candidates_do_not_block_each_other() {
         SearchSubject::Tickets.play(2136).unwrap();
+        SearchSubject::Tickets.play(128_162).unwrap();
+    }
+
+    #[test]
+    fn candidates_that_cannot_win_do_not_block_one_that_can() {
+        SearchSubject::Tickets.play(970).unwrap();
     }
 
     #[test]

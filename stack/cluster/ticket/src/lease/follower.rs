@@ -140,13 +140,15 @@ impl TicketLease<'_> {
             self.reject(from, request, RejectionReason::OldTerm);
         } else if self.ballot.is_none_or(|(site, until)| site == from || self.now > until) {
             // Two candidates that vote for each other would split the promises, so the later site in the file gives way.
+            // It does so once for each round, or the repetitions of a site that cannot win would end all its elections.
             if !request.is_from_boothd()
                 && self.round.as_ref().is_some_and(|round| round.message.command == MemberCommand::AskVote)
             {
-                if from > self.own {
+                if from > self.own || self.gave_way_to.insert(from, request.round) == Some(request.round) {
                     return;
                 }
-                self.round = None;
+                // With this head start, the other site's heartbeat arrives before this site can win.
+                (self.round, self.next_try) = (None, self.now + self.ticket.timeout / 2);
             }
             // boothd acts on votes alone, so it gets an exclusive one. That vote is not renewed at once, or a
             // site that receives nothing could keep it permanently.
