@@ -2,7 +2,6 @@
 
 use std::fs;
 use std::net::{Ipv4Addr, SocketAddr, UdpSocket};
-use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
 use std::process::{Child, Command, Stdio};
 use std::time::{Duration, Instant};
@@ -41,10 +40,6 @@ impl Snmpsim {
         for path in [&data, &cache] {
             fs::create_dir(path).expect("a folder in it");
         }
-        // It drops root's privileges before it reads and writes there.
-        for (path, mode) in [(folder.path(), 0o755), (&data, 0o755), (&cache, 0o777)] {
-            fs::set_permissions(path, fs::Permissions::from_mode(mode)).expect("its rights are set");
-        }
         for (community, table) in devices {
             fs::write(data.join(format!("{community}.snmprec")), table).expect("a table is written");
         }
@@ -57,7 +52,8 @@ impl Snmpsim {
             .arg(format!("--data-dir={}", data.display()))
             .arg(format!("--cache-dir={}", cache.display()))
             .arg(format!("--agent-udpv4-endpoint={address}"))
-            .args(["--process-user=nobody", "--process-group=nogroup", "--log-level=error"])
+            // Under root it insists on being told a user. Another one may be unable to read its Python, or its modules.
+            .args(["--process-user=root", "--process-group=root", "--log-level=error"])
             .stdin(Stdio::null())
             .stdout(Stdio::null())
             .stderr(Stdio::null())

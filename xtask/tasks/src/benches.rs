@@ -54,7 +54,7 @@ const ALL: &[BenchRun] = &[
         name: "guests",
         packages: peers::KERNEL_TOOLS,
         downloads: &[&peers::GUEST_IMAGE],
-        command: || program("interconnect --only guests --kernel uml --rounds 25"),
+        command: || program("interconnect --only guests --kernel uml --rounds 7"),
     },
     BenchRun {
         name: "one-sided",

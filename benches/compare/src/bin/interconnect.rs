@@ -41,12 +41,25 @@ struct InterconnectArgs {
 /// The factor by which our figures may be worse than theirs.
 const WITHIN: f64 = 1.1;
 
+/// The factor by which an unsteady row gets more rounds.
+const UNSTEADY_ROUNDS: usize = 4;
+
 /// One combination of transport, waiting and size, with the tools that can measure it.
 struct ComparisonRow<'a> {
     subject: TrafficPattern,
     peers: Vec<&'a dyn MeasuringTool>,
     /// The figures of each round, beginning with ours.
     measured: Vec<Vec<LinkFigures>>,
+}
+
+impl ComparisonRow<'_> {
+    /// Returns whether its means differ by a factor of three between rounds, because polling starves the guest's kernel.
+    fn is_unsteady(&self) -> bool {
+        matches!(
+            self.subject,
+            TrafficPattern { transport: "rc", operation: "send", waiting: "polled", bytes: ..=1024 }
+        )
+    }
 }
 
 fn main() -> Result<()> {
@@ -121,8 +134,8 @@ fn measure(
     rows.retain(|row| options.transport.as_ref().is_none_or(|wanted| *wanted == row.subject.transport));
     rows.retain(|row| options.waiting.as_ref().is_none_or(|wanted| *wanted == row.subject.waiting));
     rows.retain(|row| options.sizes.is_empty() || options.sizes.contains(&row.subject.bytes));
-    for round in 0..options.rounds {
-        for row in &mut rows {
+    for round in 0..options.rounds * UNSTEADY_ROUNDS {
+        for row in rows.iter_mut().filter(|row| round < options.rounds || row.is_unsteady()) {
             let mut tools: Vec<&dyn MeasuringTool> =
                 std::iter::once(ours).chain(row.peers.iter().copied()).collect();
             // The order alternates, so that no tool always runs after the same other one.
