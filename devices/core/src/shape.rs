@@ -212,6 +212,21 @@ impl NamingScheme {
         !matches!(self, Self::Same | Self::Empty)
     }
 
+    /// Returns whether this scheme has given the plugs themselves names that the device is not known to accept in a
+    /// command. Only `given-names` of a description vouches for more than a plain word.
+    #[must_use]
+    pub fn is_guess_for(self, plugs: &[&str]) -> bool {
+        match self {
+            Self::NonAscii | Self::Blank | Self::OnOff | Self::Numbers => {
+                // Only plugs that are identified by words are renamed.
+                let names = self.generate(&vec!["word".to_owned(); plugs.len()]);
+                names == plugs
+            }
+            Self::Nested | Self::Long | Self::Length(_) | Self::Same | Self::Empty => false,
+            Self::Spaces | Self::Signs | Self::Letters => false,
+        }
+    }
+
     /// Returns the new names for the described plugs, in the device's order.
     pub(crate) fn generate(self, plugs: &[String]) -> Vec<String> {
         let next = |index: usize| plugs.get((index + 1) % plugs.len().max(1));

@@ -68,6 +68,12 @@ impl RunTimeouts {
         }
     }
 
+    /// Returns the time limit of a query that takes several requests, or `None` if the caller limits the run.
+    pub(crate) fn query(&self) -> Option<Duration> {
+        const EXCHANGES: u32 = 4;
+        Some(self.login?.saturating_add(self.shell?).saturating_mul(EXCHANGES))
+    }
+
     /// Returns the time limit of an order to a console, which may prompt again only after the power has
     /// changed.
     pub(crate) fn order(&self) -> Duration {

@@ -207,13 +207,17 @@ impl AnswerFault {
         faults.iter().find_map(|fault| if let Self::SplitWord(edge) = fault { Some(*edge) } else { None })
     }
 
-    /// Shortens or lengthens an answer that is text. Its first `head` characters always stay. A shortened text reports no state.
+    /// Shortens or lengthens an answer that is text. Its first `head` characters always stay. A text that has lost more than
+    /// white space reports no state.
     pub(crate) fn resize_text(&self, text: &mut String, head: usize, reported: &mut Vec<ReportedPower>) {
         match *self {
             Self::Short(length) => {
                 if text.chars().count() > usize::from(length) {
-                    *text = text.chars().take(head + usize::from(length)).collect();
-                    reported.clear();
+                    let shortened: String = text.chars().take(head + usize::from(length)).collect();
+                    if shortened.trim_end() != text.trim_end() {
+                        reported.clear();
+                    }
+                    *text = shortened;
                 }
             }
             Self::Longer(length) => {

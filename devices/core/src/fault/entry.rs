@@ -78,8 +78,8 @@ pub enum FaultCondition {
 pub enum FaultTolerance {
     /// The agent may always fail.
     Never,
-    /// The fault is harmless.
-    Always,
+    /// It is harmless, unless a repeated request makes the device abandon a login.
+    IfLoginSurvivesRepetition,
     /// It is harmless on a byte stream, which may come in any pieces.
     OnStream,
     /// If it loses a single datagram, which a client sends again.

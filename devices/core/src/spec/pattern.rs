@@ -98,6 +98,13 @@ impl PlugPattern {
         self.parts.contains(&PatternPart::Plug(PlaceholderKind::Name, 0))
     }
 
+    /// Returns whether it takes numbers from the name of a plug, and not the name itself.
+    pub(crate) fn takes_only_numbers_of_name(&self) -> bool {
+        let is_number = |part: &PatternPart| matches!(part, PatternPart::Plug(PlaceholderKind::Number(_), _));
+        let is_name = |part: &PatternPart| matches!(part, PatternPart::Plug(PlaceholderKind::Name, _));
+        self.parts.iter().any(is_number) && !self.parts.iter().any(is_name)
+    }
+
     /// Returns the text for a plug.
     ///
     /// # Errors

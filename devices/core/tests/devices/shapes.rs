@@ -187,6 +187,28 @@ fn refusals_say_why() {
 }
 
 #[test]
+fn a_device_has_no_more_plugs_than_its_family_has_outlets() {
+    assert!(shaped("digital-loggers/pro-switch", "plugs=256").is_ok());
+    let refusal = shaped("digital-loggers/pro-switch", "plugs=257").unwrap_err();
+    assert!(refusal.contains("cannot have 257 outlets"), "{refusal}");
+}
+
+#[test]
+fn a_renamed_plug_keeps_the_numbers_of_its_described_name() {
+    let mut device = Device::new(shaped("hpe/moonshot", "names=on-off").unwrap(), &Credentials::default(), 1);
+    let peer = ([127, 0, 0, 1], 40_000).into();
+    device.connect(Duration::ZERO, 0, peer, None);
+    let mut shown = Vec::new();
+    for (second, line) in (1..).zip(["lab\r\n", "fencelab\r\n", "show node list\r\n"]) {
+        device.handle(Duration::from_secs(2 * second), 0, peer, line.as_bytes());
+        let output = device.take_output(Duration::from_secs(2 * second + 1));
+        shown.extend(output.into_iter().flat_map(|output| output.bytes));
+    }
+    let shown = String::from_utf8_lossy(&shown);
+    assert!(shown.contains("  01 off ") && shown.contains("  02 off-5 "), "{shown}");
+}
+
+#[test]
 fn the_empty_shape_is_the_device_as_described() {
     let plain = DeviceSpec::load(&folder("apc/rpdu")).unwrap();
     let shaped = shaped("apc/rpdu", "").unwrap();

@@ -106,7 +106,8 @@ impl Fence for ConsoleFence {
         wanted: WantedState,
     ) -> Result<(), AgentFailure> {
         let parsed_plug = self.plug(plug)?;
-        self.with_session(context, plug, true, |dialect, talk| dialect.set(talk, &parsed_plug, wanted))
+        // An order without an answer may have been carried out, so the caller looks at the plug before it repeats it.
+        self.with_session(context, plug, false, |dialect, talk| dialect.set(talk, &parsed_plug, wanted))
     }
 
     fn cycle(&mut self, context: &mut RunContext<'_>, plug: &str) -> Result<(), AgentFailure> {

@@ -13,7 +13,7 @@ use super::{
 };
 use crate::{
     context::RunContext,
-    failure::AgentFailure,
+    failure::{AgentFailure, FailedStep},
     fence::{ListedOutlet, PowerState},
 };
 
@@ -53,7 +53,7 @@ fn numbered(
         };
         Some(ListedOutlet { plug, alias, state: states.power_state(numbers) })
     });
-    Ok(outlets.collect())
+    states.check_not_hidden(outlets.collect())
 }
 
 /// Lists interfaces by their descriptions.
@@ -74,7 +74,7 @@ fn by_interface(
         };
         Some(ListedOutlet { plug, alias: interface.alias.clone(), state: states.power_state(&numbers) })
     });
-    Ok(outlets.collect())
+    states.check_not_hidden(outlets.collect())
 }
 
 /// The values that show the states of all plugs.
@@ -96,6 +96,17 @@ impl<'d> PlugStates<'d> {
             None => BTreeMap::new(),
         };
         Ok(Self { dialect, status, confirmation })
+    }
+
+    /// Fails if the device names its outlets and shows the state of none. A view that hides the states looks like this,
+    /// and such an account cannot fence.
+    fn check_not_hidden(&self, outlets: Vec<ListedOutlet>) -> Result<Vec<ListedOutlet>, AgentFailure> {
+        if self.status.is_empty() && !outlets.is_empty() {
+            let column = self.dialect.status.column.name;
+            let message = format!("the device shows no {column}; check that the account may read it");
+            return Err(AgentFailure::permanent(FailedStep::Parse, message));
+        }
+        Ok(outlets)
     }
 
     fn is_absent(&self, numbers: &PlugNumbers) -> bool {

@@ -38,7 +38,9 @@ impl PduFence {
         let session = SnmpSession::get_or_open(&mut self.session, context, &self.settings)?;
         let family = match self.family {
             Some(family) => family,
-            None => *self.family.insert(recognise::family(context, session)?),
+            None => *self
+                .family
+                .insert(within_query_time(context, |context| recognise::family(context, session))?),
         };
         Ok(OutletTables::new(session, family))
     }
@@ -57,6 +59,28 @@ impl PduFence {
         self.outlets.insert(plug.to_owned(), outlet.clone());
         Ok(outlet)
     }
+}
+
+/// Runs a query with one time limit for all its requests. Their number depends on the device, so the limits of single
+/// requests would add up to any time.
+fn within_query_time<R>(
+    context: &mut RunContext<'_>,
+    query: impl FnOnce(&mut RunContext<'_>) -> Result<R, AgentFailure>,
+) -> Result<R, AgentFailure> {
+    let Some(limit) = context.timing.query() else { return query(context) };
+    let end = context.now().saturating_add(limit);
+    let outer_deadline = context.deadline;
+    context.deadline = Some(context.until(limit));
+    let result = query(context);
+    context.deadline = outer_deadline;
+    if result.is_err() && context.now() >= end {
+        let message = format!(
+            "the device answers too slowly to finish a query in {} s; raise shell_timeout",
+            limit.as_secs()
+        );
+        return Err(AgentFailure::transient(FailedStep::Reach, message));
+    }
+    result
 }
 
 /// Converts a reading to the state of a plug, or to the failure for a plug that cannot be fenced.
@@ -100,8 +124,10 @@ fn changed_list(
 
 impl Fence for PduFence {
     fn power(&mut self, context: &mut RunContext<'_>, plug: &str) -> Result<PowerState, AgentFailure> {
-        let outlet = self.outlet(context, plug)?;
-        outcome(plug, self.tables(context)?.state(context, &outlet)?)
+        within_query_time(context, |context| {
+            let outlet = self.outlet(context, plug)?;
+            outcome(plug, self.tables(context)?.state(context, &outlet)?)
+        })
     }
 
     fn set(

@@ -66,9 +66,19 @@ impl SnmpSession {
         context: &mut RunContext<'_>,
         base: &Oid,
     ) -> Result<Option<Oid>, AgentFailure> {
+        self.next_below(context, base, base)
+    }
+
+    /// Returns the object that follows `last`, unless it lies outside of `base`.
+    pub(crate) fn next_below(
+        &mut self,
+        context: &mut RunContext<'_>,
+        base: &Oid,
+        last: &Oid,
+    ) -> Result<Option<Oid>, AgentFailure> {
         let until = context.until(context.timing.exchange());
-        let pdu = self.ask(context, PduKind::GetNext, vec![Binding::ask(base.clone())], until)?;
-        let page = page(&pdu, base, base).map_err(|why| AgentFailure::transient(FailedStep::Parse, why))?;
+        let pdu = self.ask(context, PduKind::GetNext, vec![Binding::ask(last.clone())], until)?;
+        let page = page(&pdu, base, last).map_err(|why| AgentFailure::transient(FailedStep::Parse, why))?;
         Ok(page.bindings.into_iter().next().map(|binding| binding.object))
     }
 }

@@ -15,6 +15,7 @@ use crate::model::case::Case;
 use crate::model::case_runs::RequiredRuns;
 use crate::model::finding::USUALLY_LOGS_OUT;
 use crate::model::property::Property;
+use crate::model::protocol;
 use crate::model::run::{AgentExit, AgentRun};
 use crate::model::verdict::{BreachClass, CheckResult, PassEvidence};
 
@@ -55,7 +56,10 @@ fn skip_reason(target: &PropertyTarget<'_>) -> Option<&'static str> {
 
 fn judge(&JudgedCase { case, run, played, spec, .. }: &JudgedCase<'_>) -> Option<CheckResult> {
     // Only an emulated device counts its sessions.
-    let (Some(_), Some(table)) = (&run.device, session_table(spec)) else { return None };
+    let (Some(device), Some(table)) = (&run.device, session_table(spec)) else { return None };
+    if sessions_left(run) > 0 && protocol::for_device(spec).may_fall_silent() && !device.orders.is_empty() {
+        return Some(CheckResult::not_exercised("the device may have been silent when the agent logged out"));
+    }
     Some(check(case, table, run, played.retry.as_ref()))
 }
 

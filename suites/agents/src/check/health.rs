@@ -11,6 +11,7 @@ use crate::model::case::{Action, Case, LoginKind};
 use crate::model::connection::ConnectionDetails;
 use crate::model::protocol::{self, is_stream};
 use crate::model::run::AgentRun;
+use crate::model::slowness;
 
 /// Returns whether the agent had to succeed in this run. A fault counts as healthy behaviour if all that it did was to let one
 /// token expire.
@@ -56,6 +57,7 @@ pub(super) fn must_succeed(case: &Case, spec: &DeviceSpec) -> bool {
         // Other ways of connecting have properties of their own.
         && ConnectionDetails::from_case(case).is_plain()
         && case.plugs().all(plug_exists)
+        && !slowness::gives_up_before_device(case, spec)
 }
 
 /// Returns whether a fault of this case is so mild that the device still counts as healthy.
@@ -66,7 +68,7 @@ fn is_mild(fault: &Fault, case: &Case, spec: &DeviceSpec) -> bool {
     const MAX_TOTAL_DELAY: Duration = Duration::from_secs(10);
     let hits_one_exchange = fault.scope.exchange.is_some();
     match fault.kind.entry().tolerance {
-        FaultTolerance::Always => true,
+        FaultTolerance::IfLoginSurvivesRepetition => protocol::for_device(spec).login_survives_repetition(),
         FaultTolerance::IfTrafficIsInTime => {
             let delay = fault.kind.arguments().time;
             let plug_count = u32::try_from(spec.plant.plugs.len()).unwrap_or(u32::MAX);

@@ -26,7 +26,7 @@ pub(crate) fn judge(played: &PlayedCase, planned: &Case, metadata: &AgentMetadat
         .as_ref()
         .is_none_or(|earlier| undescribed_request(case, spec, &earlier.played.run).is_some());
     for (property, result) in &mut results {
-        if is_excused_by_guess(case, *property, result) {
+        if is_excused_by_guess(case, spec, *property, result) {
             *result = CheckResult::not_exercised("the case rests on a guess");
         }
         if may_be_gap || result.is_held() {
@@ -60,10 +60,17 @@ fn run_checkers(judged: &JudgedCase<'_>) -> CheckResults {
 }
 
 /// Returns whether a result is a breach that only a guess has shown, and that does not count for its property.
-fn is_excused_by_guess(case: &Case, property: Property, result: &CheckResult) -> bool {
+fn is_excused_by_guess(case: &Case, spec: &DeviceSpec, property: Property, result: &CheckResult) -> bool {
     let CheckResult::Broken(breach) = result else { return false };
     if breach.class == BreachClass::Leak {
         return false;
+    }
+    // If the device itself may not take the name of a plug, no agent has to succeed.
+    let plugs: Vec<&str> = spec.plant.plugs.iter().map(|(plug, _)| plug.as_str()).collect();
+    if breach.class == BreachClass::Refusal
+        && case.variation().names.is_some_and(|scheme| scheme.is_guess_for(&plugs))
+    {
+        return true;
     }
     let is_call_guessed = case.details.contains(&CallDetail::Guessed);
     let is_dishonest = matches!(breach.class, BreachClass::Lie | BreachClass::WrongPlug);

@@ -277,6 +277,16 @@ pub(crate) trait DeviceProtocol: Debug + Send + Sync {
         true
     }
 
+    /// Returns whether a login can succeed although each of its requests arrives twice.
+    fn login_survives_repetition(&self) -> bool {
+        true
+    }
+
+    /// Returns whether the device may drop all traffic for a while after an order. Its log does not show those requests.
+    fn may_fall_silent(&self) -> bool {
+        false
+    }
+
     /// Returns whether an error only asks the client to try again.
     fn is_transient(&self, _error: &str) -> bool {
         false

@@ -33,6 +33,16 @@ pub(crate) fn switching_time(spec: &DeviceSpec) -> Duration {
     spec.plant.timing.off.max(spec.plant.timing.on)
 }
 
+/// Returns whether a case switches a plug, and has a `power_timeout` that ends while the device as described may still be
+/// silent or refuse orders.
+pub(crate) fn gives_up_before_device(case: &Case, spec: &DeviceSpec) -> bool {
+    let switches_plug = case.action == Action::Reboot || case.action.final_power().is_some();
+    let limit =
+        case.options.get("power_timeout").and_then(|value| value.parse().ok()).map(Duration::from_secs);
+    let Some(limit) = limit else { return false };
+    switches_plug && !limit.is_zero() && spec.faces.iter().any(|face| face.longest_rule() > limit)
+}
+
 /// Returns whether the only fault of a case makes the device slow, and the options of the case tell the agent to wait that long.
 pub(crate) fn is_within_timeouts(case: &Case, metadata: &AgentMetadata, spec: &DeviceSpec) -> bool {
     let [fault] = case.faults.as_slice() else { return false };
@@ -73,7 +83,7 @@ pub(crate) fn is_within_timeouts(case: &Case, metadata: &AgentMetadata, spec: &D
                     || covers_if_listed("power_timeout", total_delay.saturating_add(switching_time(spec))))
         }
         FaultTolerance::Never
-        | FaultTolerance::Always
+        | FaultTolerance::IfLoginSurvivesRepetition
         | FaultTolerance::OnStream
         | FaultTolerance::IfOneDatagram
         | FaultTolerance::IfTransient => false,

@@ -5,7 +5,7 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
-use fencelab_devices::{DeviceSpec, corpus};
+use fencelab_devices::{DeviceSpec, Fault, Power, corpus};
 use fencelab_suites::{AgentChoice, Plan, Property, Report, SearchEnd, Suite, Verdict, run_plan};
 
 fn devices() -> Vec<Arc<DeviceSpec>> {
@@ -83,7 +83,7 @@ fn a_plug_that_was_named_is_the_one_that_is_tried() {
     let mut plan = plan(&[Suite::Properties]);
     plan.devices.retain(|device| device.id == "apc/masterswitch-plus");
     plan.plugs = vec!["2:7".to_owned(), "3:1".to_owned()];
-    plan.faults = Some(fencelab_devices::Fault::parse_all("not-done").unwrap());
+    plan.faults = Some(Fault::parse_all("not-done").unwrap());
     plan.action = Some(fencelab_suites::Action::Off);
     let report = run_plan(&plan, &mut |_| {});
     assert_clean(&report);
@@ -198,8 +198,7 @@ fn the_seed_decides_the_cases_after_the_set_and_a_larger_number_only_adds_others
 fn a_seed_and_a_fault_are_the_whole_run() {
     let run = || {
         let mut plan = plan(&[Suite::Properties]);
-        plan.faults =
-            Some(fencelab_devices::Fault::parse_all("drop@status,first=2 + done-late(3s)").unwrap());
+        plan.faults = Some(Fault::parse_all("drop@status,first=2 + done-late(3s)").unwrap());
         plan.seed = 42;
         let report = run_plan(&plan, &mut |_| {});
         let cells = report.cells.iter();
@@ -225,8 +224,8 @@ fn a_deceived_agent_is_excused_even_where_the_set_up_was_damaged() {
         let mut plan = plan(&[Suite::Properties]);
         plan.devices.retain(|device| device.id == "openipmi/ipmi_sim");
         plan.property = Some(Property::NoFalseOff);
-        plan.power = Some(fencelab_devices::Power::On);
-        plan.faults = Some(fencelab_devices::Fault::parse_all(faults).unwrap());
+        plan.power = Some(Power::On);
+        plan.faults = Some(Fault::parse_all(faults).unwrap());
         plan.seed = 0;
         let report = run_plan(&plan, &mut |_| {});
         assert!(
@@ -235,6 +234,58 @@ fn a_deceived_agent_is_excused_even_where_the_set_up_was_damaged() {
             report.findings()
         );
         assert!(report.cells.iter().any(|cell| cell.deceived > 0), "{faults}: nobody was deceived");
+    }
+}
+
+/// Only long searches reach these cases. Each has the device, the agent, the property, the action, the plug, the shape, the
+/// fault and the options, with `|` between them. The plug starts in the state that `off` or `on` changes.
+const RARE_CASES: &[&str] = &[
+    // The agent must look at the plug before it repeats an order whose answer it could not read.
+    "ibm/ivm|fence_lpar|no-extra-order|on|lpar3|variant=scrolled-echo||",
+    // It must find the family of a slow device in time, or give up.
+    "digital-loggers/pro-switch|fence_pdu_snmp|bounded|status|3||delay(600ms)|",
+    "digital-loggers/pro-switch|fence_pdu_snmp|every-action|status|3||delay(250ms)|",
+    "wti/vmr-8|fence_pdu_snmp|bounded|status|3|plugs=100|delay(2400ms)|",
+    // Its monitor must fail if the states are hidden, and succeed for a server that shuts down.
+    "apc/masterswitch|fence_apc_snmp|honest-monitor|monitor|3||error(authorization-error)@status|",
+    "hpe/ilo-smash|fence_ilo_ssh|honest-monitor|monitor|system||state(shutting-down)@plug=system|",
+    // The device has reported the false state itself.
+    "avocent/pm3000|fence_pdu_snmp|no-false-off|off|3||value(3)|",
+    "ibm/bladecenter-mm|fence_bladecenter|every-action|on|3||short(2) + other-object|",
+    // No agent could have done better.
+    "generic/shared-nic|fence_ipmilan|closes-sessions|on|system||done-late(1ms)|",
+    "openbmc/phosphor|fence_ipmilanplus|every-action|status|system||duplicate|",
+    "dell/idrac10-redfish|fence_redfish|every-action|on|System.Embedded.1|||power_timeout=2",
+    "raritan/px2|fence_pdu_snmp|obeys-options|status|0|||missing_as_off=1",
+    "oracle/virtualbox|fence_vbox|every-action|status|Power is off|names=on-off||",
+    "baytech/rpc|fence_pdu_snmp|every-action|list|3|plugs=1000||",
+];
+
+#[test]
+fn the_rare_cases_of_long_searches_have_no_findings() {
+    let all = plan(&[Suite::Properties]);
+    for line in RARE_CASES {
+        let fields: Vec<&str> = line.split('|').collect();
+        let [device, agent, property, action, plug, shape, fault, option] = fields[..] else {
+            panic!("{line}")
+        };
+        let mut plan = all.clone();
+        plan.devices.retain(|spec| spec.id == device);
+        plan.agents = vec![AgentChoice::BuiltinNamed(agent.to_owned())];
+        plan.property = Some(property.parse().unwrap());
+        plan.action = Some(action.parse().unwrap());
+        plan.power = Some(if action == "on" { Power::Off } else { Power::On });
+        plan.plugs = vec![plug.to_owned()];
+        plan.shape = shape.to_owned();
+        plan.faults = Some(Fault::parse_all(fault).unwrap());
+        plan.options = option
+            .split_once('=')
+            .map(|(key, value)| (key.to_owned(), value.to_owned()))
+            .into_iter()
+            .collect();
+        let report = run_plan(&plan, &mut |_| {});
+        assert_eq!(report.cases(), 1, "{line}");
+        assert!(report.findings().is_empty(), "{line}: {}", report.findings()[0].evidence);
     }
 }
 

@@ -11,7 +11,7 @@ pub(super) const ENTRY: Entry = Entry {
     make: |_| FaultKind::Duplicate,
     is_supported: |protocol| protocol.datagram_order,
     condition: FaultCondition::OtherAnswer,
-    tolerance: FaultTolerance::Always,
+    tolerance: FaultTolerance::IfLoginSurvivesRepetition,
     traits: &[FaultTrait::SafeOnHardware],
     lingers: LingerTime::Zero,
 };

@@ -2,7 +2,7 @@
 
 use crate::interpreter::written::RawConsoleFace;
 use crate::shape::{BannerKind, NamingScheme, is_word};
-use crate::spec::pattern::PlugPattern;
+use crate::spec::pattern::{PatternInput, PlugPattern};
 use crate::spec::text::WordOrNumber;
 
 /// Applies a naming scheme to the column `name`, and to the plugs themselves. Returns the new names of the
@@ -42,7 +42,26 @@ pub(super) fn rename(
     if !changed {
         return Err("its console does not show names of plugs".to_owned());
     }
-    Ok(renames_plugs.then_some(names))
+    if !renames_plugs {
+        return Ok(None);
+    }
+    keep_numbers(console, plugs)?;
+    Ok(Some(names))
+}
+
+/// Fills the columns that take numbers from the names of the plugs, such as a slot, because the new names lack them.
+fn keep_numbers(console: &mut RawConsoleFace, plugs: &[String]) -> Result<(), String> {
+    for column in console.plug.values_mut() {
+        let [WordOrNumber::Word(text)] = column.get_ref().0.as_slice() else { continue };
+        let Ok(pattern) = PlugPattern::parse(text) else { continue };
+        if pattern.takes_only_numbers_of_name() {
+            let expand = |(place, plug): (usize, &String)| {
+                pattern.expand(PatternInput { plug, place, count: plugs.len() }).map(WordOrNumber::Word)
+            };
+            column.get_mut().0 = (1..).zip(plugs).map(expand).collect::<Result<_, _>>()?;
+        }
+    }
+    Ok(())
 }
 
 /// Adds a banner to the welcome text.

@@ -67,6 +67,21 @@ pub struct IpmiFace {
     pub recorded: Arc<RecordedAnswers>,
 }
 
+impl IpmiFace {
+    /// Returns whether a login can succeed if its RAKP 1 arrives twice. A BMC that draws a second random number refuses the
+    /// RAKP 3 that answers its first one.
+    #[must_use]
+    pub fn login_survives_repetition(&self) -> bool {
+        self.repeated_rakp1 != RepeatedRakp1::NewRandom
+    }
+
+    /// Returns whether a rule makes the BMC drop datagrams before it reads them.
+    #[must_use]
+    pub fn drops_datagrams(&self) -> bool {
+        self.rules.iter().any(|rule| rule.on.what.what == MatchedMessage::Datagram)
+    }
+}
+
 /// A user of a BMC. Its password is always the lab's.
 #[derive(Clone, Debug, Eq, PartialEq)]
 pub struct IpmiUser {

@@ -101,7 +101,7 @@ fn power_from_code(
     match value {
         value if *value == shows.on => Some(Power::On),
         value if *value == shows.off => Some(Power::Off),
-        _ => None,
+        value => shows.others.iter().find(|(code, _)| code == value).map(|(_, power)| *power),
     }
 }
 

@@ -251,6 +251,8 @@ pub struct PowerCodes {
     pub turning_on: Option<Value>,
     /// It is on, and an order to switch off is pending.
     pub turning_off: Option<Value>,
+    /// The other codes for on and off, such as those of a locked outlet. Only a fault makes the device show them.
+    pub others: Vec<(Value, Power)>,
 }
 
 /// The format of a string that has one element for the power of each plug.

@@ -23,6 +23,7 @@ pub(super) fn resize(
             "it has recorded answers, which are about the plugs that the recorded device had".to_owned()
         );
     }
+    snmp.is_resized = true;
     for (before, after) in before.iter().zip(after) {
         extend(&mut snmp.object, before, after)?;
     }

@@ -30,6 +30,9 @@ pub(crate) struct RawSnmpFace {
     /// The names that a shape has given to the outlets of the families.
     #[serde(skip)]
     pub(crate) outlet_names: Vec<String>,
+    /// Whether a shape has changed the number of plugs.
+    #[serde(skip)]
+    pub(crate) is_resized: bool,
     #[serde(default)]
     pub(crate) lacks: Vec<SpannedText>,
     #[serde(default)]

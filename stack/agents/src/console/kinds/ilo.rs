@@ -12,7 +12,8 @@ use crate::console::{
     step::ConsoleInput,
 };
 
-const STATES: StateWords = StateWords { on: &["enabled"], off: &["disabled"] };
+/// A server that is shutting down still has power.
+const STATES: StateWords = StateWords { on: &["enabled", "shutting down"], off: &["disabled"] };
 
 const POWER: ConsoleQuery = ConsoleQuery::new(
     &[ConsoleInput::line("show /system1")],

@@ -1,7 +1,7 @@
 //! Finds the MIB family of a PDU. Its sysObjectID says which family to try first, and its columns decide.
 
 use fencelab_mibs::{FamilyCondition, MibFamily, OutletId, by_likelihood};
-use fencelab_wire::snmp::Value;
+use fencelab_wire::snmp::{Oid, Value};
 
 use super::outlets::{OutletTables, power_columns};
 use crate::{
@@ -10,6 +10,9 @@ use crate::{
     snmp::{identify::identity_hint, session::SnmpSession},
 };
 
+/// The root of all objects of SNMP.
+const ISO: [u32; 1] = [1];
+
 /// Returns the first family whose states the device has.
 pub(super) fn family(
     context: &mut RunContext<'_>,
@@ -17,8 +20,12 @@ pub(super) fn family(
 ) -> Result<&'static MibFamily, AgentFailure> {
     let identity = identity_hint(context, session)?;
     let families = by_likelihood(identity.as_ref());
-    for family in &families {
-        if family.columns.iter().any(|column| !column.orders.is_empty())
+    let mut gaps = KnownGaps::default();
+    for family in
+        families.iter().filter(|family| family.columns.iter().any(|column| !column.orders.is_empty()))
+    {
+        let is_claimed = family.claim(identity.as_ref()).is_some();
+        if (is_claimed || gaps.may_have_states(context, session, family)?)
             && has_family(context, session, family)?
         {
             context.info(&format!("family: {} ({} {})", family.name, family.vendor, family.title));
@@ -42,6 +49,52 @@ pub(super) fn metered(family: &MibFamily) -> AgentFailure {
         family.vendor
     );
     AgentFailure::permanent(FailedStep::Parse, message)
+}
+
+/// The ranges of identifiers in which the device has no object. One answer to GetNext rules out many families, each of
+/// which would otherwise cost several requests.
+#[derive(Default)]
+struct KnownGaps {
+    /// Each identifier that was asked for, and the object that follows it, if there is one.
+    answers: Vec<(Oid, Option<Oid>)>,
+}
+
+impl KnownGaps {
+    /// Returns whether the device has any object in a table that holds the states of a family.
+    fn may_have_states(
+        &mut self,
+        context: &mut RunContext<'_>,
+        session: &mut SnmpSession,
+        family: &MibFamily,
+    ) -> Result<bool, AgentFailure> {
+        for column in power_columns(family) {
+            // The column itself may be the instance, which GetNext would skip.
+            let prefix = column.oid.prefix();
+            let table = Oid::from(prefix.as_arcs().split_last().map_or(&[][..], |(_, table)| table));
+            let next = self.object_after(context, session, &table)?;
+            if next.is_some_and(|next| next.starts_with(&table)) {
+                return Ok(true);
+            }
+        }
+        Ok(false)
+    }
+
+    /// Returns the object that follows an identifier. The device is asked only if no earlier answer tells.
+    fn object_after(
+        &mut self,
+        context: &mut RunContext<'_>,
+        session: &mut SnmpSession,
+        start: &Oid,
+    ) -> Result<Option<Oid>, AgentFailure> {
+        for (asked, next) in &self.answers {
+            if asked <= start && next.as_ref().is_none_or(|next| next > start) {
+                return Ok(next.clone());
+            }
+        }
+        let next = session.next_below(context, &Oid::from(ISO), start)?;
+        self.answers.push((start.clone(), next.clone()));
+        Ok(next)
+    }
 }
 
 fn has_family(

@@ -50,6 +50,14 @@ impl DeviceProtocol for IpmiProtocol {
         keep_supported(metadata, self.0.as_deref().map(variants).unwrap_or_default())
     }
 
+    fn login_survives_repetition(&self) -> bool {
+        self.0.as_ref().is_none_or(|face| face.login_survives_repetition())
+    }
+
+    fn may_fall_silent(&self) -> bool {
+        self.0.as_ref().is_some_and(|face| face.drops_datagrams())
+    }
+
     fn explicit_options(&self) -> &'static [&'static str] {
         // These options decide the kind of session.
         &["lanplus"]

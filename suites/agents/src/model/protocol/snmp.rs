@@ -80,8 +80,9 @@ impl DeviceProtocol for SnmpProtocol {
     }
 
     fn reports_as_missing(&self, plug: &str) -> bool {
-        // A name is looked for in a walk, which cannot prove that the plug is gone.
-        !plug.contains(char::is_alphabetic)
+        // A name is looked for in a walk, which cannot prove that the plug is gone. Outlets are counted from 1, and
+        // some devices take 0 for all of them, so an agent does well to refuse it.
+        !plug.contains(char::is_alphabetic) && plug != "0"
     }
 
     fn interrupts_list(&self, error: &str) -> bool {

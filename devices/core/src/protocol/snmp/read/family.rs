@@ -69,6 +69,10 @@ pub(super) fn add(
     }
     let Some(at) = &raw.family else { return Ok(parts) };
     let outlets = outlets(&families, plant).map_err(|what| place.error(at, what, None))?;
+    let has_column = |outlet: &OutletId| all_columns().any(|column| column.instance(outlet).is_some());
+    if raw.is_resized && !outlets.iter().all(has_column) {
+        return Err(place.error(at, format!("this family cannot have {} outlets", outlets.len()), None));
+    }
     let source = ColumnSource::new(&families, raw, plant, outlets, recorded);
 
     // A column gets an object unless the description has one of that name.

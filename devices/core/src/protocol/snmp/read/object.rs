@@ -154,6 +154,7 @@ fn shows(
         off: read(&raw.off)?,
         turning_on: raw.turning_on.as_ref().map(read).transpose()?,
         turning_off: raw.turning_off.as_ref().map(read).transpose()?,
+        others: Vec::new(),
     };
     if shows.on == shows.off {
         return Err(place.error(&raw.off, "on and off look the same", None));

@@ -215,9 +215,21 @@ fn content(column: &OutletColumn) -> ObjectContent {
             off,
             turning_on: code("turning-on"),
             turning_off: code("turning-off"),
+            others: other_power_codes(column),
         }),
         _ => ObjectContent::Fixed,
     }
+}
+
+/// Returns the codes of on and off after the first of each.
+fn other_power_codes(column: &OutletColumn) -> Vec<(Value, Power)> {
+    let codes = column.states.iter().flat_map(|(_, codes)| codes.iter().skip(1));
+    let with_power = |code: &Value| match column.state(code) {
+        OutletState::On => Some((code.clone(), Power::On)),
+        OutletState::Off => Some((code.clone(), Power::Off)),
+        _ => None,
+    };
+    codes.filter_map(with_power).collect()
 }
 
 fn orders(column: &OutletColumn) -> Vec<(Value, PowerCommand)> {
