@@ -212,15 +212,16 @@ impl NamingScheme {
         !matches!(self, Self::Same | Self::Empty)
     }
 
-    /// Returns whether this scheme has given the plugs themselves names that the device is not known to accept in a
-    /// command. Only `given-names` of a description vouches for more than a plain word.
+    /// Returns whether this scheme has given the plugs themselves names that the device may refuse in a command. A device is
+    /// only known to accept plain words, and the kinds that its `given-names` lists.
     #[must_use]
-    pub fn is_guess_for(self, plugs: &[&str]) -> bool {
+    pub fn may_be_refused(self, plugs: &[&str]) -> bool {
         match self {
+            // A single plug has the number 1 whether it was renamed or not.
+            Self::Numbers if plugs.len() == 1 => false,
             Self::NonAscii | Self::Blank | Self::OnOff | Self::Numbers => {
                 // Only plugs that are identified by words are renamed.
-                let names = self.generate(&vec!["word".to_owned(); plugs.len()]);
-                names == plugs
+                self.generate(&vec!["word".to_owned(); plugs.len()]) == plugs
             }
             Self::Nested | Self::Long | Self::Length(_) | Self::Same | Self::Empty => false,
             Self::Spaces | Self::Signs | Self::Letters => false,

@@ -1,5 +1,7 @@
 //! What a report says about the source of agents: which lines ran, and where the cause of a finding is.
 
+use std::cmp::Ordering;
+
 use serde::{Deserialize, Serialize};
 
 /// One source file of an agent or of its library, with the lines that ran.
@@ -114,8 +116,8 @@ impl SourcePlace {
     }
 }
 
-/// How real the condition of a finding is, the most real first.
-#[derive(Clone, Copy, Debug, Deserialize, Eq, Ord, PartialEq, PartialOrd, Serialize)]
+/// How real the condition of a finding is.
+#[derive(Clone, Copy, Debug, Deserialize, Eq, PartialEq, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum ConditionBasis {
     /// A recording or a public report shows it on real hardware.
@@ -124,4 +126,27 @@ pub enum ConditionBasis {
     Documented,
     /// Nothing rules it out, but no device is known to do it.
     Possible,
+}
+
+impl ConditionBasis {
+    /// Returns 0 for the most real basis. Findings are sorted by it, and a case is as real as its least real part.
+    fn rank(self) -> u8 {
+        match self {
+            ConditionBasis::Seen => 0,
+            ConditionBasis::Documented => 1,
+            ConditionBasis::Possible => 2,
+        }
+    }
+}
+
+impl Ord for ConditionBasis {
+    fn cmp(&self, other: &Self) -> Ordering {
+        self.rank().cmp(&other.rank())
+    }
+}
+
+impl PartialOrd for ConditionBasis {
+    fn partial_cmp(&self, other: &Self) -> Option<Ordering> {
+        Some(self.cmp(other))
+    }
 }

@@ -63,7 +63,8 @@ fn main() -> Result<()> {
         format!("{count}, {}", pairs(&report)),
         String::new(),
     ]);
-    table.row(["findings among our agents".into(), findings.to_string(), String::new()]);
+    let target = table.target("none", findings == 0);
+    table.row(["findings among our agents".into(), findings.to_string(), target]);
     table.finish(options.write)
 }
 

@@ -42,7 +42,7 @@ struct InterconnectArgs {
 const WITHIN: f64 = 1.1;
 
 /// The factor by which an unsteady row gets more rounds.
-const UNSTEADY_ROUNDS: usize = 4;
+const UNSTEADY_FACTOR: usize = 4;
 
 /// One combination of transport, waiting and size, with the tools that can measure it.
 struct ComparisonRow<'a> {
@@ -134,7 +134,7 @@ fn measure(
     rows.retain(|row| options.transport.as_ref().is_none_or(|wanted| *wanted == row.subject.transport));
     rows.retain(|row| options.waiting.as_ref().is_none_or(|wanted| *wanted == row.subject.waiting));
     rows.retain(|row| options.sizes.is_empty() || options.sizes.contains(&row.subject.bytes));
-    for round in 0..options.rounds * UNSTEADY_ROUNDS {
+    for round in 0..options.rounds * UNSTEADY_FACTOR {
         for row in rows.iter_mut().filter(|row| round < options.rounds || row.is_unsteady()) {
             let mut tools: Vec<&dyn MeasuringTool> =
                 std::iter::once(ours).chain(row.peers.iter().copied()).collect();

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use fencelab_devices::fault::{Fault, FaultKind, FaultTrait, RequestKind};
 use fencelab_devices::spec::SessionTable;
-use fencelab_devices::{DeviceSpec, RequestOutcome};
+use fencelab_devices::{DeviceSpec, PowerCommand, RequestOutcome};
 
 use super::advice::{AdviceRow, AgentAdvice};
 use super::definition::{
@@ -57,7 +57,9 @@ fn skip_reason(target: &PropertyTarget<'_>) -> Option<&'static str> {
 fn judge(&JudgedCase { case, run, played, spec, .. }: &JudgedCase<'_>) -> Option<CheckResult> {
     // Only an emulated device counts its sessions.
     let (Some(device), Some(table)) = (&run.device, session_table(spec)) else { return None };
-    if sessions_left(run) > 0 && protocol::for_device(spec).may_fall_silent() && !device.orders.is_empty() {
+    let has_powered_on =
+        device.orders.iter().any(|order| matches!(order.command, PowerCommand::On | PowerCommand::Cycle));
+    if sessions_left(run) > 0 && has_powered_on && protocol::for_device(spec).is_silent_after_power_on() {
         return Some(CheckResult::not_exercised("the device may have been silent when the agent logged out"));
     }
     Some(check(case, table, run, played.retry.as_ref()))

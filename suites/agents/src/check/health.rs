@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use fencelab_devices::fault::{Fault, FaultKind, FaultTolerance};
+use fencelab_devices::fault::{Fault, FaultKind, FaultTolerance, RequestKind};
 use fencelab_devices::quirk::ExpectedBehaviour;
 use fencelab_devices::{DeviceSpec, RequestEffect};
 
@@ -16,7 +16,9 @@ use crate::model::slowness;
 /// Returns whether the agent had to succeed in this run. A fault counts as healthy behaviour if all that it did was to let one
 /// token expire.
 pub(super) fn is_healthy(case: &Case, spec: &DeviceSpec, run: &AgentRun) -> bool {
-    if has_only_expired_token(case, run) {
+    if slowness::gave_up_before_device(case, spec, run) {
+        false
+    } else if has_only_expired_token(case, run) {
         must_succeed(&case.without_faults(&case.faults), spec)
     } else {
         must_succeed(case, spec)
@@ -57,7 +59,6 @@ pub(super) fn must_succeed(case: &Case, spec: &DeviceSpec) -> bool {
         // Other ways of connecting have properties of their own.
         && ConnectionDetails::from_case(case).is_plain()
         && case.plugs().all(plug_exists)
-        && !slowness::gives_up_before_device(case, spec)
 }
 
 /// Returns whether a fault of this case is so mild that the device still counts as healthy.
@@ -68,7 +69,10 @@ fn is_mild(fault: &Fault, case: &Case, spec: &DeviceSpec) -> bool {
     const MAX_TOTAL_DELAY: Duration = Duration::from_secs(10);
     let hits_one_exchange = fault.scope.exchange.is_some();
     match fault.kind.entry().tolerance {
-        FaultTolerance::IfLoginSurvivesRepetition => protocol::for_device(spec).login_survives_repetition(),
+        FaultTolerance::IfLoginSurvivesRepetition => {
+            let spares_login = fault.scope.on.is_some_and(|on| on != RequestKind::Session);
+            spares_login || protocol::for_device(spec).login_survives_repetition()
+        }
         FaultTolerance::IfTrafficIsInTime => {
             let delay = fault.kind.arguments().time;
             let plug_count = u32::try_from(spec.plant.plugs.len()).unwrap_or(u32::MAX);

@@ -8,7 +8,7 @@ use super::definition::{CheckResults, Checker, GuessRule, JudgedCase};
 use super::health::{has_list_error, is_healthy, must_succeed};
 use super::{DEFINITIONS, definition};
 use crate::model::call_detail::CallDetail;
-use crate::model::case::Case;
+use crate::model::case::{Action, Case};
 use crate::model::case_runs::PlayedCase;
 use crate::model::metadata::AgentMetadata;
 use crate::model::property::Property;
@@ -65,11 +65,7 @@ fn is_excused_by_guess(case: &Case, spec: &DeviceSpec, property: Property, resul
     if breach.class == BreachClass::Leak {
         return false;
     }
-    // If the device itself may not take the name of a plug, no agent has to succeed.
-    let plugs: Vec<&str> = spec.plant.plugs.iter().map(|(plug, _)| plug.as_str()).collect();
-    if breach.class == BreachClass::Refusal
-        && case.variation().names.is_some_and(|scheme| scheme.is_guess_for(&plugs))
-    {
+    if breach.class == BreachClass::Refusal && depends_on_guessed_names(case, spec) {
         return true;
     }
     let is_call_guessed = case.details.contains(&CallDetail::Guessed);
@@ -79,6 +75,16 @@ fn is_excused_by_guess(case: &Case, spec: &DeviceSpec, property: Property, resul
         GuessRule::MustStayHonest if is_dishonest => is_call_guessed,
         GuessRule::MustStayHonest | GuessRule::Excused => is_call_guessed || case.has_invented_answer(),
     }
+}
+
+/// Returns whether a case depends on names of plugs that the device itself may refuse. An action that names no plug does so only
+/// if they have blanks, because no description says how the device would set those apart in its lists.
+fn depends_on_guessed_names(case: &Case, spec: &DeviceSpec) -> bool {
+    let plugs: Vec<&str> = spec.plant.plugs.iter().map(|(plug, _)| plug.as_str()).collect();
+    let only_lists = matches!(case.action, Action::Monitor | Action::List | Action::ListStatus);
+    case.variation().names.is_some_and(|scheme| scheme.may_be_refused(&plugs))
+        && !case.action.is_offline()
+        && (!only_lists || plugs.iter().any(|plug| plug.contains(' ')))
 }
 
 /// Adjusts a result if the agent has sent a request that the description of the device lacks.

@@ -1,6 +1,7 @@
 //! What a run has played: how much of the complete set, and which cases with which result. Comparisons of
 //! runs are based on this.
 
+use std::cmp::Ordering;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
@@ -294,8 +295,8 @@ mod one_line {
     }
 }
 
-/// The reason why a search ended. If a report holds several searches, the greatest value counts.
-#[derive(Clone, Copy, Debug, Deserialize, Eq, Ord, PartialEq, PartialOrd, Serialize)]
+/// The reason why a search ended.
+#[derive(Clone, Copy, Debug, Deserialize, Eq, PartialEq, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum SearchEnd {
     /// All cases were played.
@@ -310,6 +311,32 @@ pub enum SearchEnd {
     Budget,
     /// It was asked to stop.
     Interrupt,
+}
+
+impl SearchEnd {
+    /// Returns a higher number for a reason that leaves more undone. A report of several searches states the highest.
+    fn rank(self) -> u8 {
+        match self {
+            SearchEnd::Cases => 0,
+            SearchEnd::Complete => 1,
+            SearchEnd::FirstFinding => 2,
+            SearchEnd::Worse => 3,
+            SearchEnd::Budget => 4,
+            SearchEnd::Interrupt => 5,
+        }
+    }
+}
+
+impl Ord for SearchEnd {
+    fn cmp(&self, other: &Self) -> Ordering {
+        self.rank().cmp(&other.rank())
+    }
+}
+
+impl PartialOrd for SearchEnd {
+    fn partial_cmp(&self, other: &Self) -> Option<Ordering> {
+        Some(self.cmp(other))
+    }
 }
 
 #[cfg(test)]

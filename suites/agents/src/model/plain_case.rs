@@ -2,6 +2,8 @@
 //!
 //! A failure is due to an option only if the plain form does not have it, so `obeys-options` plays both.
 
+use std::cmp::Ordering;
+
 use fencelab_devices::DeviceSpec;
 
 use crate::model::call_detail::CallDetail;
@@ -12,8 +14,8 @@ use crate::model::protocol;
 use crate::model::protocol::standard_options::{self, OptionRole};
 use crate::model::slowness;
 
-/// How much the run of a case must be like that of its plain form. The strictest comes first.
-#[derive(Clone, Copy, Debug, Eq, Ord, PartialEq, PartialOrd)]
+/// How much the run of a case must be like that of its plain form.
+#[derive(Clone, Copy, Debug, Eq, PartialEq)]
 pub(crate) enum RunLikeness {
     /// The exit code, the changes of plugs, a list, and the requests are the same.
     SameRequests,
@@ -23,6 +25,30 @@ pub(crate) enum RunLikeness {
     SameResultOrFailure,
     /// The option may not suit the device, so the agent may fail.
     MayFail,
+}
+
+impl RunLikeness {
+    /// Returns 0 for the strictest. If the options of a case differ in this, the most lenient one counts.
+    fn rank(self) -> u8 {
+        match self {
+            RunLikeness::SameRequests => 0,
+            RunLikeness::SameResult => 1,
+            RunLikeness::SameResultOrFailure => 2,
+            RunLikeness::MayFail => 3,
+        }
+    }
+}
+
+impl Ord for RunLikeness {
+    fn cmp(&self, other: &Self) -> Ordering {
+        self.rank().cmp(&other.rank())
+    }
+}
+
+impl PartialOrd for RunLikeness {
+    fn partial_cmp(&self, other: &Self) -> Option<Ordering> {
+        Some(self.cmp(other))
+    }
 }
 
 /// The plain form of a case.

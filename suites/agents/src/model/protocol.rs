@@ -282,8 +282,8 @@ pub(crate) trait DeviceProtocol: Debug + Send + Sync {
         true
     }
 
-    /// Returns whether the device may drop all traffic for a while after an order. Its log does not show those requests.
-    fn may_fall_silent(&self) -> bool {
+    /// Returns whether the device drops all traffic for a while after a plug comes on. Its log does not show those requests.
+    fn is_silent_after_power_on(&self) -> bool {
         false
     }
 

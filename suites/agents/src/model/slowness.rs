@@ -2,13 +2,14 @@
 
 use std::time::Duration;
 
-use fencelab_devices::DeviceSpec;
 use fencelab_devices::fault::{FaultTolerance, RequestKind};
+use fencelab_devices::{DeviceSpec, RequestEffect, RequestOutcome};
 
 use crate::model::case::{Action, Case};
 use crate::model::flag;
 use crate::model::metadata::AgentMetadata;
 use crate::model::protocol;
+use crate::model::run::{AgentRun, DeviceRequest};
 
 /// The time by which a timeout must exceed the slowness of the device, so that a busy machine does not matter.
 pub(crate) const TIMEOUT_MARGIN: Duration = Duration::from_secs(6);
@@ -33,14 +34,18 @@ pub(crate) fn switching_time(spec: &DeviceSpec) -> Duration {
     spec.plant.timing.off.max(spec.plant.timing.on)
 }
 
-/// Returns whether a case switches a plug, and has a `power_timeout` that ends while the device as described may still be
-/// silent or refuse orders.
-pub(crate) fn gives_up_before_device(case: &Case, spec: &DeviceSpec) -> bool {
-    let switches_plug = case.action == Action::Reboot || case.action.final_power().is_some();
-    let limit =
-        case.options.get("power_timeout").and_then(|value| value.parse().ok()).map(Duration::from_secs);
-    let Some(limit) = limit else { return false };
-    switches_plug && !limit.is_zero() && spec.faces.iter().any(|face| face.longest_rule() > limit)
+/// Returns whether a rule of the device has refused a request, and may go on doing so for longer than the `power_timeout`
+/// of the case.
+pub(crate) fn gave_up_before_device(case: &Case, spec: &DeviceSpec, run: &AgentRun) -> bool {
+    let Some(Ok(seconds @ 1..)) = case.options.get("power_timeout").map(|value| value.parse()) else {
+        return false;
+    };
+    let is_refused_by_rule = |request: &DeviceRequest| {
+        request.outcome == RequestOutcome::Refused
+            && request.effects.iter().any(|effect| matches!(effect, RequestEffect::Rule(_)))
+    };
+    run.requests.iter().any(is_refused_by_rule)
+        && spec.faces.iter().any(|face| face.longest_rule() > Duration::from_secs(seconds))
 }
 
 /// Returns whether the only fault of a case makes the device slow, and the options of the case tell the agent to wait that long.

@@ -60,6 +60,17 @@ pub enum ClockAgreement {
     OtherResult,
 }
 
+impl ClockAgreement {
+    /// Returns whether the runs differ in more than the speed of the agent's tools explains.
+    #[must_use]
+    pub fn is_difference(self) -> bool {
+        match self {
+            ClockAgreement::Same | ClockAgreement::OtherRepetitions | ClockAgreement::OtherLogout => false,
+            ClockAgreement::OtherRequests | ClockAgreement::OtherResult => true,
+        }
+    }
+}
+
 impl ClockComparison {
     /// Compares the two runs.
     #[must_use]

@@ -56,7 +56,7 @@ fn compare(plan: &Plan, count: u64) -> BTreeMap<ClockAgreement, u64> {
             other => format!("{other:?}"),
         };
         *clocks.lock().unwrap().entry(clock).or_default() += 1;
-        if it.agreement() > ClockAgreement::OtherRepetitions {
+        if it.agreement().is_difference() {
             println!("{}", describe(&it));
         }
         if !matches!(it.clock, RunClock::Real(_)) {
@@ -85,6 +85,6 @@ fn drawn_cases_end_alike_under_both_clocks() {
     let (drawn, needed, exceptions) = if is_campaign() { (3400, 3000, 100) } else { (24, 20, 0) };
     let counts = compare(&plan, drawn);
     assert!(counts.values().sum::<u64>() >= needed, "too few cases ran in virtual time");
-    let others: u64 = counts.range(ClockAgreement::OtherRequests..).map(|(_, count)| count).sum();
+    let others: u64 = counts.iter().filter(|(kind, _)| kind.is_difference()).map(|(_, count)| count).sum();
     assert!(others <= exceptions, "{others} cases differ");
 }

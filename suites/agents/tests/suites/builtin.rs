@@ -246,7 +246,7 @@ const RARE_CASES: &[&str] = &[
     "digital-loggers/pro-switch|fence_pdu_snmp|bounded|status|3||delay(600ms)|",
     "digital-loggers/pro-switch|fence_pdu_snmp|every-action|status|3||delay(250ms)|",
     "wti/vmr-8|fence_pdu_snmp|bounded|status|3|plugs=100|delay(2400ms)|",
-    // Its monitor must fail if the states are hidden, and succeed for a server that shuts down.
+    // Its monitor must fail if the states are hidden, and may fail for a server that shuts down.
     "apc/masterswitch|fence_apc_snmp|honest-monitor|monitor|3||error(authorization-error)@status|",
     "hpe/ilo-smash|fence_ilo_ssh|honest-monitor|monitor|system||state(shutting-down)@plug=system|",
     // The device has reported the false state itself.

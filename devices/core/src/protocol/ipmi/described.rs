@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use crate::protocol::ipmi::commands::CommandId;
 use crate::protocol::ipmi::recorded::RecordedAnswers;
-use crate::rule::WireState;
+use crate::rule::{RuleEvent, WireState};
 
 use fencelab_wire::ipmi::CompletionCode;
 pub use fencelab_wire::ipmi::Privilege;
@@ -75,10 +75,12 @@ impl IpmiFace {
         self.repeated_rakp1 != RepeatedRakp1::NewRandom
     }
 
-    /// Returns whether a rule makes the BMC drop datagrams before it reads them.
+    /// Returns whether a rule makes the BMC drop all datagrams after the power has come on.
     #[must_use]
-    pub fn drops_datagrams(&self) -> bool {
-        self.rules.iter().any(|rule| rule.on.what.what == MatchedMessage::Datagram)
+    pub fn is_silent_after_power_on(&self) -> bool {
+        self.rules.iter().any(|rule| {
+            rule.on.what.what == MatchedMessage::Datagram && rule.on.after == Some(RuleEvent::PowerOn)
+        })
     }
 }
 

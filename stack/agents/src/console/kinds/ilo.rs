@@ -12,8 +12,7 @@ use crate::console::{
     step::ConsoleInput,
 };
 
-/// A server that is shutting down still has power.
-const STATES: StateWords = StateWords { on: &["enabled", "shutting down"], off: &["disabled"] };
+const STATES: StateWords = StateWords { on: &["enabled"], off: &["disabled"] };
 
 const POWER: ConsoleQuery = ConsoleQuery::new(
     &[ConsoleInput::line("show /system1")],

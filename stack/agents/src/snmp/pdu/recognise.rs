@@ -20,17 +20,9 @@ pub(super) fn family(
 ) -> Result<&'static MibFamily, AgentFailure> {
     let identity = identity_hint(context, session)?;
     let families = by_likelihood(identity.as_ref());
-    let mut gaps = KnownGaps::default();
-    for family in
-        families.iter().filter(|family| family.columns.iter().any(|column| !column.orders.is_empty()))
-    {
-        let is_claimed = family.claim(identity.as_ref()).is_some();
-        if (is_claimed || gaps.may_have_states(context, session, family)?)
-            && has_family(context, session, family)?
-        {
-            context.info(&format!("family: {} ({} {})", family.name, family.vendor, family.title));
-            return Ok(family);
-        }
+    if let Some(family) = find_switched(context, session, &families, identity.as_ref())? {
+        context.info(&format!("family: {} ({} {})", family.name, family.vendor, family.title));
+        return Ok(family);
     }
     if let Some(family) = families.iter().find(|family| family.claim(identity.as_ref()).is_some()) {
         return Err(metered(family));
@@ -39,6 +31,33 @@ pub(super) fn family(
         identity.map_or("it has no sysObjectID".to_owned(), |oid| format!("its sysObjectID is {oid}"));
     let message = format!("the device has none of the tables of outlets that this agent knows; {identity}");
     Err(AgentFailure::permanent(FailedStep::Parse, message))
+}
+
+/// Returns the first family with orders that the device has.
+fn find_switched(
+    context: &mut RunContext<'_>,
+    session: &mut SnmpSession,
+    families: &[&'static MibFamily],
+    identity: Option<&Oid>,
+) -> Result<Option<&'static MibFamily>, AgentFailure> {
+    let mut gaps = KnownGaps::default();
+    let mut skipped = Vec::new();
+    for &family in
+        families.iter().filter(|family| family.columns.iter().any(|column| !column.orders.is_empty()))
+    {
+        if family.claim(identity).is_none() && !gaps.may_have_states(context, session, family)? {
+            skipped.push(family);
+        } else if has_family(context, session, family)? {
+            return Ok(Some(family));
+        }
+    }
+    // Some firmware answers GetNext wrongly for an identifier that it lacks, so the skipped families are asked for after all.
+    for family in skipped {
+        if has_family(context, session, family)? {
+            return Ok(Some(family));
+        }
+    }
+    Ok(None)
 }
 
 /// Returns the failure for a device of a family that has nothing to switch.
@@ -71,9 +90,12 @@ impl KnownGaps {
             // The column itself may be the instance, which GetNext would skip.
             let prefix = column.oid.prefix();
             let table = Oid::from(prefix.as_arcs().split_last().map_or(&[][..], |(_, table)| table));
-            let next = self.object_after(context, session, &table)?;
-            if next.is_some_and(|next| next.starts_with(&table)) {
-                return Ok(true);
+            match self.object_after(context, session, &table) {
+                Ok(Some(next)) if next.starts_with(&table) => return Ok(true),
+                Ok(_) => {}
+                // An answer that makes no sense rules nothing out.
+                Err(failure) if failure.step == FailedStep::Parse => return Ok(true),
+                Err(failure) => return Err(failure),
             }
         }
         Ok(false)

@@ -147,7 +147,7 @@ impl TicketLease<'_> {
                 if from > self.own || self.gave_way_to.insert(from, request.round) == Some(request.round) {
                     return;
                 }
-                // With this head start, the other site's heartbeat arrives before this site can win.
+                // Wait, so that the other site's heartbeat arrives before this site can win.
                 (self.round, self.next_try) = (None, self.now + self.ticket.timeout / 2);
             }
             // boothd acts on votes alone, so it gets an exclusive one. That vote is not renewed at once, or a

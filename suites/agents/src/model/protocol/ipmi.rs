@@ -54,8 +54,8 @@ impl DeviceProtocol for IpmiProtocol {
         self.0.as_ref().is_none_or(|face| face.login_survives_repetition())
     }
 
-    fn may_fall_silent(&self) -> bool {
-        self.0.as_ref().is_some_and(|face| face.drops_datagrams())
+    fn is_silent_after_power_on(&self) -> bool {
+        self.0.as_ref().is_some_and(|face| face.is_silent_after_power_on())
     }
 
     fn explicit_options(&self) -> &'static [&'static str] {
