@@ -86,6 +86,9 @@ impl<'a> ClockKeeper<'a> {
             if self.has_leader_ended(&states) {
                 return std::future::pending().await;
             }
+            if self.has_missed_wake_up() {
+                return Err(Ungoverned::MissedWakeUp);
+            }
 
             // Before a jump, give the terminals and our waiting tasks a chance to make progress at the current time.
             let progress = page.progress.load(SeqCst);
@@ -124,6 +127,18 @@ impl<'a> ClockKeeper<'a> {
         let Some(leader) = self.leader else { return false };
         let mut leader_threads = self.threads.values().filter(|thread| thread.process == leader);
         leader_threads.all(|thread| states.get(&thread.id) == Some(&ThreadState::Ended))
+    }
+
+    /// Returns whether a thread is at rest in a wait that has expired. Nothing would end that wait, so it would look like a hang.
+    ///
+    /// The signal is lost if the program ignores it, or if something from outside has woken the thread just before it was sent.
+    fn has_missed_wake_up(&self) -> bool {
+        let page = &self.state.page;
+        page.waits.iter().filter(|slot| slot.is_expired.load(SeqCst) != 0).any(|slot| {
+            let Some(thread) = self.threads.get(&slot.thread.load(SeqCst)) else { return false };
+            // A stopped thread takes the signal when it is continued.
+            sleeps_in(page, thread, slot) && !thread.is_stopped()
+        })
     }
 
     /// Returns when no thread and no task can go on before time passes.

@@ -108,6 +108,10 @@ impl Thread {
         Some((state, threads))
     }
 
+    pub(crate) fn is_stopped(&self) -> bool {
+        read(&self.status).is_some_and(|status| status.contains("\nState:\tT"))
+    }
+
     pub(crate) fn children(&mut self) -> Option<Vec<u32>> {
         if self.children.is_none() {
             self.children = File::open(self.path("children")).ok();

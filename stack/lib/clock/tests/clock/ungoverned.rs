@@ -82,6 +82,11 @@ fn a_wait_that_was_left_with_a_long_jump_does_not_hide_an_unknown_one() {
 }
 
 #[test]
+fn a_lost_wake_up_is_noticed_and_does_not_look_like_a_hang() {
+    assert_eq!(scene("deaf").unwrap_err(), Ungoverned::MissedWakeUp);
+}
+
+#[test]
 fn more_waits_than_the_page_holds_are_noticed() {
     assert_noticed(&["crowd"], |error| *error == Ungoverned::Overflow);
 }

@@ -396,6 +396,14 @@ static void foreign(void) {
     poll(&(struct pollfd){timer, POLLIN}, 1, -1);
 }
 
+// It ignores the keeper's signal while another thread sleeps.
+static void deaf(void) {
+    pthread_t sleeper = start_thread(sleep_in_thread);
+    sleep(1);
+    signal(62, SIG_IGN);
+    pthread_join(sleeper, NULL);
+}
+
 int main(int count, char **words) {
     const struct {
         const char *name;
@@ -406,7 +414,7 @@ int main(int count, char **words) {
         {"nagle", nagle},         {"nested", nested},     {"prompt", prompt},       {"readings", readings},
         {"repeating", repeating}, {"rounding", rounding}, {"shells", shells},       {"spin", spin},
         {"start", start},         {"stopped", stopped},   {"thread", thread},       {"wait", wait_once},
-        {"woken", woken},         {"cancelled", cancelled}, {"impatient", impatient},
+        {"woken", woken},         {"cancelled", cancelled}, {"impatient", impatient}, {"deaf", deaf},
     };
     if (count > 2) variant = words[2];
     for (size_t at = 0; at < sizeof scenes / sizeof *scenes; at++) {
