@@ -25,6 +25,7 @@ pub(crate) const LAB: &[AptPackage] = &[
     ("/usr/share/fonts/truetype/dejavu/DejaVuSans.ttf", "fonts-dejavu-core"),
     ("asciinema", "asciinema"),
     ("chromium", "chromium"),
+    ("cpio", "cpio"),
     ("curl", "curl"),
     ("fence_ipmilan", "fence-agents"),
     ("fence_virt", "fence-virt"),
