@@ -90,9 +90,10 @@ const STANDARD: &[OptionRow] = &[
 ];
 
 /// Words in the name of an option that can lead an agent to another host, or make it run a command or write a file.
-const OUTSIDE_WORDS: [&str; 22] = [
-    "addr", "address", "cache", "channel", "cmd", "command", "cookie", "cookies", "device", "endpoint",
-    "exec", "file", "host", "ip", "port", "proxy", "script", "serial", "server", "socket", "sudo", "url",
+const OUTSIDE_WORDS: [&str; 24] = [
+    "addr", "address", "cache", "channel", "cid", "cmd", "command", "cookie", "cookies", "device",
+    "endpoint", "exec", "file", "host", "ip", "port", "proxy", "script", "serial", "server", "socket",
+    "sudo", "url", "vsock",
 ];
 
 /// Returns the role of an option of an agent. One that is not standard is generic, unless it could reach outside the test.
@@ -141,6 +142,8 @@ mod tests {
             |default: &str| AgentParameter { default: Some(default.to_owned()), ..AgentParameter::default() };
         assert_eq!(role("api_path", &with_default("/rest")), Generic);
         assert_eq!(role("proxyhost", &with_default("a")), Untouched);
+        // This makes fence_virt call the host of the virtual machine, even from a network namespace.
+        assert_eq!(role("vsock", &with_default("2")), Untouched);
         assert_eq!(role("use_sudo", &with_default("0")), Untouched);
         assert_eq!(role("api", &with_default("https://example.com")), Untouched);
         assert_eq!(role("peer", &with_default("192.0.2.1")), Untouched);
