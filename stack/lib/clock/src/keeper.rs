@@ -86,7 +86,7 @@ impl<'a> ClockKeeper<'a> {
             if self.has_leader_ended(&states) {
                 return std::future::pending().await;
             }
-            if self.has_missed_wake_up() {
+            if self.has_missed_wake_up(&states) {
                 return Err(Ungoverned::MissedWakeUp);
             }
 
@@ -132,12 +132,13 @@ impl<'a> ClockKeeper<'a> {
     /// Returns whether a thread is at rest in a wait that has expired. Nothing would end that wait, so it would look like a hang.
     ///
     /// The signal is lost if the program ignores it, or if something from outside has woken the thread just before it was sent.
-    fn has_missed_wake_up(&self) -> bool {
+    fn has_missed_wake_up(&self, states: &ThreadStates) -> bool {
         let page = &self.state.page;
         page.waits.iter().filter(|slot| slot.is_expired.load(SeqCst) != 0).any(|slot| {
             let Some(thread) = self.threads.get(&slot.thread.load(SeqCst)) else { return false };
-            // A stopped thread takes the signal when it is continued.
-            sleeps_in(page, thread, slot) && !thread.is_stopped()
+            // A thread that was killed keeps its slot until it is reaped, and a stopped one takes the signal when it is continued.
+            let is_asleep = matches!(states.get(&thread.id), Some(ThreadState::Asleep { .. }));
+            is_asleep && sleeps_in(page, thread, slot) && !thread.is_stopped()
         })
     }
 

@@ -87,6 +87,11 @@ fn a_lost_wake_up_is_noticed_and_does_not_look_like_a_hang() {
 }
 
 #[test]
+fn a_program_that_was_killed_in_a_wait_has_missed_nothing() {
+    assert_eq!(scene("unreaped").unwrap().success(), ("", 1000));
+}
+
+#[test]
 fn more_waits_than_the_page_holds_are_noticed() {
     assert_noticed(&["crowd"], |error| *error == Ungoverned::Overflow);
 }

@@ -404,6 +404,16 @@ static void deaf(void) {
     pthread_join(sleeper, NULL);
 }
 
+// A child is killed in a wait, and is reaped only after the deadline of that wait.
+static void unreaped(void) {
+    pid_t child = fork();
+    if (child == 0) _exit(sleep(500));
+    sleep(100);
+    kill(child, SIGKILL);
+    sleep(900);
+    wait(NULL);
+}
+
 int main(int count, char **words) {
     const struct {
         const char *name;
@@ -415,6 +425,7 @@ int main(int count, char **words) {
         {"repeating", repeating}, {"rounding", rounding}, {"shells", shells},       {"spin", spin},
         {"start", start},         {"stopped", stopped},   {"thread", thread},       {"wait", wait_once},
         {"woken", woken},         {"cancelled", cancelled}, {"impatient", impatient}, {"deaf", deaf},
+        {"unreaped", unreaped},
     };
     if (count > 2) variant = words[2];
     for (size_t at = 0; at < sizeof scenes / sizeof *scenes; at++) {
