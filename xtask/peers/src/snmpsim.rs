@@ -52,7 +52,7 @@ impl Snmpsim {
             .arg(format!("--data-dir={}", data.display()))
             .arg(format!("--cache-dir={}", cache.display()))
             .arg(format!("--agent-udpv4-endpoint={address}"))
-            // Under root it insists on being told a user. Another one may be unable to read its Python, or its modules.
+            // As root it needs the name of a user. Another user may be unable to read its Python or its modules.
             .args(["--process-user=root", "--process-group=root", "--log-level=error"])
             .stdin(Stdio::null())
             .stdout(Stdio::null())

@@ -44,7 +44,7 @@ pub enum Ungoverned {
     /// A program has set a timer of the kernel.
     #[error("a program sets a timer that the virtual clock does not have, such as the timeout of a socket")]
     ForeignTimer,
-    /// A thread sleeps on, although the clock has ended its wait.
+    /// A thread is still asleep, although the clock has ended its wait.
     #[error("a program has missed the signal with which the virtual clock ends a wait")]
     MissedWakeUp,
     /// The programs have more threads, timers, variables or children than the page can hold.

@@ -101,7 +101,7 @@ impl KnownGaps {
         Ok(false)
     }
 
-    /// Returns the object that follows an identifier. The device is asked only if no earlier answer tells.
+    /// Returns the object that follows an identifier. The device is asked only if no earlier answer shows it.
     fn object_after(
         &mut self,
         context: &mut RunContext<'_>,
