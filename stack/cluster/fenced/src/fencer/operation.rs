@@ -117,7 +117,7 @@ impl FenceOperation {
     /// Returns the refusal that ends the operation. That of the target counts only if the request needs the target.
     fn refusal(&self) -> Option<ActionOutcome> {
         let needs_target = self.attempts.is_empty() || self.subject.action == FenceAction::On;
-        let counts = |peer: &str| needs_target || !peer.eq_ignore_ascii_case(&self.subject.target);
+        let counts = |peer: &str| needs_target || !self.subject.targets(peer);
         self.refusals.iter().find(|(peer, _)| counts(peer)).map(|(_, outcome)| outcome.clone())
     }
 }
@@ -175,12 +175,12 @@ impl FencerCore {
         }
         let header = operation.header.clone();
         let job = operation.job.clone();
-        let is_self_fencing = operation.subject.target.eq_ignore_ascii_case(&self.name)
-            && job.action.is_fencing()
-            && operation.asker.is_some();
+        let is_self_fencing =
+            operation.subject.targets(&self.name) && job.action.is_fencing() && operation.asker.is_some();
         if is_self_fencing
             && let Some(other) = self.members.iter().find(|member| **member != self.name).cloned()
         {
+            // Allow the other node one timeout for its query, one for a device outside levels, and one for each device of a level.
             let seconds = u64::from(job.timeout) * (2 + operation.levels.concat().len() as u64);
             self.enter(operation, OperationStage::Relayed, seconds + job.delay.seconds());
             self.send(&other, PeerMessage::Relay(header, job));
@@ -205,6 +205,7 @@ impl FencerCore {
 
     /// Enters a stage that may take `seconds`, and extends the timeout of a client that waits asynchronously.
     pub(super) fn enter(&mut self, operation: &mut FenceOperation, stage: OperationStage, seconds: u64) {
+        // Like Pacemaker, allow a fifth more for the overhead of the agents.
         let allowed = Duration::from_secs(seconds) * 6 / 5 + GRACE;
         operation.stage = stage;
         operation.deadline = self.now + allowed;
@@ -224,13 +225,10 @@ impl FencerCore {
     /// not come back yet.
     fn operations_before(&self, subject: &OperationInfo) -> Option<Vec<&OperationInfo>> {
         let place = self.queue.iter().position(|(queued, _)| queued.id == subject.id)?;
-        // A node that is to be fenced cannot be relied on to lead its own fencing, so other nodes do not wait
-        // for it.
         let is_ahead = |other: &&OperationInfo| {
-            other.target.eq_ignore_ascii_case(&subject.target)
-                && (other.origin != subject.target
-                    || other.origin == self.name
-                    || other.action == FenceAction::On)
+            // A node that is to be fenced cannot be relied on to lead its own fencing, so other nodes do not wait for it.
+            let is_self_fencing = other.targets(&other.origin) && other.action != FenceAction::On;
+            other.targets(&subject.target) && (!is_self_fencing || other.origin == self.name)
         };
         Some(self.queue[..place].iter().map(|(queued, _)| queued).filter(is_ahead).collect())
     }
@@ -357,7 +355,7 @@ impl FencerCore {
     /// nodes cover all levels.
     fn has_enough_offers(&self, operation: &FenceOperation) -> bool {
         let FenceOperation { offers, levels, subject, .. } = operation;
-        let is_by_others = |attempt: &&FenceAttempt| attempt.iter().all(|step| step.peer != subject.target);
+        let is_by_others = |attempt: &&FenceAttempt| attempt.iter().all(|step| !subject.targets(&step.peer));
         if self.members.iter().all(|member| offers.answered.contains(member)) {
             return true;
         }

@@ -230,7 +230,7 @@ impl FencerCore {
         // A leader that is also the target cannot announce its own fencing, so this node does.
         if let ReplyRecipient::Peer(leader) = asker
             && let Some(subject) = subject(header, job, leader)
-            && subject.target == *leader
+            && subject.targets(leader)
             && *verb == MessageVerb::Fence
             && job.action.is_fencing()
             && job.device.is_none()

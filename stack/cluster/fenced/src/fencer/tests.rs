@@ -114,6 +114,33 @@ fn a_refusal_names_the_node_the_device_and_the_option() {
 }
 
 #[test]
+fn a_slow_peer_is_preferred_to_the_target_in_any_spelling() {
+    struct SlowOnN2;
+    impl AgentModel for SlowOnN2 {
+        fn metadata(&mut self, agent: &str) -> Option<String> {
+            ScriptedAgents::default().metadata(agent)
+        }
+
+        fn run(&mut self, node: &str, run: &AgentRun) -> AgentBehaviour {
+            let takes = Duration::from_secs(if node == "n2" { 10 } else { 1 });
+            AgentBehaviour { takes, ..ScriptedAgents::default().run(node, run) }
+        }
+    }
+    let configs = members(&["a:off_list"], &[]);
+    let (with_device, without_device) = (&configs["n1"], &configs["n2"]);
+    let nodes = [("n1", without_device), ("n2", with_device), ("n3", with_device)];
+    for target in ["n3", "N3"] {
+        let mut cluster =
+            DryRunCluster::new(nodes.map(|(name, config)| (name.to_owned(), config.clone())).into());
+        let request =
+            DryRunRequest { may_fence_itself: true, ..DryRunRequest::new("n1", FenceAction::Off, target) };
+        let played = cluster.play(&request, &mut SlowOnN2);
+        let off = played.calls.iter().find(|call| call.run.action == FenceAction::Off).unwrap();
+        assert_eq!(off.node, "n2", "{target}");
+    }
+}
+
+#[test]
 fn a_failed_list_falls_back_to_the_last_one_or_to_status() {
     for (device, is_first_broken, second) in [
         ("a:off_list", false, "list a, list a, off a, ok"),

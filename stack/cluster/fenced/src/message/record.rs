@@ -28,6 +28,11 @@ pub struct OperationInfo {
 }
 
 impl OperationInfo {
+    /// Returns whether this node is the target. As in Pacemaker, the case of a name does not matter.
+    pub(crate) fn targets(&self, node: &str) -> bool {
+        self.target.eq_ignore_ascii_case(node)
+    }
+
     pub(super) fn from_xml(element: &Element) -> Result<Self, MessageError> {
         Ok(Self {
             id: element.required("st_remote_op")?,
