@@ -209,6 +209,15 @@ mod tests {
     }
 
     #[test]
+    fn denials_and_outages_are_errors_of_their_protocol() {
+        for support in PROTOCOLS.iter().map(|protocol| protocol.faults) {
+            for name in support.denial.iter().chain(support.outages) {
+                assert!(support.errors.contains(name), "{name}");
+            }
+        }
+    }
+
+    #[test]
     fn the_documented_table_is_this_one() {
         let page = include_str!("../../../../docs/faults.md");
         let rows: Vec<(&str, &str)> = page

@@ -19,6 +19,10 @@ pub(crate) struct FaultSupport {
     pub(crate) errors: &'static [&'static str],
     /// The arguments of `error-with-body`.
     pub(crate) errors_with_body: &'static [&'static str],
+    /// The one of `errors` that an account without rights gets.
+    pub(crate) denial: Option<&'static str>,
+    /// The other `errors` that say nothing but that the device does not serve a request. A monitor must fail for them.
+    pub(crate) outages: &'static [&'static str],
 }
 
 impl FaultSupport {
@@ -34,5 +38,7 @@ impl FaultSupport {
         restructure: false,
         errors: &[],
         errors_with_body: &[],
+        denial: None,
+        outages: &[],
     };
 }

@@ -42,4 +42,6 @@ pub(crate) const FAULTS: FaultSupport = FaultSupport {
     restructure: true,
     errors: &turn::ERROR_NAMES,
     errors_with_body: &turn::ERROR_NAMES,
+    denial: Some("denied"),
+    outages: &[],
 };

@@ -4,7 +4,9 @@ use std::collections::BTreeSet;
 
 use super::PROTOCOLS;
 use crate::error::suggest;
-use crate::fault::{ArgumentValues, Entry, Fault, FaultArgument, FaultError, FaultKind, FaultSupport, parse};
+use crate::fault::{
+    ArgumentValues, Entry, Fault, FaultArgument, FaultError, FaultKind, FaultSupport, FaultTrait, parse,
+};
 use crate::spec::DeviceSpec;
 
 /// Returns the faults of the endpoints that have this name for their protocol.
@@ -62,6 +64,20 @@ impl FaultKind {
     #[must_use]
     pub fn is_for(&self, protocol: &str) -> bool {
         self.is_supported_by(support(protocol))
+    }
+
+    /// Returns the error with which a protocol denies the request of an account without rights.
+    #[must_use]
+    pub fn denial(protocol: &str) -> Option<Self> {
+        support(protocol).denial.map(|name| Self::Error(name.to_owned()))
+    }
+
+    /// Returns whether a client can learn nothing from a request that this fault hits, except that it is not served.
+    #[must_use]
+    pub fn ends_service(&self) -> bool {
+        let Self::Error(name) = self else { return self.has(FaultTrait::EndsService) };
+        let mut supports = PROTOCOLS.iter().map(|protocol| protocol.faults);
+        supports.any(|support| support.denial == Some(name) || support.outages.contains(&name.as_str()))
     }
 }
 

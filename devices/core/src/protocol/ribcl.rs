@@ -54,6 +54,8 @@ const FAULTS: FaultSupport = FaultSupport {
     restructure: true,
     errors: RefusalReason::ERRORS,
     errors_with_body: RefusalReason::ERRORS,
+    denial: Some("denied"),
+    outages: &[],
 };
 
 /// The size of the chunks of an iLO 3, which end inside tags.

@@ -34,6 +34,8 @@ const FAULTS: FaultSupport = FaultSupport {
     restructure: false,
     errors: RefusalReason::ERRORS,
     errors_with_body: RefusalReason::ERRORS,
+    denial: Some("denied"),
+    outages: &[],
 };
 
 const FUNCTIONS: [(&str, RequestKind); 6] = [

@@ -30,6 +30,8 @@ const FAULTS: FaultSupport = FaultSupport {
     restructure: false,
     errors: RefusalReason::ERRORS,
     errors_with_body: RefusalReason::ERRORS,
+    denial: Some("denied"),
+    outages: &[],
 };
 
 const HASH: VirtHash = VirtHash::Sha256;

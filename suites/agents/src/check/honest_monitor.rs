@@ -1,6 +1,6 @@
 //! `honest-monitor`: monitor fails when the device cannot be used, and succeeds otherwise.
 
-use fencelab_devices::fault::{Fault, FaultKind, FaultTrait, RequestKind};
+use fencelab_devices::fault::{Fault, FaultKind, RequestKind};
 use fencelab_devices::rule::StateMeaning;
 use fencelab_devices::{DeviceSpec, Power};
 
@@ -50,10 +50,6 @@ pub(super) const DEFINITION: PropertyDefinition = PropertyDefinition {
     }],
     wording: FindingWording::GENERAL,
 };
-
-/// The errors, besides denials, that say nothing but that the device does not serve the request: in HTTP, a missing login, an
-/// internal error and an unavailable service.
-const OUTAGES: [&str; 3] = ["http-401", "http-500", "http-503"];
 
 fn skip_reason(metadata: &AgentMetadata) -> Option<&'static str> {
     if !metadata.actions.contains(&Action::Monitor) {
@@ -159,11 +155,9 @@ fn is_locked_out(case: &Case, spec: &DeviceSpec, metadata: &AgentMetadata) -> bo
 
 /// Returns whether a fault keeps every answer about power from the agent, for the whole run.
 fn is_outage(fault: &Fault) -> bool {
-    let ends_service = match &fault.kind {
-        FaultKind::Error(name) => no_rights::DENIALS.iter().chain(&OUTAGES).any(|known| known == name),
-        kind => kind.has(FaultTrait::EndsService),
-    };
-    ends_service && !fault.scope.heals() && fault.scope.on.is_none_or(|kind| kind == RequestKind::Status)
+    fault.kind.ends_service()
+        && !fault.scope.heals()
+        && fault.scope.on.is_none_or(|kind| kind == RequestKind::Status)
 }
 
 /// Lists the cases in which monitor must fail, or must succeed although something is unusual. The account without rights also

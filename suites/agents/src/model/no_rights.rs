@@ -6,17 +6,13 @@ use fencelab_devices::{DeviceSpec, HttpFace};
 use crate::model::case::LoginKind;
 use crate::model::protocol;
 
-/// The errors with which the protocols deny a request: HTTP's, IPMI's, SNMP's, and that of all others.
-pub(crate) const DENIALS: [&str; 4] = ["http-403", "insufficient-privilege", "authorization-error", "denied"];
-
 /// Returns the faults with which a device treats this login. Only the account without rights has any.
 pub(crate) fn faults(spec: &DeviceSpec, login: LoginKind) -> Vec<Fault> {
     if login != LoginKind::NoRights {
         return Vec::new();
     }
     let Some(face) = spec.faces.first() else { return Vec::new() };
-    let mut denials = DENIALS.into_iter().map(|name| FaultKind::Error(name.to_owned()));
-    let Some(denial) = denials.find(|denial| denial.is_for(face.protocol())) else { return Vec::new() };
+    let Some(denial) = FaultKind::denial(face.protocol()) else { return Vec::new() };
     if face.downcast_ref::<HttpFace>().is_some_and(|http| http.hides_forbidden_plugs) {
         let hidden = Fault::new(FaultKind::PlugAbsent).on(RequestKind::Status);
         return vec![hidden, Fault::new(denial).on(RequestKind::Control)];

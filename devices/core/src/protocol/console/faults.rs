@@ -14,4 +14,6 @@ pub(super) const FAULTS: FaultSupport = FaultSupport {
     restructure: true,
     errors: &CONSOLE_ERRORS,
     errors_with_body: &CONSOLE_ERRORS,
+    denial: Some("denied"),
+    outages: &[],
 };

@@ -13,6 +13,8 @@ pub(super) const FAULTS: FaultSupport = FaultSupport {
     restructure: true,
     errors: &HTTP_ERRORS,
     errors_with_body: &HTTP_ERRORS,
+    denial: Some("http-403"),
+    outages: &HTTP_OUTAGES,
 };
 
 /// Status codes of HTTP that a service may answer any request with.
@@ -20,3 +22,6 @@ pub(crate) const HTTP_ERRORS: [&str; 9] = [
     "http-400", "http-401", "http-403", "http-404", "http-409", "http-412", "http-500", "http-501",
     "http-503",
 ];
+
+/// The codes for a missing login, an internal error and an unavailable service.
+pub(crate) const HTTP_OUTAGES: [&str; 3] = ["http-401", "http-500", "http-503"];

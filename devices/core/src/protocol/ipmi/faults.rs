@@ -15,6 +15,8 @@ pub(super) const FAULTS: FaultSupport = FaultSupport {
     restructure: false,
     errors: &ERRORS,
     errors_with_body: &ERRORS,
+    denial: Some("insufficient-privilege"),
+    outages: &[],
 };
 
 /// Completion codes of IPMI that any command may be answered with (IPMI 2.0, table 5-2).

@@ -1,7 +1,7 @@
 //! The faults of Redfish. Its error names are those of HTTP.
 
 use crate::fault::FaultSupport;
-use crate::protocol::http::faults::HTTP_ERRORS;
+use crate::protocol::http::faults::{HTTP_ERRORS, HTTP_OUTAGES};
 
 pub(super) const FAULTS: FaultSupport = FaultSupport {
     datagram_order: false,
@@ -14,4 +14,6 @@ pub(super) const FAULTS: FaultSupport = FaultSupport {
     restructure: true,
     errors: &HTTP_ERRORS,
     errors_with_body: &HTTP_ERRORS,
+    denial: Some("http-403"),
+    outages: &HTTP_OUTAGES,
 };

@@ -13,6 +13,8 @@ pub(super) const FAULTS: FaultSupport = FaultSupport {
     restructure: true,
     errors: &ERRORS,
     errors_with_body: STATUSES,
+    denial: Some("authorization-error"),
+    outages: &[],
 };
 
 /// SNMP's errors that a device may answer a request with (RFC 3416 §3; in v1 those of RFC 1157), then the exceptions, which
