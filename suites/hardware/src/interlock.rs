@@ -33,7 +33,8 @@ impl NodeInterlock {
         store: &StateStore,
         notify: &dyn Fn(&str),
     ) -> Result<Self, Error> {
-        let locks = node.locks().into_iter().map(|(key, what)| reservation::lock(store, &key, &what, notify));
+        let locks =
+            node.locks().into_iter().map(|name| reservation::lock(store, &name.key, &name.label, notify));
         let locks = locks.collect::<Result<_, _>>()?;
         let mut journals = Vec::new();
         for outlet in &node.outlets {

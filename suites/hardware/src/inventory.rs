@@ -143,6 +143,7 @@ impl NodeOutlet {
         &self.device.spec.plant.plugs[self.index].0
     }
 
+    /// Returns whether it is an outlet of a PDU that powers the node. Otherwise it is the plug of the node's BMC.
     pub(crate) fn is_feed(&self) -> bool {
         self.name.is_some()
     }
@@ -152,15 +153,18 @@ impl NodeOutlet {
         format!("the order \"{command}\" for {self} is outstanding")
     }
 
-    /// Returns the key and the name of the value that switches this outlet together with others. Two runs that wrote it would undo
-    /// each other's orders.
-    fn shared_value(&self) -> Option<(String, String)> {
+    /// Returns the lock for a PDU that takes the states of several outlets as one value, such as `1,1,0,1`. Two runs that wrote
+    /// that value would undo each other's orders.
+    fn shared_value_lock(&self) -> Option<LockName> {
         let RealDevice { spec, login, .. } = &*self.device;
         let plugs =
             Arc::clone(&spec.faces[0]).classifier(&spec.plant, login)?.plugs_sharing_a_value(self.index);
         let [first, _, ..] = plugs[..] else { return None };
         let key = Self { index: first, ..self.clone() }.key();
-        Some((format!("{key}.value"), format!("the value that holds {self} and its neighbours")))
+        Some(LockName {
+            key: format!("{key}.value"),
+            label: format!("the value that holds {self} and its neighbours"),
+        })
     }
 
     /// Returns the stem for the names of the outlet's state files. It is the same in every lab file that has
@@ -183,6 +187,14 @@ impl fmt::Display for NodeOutlet {
             f.write_str(&self.device.name)
         }
     }
+}
+
+/// A lock that a run must take before it switches a node.
+pub(crate) struct LockName {
+    /// The stem for the name of its file.
+    pub(crate) key: String,
+    /// What messages call it.
+    pub(crate) label: String,
 }
 
 /// The safety limits for switching a node. Times are in seconds.
@@ -241,14 +253,19 @@ pub struct LabNode {
 }
 
 impl LabNode {
-    /// Returns the key of each lock that a run must take, with a name for messages.
-    pub(crate) fn locks(&self) -> Vec<(String, String)> {
-        let values: BTreeMap<_, _> = self.outlets.iter().filter_map(NodeOutlet::shared_value).collect();
-        self.outlets.iter().map(|outlet| (outlet.key(), outlet.to_string())).chain(values).collect()
+    /// Returns the locks that a run must take.
+    pub(crate) fn locks(&self) -> Vec<LockName> {
+        let of_outlets =
+            self.outlets.iter().map(|outlet| LockName { key: outlet.key(), label: outlet.to_string() });
+        // Two feeds may share one value, which must be locked only once.
+        let shared = self.outlets.iter().filter_map(NodeOutlet::shared_value_lock);
+        let of_values: BTreeMap<String, LockName> = shared.map(|lock| (lock.key.clone(), lock)).collect();
+        of_outlets.chain(of_values.into_values()).collect()
     }
 
     /// Returns the meters that are read through other entries than its outlets, and so have to be identified by themselves.
     pub(crate) fn separate_meters(&self) -> impl Iterator<Item = &NodeOutlet> {
+        // The meters have the order of the outlets that they measure.
         self.meters
             .iter()
             .zip(&self.outlets)
@@ -262,6 +279,7 @@ impl LabNode {
 
     /// Returns whether the node and its BMC have power, if the outlets have these states.
     pub(crate) fn is_fed(&self, states: &[Option<Power>]) -> bool {
+        // The states have the order of the outlets, so those of the feeds come first.
         let feeds = self.feeds().count();
         feeds == 0 || states.iter().take(feeds).any(|power| *power != Some(Power::Off))
     }

@@ -6,16 +6,45 @@ mod ipmi;
 mod redfish;
 pub(crate) mod snmp;
 
+use std::fmt::Display;
 use std::time::Duration;
 
 use fencelab_link::live::LiveWorld;
-use fencelab_link::{DatagramLink, World};
+use fencelab_link::{DatagramLink, LinkError, World};
 use fencelab_transcript::{MessageBody, TranscriptEvent};
 
 use crate::inventory::{LoadAt, NodeOutlet, RealDevice};
 
+/// The reason why a direct query to a device has failed.
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum QueryError {
+    /// The device or its description lacks what the query needs.
+    #[error("{0}")]
+    Unsupported(&'static str),
+    /// The lab's file has a value that does not work.
+    #[error("{0}")]
+    WrongSetting(String),
+    #[error(transparent)]
+    Link(#[from] LinkError),
+    #[error("it does not answer; check its address and its login")]
+    NoAnswer,
+    /// The device has answered, but has refused the query or has not given what was asked for.
+    #[error("{0}")]
+    BadAnswer(String),
+}
+
+impl QueryError {
+    fn wrong_setting(cause: impl Display) -> Self {
+        Self::WrongSetting(cause.to_string())
+    }
+
+    fn bad_answer(cause: impl Display) -> Self {
+        Self::BadAnswer(cause.to_string())
+    }
+}
+
 /// The result of a direct query to a device.
-pub(crate) type QueryResult<T> = Result<T, Box<dyn std::error::Error>>;
+pub(crate) type QueryResult<T> = Result<T, QueryError>;
 /// Options for an agent, as names and values.
 pub(crate) type AgentOptionList = Vec<(String, String)>;
 
@@ -60,7 +89,7 @@ pub(crate) trait DeviceQueries {
 
     /// Checks the key `load-at` of the lab's file.
     fn check_load_at(&self, _: &LoadAt) -> QueryResult<()> {
-        Err("it is only for consoles and Redfish".into())
+        Err(QueryError::Unsupported("it is only for consoles and Redfish"))
     }
 
     /// Returns whether the load cannot be read while an agent talks to the device.
@@ -95,12 +124,12 @@ pub(crate) trait DeviceQueries {
 
     /// Cancels the orders for an outlet that the device has not carried out yet.
     fn cancel(&self, _: &NodeOutlet) -> QueryResult<()> {
-        Err("the device has no request for that".into())
+        Err(QueryError::Unsupported("the device has no request for that"))
     }
 
     /// Reads the power draw of an outlet.
     fn watts(&self, _: &NodeOutlet) -> QueryResult<f64> {
-        Err("the device measures no load".into())
+        Err(QueryError::Unsupported("the device measures no load"))
     }
 }
 
@@ -128,7 +157,7 @@ fn exchange<T>(
             ExchangeStep::Done(result) => return Ok(result),
         }
     }
-    Err("it does not answer; check its address and its login".into())
+    Err(QueryError::NoAnswer)
 }
 
 fn fill_random(bytes: &mut [u8]) {

@@ -60,7 +60,7 @@ pub(crate) fn lock(store: &StateStore, key: &str, what: &str, notify: &dyn Fn(&s
 
 /// Takes the locks by which a supervisor keeps a node after its run has died.
 pub(crate) fn lock_for_supervisor(store: &StateStore, node: &LabNode) -> Result<Vec<File>, Error> {
-    node.locks().iter().map(|(key, _)| store.lock(&supervisor_lock_name(key))).collect()
+    node.locks().iter().map(|name| store.lock(&supervisor_lock_name(&name.key))).collect()
 }
 
 /// Asks a supervisor to stop waiting for the orders of an outlet. The request lasts until the file is dropped.

@@ -6,7 +6,7 @@ use fencelab_link::live::LiveWorld;
 use fencelab_link::{ReadResult, World};
 use regex::Regex;
 
-use super::{ANSWER_TIMEOUT, DeviceQueries, QueryResult};
+use super::{ANSWER_TIMEOUT, DeviceQueries, QueryError, QueryResult};
 use crate::inventory::{LoadAt, NodeOutlet, RealDevice};
 
 /// The queries for a device with a console.
@@ -15,7 +15,7 @@ pub(super) struct ConsoleQueries;
 impl DeviceQueries for ConsoleQueries {
     fn check_load_at(&self, load_at: &LoadAt) -> QueryResult<()> {
         if pattern(load_at, "1")?.captures_len() != 2 {
-            return Err("`find` needs exactly one group, which holds the number".into());
+            return Err(QueryError::wrong_setting("`find` needs exactly one group, which holds the number"));
         }
         Ok(())
     }
@@ -34,24 +34,30 @@ impl DeviceQueries for ConsoleQueries {
 
     fn watts(&self, outlet: &NodeOutlet) -> QueryResult<f64> {
         const PAUSE: Duration = Duration::from_millis(300);
-        let load_at = outlet.device.load_at.as_ref().ok_or("`load-at` is missing")?;
+        let load_at =
+            outlet.device.load_at.as_ref().ok_or(QueryError::Unsupported("`load-at` is missing"))?;
         let texts: Vec<String> = load_at.ask.iter().map(|text| text.replace("{plug}", outlet.id())).collect();
         find_load(load_at, outlet.id(), &converse(&outlet.device, &texts, PAUSE)?)
     }
 }
 
 fn pattern(load_at: &LoadAt, plug: &str) -> QueryResult<Regex> {
-    Ok(Regex::new(&load_at.find.replace("{plug}", &regex::escape(plug)))?)
+    Regex::new(&load_at.find.replace("{plug}", &regex::escape(plug))).map_err(QueryError::wrong_setting)
 }
 
 fn find_load(load_at: &LoadAt, plug: &str, answers: &str) -> QueryResult<f64> {
     let pattern = pattern(load_at, plug)?;
     let found: Vec<_> = pattern.captures_iter(answers).filter_map(|groups| groups.get(1)).collect();
     let [number] = found[..] else {
-        return Err(format!("`find` of `load-at` matches {} times, and must match once", found.len()).into());
+        let count = found.len();
+        return Err(QueryError::BadAnswer(format!(
+            "`find` of `load-at` matches {count} times, and must match once"
+        )));
     };
     let number = number.as_str().trim().parse().ok().filter(|number| (0.0..f64::INFINITY).contains(number));
-    Ok(number.ok_or("the group in `find` of `load-at` holds no number")? * load_at.unit.0)
+    let number =
+        number.ok_or_else(|| QueryError::bad_answer("the group in `find` of `load-at` holds no number"))?;
+    Ok(number * load_at.unit.0)
 }
 
 /// Sends each text when the device pauses, and returns all output of the device.

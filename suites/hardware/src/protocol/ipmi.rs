@@ -11,7 +11,7 @@ use fencelab_wire::ipmi::command::number::{GET_SYSTEM_GUID, READ_FRU_DATA};
 use fencelab_wire::ipmi::fru::{FruArea, FruAreaKind};
 use fencelab_wire::ipmi::{NetFn, Request};
 
-use super::{AgentOptionList, DeviceQueries, ExchangeStep, QueryResult, exchange, fill_random};
+use super::{AgentOptionList, DeviceQueries, ExchangeStep, QueryError, QueryResult, exchange, fill_random};
 use crate::inventory::RealDevice;
 
 /// The cipher suites with which the lab opens its own sessions. The best comes first.
@@ -71,7 +71,8 @@ struct BmcQuerySession {
 
 impl BmcQuerySession {
     fn open(device: &RealDevice) -> QueryResult<Self> {
-        let face: &IpmiFace = device.spec.faces[0].downcast_ref().ok_or("the BMC is not described")?;
+        let face: &IpmiFace =
+            device.spec.faces[0].downcast_ref().ok_or(QueryError::Unsupported("the BMC is not described"))?;
         // If the BMC does not list its cipher suites, the client cannot choose one, so its description has to.
         let described_suite = if face.answers_cipher_suites {
             None
@@ -102,7 +103,7 @@ impl BmcQuerySession {
                     client.skip(&mut fill_random).unwrap_or_else(|| client.retransmit(&mut fill_random));
                 return Ok(ExchangeStep::Send(next));
             };
-            Ok(match client.receive(&datagram, &mut fill_random)? {
+            Ok(match client.receive(&datagram, &mut fill_random).map_err(QueryError::bad_answer)? {
                 Progress::Send(next) => ExchangeStep::Send(next),
                 Progress::Ignored => ExchangeStep::Wait,
                 done => ExchangeStep::Done(done),

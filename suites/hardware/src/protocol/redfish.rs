@@ -8,7 +8,7 @@ use fencelab_transcript::MessageBody;
 use fencelab_wire::http::{Request, ResponseParser};
 use serde_json::Value;
 
-use super::{ANSWER_TIMEOUT, DeviceQueries, QueryResult};
+use super::{ANSWER_TIMEOUT, DeviceQueries, QueryError, QueryResult};
 use crate::inventory::{LoadAt, NodeOutlet, RealDevice};
 use crate::settings::Watts;
 
@@ -37,10 +37,9 @@ impl DeviceQueries for RedfishQueries {
     fn check_load_at(&self, load_at: &LoadAt) -> QueryResult<()> {
         match &load_at.ask[..] {
             [path] if path.starts_with('/') && load_at.find.starts_with('/') => Ok(()),
-            _ => {
-                Err("`ask` must hold one path, and `find` a JSON pointer such as \"/PowerWatts/Reading\""
-                    .into())
-            }
+            _ => Err(QueryError::wrong_setting(
+                "`ask` must hold one path, and `find` a JSON pointer such as \"/PowerWatts/Reading\"",
+            )),
         }
     }
 
@@ -58,7 +57,7 @@ impl DeviceQueries for RedfishQueries {
         let load_at = match device.load_at.as_ref().or(cached_load_at.get()) {
             Some(known) => known,
             None => {
-                let system = system(outlet).ok_or("the plug has no system")?;
+                let system = system(outlet).ok_or(QueryError::Unsupported("the plug has no system"))?;
                 let load_at = find_load_at(&system, |uri| get(device, uri))?;
                 cached_load_at.get_or_init(|| load_at)
             }
@@ -67,7 +66,9 @@ impl DeviceQueries for RedfishQueries {
             [&load_at.ask[0], &load_at.find].map(|text| text.replace("{plug}", outlet.id()));
         let number =
             get(device, &path)?.pointer(&pointer).and_then(Value::as_f64).filter(|watts| *watts >= 0.0);
-        Ok(number.ok_or_else(|| format!("{path} has no load at {pointer}"))? * load_at.unit.0)
+        let number =
+            number.ok_or_else(|| QueryError::BadAnswer(format!("{path} has no load at {pointer}")))?;
+        Ok(number * load_at.unit.0)
     }
 }
 
@@ -109,7 +110,7 @@ fn find_load_at(system: &str, get: impl Fn(&str) -> QueryResult<Value>) -> Query
             }
         }
     }
-    Err(format!("no chassis that holds only {system} reports a load; set `load-at`").into())
+    Err(QueryError::BadAnswer(format!("no chassis that holds only {system} reports a load; set `load-at`")))
 }
 
 fn get(device: &RealDevice, uri: &str) -> QueryResult<Value> {
@@ -124,18 +125,20 @@ fn get(device: &RealDevice, uri: &str) -> QueryResult<Value> {
     let mut responses = ResponseParser::default();
     let response = loop {
         let ReadResult::Bytes(bytes) = stream.receive(ANSWER_TIMEOUT)? else {
-            let (response, _) = responses.take_last().ok_or("it does not answer")?;
+            let (response, _) = responses.take_last().ok_or(QueryError::NoAnswer)?;
             break response;
         };
         responses.feed(&bytes);
-        if let Some(response) = responses.take("GET").map_err(|_| "its answer is not HTTP")? {
+        if let Some(response) =
+            responses.take("GET").map_err(|_| QueryError::bad_answer("its answer is not HTTP"))?
+        {
             break response;
         }
     };
     if response.status != 200 {
-        return Err(format!("it answers {uri} with status {}", response.status).into());
+        return Err(QueryError::BadAnswer(format!("it answers {uri} with status {}", response.status)));
     }
-    Ok(serde_json::from_slice(&response.body)?)
+    serde_json::from_slice(&response.body).map_err(QueryError::bad_answer)
 }
 
 #[cfg(test)]

@@ -4,10 +4,10 @@ use fencelab_devices::SnmpFace;
 use fencelab_link::World;
 use fencelab_link::live::LiveWorld;
 use fencelab_transcript::MessageBody;
-use fencelab_wire::snmp::manager::{Manager, ManagerProgress};
+use fencelab_wire::snmp::manager::{Config, Manager, ManagerProgress};
 use fencelab_wire::snmp::{Binding, ErrorStatus, Oid, Pdu, PduKind, Value, body};
 
-use super::{AgentOptionList, DeviceQueries, ExchangeStep, QueryResult, exchange, fill_random};
+use super::{AgentOptionList, DeviceQueries, ExchangeStep, QueryError, QueryResult, exchange, fill_random};
 use crate::inventory::{NodeOutlet, RealDevice};
 
 /// The queries for a device that speaks SNMP.
@@ -15,8 +15,12 @@ pub(super) struct SnmpQueries;
 
 impl DeviceQueries for SnmpQueries {
     fn identity(&self, device: &RealDevice) -> QueryResult<Option<Vec<String>>> {
-        let configured: Vec<Oid> =
-            device.serial_at.iter().map(|text| text.parse()).collect::<Result<_, _>>()?;
+        let configured: Vec<Oid> = device
+            .serial_at
+            .iter()
+            .map(|text| text.parse())
+            .collect::<Result<_, _>>()
+            .map_err(QueryError::wrong_setting)?;
         let mut texts = Vec::new();
         for object in if configured.is_empty() { face(device)?.serial_objects() } else { configured } {
             if let Some(Value::OctetString(bytes)) = get(device, object)? {
@@ -30,7 +34,7 @@ impl DeviceQueries for SnmpQueries {
     }
 
     fn options(&self, device: &RealDevice) -> QueryResult<AgentOptionList> {
-        let config = face(device)?.manager(&device.login)?;
+        let config = manager_config(device)?;
         let login = &device.login;
         let mut options = vec![("snmp_version", config.version.to_string())];
         if config.user.is_some() {
@@ -53,6 +57,8 @@ impl DeviceQueries for SnmpQueries {
 
     fn is_refusal(&self, answer: &MessageBody) -> bool {
         let MessageBody::Object { value, .. } = answer else { return false };
+        // RFC 3416, 4.2.5: commitFailed and undoFailed come only after the device has begun to assign values. Devices send genErr
+        // for any failure, also for one that follows the switching.
         let may_act = [
             ErrorStatus::NO_ERROR,
             ErrorStatus::GEN_ERR,
@@ -71,11 +77,10 @@ impl DeviceQueries for SnmpQueries {
         for binding in face(&outlet.device)?.cancellations(outlet.index) {
             let error = request(&outlet.device, PduKind::Set, binding)?.error;
             if !error.is_ok() {
-                return Err(format!(
+                return Err(QueryError::BadAnswer(format!(
                     "the device answers {}",
                     error.standard_name().unwrap_or("with an error")
-                )
-                .into());
+                )));
             }
         }
         Ok(())
@@ -86,19 +91,24 @@ impl DeviceQueries for SnmpQueries {
     }
 
     fn watts(&self, outlet: &NodeOutlet) -> QueryResult<f64> {
-        let (object, unit) =
-            face(&outlet.device)?.load_object(outlet.index).ok_or("the device measures no load")?;
+        let (object, unit) = face(&outlet.device)?
+            .load_object(outlet.index)
+            .ok_or(QueryError::Unsupported("the device measures no load"))?;
         match get(&outlet.device, object)? {
             Some(Value::Gauge32(number)) => Ok(f64::from(number) * unit),
             // Devices without a meter answer -1.
             Some(Value::Integer(number @ 0..)) => Ok(number as f64 * unit),
-            _ => Err("the device reports no load".into()),
+            _ => Err(QueryError::bad_answer("the device reports no load")),
         }
     }
 }
 
 fn face(device: &RealDevice) -> QueryResult<&SnmpFace> {
-    Ok(device.spec.faces[0].downcast_ref().ok_or("its objects are not described")?)
+    device.spec.faces[0].downcast_ref().ok_or(QueryError::Unsupported("its objects are not described"))
+}
+
+fn manager_config(device: &RealDevice) -> QueryResult<Config> {
+    face(device)?.manager(&device.login).map_err(QueryError::WrongSetting)
 }
 
 /// Reads one object. Returns `None` if the device answers with an error or with another object.
@@ -115,16 +125,18 @@ pub(crate) fn get(device: &RealDevice, object: Oid) -> QueryResult<Option<Value>
 fn request(device: &RealDevice, kind: PduKind, binding: Binding) -> QueryResult<Pdu> {
     let mut world = LiveWorld::quiet();
     let mut link = world.datagrams(&device.target)?;
-    let mut manager = Manager::new(face(device)?.manager(&device.login)?)?;
+    let mut manager = Manager::new(manager_config(device)?).map_err(QueryError::wrong_setting)?;
     let first = manager.request(world.now(), kind, vec![binding], &mut fill_random);
     exchange(&mut *link, &first, |datagram| {
         let Some(datagram) = datagram else {
             return Ok(ExchangeStep::Send(manager.retransmit(world.now(), &mut fill_random)));
         };
-        Ok(match manager.receive(world.now(), &datagram, &mut fill_random)? {
-            ManagerProgress::Send(next) => ExchangeStep::Send(next),
-            ManagerProgress::Answer(answer) => ExchangeStep::Done(answer),
-            _ => ExchangeStep::Wait,
-        })
+        Ok(
+            match manager.receive(world.now(), &datagram, &mut fill_random).map_err(QueryError::bad_answer)? {
+                ManagerProgress::Send(next) => ExchangeStep::Send(next),
+                ManagerProgress::Answer(answer) => ExchangeStep::Done(answer),
+                _ => ExchangeStep::Wait,
+            },
+        )
     })
 }

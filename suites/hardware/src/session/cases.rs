@@ -229,7 +229,7 @@ impl NodeCaseRunner<'_> {
             .collect();
         let changes = CallFacts { before: case.power, since, ended, orders }
             .changes(&evidence)
-            .map_err(|why| SkipReason::Case(why.to_owned()))?;
+            .map_err(|why| SkipReason::Case(why.to_string()))?;
         let mut timeline = PlugTimeline::new(case.plugs().map(|plug| (plug.clone(), case.power)));
         for NodeChange { at, power, by } in changes {
             // Rounding must not move a change past the agent's end.

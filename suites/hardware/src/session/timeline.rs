@@ -22,12 +22,23 @@ pub(super) struct NodeChange {
     pub(super) by: ChangeCause,
 }
 
+/// The reason why the witnesses do not tell when a node's power has changed.
+#[derive(Debug, thiserror::Error)]
+pub(super) enum UnclearChange {
+    #[error("the node has changed its state without an order")]
+    WithoutOrder,
+    #[error("the state of the node at the agent's end is unknown: it was silent, but not yet reported off")]
+    UnknownAtEnd,
+    #[error("the node has restarted, but no witness has seen it without power")]
+    UnseenRestart,
+}
+
 impl CallFacts {
     /// Returns the changes of the node's power, or why they are unknown.
     ///
     /// Each proven outage gives an "off", unless the node was off already, and an "on" if the node has come
     /// back. The "off" gets the earliest time that the evidence and the first order allow.
-    pub(super) fn changes(&self, evidence: &PowerEvidence) -> Result<Vec<NodeChange>, &'static str> {
+    pub(super) fn changes(&self, evidence: &PowerEvidence) -> Result<Vec<NodeChange>, UnclearChange> {
         let mut changes = Vec::new();
         let mut power = self.before;
         let mut off_at = f64::MIN;
@@ -42,14 +53,12 @@ impl CallFacts {
                 Some(order) => *order,
                 // The node was off, and has stayed off.
                 None if power == Power::Off && outage.back.is_none() => break,
-                None => return Err("the node has changed its state without an order"),
+                None => return Err(UnclearChange::WithoutOrder),
             };
             if power == Power::On {
                 // The last sign of life came before the deadline, but a witness still disagreed after it.
                 if outage.last_life <= off_deadline && outage.from > off_deadline {
-                    return Err(
-                        "the state of the node at the agent's end is unknown: it was silent, but not yet reported off",
-                    );
+                    return Err(UnclearChange::UnknownAtEnd);
                 }
                 off_at = outage.from.max(first_order);
                 // A node may live on for `HOLD_UP_SECONDS` after its power is cut, so an outage that begins by then
@@ -78,7 +87,7 @@ impl CallFacts {
             evidence.beats().filter(|(at, _)| *at >= start).map(|(_, boot)| boot).collect();
         boots.dedup();
         if boots.len() > 1 && changes.is_empty() {
-            return Err("the node has restarted, but no witness has seen it without power");
+            return Err(UnclearChange::UnseenRestart);
         }
         Ok(changes)
     }
