@@ -1,4 +1,6 @@
 //! The top-level modules of a crate import in one direction.
+//!
+//! The compiler accepts circles within a crate. Without this rule, eight crates had some.
 
 use std::collections::{BTreeSet, VecDeque};
 

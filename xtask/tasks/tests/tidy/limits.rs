@@ -1,4 +1,6 @@
 //! Each limit in `docs/limits.md` and `docs/internals/limits.md` has the value that the code has.
+//!
+//! The rule reads source text, because most of the constants are private. It checks some 90 limits that no other test compares.
 
 use crate::workspace::{files, read};
 

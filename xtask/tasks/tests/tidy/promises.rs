@@ -1,4 +1,6 @@
 //! Each public type that the README of a crate shows is in the test that keeps its members from changing.
+//!
+//! The rule reads source text, because the compiler does not read a README's prose. It covers some 80 types.
 
 use std::collections::BTreeSet;
 use std::path::Path;

@@ -1,4 +1,6 @@
 //! The layers of `suites` import in one direction.
+//!
+//! Without this rule, 25 of the crate's 40 modules formed one circle.
 
 use crate::imports::import_graph;
 
