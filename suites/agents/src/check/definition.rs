@@ -1,4 +1,4 @@
-//! What defines a property. Each property's file has one [`PropertyDefinition`], and the search and the report read nothing else.
+//! What defines a property. Each property's file has one [`PropertyDefinition`], which is all that the search and the report need of it.
 
 use std::collections::BTreeSet;
 
@@ -147,7 +147,7 @@ pub(crate) enum JudgedRun {
     WithArguments,
 }
 
-/// What a search for one property varies.
+/// What a search for one property varies. It lacks the directed cases of other properties, which a whole run judges too.
 #[derive(Clone, Copy, Eq, PartialEq)]
 pub(crate) enum SearchScope {
     /// Calls, shapes and faults.
