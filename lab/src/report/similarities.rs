@@ -4,6 +4,7 @@
 use std::collections::BTreeSet;
 
 use fencelab_devices::Power;
+use fencelab_suites::model::run::AgentExit;
 use fencelab_suites::{Action, BreachClass, Finding};
 
 use super::agent_label;
@@ -60,10 +61,11 @@ fn join(parts: &[impl AsRef<str>], conjunction: &str) -> String {
 /// Returns whether the agent reports a plug as off although the device never did. An agent that got "on"
 /// until the end has another defect.
 fn reports_off_without_evidence(finding: &Finding) -> bool {
-    // `status` reports "off" with exit code 2.
+    // A report stores the exit as text. `status` reports "off" with exit code 2.
+    let ended_with = |code| finding.said.exit == AgentExit::Code(code).to_string();
     let reports_off = match finding.action {
-        Action::Status => finding.said.exit == "exit 2",
-        action => action.promises_off() && finding.said.exit == "exit 0",
+        Action::Status => ended_with(2),
+        action => action.promises_off() && ended_with(0),
     };
     let reported: Vec<Option<Power>> = finding
         .told

@@ -4,7 +4,7 @@ use super::words::{ANYWHERE, LAST_WORDS, STEMS, WITH_COLON};
 
 /// The words that may follow the keyword, as in `password for lab` and `passphrase again`.
 const ADDITIONS: [&str; 3] = [" for ", " of ", " again"];
-/// The characters that end a prompt.
+/// The characters that end a prompt. The last two are the colons of Chinese and Japanese, and of Khmer.
 const ENDS: [char; 5] = [':', '>', '?', '\u{ff1a}', '\u{17d6}'];
 /// The colons among them, after which a value is expected.
 const COLONS: [char; 3] = [':', '\u{ff1a}', '\u{17d6}'];
@@ -42,9 +42,14 @@ impl Prompts {
     /// Returns whether the device's last line asks for a secret.
     pub fn asks_for_secret(&self, line: &[u8]) -> bool {
         let line = strip_control_sequences(line).to_lowercase();
-        let end = without_additions(&line);
-        let words = LAST_WORDS.into_iter().chain(ANYWHERE).chain(self.extra_words.iter().map(String::as_str));
-        words.into_iter().any(|word| ends_in(end, word)) || names_a_secret(&line)
+        self.ends_in_keyword(&line) || names_a_secret(&line)
+    }
+
+    /// Recognises a prompt whose last word asks for a secret, such as `Enter PIN>`. It needs no colon.
+    fn ends_in_keyword(&self, line: &str) -> bool {
+        let end = without_additions(line);
+        let extra_words = self.extra_words.iter().map(String::as_str);
+        LAST_WORDS.into_iter().chain(ANYWHERE).chain(extra_words).any(|word| ends_in(end, word))
     }
 }
 
@@ -60,8 +65,8 @@ fn ends_in(line: &str, words: &str) -> bool {
     })
 }
 
-/// Returns whether the line has a word for a secret anywhere before a final colon, because some languages put
-/// the user's name after that word. Without a colon, it must be the last word.
+/// Recognises a prompt with a word for a secret anywhere before its final colon, such as `Password to unlock:`. Some languages
+/// put the user's name after that word. Without a colon, it must be the last word.
 fn names_a_secret(line: &str) -> bool {
     let end = without_ends(line);
     let sentence_start = BREAKS.iter().filter_map(|mark| Some(end.rfind(mark)? + mark.len())).max();
@@ -167,9 +172,16 @@ impl LastLine {
         self.line.is_lost = true;
     }
 
-    /// Returns the line that the agent answers with these bytes, and forgets it. At a new bare prompt, their echo is awaited.
+    /// Returns the line that the agent answers with these bytes, and forgets it.
     pub(super) fn take(&mut self, typed: &[u8]) -> OutputLine {
         let answered = self.peek().clone();
+        self.await_echo(typed);
+        (self.line, self.before) = Default::default();
+        answered
+    }
+
+    /// Starts to wait for the echo of these bytes, if they are typed at a new bare prompt.
+    fn await_echo(&mut self, typed: &[u8]) {
         let prompt = strip_control_sequences(&self.line.text).trim().to_owned();
         let typed: Vec<u8> =
             typed.iter().copied().take_while(|byte| !byte.is_ascii_control()).take(LINE_BYTES_MAX).collect();
@@ -177,8 +189,6 @@ impl LastLine {
         if is_new && !prompt.is_empty() && !typed.is_empty() && is_bare(&self.line.text) {
             self.awaited = Some((prompt, typed));
         }
-        (self.line, self.before) = Default::default();
-        answered
     }
 
     /// Returns whether the device is at a prompt for commands. The line before such a prompt is the end of an answer, unless it

@@ -29,6 +29,9 @@ struct ColumnRows {
     numbers: BTreeSet<Vec<u32>>,
 }
 
+/// The name of each plug, by its numbers. The plug `2:5` has the numbers 2 and 5.
+type PlugsByNumbers = BTreeMap<Vec<u32>, String>;
+
 /// Values of the status object that are neither on nor off, such as those of rows that are not plugs.
 pub(crate) type NonPlugValues = Vec<(String, EvidenceLine)>;
 
@@ -40,87 +43,106 @@ pub(crate) fn plugs(
     shown: &ValuesByPlug,
     notes: &mut Vec<LearnNote>,
 ) -> (Vec<SnmpPlug>, NonPlugValues) {
-    let known = || shown.iter().filter(|(plug, _)| status.only.as_ref().is_none_or(|only| only == *plug));
-    let shape = shape(known().map(|(plug, _)| naming.canonical(plug)));
+    let is_candidate = |plug: &String| status.only.as_ref().is_none_or(|only| only == plug);
+    let shape = shape(shown.keys().filter(|plug| is_candidate(plug)).map(|plug| naming.canonical(plug)));
 
-    // Start with the recorded plugs, by their numbers.
-    let mut numbers: BTreeMap<Vec<u32>, String> = BTreeMap::new();
-    for (plug, fields) in known() {
-        let name = naming.canonical(plug);
-        let plug_numbers = naming.numbers(plug);
-        // A recorded plug is kept only if its name has as many numbers as the others, and if its actions
-        // asked for its status object or for nothing. Otherwise it is a plug of another kind, or none at all.
+    let mut recorded = PlugsByNumbers::new();
+    for (plug, fields) in shown.iter().filter(|(plug, _)| is_candidate(plug)) {
         let asked: Vec<&SnmpField> =
             fields.iter().filter(|(_, values)| values.asked).map(|(field, _)| field).collect();
-        let is_complete_name =
-            plug_numbers.len() == shape.numbers.len() && PlugName::parse(&name).with(&plug_numbers) == name;
-        let (certainty, text) = match status.location.field(&plug_numbers) {
-            Some(field) if is_complete_name && (asked.is_empty() || asked.contains(&&field)) => {
-                let draft_name = shape.with(&plug_numbers);
-                numbers.insert(plug_numbers, draft_name.clone());
-                if draft_name == name {
-                    continue;
-                }
-                (
-                    Certainty::Likely,
-                    format!("{plug:?} has the objects of plug {draft_name}, and is called so in the draft"),
-                )
-            }
-            _ => (
-                Certainty::Unknown,
-                format!("{plug:?} has objects of another kind, so it is no plug of the draft"),
-            ),
-        };
-        notes.push(LearnNote::new(certainty, "plugs", text));
+        recorded.extend(recorded_plug(plug, &asked, naming, status, &shape, notes));
     }
 
-    // Add the other rows of their table.
-    let mut all = numbers.clone();
+    let mut rows = recorded.clone();
     if status.only.is_none() {
-        let rows = best(read, naming, status, &numbers);
-        match &rows {
-            Some(rows) => {
-                let text = format!("there are {} plugs, the rows of {}", rows.numbers.len(), rows.column);
-                notes.push(LearnNote::new(status.certainty, "plugs", text));
-            }
-            None => {
-                let text = format!(
-                    "only {} recorded; for the others record a list, or a walk of the whole table",
-                    if numbers.len() == 1 { "one plug was" } else { "these plugs were" }
-                );
-                notes.push(LearnNote::new(Certainty::Unknown, "plugs", text));
-            }
-        }
-        if let Some(rows) = rows {
-            for row in rows.numbers {
-                let name = shape.with(&row);
-                all.entry(row).or_insert(name);
-            }
+        for row in table_rows(read, naming, status, &recorded, notes) {
+            let name = shape.with(&row);
+            rows.entry(row).or_insert(name);
         }
     }
-    let mut absent: BTreeMap<String, (usize, EvidenceLine)> = BTreeMap::new();
-    let plug = |(row, name): (Vec<u32>, String)| {
-        let first = status.location.field(&row).and_then(|field| first(read, &field));
-        // A row that shows neither on nor off, such as a missing outlet, is not a plug unless an action was
-        // about it.
-        if let Some((shown, place)) = first
-            && status.reads(&shown).is_none()
-            && !numbers.contains_key(&row)
-        {
-            let (count, _) = absent.entry(shown).or_insert((0, place));
-            *count += 1;
-            return None;
-        }
-        Some(SnmpPlug { name, numbers: row, power: Power::On, is_power_reported: false })
-    };
-    let plugs = all.into_iter().filter_map(plug).collect();
-    for (shown, (count, place)) in &absent {
+    separate_non_plugs(read, status, rows, &recorded, notes)
+}
+
+/// Returns the numbers of a recorded plug and its name in the draft.
+///
+/// A plug is kept only if its name has as many numbers as the others, and if its actions `asked` for its status object or for
+/// nothing. Otherwise it is a plug of another kind, or none at all.
+fn recorded_plug(
+    plug: &str,
+    asked: &[&SnmpField],
+    naming: &PlugNumbering,
+    status: &StatusObject,
+    shape: &PlugName,
+    notes: &mut Vec<LearnNote>,
+) -> Option<(Vec<u32>, String)> {
+    let (name, numbers) = (naming.canonical(plug), naming.numbers(plug));
+    let is_complete_name =
+        numbers.len() == shape.numbers.len() && PlugName::parse(&name).with(&numbers) == name;
+    let has_status =
+        status.location.field(&numbers).is_some_and(|field| asked.is_empty() || asked.contains(&&field));
+    if !is_complete_name || !has_status {
+        let text = format!("{plug:?} has objects of another kind, so it is no plug of the draft");
+        notes.push(LearnNote::new(Certainty::Unknown, "plugs", text));
+        return None;
+    }
+    let draft_name = shape.with(&numbers);
+    if draft_name != name {
+        let text = format!("{plug:?} has the objects of plug {draft_name}, and is called so in the draft");
+        notes.push(LearnNote::new(Certainty::Likely, "plugs", text));
+    }
+    Some((numbers, draft_name))
+}
+
+/// Returns the numbers of all rows in the table of the recorded plugs, or none if that table was not walked.
+fn table_rows(
+    read: &SnmpEvidence,
+    naming: &PlugNumbering,
+    status: &StatusObject,
+    recorded: &PlugsByNumbers,
+    notes: &mut Vec<LearnNote>,
+) -> BTreeSet<Vec<u32>> {
+    let Some(rows) = best(read, naming, status, recorded) else {
         let text = format!(
-            "{count} rows show {shown}, which is neither on nor off, so they are no plugs of the draft"
+            "only {} recorded; for the others record a list, or a walk of the whole table",
+            if recorded.len() == 1 { "one plug was" } else { "these plugs were" }
+        );
+        notes.push(LearnNote::new(Certainty::Unknown, "plugs", text));
+        return BTreeSet::new();
+    };
+    let text = format!("there are {} plugs, the rows of {}", rows.numbers.len(), rows.column);
+    notes.push(LearnNote::new(status.certainty, "plugs", text));
+    rows.numbers
+}
+
+/// Makes plugs of the rows. A row that shows neither on nor off, such as a missing outlet, is not a plug unless an action was
+/// about it.
+fn separate_non_plugs(
+    read: &SnmpEvidence,
+    status: &StatusObject,
+    rows: PlugsByNumbers,
+    recorded: &PlugsByNumbers,
+    notes: &mut Vec<LearnNote>,
+) -> (Vec<SnmpPlug>, NonPlugValues) {
+    let mut plugs = Vec::new();
+    let mut other_values: BTreeMap<String, (usize, EvidenceLine)> = BTreeMap::new();
+    for (numbers, name) in rows {
+        if let Some((value, place)) = status.location.field(&numbers).and_then(|field| first(read, &field))
+            && status.reads(&value).is_none()
+            && !recorded.contains_key(&numbers)
+        {
+            let (count, _) = other_values.entry(value).or_insert((0, place));
+            *count += 1;
+        } else {
+            plugs.push(SnmpPlug { name, numbers, power: Power::On, is_power_reported: false });
+        }
+    }
+    for (value, (count, place)) in &other_values {
+        let text = format!(
+            "{count} rows show {value}, which is neither on nor off, so they are no plugs of the draft"
         );
         notes.push(LearnNote::new(Certainty::Unknown, "plugs", text).with_evidence([place]));
     }
-    (plugs, absent.into_iter().map(|(shown, (_, place))| (shown, place)).collect())
+    (plugs, other_values.into_iter().map(|(value, (_, place))| (value, place)).collect())
 }
 
 /// Returns the form of the plugs' names: plain numbers if any name is plain, or else the most common form.
@@ -135,10 +157,7 @@ fn shape(names: impl Iterator<Item = String>) -> PlugName {
 }
 
 /// Returns the first value of a field.
-pub(crate) fn first(
-    read: &SnmpEvidence,
-    field: &crate::snmp::read::SnmpField,
-) -> Option<(String, EvidenceLine)> {
+pub(crate) fn first(read: &SnmpEvidence, field: &SnmpField) -> Option<(String, EvidenceLine)> {
     let seen = read.table.objects.get(&field.object)?;
     let value = match field.part {
         None => code(&seen.first),
@@ -156,7 +175,7 @@ fn best(
     read: &SnmpEvidence,
     naming: &PlugNumbering,
     status: &StatusObject,
-    known: &BTreeMap<Vec<u32>, String>,
+    known: &PlugsByNumbers,
 ) -> Option<ColumnRows> {
     if let Some(named) = by_name(read, naming, status, known) {
         return Some(named);
@@ -175,19 +194,16 @@ fn best(
 }
 
 /// Completes a plug's numbers. Those that are not in the identifier are the same for all plugs.
-fn complete_numbers(read: Vec<Option<u32>>, known: &BTreeMap<Vec<u32>, String>) -> Option<Vec<u32>> {
+fn complete_numbers(read: Vec<Option<u32>>, known: &PlugsByNumbers) -> Option<Vec<u32>> {
     let model = known.keys().next()?;
     let number =
         |(number_index, number): (usize, Option<u32>)| number.or_else(|| model.get(number_index).copied());
     read.into_iter().enumerate().map(number).collect()
 }
 
-/// Returns the rows of each column whose index has the same form as that of the status object.
-fn in_columns(
-    read: &SnmpEvidence,
-    status: &StatusObject,
-    known: &BTreeMap<Vec<u32>, String>,
-) -> Vec<ColumnRows> {
+/// Returns the rows of each column whose index has the same form as that of the status object. If that object is
+/// `COLUMN.1.{plug}`, the index is `1.{plug}`, and `OTHER.1.7` is the row of plug 7 in another column.
+fn in_columns(read: &SnmpEvidence, status: &StatusObject, known: &PlugsByNumbers) -> Vec<ColumnRows> {
     let template = &status.location.template;
     let count = known.keys().next().map_or(0, Vec::len);
     let Some((prefix, index)) = template.first_place().and_then(|at| template.arcs.split_at_checked(at))
@@ -211,11 +227,7 @@ fn in_columns(
 }
 
 /// Returns the parts of the status texts, such as `1,1,0`, as the rows of one column.
-fn in_texts(
-    read: &SnmpEvidence,
-    status: &StatusObject,
-    known: &BTreeMap<Vec<u32>, String>,
-) -> Vec<ColumnRows> {
+fn in_texts(read: &SnmpEvidence, status: &StatusObject, known: &PlugsByNumbers) -> Vec<ColumnRows> {
     let template = &status.location.template;
     let count = known.keys().next().map_or(0, Vec::len);
     let mut numbers = BTreeSet::new();
@@ -242,7 +254,7 @@ fn by_name(
     read: &SnmpEvidence,
     naming: &PlugNumbering,
     status: &StatusObject,
-    known: &BTreeMap<Vec<u32>, String>,
+    known: &PlugsByNumbers,
 ) -> Option<ColumnRows> {
     let text_names: BTreeSet<&str> =
         known.values().map(String::as_str).filter(|name| !PlugName::parse(name).is_plain()).collect();

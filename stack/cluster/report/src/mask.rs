@@ -24,7 +24,9 @@ pub(crate) fn mask_all(mut texts: Vec<&mut String>, further_words: &[String]) ->
         let mut edits = Vec::new();
         for LoggedValue { range, is_certainly_secret } in changes.secret_values(text) {
             if is_certainly_secret {
-                masker.learn(format!("password={:?}", &text[range.clone()]).as_bytes(), finder);
+                // The masker learns from named fields, and this value has no name beside it.
+                let field = format!("password={:?}", &text[range.clone()]);
+                masker.learn(field.as_bytes(), finder);
             }
             edits.push(MaskEdit { range, needs_quotes: false });
         }
@@ -44,6 +46,7 @@ pub(crate) fn mask_all(mut texts: Vec<&mut String>, further_words: &[String]) ->
                 continue;
             }
             let kept: String = block.split_inclusive('\n').filter(|line| !has_secret(line)).collect();
+            // A secret that spans lines is in none of them, so the whole block has to go.
             let kept = if has_secret(&kept) { "" } else { &kept };
             omitted += block.lines().count() - kept.lines().count();
             clean += kept;
@@ -94,8 +97,13 @@ impl<'a> ChangeLog<'a> {
         let regex = |pattern: &str| Regex::new(pattern).expect("the patterns below are valid");
         let pair = regex(r"<nvpair\s[^<]*");
         let attribute = regex(r#"\s(id|name)\s*=\s*["']([^"']*)"#);
-        let line =
-            regex(r"(transient_attributes.*)?nvpair\[@id='([^']*)'\]:(?:.*@name=([^,\s]*))?.*?@value=(.*)");
+        let line = regex(
+            r"(?x)
+            (?<node_attribute> transient_attributes .* )?
+            nvpair \[ @id=' (?<id> [^']* ) ' \] :
+            (?: .* @name= (?<new_name> [^,\s]* ) )?
+            .*? @value= (?<value> .* )",
+        );
         let mut log = Self { finder, line, is_secret: BTreeMap::new() };
         for tag in texts.iter().flat_map(|text| pair.find_iter(text)) {
             let value = |name: &str| {
@@ -116,10 +124,10 @@ impl<'a> ChangeLog<'a> {
     fn secret_values(&self, text: &str) -> Vec<LoggedValue> {
         let mut values = Vec::new();
         for found in self.line.captures_iter(text) {
-            let is_node_attribute = found.get(1).is_some();
-            let id = &found[2];
-            let new_name = found.get(3);
-            let Some(value) = found.get(4) else { continue };
+            let is_node_attribute = found.name("node_attribute").is_some();
+            let id = &found["id"];
+            let new_name = found.name("new_name");
+            let Some(value) = found.name("value") else { continue };
 
             let is_renamed = new_name.is_some_and(|name| self.may_hold_secret(name.as_str()));
             let known = self.is_secret.get(id).copied();

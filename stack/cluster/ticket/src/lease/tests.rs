@@ -15,8 +15,8 @@ static CONFIG: LazyLock<BoothConfig> = LazyLock::new(|| {
     BoothConfig::parse(text, |_| None).unwrap()
 });
 /// The round number of all messages from boothd. It shows which daemon has sent a message.
-const BOOTHD: u32 = 0;
-const OURS: u32 = 7;
+const BOOTHD_ROUND: u32 = 0;
+const OUR_ROUND: u32 = 7;
 /// By this second each promise of the start has ended.
 const LATER: u64 = 30;
 
@@ -107,23 +107,27 @@ fn a_vote_is_refused_for_a_lease_a_revocation_or_an_old_term() {
     let held_by_candidate = StoredState::InCib(state(Some(1), 5));
     let [revoked, revoked_at_first] = [5, 0].map(|term| StoredState::InFile(state(None, term)));
     for (stored, second, round, reason, known_term, term, expected) in [
-        (StoredState::Nothing, 0, BOOTHD, Administrator, 0, 0, None),
-        (StoredState::Nothing, 0, BOOTHD, Lost, 0, 1, None),
-        (StoredState::Nothing, 0, OURS, Lost, 0, 1, None),
-        (held_by_third, 0, OURS, Administrator, 5, 6, Some(StillValid)),
-        (held_by_third, LATER, OURS, Lost, 5, 6, None),
-        (held_by_third, LATER, OURS, Lost, 4, 5, Some(OldTerm)),
-        (held_by_third, LATER, BOOTHD, Reacquire, 0, 5, Some(OldTerm)),
-        (held_by_candidate, 0, BOOTHD, Reacquire, 0, 5, None),
-        (held_by_candidate, 0, OURS, Lost, 4, 5, Some(OldTerm)),
-        (revoked, 0, OURS, Lost, 5, 6, Some(Revoked)),
-        (revoked, 0, OURS, Reacquire, 5, 6, Some(Revoked)),
-        (revoked, 0, OURS, Lost, 6, 7, None),
-        (revoked, 0, OURS, Administrator, 5, 6, None),
-        (revoked, 0, BOOTHD, Lost, 0, 6, Some(Revoked)),
-        (revoked, 0, BOOTHD, Administrator, 0, 6, None),
-        (revoked_at_first, 0, OURS, Lost, 0, 1, Some(Revoked)),
-        (revoked_at_first, 0, BOOTHD, Lost, 0, 1, Some(Revoked)),
+        // A member that knows nothing agrees.
+        (StoredState::Nothing, 0, BOOTHD_ROUND, Administrator, 0, 0, None),
+        (StoredState::Nothing, 0, BOOTHD_ROUND, Lost, 0, 1, None),
+        (StoredState::Nothing, 0, OUR_ROUND, Lost, 0, 1, None),
+        // The lease of another site must end first, and the term must be new.
+        (held_by_third, 0, OUR_ROUND, Administrator, 5, 6, Some(StillValid)),
+        (held_by_third, LATER, OUR_ROUND, Lost, 5, 6, None),
+        (held_by_third, LATER, OUR_ROUND, Lost, 4, 5, Some(OldTerm)),
+        (held_by_third, LATER, BOOTHD_ROUND, Reacquire, 0, 5, Some(OldTerm)),
+        // The holder may take its own ticket again, but not with outdated knowledge.
+        (held_by_candidate, 0, BOOTHD_ROUND, Reacquire, 0, 5, None),
+        (held_by_candidate, 0, OUR_ROUND, Lost, 4, 5, Some(OldTerm)),
+        // Only an administrator, or a site that knows a later term, overrides a revocation.
+        (revoked, 0, OUR_ROUND, Lost, 5, 6, Some(Revoked)),
+        (revoked, 0, OUR_ROUND, Reacquire, 5, 6, Some(Revoked)),
+        (revoked, 0, OUR_ROUND, Lost, 6, 7, None),
+        (revoked, 0, OUR_ROUND, Administrator, 5, 6, None),
+        (revoked, 0, BOOTHD_ROUND, Lost, 0, 6, Some(Revoked)),
+        (revoked, 0, BOOTHD_ROUND, Administrator, 0, 6, None),
+        (revoked_at_first, 0, OUR_ROUND, Lost, 0, 1, Some(Revoked)),
+        (revoked_at_first, 0, BOOTHD_ROUND, Lost, 0, 1, Some(Revoked)),
     ] {
         let request = Message { reason, known_term, ..message(MemberCommand::AskVote, round, Some(1), term) };
         assert_eq!(
@@ -139,17 +143,20 @@ fn a_heartbeat_is_refused_for_a_promise_or_an_old_term() {
     use MemberCommand::{Heartbeat, Update};
     use RejectionReason::{OldTerm, StillValid};
     for (holder, second, command, round, term, expected) in [
-        (Some(1), 0, Heartbeat, OURS, 5, None),
-        (Some(2), 0, Heartbeat, OURS, 6, Some(StillValid)),
-        (Some(2), 0, Update, OURS, 6, None),
-        (Some(2), 0, Update, OURS, 5, Some(StillValid)),
-        (Some(2), LATER, Heartbeat, OURS, 6, None),
-        (Some(2), LATER, Heartbeat, OURS, 5, Some(OldTerm)),
-        (Some(2), LATER, Heartbeat, BOOTHD, 4, None),
-        (None, 0, Heartbeat, OURS, 6, None),
-        (None, LATER, Heartbeat, OURS, 5, Some(OldTerm)),
-        (None, 0, Heartbeat, BOOTHD, 5, Some(OldTerm)),
-        (None, LATER, Heartbeat, BOOTHD, 5, None),
+        // The promise to another site holds, unless an update brings a later term.
+        (Some(1), 0, Heartbeat, OUR_ROUND, 5, None),
+        (Some(2), 0, Heartbeat, OUR_ROUND, 6, Some(StillValid)),
+        (Some(2), 0, Update, OUR_ROUND, 6, None),
+        (Some(2), 0, Update, OUR_ROUND, 5, Some(StillValid)),
+        // After the promise, our daemons need a later term, and boothd does not.
+        (Some(2), LATER, Heartbeat, OUR_ROUND, 6, None),
+        (Some(2), LATER, Heartbeat, OUR_ROUND, 5, Some(OldTerm)),
+        (Some(2), LATER, Heartbeat, BOOTHD_ROUND, 4, None),
+        // After a revocation, boothd needs a later term too, but only for a time.
+        (None, 0, Heartbeat, OUR_ROUND, 6, None),
+        (None, LATER, Heartbeat, OUR_ROUND, 5, Some(OldTerm)),
+        (None, 0, Heartbeat, BOOTHD_ROUND, 5, Some(OldTerm)),
+        (None, LATER, Heartbeat, BOOTHD_ROUND, 5, None),
     ] {
         let mut member = TestMember::new(StoredState::InCib(state(holder, 5)));
         let request = message(command, round, Some(1), term);
@@ -164,14 +171,14 @@ fn a_state_only_in_the_file_needs_a_witness_before_an_election() {
     for (stored, received, stands) in [
         (StoredState::InCib(last), None, true),
         (StoredState::InFile(last), None, false),
-        (StoredState::InFile(last), Some((BOOTHD, Some(0), 5)), true),
-        (StoredState::InFile(last), Some((BOOTHD, None, 0)), false),
-        (StoredState::InFile(last), Some((BOOTHD, Some(1), 4)), false),
-        (StoredState::InFile(last), Some((BOOTHD, None, 6)), false),
-        (StoredState::InFile(last), Some((OURS, Some(0), 5)), true),
-        (StoredState::InFile(last), Some((OURS, None, 4)), true),
-        (StoredState::InFile(last), Some((OURS, None, 5)), false),
-        (StoredState::InFile(state(None, 5)), Some((OURS, Some(0), 5)), false),
+        (StoredState::InFile(last), Some((BOOTHD_ROUND, Some(0), 5)), true),
+        (StoredState::InFile(last), Some((BOOTHD_ROUND, None, 0)), false),
+        (StoredState::InFile(last), Some((BOOTHD_ROUND, Some(1), 4)), false),
+        (StoredState::InFile(last), Some((BOOTHD_ROUND, None, 6)), false),
+        (StoredState::InFile(last), Some((OUR_ROUND, Some(0), 5)), true),
+        (StoredState::InFile(last), Some((OUR_ROUND, None, 4)), true),
+        (StoredState::InFile(last), Some((OUR_ROUND, None, 5)), false),
+        (StoredState::InFile(state(None, 5)), Some((OUR_ROUND, Some(0), 5)), false),
         (StoredState::Nothing, None, false),
     ] {
         let mut member = TestMember::new(stored);
@@ -189,12 +196,12 @@ fn a_boothd_without_a_holder_is_sent_only_a_valid_lease_or_a_revocation() {
     let held = state(Some(2), 5);
     let revoked = state(None, 5);
     for (stored, second, round, its_holder, expected) in [
-        (StoredState::InCib(held), 0, BOOTHD, None, (Some(2), 5)),
-        (StoredState::InCib(held), LATER, BOOTHD, None, (None, 0)),
-        (StoredState::InCib(held), LATER, BOOTHD, Some(1), (Some(2), 5)),
-        (StoredState::InFile(held), 0, BOOTHD, None, (None, 0)),
-        (StoredState::InFile(held), LATER, OURS, None, (Some(2), 5)),
-        (StoredState::InFile(revoked), 0, BOOTHD, None, (None, 5)),
+        (StoredState::InCib(held), 0, BOOTHD_ROUND, None, (Some(2), 5)),
+        (StoredState::InCib(held), LATER, BOOTHD_ROUND, None, (None, 0)),
+        (StoredState::InCib(held), LATER, BOOTHD_ROUND, Some(1), (Some(2), 5)),
+        (StoredState::InFile(held), 0, BOOTHD_ROUND, None, (None, 0)),
+        (StoredState::InFile(held), LATER, OUR_ROUND, None, (Some(2), 5)),
+        (StoredState::InFile(revoked), 0, BOOTHD_ROUND, None, (None, 5)),
     ] {
         let question = LeaseEvent::Message(1, message(MemberCommand::AskState, round, its_holder, 0));
         let reply = TestMember::new(stored).at(second, question).last(MemberCommand::State).unwrap();
@@ -218,7 +225,7 @@ fn an_election_waits_one_timeout_for_an_objection() {
         let request = member.at(0, LeaseEvent::Tick).last(MemberCommand::AskVote).unwrap();
         assert_eq!(member.agree(0, 2, request).last(MemberCommand::Heartbeat), None);
         if let Some((refusal, leader, term)) = objection {
-            let rejection = message(MemberCommand::Rejection, BOOTHD, leader, term);
+            let rejection = message(MemberCommand::Rejection, BOOTHD_ROUND, leader, term);
             let rejection =
                 Message { request: Some(MemberCommand::AskVote), refusal: Some(refusal), ..rejection };
             let again = member.at(0, LeaseEvent::Message(1, rejection)).last(MemberCommand::AskVote);
@@ -309,7 +316,7 @@ fn a_boothd_without_a_holder_does_not_speak_for_a_silent_site() {
         assert!(
             member.at(0, LeaseEvent::Revoke).at(0, LeaseEvent::Tick).last(MemberCommand::AskState).is_some()
         );
-        let reply = LeaseEvent::Message(from, message(MemberCommand::State, BOOTHD, None, 0));
+        let reply = LeaseEvent::Message(from, message(MemberCommand::State, BOOTHD_ROUND, None, 0));
         assert_eq!(member.at(0, reply).answer, expected);
     }
 }
@@ -326,11 +333,12 @@ fn a_revocation_moves_to_a_newer_term_or_to_its_holder() {
         let outdated = member.at(0, LeaseEvent::Revoke).last(MemberCommand::Revocation).unwrap();
         let newer = Message {
             valid_for: Duration::from_secs(seconds),
-            ..message(MemberCommand::State, OURS, leader, 2)
+            ..message(MemberCommand::State, OUR_ROUND, leader, 2)
         };
         member.at(0, LeaseEvent::Message(2, newer));
         assert_eq!((member.answer, member.last(MemberCommand::Revocation).map(|it| it.term)), (answer, term));
-        assert_eq!(member.lease.leader(), answer.and(leader));
+        let expected_leader = if answer.is_some() { leader } else { None };
+        assert_eq!(member.lease.leader(), expected_leader);
         assert_eq!(member.agree(0, 1, outdated).answer, None);
     }
 }

@@ -7,6 +7,8 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use regex::Captures;
+
 use super::position::{ClientText, MenuModel, MenuPositions};
 use super::words;
 use crate::classifier::{ClassifiedRequest, RequestClassifier, RequestIntent};
@@ -219,40 +221,15 @@ impl ConsoleClassifier {
             return ("login".to_owned(), RequestIntent::Harmless(RequestKind::Session));
         }
 
-        // The guard cannot know what a shell or a line editor makes of special characters and keys. Only the
-        // password in a login command may have special characters.
         let name = format!("`{line}`");
-        let modes = || self.positions.modes(console);
-        let login = modes().flat_map(|mode| &mode.commands).find_map(|command| match &command.on {
-            CommandTrigger::Line(pattern) if command.login => pattern.captures(line),
-            CommandTrigger::Line(_) | CommandTrigger::Key(_) => None,
-        });
-        let is_other_login = login.as_ref().is_some_and(|groups| {
-            let differs =
-                |group, known: &str| groups.name(group).is_some_and(|typed| typed.as_str() != known);
-            differs("user", &self.credentials.user) || differs("password", &self.credentials.password)
-        });
-        let text =
-            if login.is_some() { line.replace(&self.credentials.password, "") } else { line.to_owned() };
-        let has_key = modes().any(|mode| line.bytes().any(|byte| key_name(mode, byte).is_some()));
-        if words::has_special_characters(&text) || has_key {
-            return (name, RequestIntent::Unknown);
-        }
-
-        // A pager takes the first keys of a line, and leaves the rest to be a command. While one may be
-        // waiting, each suffix of the line that is a command must be harmless and stay in its mode.
-        let may_page = |pager: &PagerSpec| self.shows(&pager.prompt) || self.last_answer().is_empty();
-        let is_paged = modes().filter_map(|mode| mode.pager.as_ref()).any(may_page);
         let plant = Arc::clone(&self.plant);
-        let old_positions = self.positions.clone();
         let menus = MenuModel { console, plant: &plant };
-        let mut suffixes = line.char_indices().skip(1).map(|(at, _)| &line[at..]);
-        let matters = |suffix| {
-            menus.has_consequences(&old_positions, suffix) || menus.may_be_harmful(&old_positions, suffix)
-        };
-        if is_paged && suffixes.any(matters) {
+        let is_paged = self.may_be_paged(console);
+        if self.has_special_input(line, console) || (is_paged && self.has_risky_suffix(line, &menus)) {
             return (name, RequestIntent::Unknown);
         }
+        let is_other_login = self.is_other_login(line, console);
+        let old_positions = self.positions.clone();
 
         // A habitual command passes even if the description lacks it, as long as no plug has been chosen.
         let is_habitual = HABITUAL_COMMANDS.contains(&line)
@@ -280,6 +257,47 @@ impl ConsoleClassifier {
         (name, intent)
     }
 
+    /// Returns the groups `user` and `password` of a line, if it is a command that logs in.
+    fn login_command<'l>(&self, line: &'l str, console: &InterpreterSpec) -> Option<Captures<'l>> {
+        self.positions.modes(console).flat_map(|mode| &mode.commands).find_map(|command| match &command.on {
+            CommandTrigger::Line(pattern) if command.login => pattern.captures(line),
+            CommandTrigger::Line(_) | CommandTrigger::Key(_) => None,
+        })
+    }
+
+    /// Returns whether a line is a command that logs in with another user or password than the lab's.
+    fn is_other_login(&self, line: &str, console: &InterpreterSpec) -> bool {
+        let Some(groups) = self.login_command(line, console) else { return false };
+        let differs = |group, known: &str| groups.name(group).is_some_and(|typed| typed.as_str() != known);
+        differs("user", &self.credentials.user) || differs("password", &self.credentials.password)
+    }
+
+    /// Returns whether a line has special characters or keys. The guard cannot know what a shell or a line editor makes of them.
+    /// Only the password in a login command may have special characters.
+    fn has_special_input(&self, line: &str, console: &InterpreterSpec) -> bool {
+        let text = match self.login_command(line, console) {
+            Some(_) => line.replace(&self.credentials.password, ""),
+            None => line.to_owned(),
+        };
+        let has_key = |mode| line.bytes().any(|byte| key_name(mode, byte).is_some());
+        words::has_special_characters(&text) || self.positions.modes(console).any(has_key)
+    }
+
+    /// Returns whether a pager may be waiting for a key.
+    fn may_be_paged(&self, console: &InterpreterSpec) -> bool {
+        let mut pagers = self.positions.modes(console).filter_map(|mode| mode.pager.as_ref());
+        pagers.any(|pager| self.shows(&pager.prompt) || self.last_answer().is_empty())
+    }
+
+    /// Returns whether the end of a line is a command that may do harm or change the mode. A pager takes the first keys of a line,
+    /// and leaves the rest to be a command.
+    fn has_risky_suffix(&self, line: &str, menus: &MenuModel<'_>) -> bool {
+        let mut suffixes = line.char_indices().skip(1).map(|(at, _)| &line[at..]);
+        suffixes.any(|suffix| {
+            menus.has_consequences(&self.positions, suffix) || menus.may_be_harmful(&self.positions, suffix)
+        })
+    }
+
     /// Moves to the positions that an input may lead to, and returns its intent.
     fn advance(&mut self, typed: ClientText<'_>, console: &InterpreterSpec) -> RequestIntent {
         let step = MenuModel { console, plant: &self.plant }.step(&self.positions, typed);
@@ -292,7 +310,8 @@ impl ConsoleClassifier {
         };
         // The client has skipped the login, or has logged out of a serial line, which stays open for the next
         // login.
-        if self.session == LoginProgress::Login || step.ends && self.face.carrier.is_line() {
+        let has_left_line = step.ends && self.face.carrier.is_line();
+        if self.session == LoginProgress::Login || has_left_line {
             self.session = LoginProgress::Resumed;
         }
         step.intent
@@ -311,8 +330,8 @@ impl ConsoleClassifier {
         let Credentials { user, password, .. } = &self.credentials;
         // A login is expected at the start, and later only at a login prompt. In an open session, an empty
         // line is never a part of it.
-        let is_due = self.session == LoginProgress::Login
-            || is_asked && (self.session != LoginProgress::Open || !line.is_empty());
+        let is_empty_command = self.session == LoginProgress::Open && line.is_empty();
+        let is_due = self.session == LoginProgress::Login || (is_asked && !is_empty_command);
         if !is_due || !["", user, password].contains(&line) {
             return false;
         }
@@ -342,7 +361,8 @@ impl RequestClassifier for ConsoleClassifier {
         let mut requests = Vec::new();
         for &byte in bytes {
             let Some((name, intent)) = self.handle_byte(byte, &console) else { continue };
-            if !name.is_empty() {
+            let is_filler = name.is_empty();
+            if !is_filler {
                 self.answer.clear();
                 // The echo of an earlier request is forgotten. That of this line has just been set.
                 self.echo.take_if(|echo| !self.line.starts_with(echo));
