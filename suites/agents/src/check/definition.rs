@@ -1,4 +1,4 @@
-//! What defines a property. Each property's file has one [`PropertyDefinition`], which is all that the search and the report need of it.
+//! What defines a property. Each property's file has one [`PropertyDefinition`], which is enough for a new property.
 
 use std::collections::BTreeSet;
 

@@ -57,8 +57,8 @@ impl DeviceQueries for SnmpQueries {
 
     fn is_refusal(&self, answer: &MessageBody) -> bool {
         let MessageBody::Object { value, .. } = answer else { return false };
-        // RFC 3416, 4.2.5: commitFailed and undoFailed come only after the device has begun to assign values. Devices send genErr
-        // for any failure, also for one that follows the switching.
+        // RFC 3416, 4.2.5: commitFailed and undoFailed come only after the device has begun to assign values. genErr names
+        // no cause, so it does not prove that nothing was switched.
         let may_act = [
             ErrorStatus::NO_ERROR,
             ErrorStatus::GEN_ERR,
