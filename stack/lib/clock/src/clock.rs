@@ -65,7 +65,7 @@ impl Clock {
         Clock(ClockKind::Real(Instant::now()))
     }
 
-    fn state(&self) -> Option<&ClockState> {
+    pub(crate) fn state(&self) -> Option<&ClockState> {
         match &self.0 {
             ClockKind::Real(_) => None,
             ClockKind::Virtual(state) => Some(state),

@@ -67,6 +67,8 @@ pub(crate) struct ClockKeeper<'a> {
     last_busy: Option<u32>,
     /// The number of short pauses that are left before the pauses become long again.
     short_pauses: u32,
+    /// The progress of the programs when they were last seen at rest.
+    progress_at_rest: u64,
 }
 
 impl<'a> ClockKeeper<'a> {
@@ -74,7 +76,14 @@ impl<'a> ClockKeeper<'a> {
         if let Some(leader) = leader {
             state.processes().apply(leader, ProcessEvent::Spawned);
         }
-        ClockKeeper { state, leader, threads: BTreeMap::new(), last_busy: None, short_pauses: 0 }
+        ClockKeeper {
+            state,
+            leader,
+            threads: BTreeMap::new(),
+            last_busy: None,
+            short_pauses: 0,
+            progress_at_rest: 0,
+        }
     }
 
     /// Makes one jump after another, and returns only if a program cannot be governed.
@@ -91,12 +100,11 @@ impl<'a> ClockKeeper<'a> {
             }
 
             // Before a jump, give the terminals and our waiting tasks a chance to make progress at the current time.
-            let progress = page.progress.load(SeqCst);
             // The terminals are polled again only if a wait has begun or ended since the last poll.
-            if progress_at_last_poll != Some(progress) {
-                progress_at_last_poll = Some(progress);
-                let has_poked = self.poll_terminals();
-                if has_poked {
+            if progress_at_last_poll != Some(self.progress_at_rest) {
+                progress_at_last_poll = Some(self.progress_at_rest);
+                let may_have_woken = self.poll_terminals();
+                if may_have_woken {
                     self.short_pauses = SHORT_PAUSES;
                     continue;
                 }
@@ -227,6 +235,7 @@ impl<'a> ClockKeeper<'a> {
         if wait_check == Ok(false) {
             return Ok(None);
         }
+        self.progress_at_rest = self.state.page.progress.load(SeqCst);
         // This is the second look. It also reads the new events of the processes, of which there must be none.
         let is_unchanged = |(id, before): (&u32, &ThreadState)| {
             self.threads.get(id).and_then(Thread::state).is_some_and(|(now, _)| now == *before)
@@ -336,7 +345,8 @@ impl<'a> ClockKeeper<'a> {
         slots.filter_map(|(index, slot)| Some((index, slot, self.threads.get(&slot.thread.load(SeqCst))?)))
     }
 
-    /// Makes the programs that wait for the master of a terminal poll it again. Returns whether there are any.
+    /// Makes the programs that wait for the master of a terminal poll it again. Returns whether a program may have woken
+    /// since they were at rest.
     fn poll_terminals(&self) -> bool {
         let known = self.state.processes();
         let mut has_poked = false;
@@ -349,7 +359,8 @@ impl<'a> ClockKeeper<'a> {
                 has_poked = true;
             }
         }
-        has_poked
+        // The kernel may have delivered the output of a terminal after the second look. Its reader then has no wait left to find.
+        has_poked || self.state.page.progress.load(SeqCst) != self.progress_at_rest
     }
 
     fn deadlines(&self) -> impl Iterator<Item = (u64, Due)> {
@@ -432,5 +443,24 @@ impl<'a> ClockKeeper<'a> {
                 }
             }
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::{ClockLibrary, VirtualTime};
+
+    #[test]
+    fn a_wait_that_ends_just_after_the_second_look_prevents_the_jump() {
+        let library = ClockLibrary::install().unwrap();
+        let VirtualTime { clock, runtime } = VirtualTime::start(&library, Duration::ZERO).unwrap();
+        let state = clock.state().unwrap();
+        let mut keeper = ClockKeeper::new(state, None);
+        state.page.progress.fetch_add(1, SeqCst);
+        runtime.block_on(keeper.wait_for_rest()).unwrap();
+        assert!(!keeper.poll_terminals());
+        state.page.progress.fetch_add(1, SeqCst);
+        assert!(keeper.poll_terminals());
     }
 }
