@@ -132,9 +132,12 @@ impl FaultEngine {
         self.active.iter().any(|active| is_wanted(&active.fault, &active.effect))
     }
 
-    /// Returns the faults that have not acted on anything so far.
+    /// Returns the faults that have not acted on anything so far. One that is set twice has acted if either copy has, because
+    /// callers cannot tell the copies apart.
     pub(crate) fn idle(&self) -> impl Iterator<Item = &Fault> {
-        self.active.iter().filter(|active| !active.has_acted).map(|active| &active.fault)
+        let has_acted =
+            |fault: &Fault| self.active.iter().any(|active| active.has_acted && active.fault == *fault);
+        self.faults().filter(move |fault| !has_acted(fault))
     }
 
     /// Applies the faults of the network to a datagram, and returns what is left of it.

@@ -195,6 +195,15 @@ fn a_program_changes_its_output() {
     assert_eq!(rows[0], rows[1]);
 }
 
+/// Otherwise the case would be judged as one without any fault.
+#[test]
+fn a_fault_that_is_set_twice_is_not_idle_if_one_copy_has_acted() {
+    let mut bench = SnmpBench::new(pdu("", ""));
+    bench.fault("restructure(missing,row:2)+restructure(missing,row:2)");
+    assert_eq!(bench.device.idle_faults().count(), 2);
+    assert_eq!((bench.state(2), bench.device.idle_faults().count()), (Ok(Value::NoSuchInstance), 0));
+}
+
 #[test]
 fn snmp_changes_the_rows_of_its_tables() {
     let faulty = |faults: &str| {
