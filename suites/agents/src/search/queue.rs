@@ -193,6 +193,10 @@ impl CaseQueue {
             let feedback = match known {
                 HistoryMatch::New => return self.hand_out(planned, None),
                 HistoryMatch::Broken(replay) => return self.hand_out(planned, Some(replay)),
+                // Only a case that is played as a part of the set counts for it, and leads to follow-ups.
+                HistoryMatch::Rechecked(_) if matches!(planned.tier, CaseTier::Set(_)) => {
+                    return self.hand_out(planned, Some(RecheckReason::default()));
+                }
                 HistoryMatch::Rechecked(feedback) => feedback,
                 // The follow-ups need the points that a seed reaches, which the journal does not have.
                 HistoryMatch::Passed(result) if result.is_seed => return self.hand_out(planned, None),

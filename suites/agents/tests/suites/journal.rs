@@ -1,5 +1,6 @@
 //! The journal of a hunt: resuming, a changed device, other hunts and damaged files. The agent runs in virtual time.
 
+use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
@@ -127,6 +128,20 @@ fn a_resumed_hunt_ends_like_one_that_was_never_interrupted() {
         lines
     };
     assert_eq!(sorted(parts.text()), sorted(whole.text()), "each case is written once");
+}
+
+#[test]
+fn a_resumed_run_counts_the_failing_cases_of_the_set() {
+    let hunt = HuntFolder::new();
+    let mut plan = hunt.plan(0);
+    (plan.cases, plan.budget, plan.completes_basics) = (None, Some(Duration::ZERO), true);
+    let [first, resumed] = [(); 2].map(|()| HuntSession::run(&plan));
+    assert!(!first.findings().is_empty() && first.report.coverage[0].is_complete());
+    let counts =
+        |session: &HuntSession| (session.report.coverage[0].played, session.report.coverage[0].planned);
+    assert_eq!(counts(&resumed), counts(&first));
+    // The findings of the journal are played first, so their order may differ.
+    assert_eq!(BTreeSet::from_iter(resumed.ids()), BTreeSet::from_iter(first.ids()));
 }
 
 #[test]
