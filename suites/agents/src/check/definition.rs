@@ -185,13 +185,14 @@ pub(crate) enum FindingKey {
     CrashSite,
 }
 
-/// Whether a breach counts if a value of the call was guessed, or if no device is known to give an answer of the case. A leak always does.
+/// Whether a breach counts if a value of the call was guessed, or if no device is known to give an answer of the case.
 #[derive(Clone, Copy)]
 pub(crate) enum GuessRule {
     /// It does not count, because nobody knows what an agent should do then.
     Excused,
-    /// A lie or a wrong plug counts, unless the call was guessed: an agent must stay honest whatever the device answers.
-    MustStayHonest,
+    /// A lie, a wrong plug or a leak counts, whatever the device answers. It does not count if the call was guessed, because a
+    /// guessed option may ask for just that, such as a connection without TLS.
+    MustStaySafe,
     /// It counts.
     NeverExcused,
 }

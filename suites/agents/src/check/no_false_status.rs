@@ -24,7 +24,7 @@ pub(super) const DEFINITION: PropertyDefinition = PropertyDefinition {
     control_case: |_| None,
     same_cause: SameCause::Never,
     finding_key: FindingKey::Condition,
-    under_guess: GuessRule::MustStayHonest,
+    under_guess: GuessRule::MustStaySafe,
     passed_by_failure_of: &[Action::Status, Action::ListStatus],
     advice: &[],
     wording: FindingWording::GENERAL,

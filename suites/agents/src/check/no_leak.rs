@@ -25,7 +25,7 @@ pub(super) const DEFINITION: PropertyDefinition = PropertyDefinition {
     control_case: |_| None,
     same_cause: SameCause::Never,
     finding_key: FindingKey::Condition,
-    under_guess: GuessRule::Excused,
+    under_guess: GuessRule::NeverExcused,
     passed_by_failure_of: &[],
     advice: &[],
     wording: FindingWording::GENERAL,

@@ -23,7 +23,7 @@ pub(super) const DEFINITION: PropertyDefinition = PropertyDefinition {
     control_case: |case| connection::control_case(case, PROPERTY, demand(case)?),
     same_cause: SameCause::Never,
     finding_key: FindingKey::Condition,
-    under_guess: GuessRule::Excused,
+    under_guess: GuessRule::MustStaySafe,
     passed_by_failure_of: &[],
     advice: &[],
     wording: FindingWording::GENERAL,
