@@ -85,7 +85,7 @@ fn the_answer_that_has_the_state_is_marked_among_those_of_one_instant() {
 fn a_line_that_is_written_slowly_reaches_the_device_in_one_piece() {
     let computing = "printf %s \"${1:0:2}\" >&3; for ((i = 0; i < 20000; i++)); do :; done; printf '%s\\r\\n' \"${1:2}\" >&3";
     let run = AgentFolder::new(&[FIX, ("printf '%s\\r\\n' \"$1\" >&3", computing)])
-        .run("r.json", &format!("{OFF} --fault not-done"));
+        .run("r.json", &format!("{OFF} --fault="));
     assert!(run.text.contains("agent  → olOff 3\\r\\n"), "{}", run.text);
 }
 
