@@ -198,10 +198,10 @@ fn a_program_changes_its_output() {
 /// Otherwise the case would be judged as one without any fault.
 #[test]
 fn a_fault_that_is_set_twice_is_not_idle_if_one_copy_has_acted() {
-    let mut bench = SnmpBench::new(pdu("", ""));
-    bench.fault("restructure(missing,row:2)+restructure(missing,row:2)");
-    assert_eq!(bench.device.idle_faults().count(), 2);
-    assert_eq!((bench.state(2), bench.device.idle_faults().count()), (Ok(Value::NoSuchInstance), 0));
+    // The second copy finds no third row.
+    let faults = "restructure(missing,row:3)+restructure(missing,row:3)";
+    let outcome = ask(parse(&[HEAD, CONSOLE].concat()), faults, "table\n");
+    assert_eq!((outcome.text.as_str(), outcome.is_idle), ("table\r\na ON\r\nb OFF\r\n> ", false));
 }
 
 #[test]
