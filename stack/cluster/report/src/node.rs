@@ -5,7 +5,7 @@ use std::fs::File;
 use std::io::{Read, Seek, SeekFrom};
 use std::os::unix::fs::{MetadataExt, OpenOptionsExt};
 use std::path::{Path, PathBuf};
-use std::sync::mpsc::{Sender, channel};
+use std::sync::mpsc::{Receiver, Sender, channel};
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, bail, ensure};
@@ -64,6 +64,8 @@ pub(crate) fn parse_word(text: &str) -> anyhow::Result<String> {
 /// A message from the thread that collects one item.
 enum ItemEvent {
     Started(String),
+    /// The command of the item has a process now. Until then, its thread may hang like any other.
+    CommandRuns(String),
     File(String, String),
     Ended(String, anyhow::Result<()>),
 }
@@ -87,7 +89,7 @@ pub(crate) fn collect(options: &NodeOptions) -> Files {
         to: options.to.unwrap_or(now.timestamp() + limit),
         limit,
     };
-    let deadline = Instant::now() + limit + Duration::from_secs(1);
+    let deadline = Instant::now() + limit;
     for (name, script) in COMMANDS {
         collector.spawn(name, move |collector| collector.command(name, script));
     }
@@ -99,13 +101,38 @@ pub(crate) fn collect(options: &NodeOptions) -> Files {
     // The channel closes when the last thread has dropped its copy.
     drop(collector);
 
+    let mut files = receive(&inbox, deadline, limit);
+    let omitted = mask::mask_all(files.values_mut().collect(), &options.secret);
+    if omitted > 0 {
+        *files.entry(PROBLEMS.to_owned()).or_default() +=
+            &format!("{omitted} lines were left out, because a secret in them could not be masked\n");
+    }
+    files.insert(CLOCK.to_owned(), format!("{now:.0}\n"));
+    files
+}
+
+/// Takes the files and the problems of all items, until each has ended or the deadline has passed.
+///
+/// A running command is awaited even after the deadline, because its thread has yet to kill it and to send what it has
+/// printed. That cannot hang, but it takes any time on an overloaded node.
+fn receive(inbox: &Receiver<ItemEvent>, deadline: Instant, limit: Duration) -> Files {
     let mut files = Files::new();
     let mut unfinished = BTreeSet::new();
+    let mut running_commands = BTreeSet::new();
     let mut problems = BTreeSet::new();
-    while let Ok(event) = inbox.recv_timeout(deadline.saturating_duration_since(Instant::now())) {
+    loop {
+        let event = if running_commands.is_empty() {
+            inbox.recv_timeout(deadline.saturating_duration_since(Instant::now())).ok()
+        } else {
+            inbox.recv().ok()
+        };
+        let Some(event) = event else { break };
         match event {
             ItemEvent::Started(item) => {
                 unfinished.insert(item);
+            }
+            ItemEvent::CommandRuns(item) => {
+                running_commands.insert(item);
             }
             ItemEvent::File(name, text) => {
                 if !text.is_empty() {
@@ -114,6 +141,7 @@ pub(crate) fn collect(options: &NodeOptions) -> Files {
             }
             ItemEvent::Ended(item, result) => {
                 unfinished.remove(&item);
+                running_commands.remove(&item);
                 if let Err(error) = result {
                     problems.insert(format!("{item}: {error:#}\n"));
                 }
@@ -122,12 +150,6 @@ pub(crate) fn collect(options: &NodeOptions) -> Files {
     }
     problems.extend(unfinished.iter().map(|item| format!("{item}: it could not be read within {limit:?}\n")));
     files.insert(PROBLEMS.to_owned(), problems.into_iter().collect());
-    let omitted = mask::mask_all(files.values_mut().collect(), &options.secret);
-    if omitted > 0 {
-        *files.entry(PROBLEMS.to_owned()).or_default() +=
-            &format!("{omitted} lines were left out, because a secret in them could not be masked\n");
-    }
-    files.insert(CLOCK.to_owned(), format!("{now:.0}\n"));
     files
 }
 
@@ -146,9 +168,10 @@ impl ItemCollector {
 
     fn command(&self, name: &str, script: &str) -> anyhow::Result<()> {
         let mut shell = command::shell(&format!("PATH=$PATH:/usr/sbin:/sbin; {script}"));
-        let ended =
-            command::start(shell.args([self.from, self.to].map(|time| time.as_second().to_string())), &[])?
-                .end(self.limit);
+        shell.args([self.from, self.to].map(|time| time.as_second().to_string()));
+        let running = command::start(&mut shell, &[])?;
+        let _ = self.events.send(ItemEvent::CommandRuns(name.to_owned()));
+        let ended = running.end(self.limit);
         self.keep(name, String::from_utf8_lossy(&ended.output).into_owned());
         if ended.code != Some(NOT_INSTALLED) {
             self.keep(&format!("{name}.errors"), ended.errors.clone());
@@ -222,5 +245,27 @@ impl ItemCollector {
         self.keep(&name, text);
         ensure!(!is_cut, "only {} MiB of it were read", FILE_MAX >> 20);
         Ok(())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_running_command_is_awaited_after_the_deadline_and_a_hung_file_is_not() {
+        let (events, inbox) = channel();
+        events.send(ItemEvent::Started("dead.log".into())).unwrap();
+        events.send(ItemEvent::Started("disks.txt".into())).unwrap();
+        events.send(ItemEvent::CommandRuns("disks.txt".into())).unwrap();
+        let limit = Duration::from_millis(100);
+        let collector = ItemCollector { events, from: Timestamp::MIN, to: Timestamp::MAX, limit };
+        collector.spawn("disks.txt", |collector| collector.command("disks.txt", "exec tail -f /dev/null"));
+
+        let files = receive(&inbox, Instant::now(), limit);
+        assert_eq!(
+            files[PROBLEMS],
+            "dead.log: it could not be read within 100ms\ndisks.txt: the command did not end within 100ms\n"
+        );
     }
 }
