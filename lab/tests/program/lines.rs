@@ -56,6 +56,14 @@ fn another_line_end_and_a_shorter_wait_must_be_checked_on_hardware() {
 }
 
 #[test]
+fn a_longer_wait_must_be_checked_on_hardware_only_if_it_ignores_its_former_option() {
+    let wait = r#""$PROMPT" "$shell_timeout""#;
+    let words = format!("{STATUS} --strict");
+    compare(&[(wait, r#""$PROMPT" "$((shell_timeout + 1))""#)], &words).expect(0, "it ends after");
+    compare(&[(wait, r#""$PROMPT" 21"#)], &words).expect(1, "shell_timeout=60");
+}
+
+#[test]
 fn a_value_that_is_new_in_each_run_is_no_difference() {
     let shop = AgentFolder::new(&[FIX, ("\nlog_in\n", "\necho \"request $SRANDOM\"\nlog_in\n")]);
     std::fs::copy(shop.path().join("fence_mine"), shop.path().join("fence_old")).unwrap();

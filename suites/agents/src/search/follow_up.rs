@@ -10,12 +10,15 @@ mod variations;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
+use std::time::Duration;
 
 use self::variations::{SourceWords, Variation};
 use super::space::SearchSpace;
 use crate::exec::discovery::AgentUnderTest;
 use crate::model::case::{Action, Case};
-use crate::model::case_runs::PlayedCase;
+use crate::model::case_runs::{PlayedCase, RunClock};
+use crate::model::run::AgentExit;
+use crate::model::run_text::WAIT_TOLERANCE;
 use crate::model::source::{AgentSources, Point, RunTrace, Statement};
 use fencelab_base::fnv;
 
@@ -25,6 +28,8 @@ const GENERATIONS: [usize; 2] = [240, 60];
 const AIMED_GENERATIONS: [usize; 3] = [400, 300, 300];
 /// The size below which the share of one device does not fall.
 const MIN_SHARE: usize = 20;
+/// The most cases with a longer wait that are played again with other timeouts.
+const SLOWER_CASES: usize = 20;
 
 /// A case that was the first to reach something.
 struct Seed {
@@ -69,6 +74,8 @@ pub(super) struct FollowUps {
     reached_earlier: BTreeSet<Point>,
     /// The cases that both versions have failed, by their position.
     failed_alike: BTreeMap<u64, Case>,
+    /// The cases in which the tested version took longer than the earlier one, with its time, by their position.
+    slower: BTreeMap<u64, (Case, Duration)>,
     /// The variations that have been handed out, each with the position of its seed.
     tried: BTreeSet<(u64, String)>,
     /// The position from which seeds have not been varied.
@@ -90,6 +97,7 @@ impl FollowUps {
             seeds: BTreeMap::new(),
             reached_earlier: BTreeSet::new(),
             failed_alike: BTreeMap::new(),
+            slower: BTreeMap::new(),
             tried: BTreeSet::new(),
             new_from: 0,
             generation: 0,
@@ -107,6 +115,13 @@ impl FollowUps {
         if let Some(earlier) = played.earlier.as_ref().map(|earlier| &earlier.played.run) {
             if case.faults.is_empty() && !played.run.exit.is_success() && played.run.exit == earlier.exit {
                 self.failed_alike.insert(position, case.clone());
+            }
+            // Waits are compared only in virtual time, and not if the lab has ended the run.
+            let has_exact_time =
+                !matches!(played.clock, RunClock::Real(_)) && played.run.exit != AgentExit::Killed;
+            let is_fixed_case = self.generation == 0;
+            if is_fixed_case && has_exact_time && played.run.took() >= earlier.took() + WAIT_TOLERANCE {
+                self.slower.insert(position, (case.clone(), played.run.took()));
             }
             self.reached_earlier.extend(earlier.trace().into_iter().flat_map(RunTrace::points));
         }
@@ -148,6 +163,9 @@ impl FollowUps {
         // A case that both versions have failed is also played with each of its options and details alone.
         let failed = std::mem::take(&mut self.failed_alike);
         let mut cases: Vec<Case> = failed.values().flat_map(|case| variations::parts(space, case)).collect();
+        for (case, took) in std::mem::take(&mut self.slower).values().take(SLOWER_CASES) {
+            cases.extend(variations::raised_timeouts(space, &self.subject.metadata, case, *took));
+        }
         cases.extend(self.vary(space, &seeds, is_aimed, size));
         Some(cases)
     }

@@ -1,6 +1,7 @@
 //! The ways in which a seed is varied. Their values come from the dialogue and from the agent's source.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
 
 use fencelab_devices::fault::{AnswerPart, Fault, FaultKind, FaultTrait, RequestKind, StructureChange};
 use fencelab_transcript::{EventKind, MessageBody, Side};
@@ -265,4 +266,30 @@ pub(super) fn parts(space: &SearchSpace, case: &Case) -> Vec<Case> {
     // One part alone may make no sense, such as half of the options of a session.
     let guessed = CaseChange::Detail(CallDetail::Guessed);
     changes.iter().map(|change| space.case(case.action, case.power, &[change, &guessed])).collect()
+}
+
+/// Returns a case for each timeout of the agent, with that one raised above the time that the case `took`.
+///
+/// A longer wait is harmless with the defaults. But if it no longer follows the option that it used to, it has become shorter for
+/// every cluster that has raised this option for a slow device.
+pub(super) fn raised_timeouts(
+    space: &SearchSpace,
+    metadata: &AgentMetadata,
+    case: &Case,
+    took: Duration,
+) -> Vec<Case> {
+    // The value is coarse, so that a few milliseconds more do not make it another case.
+    let raised_secs = ((took.as_secs() + 10) / 60 + 1) * 60;
+    let mut cases = Vec::new();
+    for (name, parameter) in &metadata.parameters {
+        let is_timeout = name.ends_with("timeout") && !standard_options::is_flag(name, parameter);
+        if is_timeout && !parameter.deprecated && !space.given_options().contains_key(name) {
+            let mut raised = case.clone();
+            raised.options.insert(name.clone(), raised_secs.to_string());
+            // The raised timeout may exceed a deadline, for which the agent is not to blame.
+            CaseChange::Detail(CallDetail::Guessed).apply(&mut raised);
+            cases.push(raised);
+        }
+    }
+    cases
 }
