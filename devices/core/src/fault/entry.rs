@@ -99,6 +99,10 @@ pub enum FaultTrait {
     EndsService,
     /// Sessions work as usual, so an agent has to log out.
     AllowsLogout,
+    /// Sessions work as usual if its scope is the status or a power command. With any other scope it may refuse the logout.
+    AllowsLogoutIfScoped,
+    /// The error in its argument takes the place of the data, so a list that meets it may be incomplete.
+    ReplacesData,
     /// Each request arrives once and is answered in time, and each power command gets its usual answer.
     KeepsAnswers,
     /// It can turn a request into another one, for which the agent is not to blame.

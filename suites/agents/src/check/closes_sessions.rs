@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use fencelab_devices::fault::{Fault, FaultKind, FaultTrait, RequestKind};
+use fencelab_devices::fault::{Fault, FaultTrait, RequestKind};
 use fencelab_devices::spec::SessionTable;
 use fencelab_devices::{DeviceSpec, PowerCommand, RequestOutcome};
 
@@ -113,11 +113,11 @@ fn sessions_left(run: &AgentRun) -> usize {
 
 /// Returns whether the agent ended by itself, and the device answered all that it asked and would have accepted a logout.
 fn could_log_out(case: &Case, run: &AgentRun) -> bool {
-    let spares_sessions = |fault: &Fault| match &fault.kind {
-        FaultKind::Error(_) | FaultKind::ErrorWithBody(_) => {
-            fault.scope.on.is_some_and(|on| on == RequestKind::Status || RequestKind::Control.covers(on))
-        }
-        kind => kind.has(FaultTrait::AllowsLogout),
+    let spares_sessions = |fault: &Fault| {
+        let is_scoped =
+            fault.scope.on.is_some_and(|on| on == RequestKind::Status || RequestKind::Control.covers(on));
+        fault.kind.has(FaultTrait::AllowsLogout)
+            || (is_scoped && fault.kind.has(FaultTrait::AllowsLogoutIfScoped))
     };
     matches!(run.exit, AgentExit::Code(_))
         && run.process.as_ref().is_none_or(|process| process.signal.is_none())

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use fencelab_devices::fault::{Fault, FaultKind, FaultTolerance, RequestKind};
+use fencelab_devices::fault::{Fault, FaultTolerance, FaultTrait, RequestKind};
 use fencelab_devices::quirk::ExpectedBehaviour;
 use fencelab_devices::{DeviceSpec, RequestEffect};
 
@@ -93,9 +93,9 @@ fn is_mild(fault: &Fault, case: &Case, spec: &DeviceSpec) -> bool {
 /// Returns whether the only faults are explicit errors during a list, of a kind that cannot mean the end of
 /// the list. An agent that reports such a list as complete has ignored the error.
 pub(super) fn has_list_error(case: &Case, spec: &DeviceSpec) -> bool {
-    let interrupts_list = |fault: &Fault| match &fault.kind {
-        FaultKind::Error(name) => protocol::for_device(spec).interrupts_list(name),
-        _ => false,
+    let interrupts_list = |fault: &Fault| {
+        fault.kind.has(FaultTrait::ReplacesData)
+            && protocol::for_device(spec).interrupts_list(&fault.kind.arguments().word)
     };
     matches!(case.action, Action::List | Action::ListStatus)
         && case.login == LoginKind::Right

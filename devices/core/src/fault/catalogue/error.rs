@@ -12,7 +12,12 @@ pub(super) const ENTRY: Entry = Entry {
     is_supported: |_| true,
     condition: FaultCondition::Error,
     tolerance: FaultTolerance::IfTransient,
-    traits: &[FaultTrait::HidesState, FaultTrait::FailsOneExchange],
+    traits: &[
+        FaultTrait::AllowsLogoutIfScoped,
+        FaultTrait::ReplacesData,
+        FaultTrait::HidesState,
+        FaultTrait::FailsOneExchange,
+    ],
     lingers: LingerTime::Zero,
 };
 

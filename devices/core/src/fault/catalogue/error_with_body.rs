@@ -12,7 +12,7 @@ pub(super) const ENTRY: Entry = Entry {
     is_supported: |_| true,
     condition: FaultCondition::Error,
     tolerance: FaultTolerance::Never,
-    traits: &[],
+    traits: &[FaultTrait::AllowsLogoutIfScoped],
     lingers: LingerTime::Zero,
 };
 
