@@ -3,7 +3,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use fencelab_suites::{CaseCoverage, Finding, ReportCell, Verdict};
+use fencelab_suites::model::expected::matches_pattern;
+use fencelab_suites::{CaseCoverage, Finding, FixedFinding, ReportCell, Verdict};
 
 use super::{RunOutcome, groups, order, source_merge};
 
@@ -13,6 +14,7 @@ pub(crate) fn merge(outcomes: Vec<RunOutcome>, command: String) -> Option<RunOut
     let missing_parts = missing_parts(&outcomes);
     let sources = source_merge::unite_files(&outcomes);
     let unreached = source_merge::still_unreached(&outcomes, &sources);
+    let mended = still_mended(&outcomes);
     let mut outcomes = outcomes.into_iter();
     let mut merged = outcomes.next()?;
     for other in outcomes {
@@ -20,6 +22,8 @@ pub(crate) fn merge(outcomes: Vec<RunOutcome>, command: String) -> Option<RunOut
     }
     let report = &mut merged.report;
     (report.sources, report.unreached) = (sources, unreached);
+    report.mended = mended;
+    report.not_observed.retain(|sentence| !report.cells.iter().any(|cell| refutes(cell, sentence)));
     report.troubles.extend(missing_parts);
     report.coverage = CaseCoverage::merge(std::mem::take(&mut report.coverage));
     groups::assign(report);
@@ -50,6 +54,43 @@ fn missing_parts(outcomes: &[RunOutcome]) -> Vec<String> {
     incomplete.collect()
 }
 
+/// Returns the expected findings that one run has missed and no other has found.
+fn still_mended(outcomes: &[RunOutcome]) -> Vec<FixedFinding> {
+    let mut mended = Vec::new();
+    for outcome in outcomes {
+        add_distinct(&mut mended, outcome.report.mended.clone());
+    }
+    mended.retain(|entry| !outcomes.iter().any(|outcome| has_found(outcome, entry)));
+    mended
+}
+
+/// Returns whether a run has a finding that this entry of the expected findings has excused.
+fn has_found(outcome: &RunOutcome, entry: &FixedFinding) -> bool {
+    // A report lacks the conditions of the entry, so its reason stands for them below. Entries may share a
+    // reason, so the run's own judgement comes first.
+    if outcome.report.mended.contains(entry) {
+        return false;
+    }
+    let fits = |patterns: &str, text: &str| {
+        patterns.split_whitespace().any(|pattern| matches_pattern(pattern, text))
+    };
+    outcome.report.cells.iter().flat_map(|cell| &cell.findings).any(|finding| {
+        let file_name = finding.agent.rsplit('/').next().unwrap_or_default();
+        finding.expected.as_ref() == Some(&entry.reason)
+            && finding.check == entry.check
+            && fits(&entry.device, &finding.device)
+            && (fits(&entry.agent, &finding.agent) || fits(&entry.agent, file_name))
+    })
+}
+
+/// Returns whether a cell has observed the property that a sentence of `not_observed` misses. A stored report
+/// has only these words. Other sentences, such as that a fault never acted, cannot be checked against a cell.
+fn refutes(cell: &ReportCell, sentence: &str) -> bool {
+    let of_all = format!("{} was not observed:", cell.check);
+    let of_pair = format!("{} on {}: {of_all}", cell.agent, cell.device);
+    cell.is_observed() && (sentence.starts_with(&of_all) || sentence.starts_with(&of_pair))
+}
+
 fn add(merged: &mut RunOutcome, other: RunOutcome) {
     let report = &mut merged.report;
     report.budget += other.report.budget;
@@ -71,7 +112,6 @@ fn add(merged: &mut RunOutcome, other: RunOutcome) {
     }
     report.coverage.extend(other.report.coverage);
     add_distinct(&mut report.not_observed, other.report.not_observed);
-    add_distinct(&mut report.mended, other.report.mended);
     add_distinct(&mut report.troubles, other.report.troubles);
     add_distinct(&mut report.libraries, other.report.libraries);
     add_distinct(&mut report.unknown_coverage, other.report.unknown_coverage);
@@ -131,5 +171,48 @@ fn add_finding(known: &mut Finding, mut other: Finding) {
         known.rate = (known.rate.0 + other.rate.0, known.rate.1 + other.rate.1);
     } else if order::rank(&other) < order::rank(known) {
         *known = other;
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::outcome::sample;
+
+    const CHECK: &str = "no-false-off";
+
+    #[test]
+    fn what_another_run_has_found_is_not_mended() {
+        let entry = |device: &str, reason: &str| FixedFinding {
+            agent: String::from("fence_mine"),
+            device: device.to_owned(),
+            check: CHECK.to_owned(),
+            reason: reason.to_owned(),
+            place: String::from("expected.toml:1"),
+        };
+        let mut missed = sample::outcome(CHECK, Vec::new());
+        missed.report.mended = vec![entry("acme/*", "stale"), entry("other/*", "stale"), entry("*", "slow")];
+        let finding = Finding { expected: Some(String::from("stale")), ..sample::finding(8) };
+        let merged = merge(vec![missed, sample::outcome(CHECK, vec![finding])], String::new()).unwrap();
+        assert_eq!(merged.report.mended, [entry("other/*", "stale"), entry("*", "slow")]);
+    }
+
+    #[test]
+    fn a_property_that_another_run_has_observed_is_not_missing() {
+        let sentences = [
+            "no-false-off was not observed: no case",
+            "/opt/fence_mine on acme/pdu: no-false-off was not observed: no case",
+            "/opt/fence_mine on other/pdu: no-false-off was not observed: no case",
+            "/opt/fence_mine on acme/pdu: the fault drop never acted: no case was played",
+        ];
+        let missed = || {
+            let mut outcome = sample::outcome(CHECK, Vec::new());
+            outcome.report.cells[0].verdict = Verdict::NotRun(String::from("no case"));
+            outcome.report.not_observed = sentences.map(String::from).to_vec();
+            outcome
+        };
+        let missing_with = |other| merge(vec![missed(), other], String::new()).unwrap().report.not_observed;
+        assert_eq!(missing_with(missed()), sentences);
+        assert_eq!(missing_with(sample::outcome(CHECK, Vec::new())), sentences[2..]);
     }
 }
