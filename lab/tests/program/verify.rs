@@ -238,6 +238,8 @@ fn a_crawl_is_compared_by_its_vendor_addresses_and_resets() {
         ("ResetType@Redfish.AllowableValues", "Other", 1, "recorded no list"),
         ("SessionService/Sessions", "Logins", 1, "the login"),
         ("Actions/ComputerSystem.Reset", "Reset", 1, "target of"),
+        ("ForceOff", "Nmi", 1, "allows no known order"),
+        ("\"target\"", "\"title\"", 1, "has no target"),
     ] {
         for (folder, resource) in [("", &root), ("Systems/", &systems), ("Systems/1/", &system)] {
             bench.write(&format!("crawl/{folder}index.json"), &resource.to_string().replace(from, to));

@@ -19,6 +19,14 @@ struct PowerAction {
     offs: &'static [&'static str],
 }
 
+/// What the recording says about the action of one resource.
+struct RecordedAction<'a> {
+    /// The address that takes the orders.
+    target: Option<&'a str>,
+    /// The values that the parameter may have, if they are listed.
+    allowed: Option<BTreeSet<String>>,
+}
+
 const RESETS_OFF: &[&str] = &["ForceOff", "Off", "GracefulShutdown", "PushPowerButton"];
 
 /// The actions in the order of precedence: a chassis counts only in a service without systems and outlets.
@@ -61,10 +69,11 @@ pub(super) fn compare(
     client: &mut RedfishClient,
     comparison: &mut Comparison,
 ) -> usize {
+    // `ResourceSource` takes `&mut self` for the sake of the client. The recording does not change.
     let mut source = recorded;
     let systems = source.members("Systems");
-    let found = ACTIONS.iter().map(|kind| (kind, switches(recorded, kind, systems.as_deref())));
-    let Some((kind, switches)) = found.into_iter().find(|(_, switches)| !switches.is_empty()) else {
+    let mut by_action = ACTIONS.iter().map(|kind| (kind, resources_with(recorded, kind, systems.as_deref())));
+    let Some((kind, switches)) = by_action.find(|(_, resources)| !resources.is_empty()) else {
         comparison.add_gap("the recording has no system, outlet or chassis with an action that switches it");
         return 0;
     };
@@ -76,7 +85,10 @@ pub(super) fn compare(
     // the device must report what the recording has.
     let mut powers = BTreeMap::new();
     for (address, resource) in &switches {
-        let plug = compare_action(recorded, kind, address, resource, client, comparison);
+        let Some(action) = compare_action(recorded, kind, address, resource, client, comparison) else {
+            continue;
+        };
+        let plug = try_action(kind, address, &action, client, comparison);
         if let (Some(plug), Some(power)) = (plug, power(resource)) {
             powers.insert(plug, power);
         }
@@ -107,7 +119,7 @@ fn power(resource: &Value) -> Option<Power> {
 }
 
 /// Returns the resources that have an action. Copies, such as the pending settings of a system, are left out.
-fn switches<'a>(
+fn resources_with<'a>(
     recorded: &'a RecordedResources,
     kind: &PowerAction,
     systems: Option<&[String]>,
@@ -128,15 +140,15 @@ fn switches<'a>(
         .collect()
 }
 
-/// Compares the action of one resource and tries it. Returns the plug that it switches.
-fn compare_action(
-    mut recorded: &RecordedResources,
+/// Compares the action of one resource. Returns it if the device has it too, so that it can be tried.
+fn compare_action<'a>(
+    recorded: &RecordedResources,
     kind: &PowerAction,
     address: &str,
-    resource: &Value,
+    resource: &'a Value,
     client: &mut RedfishClient,
     comparison: &mut Comparison,
-) -> Option<usize> {
+) -> Option<RecordedAction<'a>> {
     let expected = kind.find(resource)?;
     let Some(emulated) = client.get(address) else {
         comparison.add_difference(Switching, None, "a resource with power", address, "no such resource");
@@ -165,8 +177,8 @@ fn compare_action(
         (text(expected, "@Redfish.ActionInfo"), text(actual, "@Redfish.ActionInfo"))
     {
         let subject = format!("the values of {} in the ActionInfo", kind.parameter);
-        if let Some(info) = recorded.resource(expected) {
-            let values = kind.listed_in_info(&info);
+        if let Some(info) = recorded.get(expected.trim_end_matches('/')) {
+            let values = kind.listed_in_info(info);
             let emulated = client.get(actual).and_then(|info| kind.listed_in_info(&info));
             comparison.compare(
                 Switching,
@@ -180,10 +192,26 @@ fn compare_action(
             comparison.add_note(format!("{subject}, which was not recorded"));
         }
     }
+    Some(RecordedAction { target: text(expected, "target"), allowed: listed })
+}
 
-    // Send the most direct order for off that the recording allows, and see which plugs go off.
-    let off = kind.offs.iter().find(|off| listed.as_ref().is_none_or(|listed| listed.contains(**off)))?;
-    let target = text(expected, "target")?;
+/// Sends the most direct order for off that the recording allows. Returns the plug that it switches.
+fn try_action(
+    kind: &PowerAction,
+    address: &str,
+    action: &RecordedAction<'_>,
+    client: &mut RedfishClient,
+    comparison: &mut Comparison,
+) -> Option<usize> {
+    let is_allowed = |value: &str| action.allowed.as_ref().is_none_or(|allowed| allowed.contains(value));
+    let Some(off) = kind.offs.iter().find(|off| is_allowed(off)) else {
+        comparison.add_gap(format!("the action of {address} allows no known order for off"));
+        return None;
+    };
+    let Some(target) = action.target else {
+        comparison.add_gap(format!("the action of {address} has no target"));
+        return None;
+    };
     client.set_powers(|_| Power::On);
     if client.get(address).is_some_and(|current| power(&current) == Some(Power::Off)) {
         comparison.add_note(format!("the orders to {address}, which is no plug of the device"));
