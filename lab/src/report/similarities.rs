@@ -43,10 +43,15 @@ pub(crate) fn sentence(findings: &[&Finding]) -> Option<String> {
     // The plainest condition explains the others only if it is part of each of them.
     let conditions = findings.iter().map(|finding| finding.condition.as_str());
     let plainest = conditions.min_by_key(|condition| strangeness(condition))?;
-    if findings.iter().all(|finding| finding.condition.contains(plainest)) {
+    if findings.iter().all(|finding| includes(&finding.condition, plainest)) {
         parts.push(format!("occur {plainest}"));
     }
     (!parts.is_empty()).then(|| format!("{all} {}", join(&parts, "and")))
+}
+
+/// Returns whether a condition has all parts of another. They must be whole: `delay=10` is not `delay=1`.
+fn includes(condition: &str, other: &str) -> bool {
+    other.split(", ").all(|wanted| condition.split(", ").any(|part| part == wanted))
 }
 
 /// Returns a list such as `a, b or c`.
@@ -176,6 +181,14 @@ mod tests {
             sentence(&[&one, &other]).unwrap(),
             "Both findings are lies, concern `off` and occur where the device tells what is not so"
         );
+    }
+
+    #[test]
+    fn conditions_are_compared_by_whole_parts() {
+        let under = |condition: &str| Finding { condition: condition.to_owned(), ..sample::finding(8) };
+        let beside = |other: &str| sentence(&[&under("with delay=1"), &under(other)]).unwrap();
+        assert_eq!(beside("with delay=10"), "Both findings are lies and concern `off`");
+        assert!(beside("with a wrong password, with delay=1").ends_with("occur with delay=1"));
     }
 
     #[test]
