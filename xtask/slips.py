@@ -155,7 +155,9 @@ def compare(program: Path, original: Path, slip: Slip) -> tuple[str, str]:
     if failing:
         return "hardware" if failing[0]["class"] == "check-on-hardware" else "worse", failing[0]["evidence"]
     if found["troubles"]:
-        return "untested", found["troubles"][0]
+        # A difference that a second run did not show may be chance, so it says nothing about the slip.
+        certain = [trouble for trouble in found["troubles"] if " disagree about " not in trouble]
+        return ("untested", certain[0]) if certain else ("survives", found["troubles"][0])
     return ("unreached", found["unreached"][0]["gap"]) if found["unreached"] else ("untested", ended.stdout[-200:])
 
 
