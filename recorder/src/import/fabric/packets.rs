@@ -8,9 +8,9 @@ use super::super::frames::{self, CapturedPacket};
 /// A capture that yields the same packets in every pass, even if the file is still growing.
 pub(super) struct RereadableCapture<R> {
     source: R,
-    /// The number of packets in the first pass.
+    /// The number of packets in the first whole pass.
     pub(super) count: Option<u64>,
-    /// The warnings of the first pass.
+    /// The warnings of the first whole pass.
     pub(super) warnings: Vec<String>,
 }
 
@@ -48,6 +48,8 @@ impl<R: Read + Seek> RereadableCapture<R> {
             goes_on
         })?;
         match self.count {
+            // A pass that breaks off has not seen how many packets there are.
+            None if goes_on.is_break() => {}
             None => {
                 self.count = Some(read);
                 self.warnings = warnings;
@@ -78,6 +80,13 @@ mod tests {
     fn count(packets: &mut RereadableCapture<Cursor<Vec<u8>>>) -> Result<u64, String> {
         let mut count = 0;
         packets.read(|_| count += 1).map(|()| count)
+    }
+
+    #[test]
+    fn a_first_pass_that_breaks_off_does_not_shorten_the_next() {
+        let mut packets = RereadableCapture::new(Cursor::new(capture(3)));
+        packets.read_while(|_| ControlFlow::Break(())).unwrap();
+        assert_eq!(count(&mut packets), Ok(3));
     }
 
     #[test]
