@@ -8,12 +8,13 @@ use std::os::unix::ffi::{OsStrExt, OsStringExt};
 use std::os::unix::fs::PermissionsExt;
 use std::path::PathBuf;
 use std::process::{Command, Stdio};
-use std::sync::{Mutex, PoisonError};
+use std::sync::Mutex;
 
 use anyhow::Context;
 use fencelab_base::process::ProcessGroup;
 use fencelab_base::process::leftovers::LeftoverGuard;
 use fencelab_base::process::orphans::OrphanGuard;
+use fencelab_base::sync::lock;
 
 use crate::exit::{ExitKind, OrExit, VerbError};
 
@@ -61,7 +62,7 @@ impl Drop for ScratchFolder {
 /// Makes a private folder that is removed when this program ends, however it ends.
 pub(crate) fn folder_until_exit() -> io::Result<PathBuf> {
     static OWNER: Mutex<Option<ProcessGroup>> = Mutex::new(None);
-    let mut owner = OWNER.lock().unwrap_or_else(PoisonError::into_inner);
+    let mut owner = lock(&OWNER);
     if owner.is_none() {
         *owner = Some(start_owner()?);
     }

@@ -3,9 +3,10 @@
 use std::fmt;
 use std::io::IsTerminal;
 use std::path::Path;
-use std::sync::{Mutex, PoisonError};
+use std::sync::Mutex;
 
 use comfy_table::{ContentArrangement, Table, presets};
+use fencelab_base::sync::lock;
 pub(crate) use fencelab_host::terminal::{harmless, harmless_lines};
 
 /// Whether to colour.
@@ -148,12 +149,12 @@ static GIVEN_PATHS: Mutex<Vec<[String; 2]>> = Mutex::new(Vec::new());
 /// Makes all later messages name the user's file in place of its temporary copy.
 pub(crate) fn show_path_as(temporary: &Path, given: &Path) {
     let paths = [temporary, given].map(|path| path.display().to_string());
-    GIVEN_PATHS.lock().unwrap_or_else(PoisonError::into_inner).push(paths);
+    lock(&GIVEN_PATHS).push(paths);
 }
 
 /// Replaces the paths of temporary copies in a text.
 pub(crate) fn with_given_paths(text: String) -> String {
-    let paths = GIVEN_PATHS.lock().unwrap_or_else(PoisonError::into_inner);
+    let paths = lock(&GIVEN_PATHS);
     paths.iter().fold(text, |text, [temporary, given]| text.replace(temporary, given))
 }
 

@@ -6,10 +6,11 @@
 use std::io;
 use std::net::{SocketAddr, UdpSocket};
 use std::sync::atomic::{AtomicUsize, Ordering};
-use std::sync::{Arc, Mutex, OnceLock, PoisonError};
+use std::sync::{Arc, Mutex, OnceLock};
 use std::time::{Duration, Instant};
 
 use fencelab_base::pty::register_fd;
+use fencelab_base::sync::lock;
 use tokio::io::unix::AsyncFd;
 
 use crate::network::Network;
@@ -111,7 +112,7 @@ impl UdpEndpoint {
     ///
     /// The buffer lives here and not in the task, so that ten thousand tasks fit into memory.
     fn answer(&self, mut remaining: usize, poll_for: Duration) -> bool {
-        let _reading = self.reading.lock().unwrap_or_else(PoisonError::into_inner);
+        let _reading = lock(&self.reading);
         let socket = self.socket.get_ref();
         let face = self.face;
         let mut buffer = [0; DATAGRAM_LIMIT];

@@ -1,9 +1,10 @@
 //! The handle by which tasks and callers share a device and its clock.
 
 use std::net::SocketAddr;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 
+use fencelab_base::sync::lock;
 use fencelab_clock::Clock;
 use fencelab_devices::Device;
 use tokio::sync::Notify;
@@ -45,7 +46,7 @@ impl DeviceHandle {
         let mut device = self.lock();
         let now = self.now();
         if let Some(tape) = &self.tape {
-            tape.lock().unwrap_or_else(PoisonError::into_inner).push(now, face, peer, &action);
+            lock(tape).push(now, face, peer, &action);
         }
         action.apply(&mut device, now, face, peer)
     }
@@ -53,7 +54,7 @@ impl DeviceHandle {
     /// Returns what clients have done since the last call, or `None` in real time.
     #[must_use]
     pub fn take_tape(&self) -> Option<DeviceTape> {
-        Some(std::mem::take(&mut *self.tape.as_ref()?.lock().unwrap_or_else(PoisonError::into_inner)))
+        Some(std::mem::take(&mut *lock(self.tape.as_ref()?)))
     }
 
     /// Returns the time since the device was started.
@@ -82,6 +83,6 @@ impl DeviceHandle {
 
     pub(crate) fn lock(&self) -> MutexGuard<'_, Device> {
         // A panic elsewhere leaves the device consistent, because all its changes are single steps.
-        self.device.lock().unwrap_or_else(PoisonError::into_inner)
+        lock(&self.device)
     }
 }

@@ -8,8 +8,9 @@ use std::mem::MaybeUninit;
 use std::net::{SocketAddr, TcpListener, UdpSocket};
 use std::os::fd::{AsFd, OwnedFd};
 use std::os::unix::net::UnixStream;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex};
 
+use fencelab_base::sync::lock;
 use rustix::net::{
     self, AddressFamily, RecvAncillaryBuffer, RecvAncillaryMessage, RecvFlags, SendAncillaryBuffer,
     SendAncillaryMessage, SendFlags, SocketFlags, SocketType,
@@ -55,7 +56,7 @@ impl Network {
     /// Returns a new socket of the other process, or `None` if this is our own network.
     fn foreign_socket(&self, request: u8) -> io::Result<Option<OwnedFd>> {
         let Some(channel) = &self.0 else { return Ok(None) };
-        let mut channel = channel.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut channel = lock(channel);
         channel.write_all(&[request])?;
         let mut space = [MaybeUninit::uninit(); rustix::cmsg_space!(ScmRights(1))];
         let mut control = RecvAncillaryBuffer::new(&mut space);

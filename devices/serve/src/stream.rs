@@ -4,9 +4,10 @@
 use std::collections::HashMap;
 use std::io;
 use std::net::SocketAddr;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
+use fencelab_base::sync::lock;
 use tokio::io::AsyncWriteExt;
 use tokio::net::TcpStream;
 use tokio::net::tcp::ReadHalf;
@@ -196,7 +197,7 @@ impl StreamPump {
     }
 
     fn held(&self) -> std::sync::MutexGuard<'_, Option<HeldInput>> {
-        self.held.lock().unwrap_or_else(PoisonError::into_inner)
+        lock(&self.held)
     }
 
     /// Passes an action of a client on, after the input that came before it.
@@ -219,7 +220,7 @@ impl StreamPump {
     }
 
     fn senders(&self) -> std::sync::MutexGuard<'_, HashMap<SocketAddr, mpsc::UnboundedSender<Vec<u8>>>> {
-        self.open.lock().unwrap_or_else(PoisonError::into_inner)
+        lock(&self.open)
     }
 
     fn route(&self, due: Vec<DeviceOutput>) {

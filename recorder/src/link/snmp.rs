@@ -1,8 +1,9 @@
 //! SNMP v1, v2c and v3.
 
 use std::ops::Range;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex};
 
+use fencelab_base::sync::lock;
 use fencelab_transcript::Map;
 use fencelab_transcript::scan::{self, SHORTEST, SecretScan};
 use fencelab_wire::Secret;
@@ -130,7 +131,7 @@ impl RecordingTap {
         let MessageStart { rest, .. } = start(datagram)?;
         let community = rest.get(community(rest)?)?;
         // No thread panics while it holds the lock, and the data would be valid anyway.
-        let mut seen_secrets = self.seen_secrets.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut seen_secrets = lock(&self.seen_secrets);
         let known = seen_secrets.iter().position(|known| known.expose() == community);
         let position = known.unwrap_or_else(|| {
             if seen_secrets.len() < COMMUNITIES_MAX {

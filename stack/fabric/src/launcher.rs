@@ -7,11 +7,12 @@ use std::ffi::OsString;
 use std::io::{self, BufRead, BufReader, Read, Write};
 use std::process::{ChildStdin, ChildStdout, Stdio};
 use std::sync::mpsc::{Receiver, RecvTimeoutError, Sender, channel};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
 use fencelab_base::process::ProcessGroup;
 use fencelab_base::shell::shell_quote;
+use fencelab_base::sync::lock;
 
 use crate::namespaces::command;
 use crate::order::NodeAnswer;
@@ -229,7 +230,7 @@ impl ErrorLines {
                 .read_until(b'\n', &mut line)
                 .is_ok_and(|read| read > 0)
             {
-                let mut lines = shared.lock().unwrap_or_else(PoisonError::into_inner);
+                let mut lines = lock(&shared);
                 if lines.len() == ERROR_LINES {
                     lines.remove(0);
                 }
@@ -242,14 +243,14 @@ impl ErrorLines {
     }
 
     fn forget(&self) {
-        self.lines.lock().unwrap_or_else(PoisonError::into_inner).clear();
+        lock(&self.lines).clear();
     }
 
     /// Waits for the end of the stream, and returns the lines as one.
     fn last(&self) -> String {
         // A master process of ssh may keep the stream open.
         let _ = self.ended.recv_timeout(Duration::from_secs(2));
-        let text = self.lines.lock().unwrap_or_else(PoisonError::into_inner).join(" ");
+        let text = lock(&self.lines).join(" ");
         if text.trim().is_empty() { String::from("no reason was given") } else { text }
     }
 }

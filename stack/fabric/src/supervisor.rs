@@ -5,10 +5,11 @@ use std::io::{BufRead, BufReader, Write};
 use std::net::{TcpListener, TcpStream};
 use std::process::{ChildStdin, Stdio};
 use std::sync::mpsc::channel;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use fencelab_base::process::ProcessGroup;
+use fencelab_base::sync::lock;
 use nix::sys::signal::Signal;
 
 use crate::measure;
@@ -97,7 +98,7 @@ fn serve_connection(stream: TcpStream, command: &[OsString]) -> std::io::Result<
     stream.set_nodelay(true)?;
     let output = Mutex::new(stream.try_clone()?);
     let on_line = move |line: String| {
-        let mut output = output.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut output = lock(&output);
         // A closed connection needs no answer.
         let _ = output.write_all(format!("{line}\n").as_bytes());
     };

@@ -49,7 +49,9 @@ impl UnfinishedRun {
         // The journals of one run have the same lab file, node and snapshot.
         for key in keys {
             match Journal::read(store, &key).map(|journal| journal.unfinished) {
-                Ok(Some(run)) => drop(runs.entry((run.lab, run.node, run.snapshot)).or_default().insert(key)),
+                Ok(Some(run)) => {
+                    runs.entry((run.lab, run.node, run.snapshot)).or_default().insert(key);
+                }
                 Ok(None) => {}
                 Err(error) => errors.push(error),
             }
@@ -69,7 +71,10 @@ impl UnfinishedRun {
     /// corrected an address.
     fn descriptions(&self, sources: LabSources<'_>) -> Vec<Result<LabNode, Error>> {
         let file_of_run = LabInventory::load(&self.lab, sources.corpus);
-        let files: Vec<&LabInventory> = sources.lab.into_iter().chain(&file_of_run).collect();
+        let mut files = Vec::from_iter(sources.lab);
+        if let Ok(file) = &file_of_run {
+            files.push(file);
+        }
         // A file that cannot be read may protect anything.
         let is_unreadable = file_of_run.is_err() && self.lab.exists();
         let stored =
@@ -77,11 +82,16 @@ impl UnfinishedRun {
         let outlet_names = |node: &LabNode| -> BTreeMap<_, _> {
             node.outlets.iter().map(|outlet| (outlet.key(), outlet.name.clone())).collect()
         };
+        let has_stored_outlets = |node: &LabNode| match &stored {
+            Some(Ok(stored)) => outlet_names(stored) == outlet_names(node),
+            // Without a readable snapshot, only the node's name and the keys of the journals identify the machine.
+            Some(Err(_)) | None => true,
+        };
         // Under another name, the outlets may power another machine by now.
         let is_same_machine = |node: &LabNode| {
             node.name == self.node
                 && self.keys.iter().all(|key| outlet_names(node).contains_key(key))
-                && stored.iter().flatten().all(|stored| outlet_names(stored) == outlet_names(node))
+                && has_stored_outlets(node)
         };
         // Today's description is of use only if it may switch the node, and differs from that of the journal.
         let current = files.iter().flat_map(|lab| &lab.nodes).find(|node| {
@@ -91,7 +101,9 @@ impl UnfinishedRun {
         let mut descriptions: Vec<_> = stored.into_iter().chain(current).collect();
 
         // A node that may be protected by now can only be switched on.
-        for node in descriptions.iter_mut().flatten() {
+        for description in &mut descriptions {
+            // An unreadable snapshot switches nothing. It stays in the list so that its error can be reported.
+            let Ok(node) = description else { continue };
             if is_unreadable || files.iter().any(|lab| node.outlets.iter().any(|outlet| lab.protects(outlet)))
             {
                 node.allow = vec![Action::On];
@@ -126,8 +138,10 @@ impl UnfinishedRun {
             }
             // Do not retry a device that fails, and wait for an outstanding order only as long as the limits
             // allow.
+            let retry_seconds = 0.0;
+            let gives_up = |is_late: bool| is_late;
             NodeSession::for_restoring(interlock, &node, &DeviceAccess::for_restoring()?, store, notify)
-                .restore_within(0.0, &|is_late| is_late)
+                .restore_within(retry_seconds, &gives_up)
         };
         let mut result = Err(self.no_description_error());
         for node in self.descriptions(sources) {
@@ -162,8 +176,10 @@ impl UnfinishedRun {
         notify: &dyn Fn(&str),
     ) -> Result<(), Error> {
         let requests = self.keys.iter().map(|key| reservation::ask_to_forget(store, key));
+        // Each request is a lock that ends when it is dropped. It must last until the supervisor has seen it
+        // and has let go of the node.
         let _requests = requests.collect::<Result<Vec<_>, _>>()?;
-        if let Some(node) = self.descriptions(sources).into_iter().flatten().next() {
+        if let Some(node) = self.descriptions(sources).into_iter().find_map(Result::ok) {
             // This releases the place at labgrid, too.
             return NodeInterlock::reserve(&Arc::new(node), store, notify)?.release();
         }

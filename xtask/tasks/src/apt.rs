@@ -1,9 +1,10 @@
 //! Installs Debian's packages.
 
 use std::path::Path;
-use std::sync::{Mutex, PoisonError};
+use std::sync::Mutex;
 
 use anyhow::bail;
+use fencelab_base::sync::lock;
 
 use crate::host::{as_root, find};
 use crate::step::{run, workspace_root};
@@ -38,7 +39,7 @@ pub(crate) fn install(packages: &[AptPackage]) -> anyhow::Result<()> {
     {
         // Steps that run at the same time take turns.
         static TURN: Mutex<()> = Mutex::new(());
-        let _turn = TURN.lock().unwrap_or_else(PoisonError::into_inner);
+        let _turn = lock(&TURN);
         run("apt-get install", as_root(workspace_root().join("xtask/apt-install.sh")).args(names))?;
     }
     match packages.iter().find(|package| !missing(&[**package]).is_empty()) {
@@ -53,7 +54,7 @@ pub(crate) fn install(packages: &[AptPackage]) -> anyhow::Result<()> {
 /// When apt-get is missing or fails.
 pub(crate) fn update() -> anyhow::Result<()> {
     static HAS_LISTS: Mutex<bool> = Mutex::new(false);
-    let mut has_lists = HAS_LISTS.lock().unwrap_or_else(PoisonError::into_inner);
+    let mut has_lists = lock(&HAS_LISTS);
     if !*has_lists {
         run("apt-get update", as_root("apt-get").args(["-q", "update"]))?;
         *has_lists = true;

@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use fencelab_devices::protocol::command::recorded::{self, RecordedCall};
-use fencelab_devices::{DeviceSpec, Power, RequestLog};
+use fencelab_devices::{DeviceSpec, Power, RequestOutcome};
 use fencelab_transcript::redact::PLACEHOLDER;
 use fencelab_wire::command::CommandAnswer;
 
@@ -177,7 +177,7 @@ impl CallVerifier<'_> {
                 .requests()
                 .iter()
                 .last()
-                .is_some_and(|entry| entry.answer == RequestLog::UNKNOWN);
+                .is_some_and(|entry| entry.outcome == RequestOutcome::Unknown);
             PlayedCall {
                 answer,
                 step: PlayedStep {

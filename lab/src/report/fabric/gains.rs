@@ -77,6 +77,15 @@ struct Measurement<'a> {
     runs: Vec<f64>,
 }
 
+/// The measurements of a transport that count for a need.
+#[derive(Clone, Copy)]
+enum RunSource<'a> {
+    TimeoutSearch,
+    KilledNodes,
+    /// The cases with the message size and the offer of this one.
+    CasesLike(&'a MeasuredCase),
+}
+
 /// How a need is named and measured.
 struct NeedDefinition {
     title: &'static str,
@@ -155,22 +164,49 @@ impl ClusterNeed {
         }
     }
 
-    /// Returns the runs of each measurement of this need on a transport.
-    ///
-    /// The token timeout and the detection of failures have measurements of their own, and ignore `model`. All other
-    /// needs are measured by cases. Only the cases with the message size and the offer of `model` count, so there are
-    /// none without it.
-    fn runs(self, tested: &TransportResults, model: Option<&MeasuredCase>) -> Vec<Vec<f64>> {
+    /// Returns the measurement that this need has to itself. The other needs are measured by cases.
+    fn own_source(self) -> Option<RunSource<'static>> {
         match self {
-            Self::TokenTimeout => tested.timeout.iter().map(|search| vec![search.milliseconds]).collect(),
-            Self::Detection => {
+            Self::TokenTimeout => Some(RunSource::TimeoutSearch),
+            Self::Detection => Some(RunSource::KilledNodes),
+            _ => None,
+        }
+    }
+
+    /// Chooses what is compared, so that both sides are under the same load. Returns `None` if they share no case.
+    fn common_source<'a>(
+        self,
+        rdma: &[&TransportResults],
+        ip: &[&'a TransportResults],
+    ) -> Option<RunSource<'a>> {
+        if let Some(source) = self.own_source() {
+            return Some(source);
+        }
+        let mut models: Vec<&MeasuredCase> = ip
+            .iter()
+            .copied()
+            .flat_map(|tested| &tested.cases)
+            .filter(|case| self.is_measured_by(case))
+            .collect();
+        models.retain(|model| self.best(rdma, RunSource::CasesLike(model)).is_some());
+        models.sort_by_key(|case| case.bytes);
+        // Bulk data is judged by the longest messages that both sides carry, and everything else by the shortest.
+        let model = if self == Self::BulkData { models.last() } else { models.first() };
+        model.copied().map(RunSource::CasesLike)
+    }
+
+    /// Returns the runs of each measurement of this need on a transport.
+    fn runs(self, tested: &TransportResults, source: RunSource<'_>) -> Vec<Vec<f64>> {
+        match source {
+            RunSource::TimeoutSearch => {
+                tested.timeout.iter().map(|search| vec![search.milliseconds]).collect()
+            }
+            RunSource::KilledNodes => {
                 let killed = tested.detection.iter().filter(|found| found.how == NodeFailure::Killed);
                 killed.map(|found| found.runs_ms.clone()).collect()
             }
-            _ => {
-                let is_like = |case: &MeasuredCase| {
-                    model.is_some_and(|model| (model.bytes, &model.offer) == (case.bytes, &case.offer))
-                };
+            RunSource::CasesLike(model) => {
+                let is_like = |case: &MeasuredCase| case.bytes == model.bytes && case.offer == model.offer;
                 let cases = tested.cases.iter().filter(|case| self.is_measured_by(case) && is_like(case));
                 cases.map(|case| case.values(self.definition().figure)).collect()
             }
@@ -179,20 +215,17 @@ impl ClusterNeed {
 
     /// Returns whether one of these transports has measured it.
     fn is_measured_in(self, side: &[&TransportResults]) -> bool {
-        side.iter().any(|tested| {
-            !self.runs(tested, None).is_empty() || tested.cases.iter().any(|case| self.is_measured_by(case))
+        side.iter().any(|tested| match self.own_source() {
+            Some(source) => !self.runs(tested, source).is_empty(),
+            None => tested.cases.iter().any(|case| self.is_measured_by(case)),
         })
     }
 
     /// Returns the best measurement among some transports.
-    fn best<'a>(
-        self,
-        side: &[&'a TransportResults],
-        model: Option<&MeasuredCase>,
-    ) -> Option<Measurement<'a>> {
+    fn best<'a>(self, side: &[&'a TransportResults], source: RunSource<'_>) -> Option<Measurement<'a>> {
         let mut measurements = Vec::new();
         for &transport in side {
-            for runs in self.runs(transport, model) {
+            for runs in self.runs(transport, source) {
                 if let Some(median) = median(runs.clone())
                     && median > 0.0
                 {
@@ -211,59 +244,22 @@ impl ClusterNeed {
 
     /// Compares the best transports of both sides. Returns `None` if one side has no result.
     fn compare(self, rdma: &[&TransportResults], ip: &[&TransportResults]) -> Option<NeedGain> {
-        // Choose the case of IP that serves as the model, so that both sides are compared under the same load. Bulk
-        // data is judged by the longest messages that both sides carry, and everything else by the shortest.
-        let mut models: Vec<&MeasuredCase> =
-            ip.iter().flat_map(|tested| &tested.cases).filter(|case| self.is_measured_by(case)).collect();
-        models.retain(|model| self.best(rdma, Some(model)).is_some());
-        models.sort_by_key(|case| case.bytes);
-        let model = if self == Self::BulkData { models.last() } else { models.first() }.copied();
-        let (best_rdma, best_ip) = (self.best(rdma, model)?, self.best(ip, model)?);
+        let source = self.common_source(rdma, ip)?;
+        let (best_rdma, best_ip) = (self.best(rdma, source)?, self.best(ip, source)?);
 
         // The factor is above 1 if RDMA is better.
         let (numerator, denominator) =
             if self.is_more_better() { (&best_rdma, &best_ip) } else { (&best_ip, &best_rdma) };
         let factor = self.usable(numerator.median) / self.usable(denominator.median);
-        // The interval of the factor comes from the scatter of the runs. A search for the token timeout has only one
-        // result, so its interval comes from the noise of both searches.
-        let interval = if self == Self::TokenTimeout {
-            let numerator = evidence::noise(numerator.transport.timeout.as_ref()?);
-            let denominator = evidence::noise(denominator.transport.timeout.as_ref()?);
-            let low = self.usable(numerator.low) / self.usable(denominator.high);
-            let high = self.usable(numerator.high) / self.usable(denominator.low);
-            Some((low, high))
-        } else {
-            RatioInterval::from_runs(&denominator.runs, &numerator.runs).map(|ratio| (ratio.low, ratio.high))
-        };
-        let interval = interval.filter(|(low, high)| low.is_finite() && high.is_finite());
-
-        let minimum = evidence::corosync_minimum_ms();
-        let are_both_too_low = self == Self::TokenTimeout && best_rdma.median.max(best_ip.median) <= minimum;
-        let (outcome, conclusion) = match interval {
-            _ if are_both_too_low => (
-                GainOutcome::Nothing,
-                format!("RDMA gains nothing, because corosync accepts nothing below {minimum} ms"),
-            ),
-            _ if self == Self::BulkData && model.is_some_and(|model| model.bytes < BULK_BYTES) => (
-                GainOutcome::Unknown,
-                String::from("these messages are too short to say whether RDMA gains (--sizes 32K)"),
-            ),
-            None => (
-                GainOutcome::Unknown,
-                String::from("there are too few runs to say whether RDMA gains (--repeat 5)"),
-            ),
-            Some((low, high)) => conclude(factor, low, high),
-        };
-        let lower = best_rdma.median.min(best_ip.median);
-        // If only one side held a timeout below corosync's minimum, the factor was computed with that minimum.
-        let conclusion = if self.usable(lower) > lower && !are_both_too_low {
-            format!("{conclusion}, counted from corosync's minimum of {minimum} ms")
-        } else {
-            conclusion
-        };
+        let interval = self.interval(numerator, denominator);
+        let (outcome, conclusion) =
+            self.conclusion(source, [best_rdma.median, best_ip.median], factor, interval);
 
         let NeedDefinition { title, unit, .. } = self.definition();
-        let size = model.map_or(String::new(), |model| format!(" ({})", format_size(model.bytes)));
+        let size = match source {
+            RunSource::CasesLike(model) => format!(" ({})", format_size(model.bytes)),
+            RunSource::TimeoutSearch | RunSource::KilledNodes => String::new(),
+        };
         let [rdma, ip] = [best_rdma, best_ip]
             .map(|best| SideResult { transport: best.transport.title().to_owned(), value: best.median });
         let side =
@@ -271,13 +267,63 @@ impl ClusterNeed {
         let text = format!("{title}{size}: {conclusion}. {}; {}.", side(&rdma), side(&ip));
         Some(NeedGain { need: self, rdma, ip, unit, factor, interval, outcome, text })
     }
+
+    /// Returns the interval of the ratio of two measurements, if their runs give a finite one.
+    fn interval(self, numerator: &Measurement<'_>, denominator: &Measurement<'_>) -> Option<(f64, f64)> {
+        let (low, high) = if self == Self::TokenTimeout {
+            // A search has only one result, so its noise takes the place of the scatter of runs.
+            let numerator = evidence::noise(numerator.transport.timeout.as_ref()?);
+            let denominator = evidence::noise(denominator.transport.timeout.as_ref()?);
+            let low = self.usable(numerator.low) / self.usable(denominator.high);
+            let high = self.usable(numerator.high) / self.usable(denominator.low);
+            (low, high)
+        } else {
+            let ratio = RatioInterval::from_runs(&denominator.runs, &numerator.runs)?;
+            (ratio.low, ratio.high)
+        };
+        if low.is_finite() && high.is_finite() { Some((low, high)) } else { None }
+    }
+
+    /// Says whether RDMA gains for this need, or why that cannot be said.
+    fn conclusion(
+        self,
+        source: RunSource<'_>,
+        [rdma_median, ip_median]: [f64; 2],
+        factor: f64,
+        interval: Option<(f64, f64)>,
+    ) -> (GainOutcome, String) {
+        let minimum = evidence::corosync_minimum_ms();
+        if self == Self::TokenTimeout && rdma_median.max(ip_median) <= minimum {
+            let text = format!("RDMA gains nothing, because corosync accepts nothing below {minimum} ms");
+            return (GainOutcome::Nothing, text);
+        }
+        if self == Self::BulkData
+            && let RunSource::CasesLike(model) = source
+            && model.bytes < BULK_BYTES
+        {
+            let text = String::from("these messages are too short to say whether RDMA gains (--sizes 32K)");
+            return (GainOutcome::Unknown, text);
+        }
+        let (outcome, text) = if let Some((low, high)) = interval {
+            judge_factor(factor, low, high)
+        } else {
+            let text = String::from("there are too few runs to say whether RDMA gains (--repeat 5)");
+            (GainOutcome::Unknown, text)
+        };
+        // If only one side held a timeout below corosync's minimum, the factor was computed with that minimum.
+        let lower = rdma_median.min(ip_median);
+        if self.usable(lower) > lower {
+            return (outcome, format!("{text}, counted from corosync's minimum of {minimum} ms"));
+        }
+        (outcome, text)
+    }
 }
 
 /// Judges the factor by which RDMA is better, with its interval from `low` to `high`.
 ///
 /// A gain or a loss needs an interval that excludes 1, and a factor that is worth mentioning. Otherwise the outcome is
 /// unknown if the interval still allows a clear gain.
-fn conclude(factor: f64, low: f64, high: f64) -> (GainOutcome, String) {
+fn judge_factor(factor: f64, low: f64, high: f64) -> (GainOutcome, String) {
     let times = |factor: f64, low: f64, high: f64| format!("a factor of {factor:.2} ({low:.2} to {high:.2})");
     if low > 1.0 && factor >= WORTH_MENTIONING {
         (GainOutcome::Gains, format!("RDMA is better by {}", times(factor, low, high)))
@@ -299,8 +345,6 @@ fn conclude(factor: f64, low: f64, high: f64) -> (GainOutcome, String) {
 impl RdmaGains {
     /// Returns the comparisons for which both sides were measured.
     pub(super) fn all(report: &FabricReport) -> Vec<Self> {
-        let has_ipoib =
-            report.transports.iter().any(|tested| tested.has_figures() && report.is_over_ipoib(tested));
         let mut all = Vec::new();
         for (emulation_reason, group) in super::groups(report) {
             for waiting in [WaitMode::Events, WaitMode::Polled] {
@@ -309,41 +353,45 @@ impl RdmaGains {
                     .copied()
                     .filter(|tested| tested.waiting == waiting && tested.has_figures())
                     .collect();
-                let rdma: Vec<_> = measured.iter().copied().filter(|tested| is_verbs(tested)).collect();
-                let networks: BTreeSet<_> = rdma.iter().map(|tested| tested.network).collect();
-                for network in &networks {
-                    let rdma: Vec<_> =
-                        rdma.iter().copied().filter(|tested| tested.network == *network).collect();
-                    let (against, ip) = ip_side(report, &measured, &rdma);
-                    let (mut needs, mut not_judged) = (Vec::new(), Vec::new());
-                    for need in ClusterNeed::ALL {
-                        match need.compare(&rdma, &ip) {
-                            Some(gain) => needs.push(gain),
-                            None if need.is_measured_in(&rdma) || need.is_measured_in(&ip) => {
-                                not_judged.push(need)
-                            }
-                            None => {}
-                        }
-                    }
-                    if needs.is_empty() {
-                        continue;
-                    }
-                    let named_network = match *network {
-                        Some(index) if networks.len() > 1 => report.networks.get(index),
-                        _ => None,
-                    };
-                    all.push(Self {
-                        emulated: emulation_reason.is_some(),
-                        waiting,
-                        network: named_network.map(SharedNetwork::name),
-                        against,
-                        same_network: ip.iter().all(|tested| shares_wire(&rdma, tested)),
-                        has_ipoib,
-                        needs,
-                        not_judged,
-                    });
-                }
+                all.extend(Self::of_each_network(report, &measured, waiting, emulation_reason.is_some()));
             }
+        }
+        all
+    }
+
+    /// Returns a comparison for each network on which RDMA is among the `measured` transports.
+    fn of_each_network(
+        report: &FabricReport,
+        measured: &[&TransportResults],
+        waiting: WaitMode,
+        emulated: bool,
+    ) -> Vec<Self> {
+        let has_ipoib =
+            report.transports.iter().any(|tested| tested.has_figures() && report.is_over_ipoib(tested));
+        let mut all = Vec::new();
+        let rdma: Vec<_> = measured.iter().copied().filter(|tested| is_verbs(tested)).collect();
+        let networks: BTreeSet<_> = rdma.iter().map(|tested| tested.network).collect();
+        for network in &networks {
+            let rdma: Vec<_> = rdma.iter().copied().filter(|tested| tested.network == *network).collect();
+            let (against, ip) = ip_side(report, measured, &rdma);
+            let (needs, not_judged) = compare_needs(&rdma, &ip);
+            if needs.is_empty() {
+                continue;
+            }
+            let named_network = match *network {
+                Some(index) if networks.len() > 1 => report.networks.get(index),
+                _ => None,
+            };
+            all.push(Self {
+                emulated,
+                waiting,
+                network: named_network.map(SharedNetwork::name),
+                against,
+                same_network: ip.iter().all(|tested| shares_wire(&rdma, tested)),
+                has_ipoib,
+                needs,
+                not_judged,
+            });
         }
         all
     }
@@ -381,6 +429,19 @@ impl RdmaGains {
         };
         self.needs.iter().map(|need| need.text.clone()).chain(self.not_judged.iter().map(missing))
     }
+}
+
+/// Returns the gain for each need that can be compared, and the needs that were measured but cannot.
+fn compare_needs(rdma: &[&TransportResults], ip: &[&TransportResults]) -> (Vec<NeedGain>, Vec<ClusterNeed>) {
+    let (mut gains, mut not_judged) = (Vec::new(), Vec::new());
+    for need in ClusterNeed::ALL {
+        if let Some(gain) = need.compare(rdma, ip) {
+            gains.push(gain);
+        } else if need.is_measured_in(rdma) || need.is_measured_in(ip) {
+            not_judged.push(need);
+        }
+    }
+    (gains, not_judged)
 }
 
 fn is_verbs(tested: &TransportResults) -> bool {
@@ -571,7 +632,7 @@ mod tests {
 
     #[test]
     fn a_wide_interval_does_not_show_that_nothing_is_gained() {
-        assert_eq!(conclude(4.0, 0.9, 12.0).0, GainOutcome::Unknown);
-        assert_eq!(conclude(1.0, 0.9, 1.1).0, GainOutcome::Nothing);
+        assert_eq!(judge_factor(4.0, 0.9, 12.0).0, GainOutcome::Unknown);
+        assert_eq!(judge_factor(1.0, 0.9, 1.1).0, GainOutcome::Nothing);
     }
 }

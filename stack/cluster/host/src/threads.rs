@@ -2,6 +2,8 @@
 
 use std::sync::{Condvar, Mutex, PoisonError};
 
+use fencelab_base::sync::lock;
+
 /// A counting semaphore, which limits the number of threads that do some work at the same time.
 pub struct Semaphore {
     permits: usize,
@@ -14,7 +16,7 @@ struct SemaphorePermit<'a>(&'a Semaphore);
 
 impl Drop for SemaphorePermit<'_> {
     fn drop(&mut self) {
-        *self.0.running.lock().unwrap_or_else(PoisonError::into_inner) -= 1;
+        *lock(&self.0.running) -= 1;
         self.0.has_room.notify_one();
     }
 }
@@ -34,7 +36,7 @@ impl Semaphore {
 
     /// Waits until there is room, and then does the work.
     pub fn run<R>(&self, work: impl FnOnce() -> R) -> R {
-        let running = self.running.lock().unwrap_or_else(PoisonError::into_inner);
+        let running = lock(&self.running);
         let running = self.has_room.wait_while(running, |running| *running >= self.permits);
         *running.unwrap_or_else(PoisonError::into_inner) += 1;
         let _permit = SemaphorePermit(self);

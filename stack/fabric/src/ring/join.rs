@@ -12,6 +12,8 @@ use crate::transport::{Destination, NodeId};
 
 /// The shortest pause between two joins is the join interval divided by this.
 const PAUSES: u32 = 16;
+/// The sequence number with which a commit token is passed on. Its ring has no messages yet.
+const NO_MESSAGES_YET: u64 = 0;
 
 /// The state of a node that looks for others.
 #[derive(Debug)]
@@ -111,8 +113,9 @@ impl RingNode {
             return;
         }
         if failed.contains(&self.own) {
-            // The paper counts the sender as failed at once. The others then adopt that, and on a fast network
-            // such accusations can go around for ever. So the sender only fails if it has not agreed in time.
+            // The paper on Totem (Amir et al., 1995) counts the sender as failed at once. The others then adopt
+            // that, and on a fast network such accusations can go around for ever. So the sender only fails if
+            // it has not agreed in time.
             gather.agreed.remove(&join.from);
             return;
         }
@@ -128,6 +131,7 @@ impl RingNode {
             gather.next_join_at = now;
             self.token_due = None;
         }
+        // The sets may have become equal just now, if the sender knew all that this node did and more.
         if known == gather.known && failed == gather.failed {
             gather.agreed.insert(join.from);
         }
@@ -160,7 +164,7 @@ impl RingNode {
         self.fill(&mut commit);
         self.state = PhaseState::Commit(ring, members.clone());
         let next = self.successor(members.into_iter());
-        self.pass(now, next, &RingPacket::Commit(commit), 0);
+        self.pass(now, next, &RingPacket::Commit(commit), NO_MESSAGES_YET);
     }
 
     fn fill(&self, commit: &mut CommitToken) {
@@ -181,20 +185,22 @@ impl RingNode {
         // A node that has left a ring in the making must not join it again. The other members would go by
         // the packets that it reported the first time, and it may have delivered more since.
         let is_new = commit.ring.seq > self.last_committed;
+        // All entries are filled when pass 1 returns to the first member. The others see them in the next pass.
+        let is_filled = if is_first { commit.pass == 1 } else { commit.pass != 1 };
         match (&mut self.state, commit.pass) {
             (PhaseState::Gather(gather), 1) if gather.live().iter().eq(&members) && !is_first && is_new => {
                 self.last_committed = commit.ring.seq;
                 self.highest = self.highest.max(commit.ring.seq);
                 self.fill(&mut commit);
                 self.state = PhaseState::Commit(commit.ring, members);
-                self.pass(now, next, &RingPacket::Commit(commit), 0);
+                self.pass(now, next, &RingPacket::Commit(commit), NO_MESSAGES_YET);
             }
-            (PhaseState::Commit(ring, _), pass) if *ring == commit.ring && (is_first == (pass == 1)) => {
+            (PhaseState::Commit(ring, _), _) if *ring == commit.ring && is_filled => {
                 commit.pass = 2;
                 let recover = RecoveryState::new(PacketHistory::new(commit.ring), commit.members.clone());
                 self.state = PhaseState::Recover(Box::new(recover));
                 self.hop = 0;
-                self.pass(now, next, &RingPacket::Commit(commit), 0);
+                self.pass(now, next, &RingPacket::Commit(commit), NO_MESSAGES_YET);
             }
             (PhaseState::Recover(recover), 2) if recover.next.ring == commit.ring && is_first => {
                 self.first_token(now);

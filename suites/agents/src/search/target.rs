@@ -210,12 +210,12 @@ impl HuntTarget {
             }
             (Some(space), None) => {
                 // Two versions of an external agent get the same counted cases, whatever their files are called.
-                let seed = if is_builtin || limit.is_none() {
+                let sequence_seed = if is_builtin || limit.is_none() {
                     seed
                 } else {
                     fnv::extend(plan.seed, spec.id.as_bytes())
                 };
-                let sequence = CaseSequence::new(space.clone(), plan.property, is_builtin, seed);
+                let sequence = CaseSequence::new(space.clone(), plan.property, is_builtin, sequence_seed);
                 let mut set = CaseSet::new(space, plan.property);
                 if plan.property.is_none() {
                     set.follow_ups = FollowUps::new(subject);
@@ -393,14 +393,15 @@ impl HuntTarget {
 
     /// Returns the breaches that are not known yet and must be examined, and marks them as known. `case` is
     /// the task's case as it took place.
-    pub(crate) fn claim(&self, task: &HuntTask, case: &Case, mut breaches: Vec<Breach>) -> Vec<Breach> {
+    pub(crate) fn claim(&self, task: &HuntTask, case: &Case, breaches: Vec<Breach>) -> Vec<Breach> {
         // An old finding must not hide a new and simpler case of its kind.
         if task.planned.tier == CaseTier::Baseline {
             return breaches;
         }
         let mut state = lock(&self.state);
-        breaches.retain(|breach| {
-            let signature = BreachSignature::new(self, case, breach);
+        let mut claimed = Vec::new();
+        for breach in breaches {
+            let signature = BreachSignature::new(self, case, &breach);
             // Only earlier cases count towards the limit, because later ones may or may not have ended.
             let is_earlier = |placed: &&PlacedFinding| {
                 placed.position < task.position
@@ -410,20 +411,20 @@ impl HuntTarget {
             };
             let is_full = state.findings.iter().filter(is_earlier).count() >= MAX_FINDINGS;
             if is_full || state.known.iter().any(|known| known.explains(&signature)) {
-                return false;
+                continue;
             }
             // A new message or request shows in many cases, and is one change.
             let is_change = matches!(breach.class, BreachClass::Change | BreachClass::CheckOnHardware);
             if is_change {
                 let is_new_change = state.changes.insert(breach.evidence.clone());
                 if !is_new_change {
-                    return false;
+                    continue;
                 }
             }
             state.known.push(signature);
-            true
-        });
-        breaches
+            claimed.push(breach);
+        }
+        claimed
     }
 
     /// Notes that nothing more is done for a case.
@@ -469,9 +470,10 @@ impl HuntTarget {
         let is_of_baseline = task.planned.tier == CaseTier::Baseline;
         let mut state = lock(&self.state);
         // The search's own finding replaces that of the baseline, because its case may be a new one.
-        state
-            .findings
-            .retain(|other| is_of_baseline || !other.is_of_baseline || other.finding.id != finding.id);
+        if !is_of_baseline {
+            let is_replaced = |other: &PlacedFinding| other.is_of_baseline && other.finding.id == finding.id;
+            state.findings.retain(|other| !is_replaced(other));
+        }
         if state.findings.iter().all(|other| other.finding.id != finding.id) {
             state.findings.push(PlacedFinding { position: task.position, is_of_baseline, property, finding });
         }
@@ -494,10 +496,10 @@ impl HuntTarget {
         let Scoreboard { mut cells, mut coverage, cases, .. } = scores;
         findings.sort_by_key(|found| found.position);
         for found in findings.into_iter().filter(|found| found.position <= last) {
-            // Breaches that were examined in parallel may exceed the limit, depending on their timing.
             let Some(cell) = cells.get_mut(&found.property) else { continue };
             let alike_count =
                 cell.findings.iter().filter(|other| share_limit(other.class, found.finding.class)).count();
+            // Breaches that were examined in parallel may exceed the limit, depending on their timing.
             if alike_count < MAX_FINDINGS {
                 cell.findings.push(found.finding);
             }
@@ -515,10 +517,14 @@ impl HuntTarget {
         }
         let cut_short = if coverage.is_complete() { None } else { cut_short };
         for cell in cells.values_mut() {
-            match cut_short {
-                _ if self.limit == Some(0) => cell.explain_only("there were too few cases for it to get one"),
-                Some(reason) if cases == 0 || coverage.made_contact => cell.explain_only(reason),
-                _ => cell.explain("no case exercised it"),
+            if self.limit == Some(0) {
+                cell.explain_only("there were too few cases for it to get one");
+            } else if let Some(reason) = cut_short
+                && (cases == 0 || coverage.made_contact)
+            {
+                cell.explain_only(reason);
+            } else {
+                cell.explain("no case exercised it");
             }
         }
         // This cell marks a report as a comparison, so it is there also if the search was about another property.

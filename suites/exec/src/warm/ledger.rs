@@ -2,9 +2,10 @@
 //! run listens for its events.
 
 use std::collections::HashMap;
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::sync::{Mutex, MutexGuard};
 
 use fencelab_base::process::GroupId;
+use fencelab_base::sync::lock;
 use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel};
 
 use super::wire::InterpreterAnswer;
@@ -93,6 +94,6 @@ impl RunTable {
 
     fn state(&self) -> MutexGuard<'_, RunTableState> {
         // Every change leaves the state consistent, so a poisoned lock is harmless.
-        self.state.lock().unwrap_or_else(PoisonError::into_inner)
+        lock(&self.state)
     }
 }

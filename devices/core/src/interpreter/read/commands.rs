@@ -1,9 +1,10 @@
 //! Checks the modes of a console and their commands.
 
 use std::collections::BTreeMap;
-use std::sync::{Mutex, PoisonError};
+use std::sync::Mutex;
 use std::time::Duration;
 
+use fencelab_base::sync::lock;
 use regex::{Regex, RegexBuilder};
 use toml::Spanned;
 
@@ -32,7 +33,7 @@ pub(super) fn patterns(raw: &raw::RawConsoleFace, place: &SpecSource<'_>) -> Res
 fn compile(pattern: String) -> Result<Regex, regex::Error> {
     const CACHE_LIMIT: usize = 2048;
     static COMPILED: Mutex<BTreeMap<String, Regex>> = Mutex::new(BTreeMap::new());
-    let cache = || COMPILED.lock().unwrap_or_else(PoisonError::into_inner);
+    let cache = || lock(&COMPILED);
     if let Some(regex) = cache().get(&pattern) {
         return Ok(regex.clone());
     }

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use fencelab_devices::protocol::console::EnterKey;
-use fencelab_devices::{ConsoleFace, Credentials, Device, DeviceSpec, RequestLog};
+use fencelab_devices::{ConsoleFace, Credentials, Device, DeviceSpec, RequestOutcome};
 use fencelab_transcript::redact::PLACEHOLDER;
 use fencelab_wire::telnet::{Config, Telnet};
 
@@ -46,6 +46,12 @@ struct ConsoleClient<'a> {
     now: Duration,
 }
 
+/// When a step was typed, by each of the two clocks.
+struct StepTimes {
+    recorded: Duration,
+    emulated: Duration,
+}
+
 fn peer() -> SocketAddr {
     SocketAddr::from(([192, 0, 2, 1], 40_000))
 }
@@ -61,12 +67,13 @@ pub(super) fn play(
     let mut client = ConsoleClient { device: powers.device(spec), index, face, telnet, now: Duration::ZERO };
     let mut session = client.log_in();
     client.device.take_events();
-    let mut previous: Option<(Duration, Duration)> = None;
+    let mut previous: Option<StepTimes> = None;
     for step in steps {
-        if let Some((recorded, sent)) = previous {
-            client.now = client.now.max(sent + step.at.saturating_sub(recorded).min(PAUSE_MAX));
+        if let Some(previous) = &previous {
+            let pause = step.at.saturating_sub(previous.recorded).min(PAUSE_MAX);
+            client.now = client.now.max(previous.emulated + pause);
         }
-        previous = Some((step.at, client.now));
+        previous = Some(StepTimes { recorded: step.at, emulated: client.now });
         session.steps.push(client.step(step, powers));
     }
     session
@@ -81,21 +88,26 @@ impl ConsoleClient<'_> {
         if self.face.carrier.is_line() {
             welcome += &self.send("");
         }
-        let login =
-            self.face.console.login.as_ref().filter(|login| device_prompts && login.password.is_some());
-        let login = login.map(|login| {
-            let mut prompts = [String::new(), String::new()];
-            for (slot, typed) in prompts.iter_mut().zip([login.user.as_ref().map(|_| &user), Some(&password)])
-            {
-                let Some(typed) = typed else { continue };
-                prompt(&welcome).clone_into(slot);
-                self.now += PAUSE;
-                welcome += &self.send(typed);
-            }
-            prompts
-        });
+        let mut login = None;
+        if device_prompts
+            && let Some(asked) = &self.face.console.login
+            && asked.password.is_some()
+        {
+            let user_prompt =
+                if asked.user.is_some() { self.answer_prompt(&mut welcome, &user) } else { String::new() };
+            let password_prompt = self.answer_prompt(&mut welcome, &password);
+            login = Some([user_prompt, password_prompt]);
+        }
         self.now += PAUSE;
         PlayedSession { login, welcome, steps: Vec::new() }
+    }
+
+    /// Answers the prompt at the end of `welcome`, and appends what the device says then. Returns that prompt.
+    fn answer_prompt(&mut self, welcome: &mut String, answer: &str) -> String {
+        let asked = prompt(welcome).to_owned();
+        self.now += PAUSE;
+        welcome.push_str(&self.send(answer));
+        asked
     }
 
     fn step(&mut self, step: &RecordedStep, powers: PlayedPowers<'_>) -> PlayedStep {
@@ -110,7 +122,7 @@ impl ConsoleClient<'_> {
             self.send(&with_lab_login(&step.request))
         };
         let is_unknown = last_log_number(&self.device) != log_number_before
-            && self.device.requests().last().is_some_and(|log| log.answer == RequestLog::UNKNOWN);
+            && self.device.requests().last().is_some_and(|log| log.outcome == RequestOutcome::Unknown);
         PlayedStep { is_unknown, ..PlayedStep::observe(&mut self.device, orders, was_turning, answer) }
     }
 

@@ -1,5 +1,4 @@
-//! Tests of the lease, with a table for each rule. The member under test is site 0. Member 1 is the other
-//! site, and member 2 is the arbitrator.
+//! Tests of the lease, with a table for each rule.
 
 use std::sync::LazyLock;
 
@@ -14,9 +13,14 @@ static CONFIG: LazyLock<BoothConfig> = LazyLock::new(|| {
         ticket = manual\nmode = manual";
     BoothConfig::parse(text, |_| None).unwrap()
 });
+/// The member under test. Members are numbered in the order of `CONFIG`.
+const OWN_SITE: usize = 0;
+const OTHER_SITE: usize = 1;
+const ARBITRATOR: usize = 2;
 /// The round number of all messages from boothd. It shows which daemon has sent a message.
 const BOOTHD_ROUND: u32 = 0;
 const OUR_ROUND: u32 = 7;
+const START: u64 = 0;
 /// By this second each promise of the start has ended.
 const LATER: u64 = 30;
 
@@ -30,7 +34,7 @@ struct TestMember {
 impl TestMember {
     fn with_ticket(ticket: usize, stored: StoredState) -> Self {
         Self {
-            lease: TicketLease::new(&CONFIG.members, &CONFIG.tickets[ticket], 0, stored, 1),
+            lease: TicketLease::new(&CONFIG.members, &CONFIG.tickets[ticket], OWN_SITE, stored, 1),
             sent: Vec::new(),
             answer: None,
         }
@@ -63,7 +67,7 @@ impl TestMember {
 
     /// Returns the refusal of a request of the other site, or `None` if the member agrees.
     fn refusal(&mut self, second: u64, request: Message) -> Option<RejectionReason> {
-        let [(1, reply)] = self.at(second, LeaseEvent::Message(1, request)).sent[..] else {
+        let [(OTHER_SITE, reply)] = self.at(second, LeaseEvent::Message(OTHER_SITE, request)).sent[..] else {
             panic!("{request:?} is answered by {:?}", self.sent);
         };
         reply.refusal
@@ -99,37 +103,54 @@ fn message(command: MemberCommand, round: u32, leader: Option<usize>, term: u32)
     Message { round, leader, term, ..Message::new(command) }
 }
 
+/// The daemon at the other site, which asks for a vote in `term`. Only ours says which term it knows.
+enum Candidate {
+    Ours { known_term: u32, term: u32 },
+    Boothd { term: u32 },
+}
+
+impl Candidate {
+    fn request(self, reason: MessageReason) -> Message {
+        let (round, known_term, term) = match self {
+            Self::Ours { known_term, term } => (OUR_ROUND, known_term, term),
+            Self::Boothd { term } => (BOOTHD_ROUND, 0, term),
+        };
+        Message { reason, known_term, ..message(MemberCommand::AskVote, round, Some(OTHER_SITE), term) }
+    }
+}
+
 #[test]
 fn a_vote_is_refused_for_a_lease_a_revocation_or_an_old_term() {
+    use Candidate::{Boothd, Ours};
     use MessageReason::{Administrator, Lost, Reacquire};
     use RejectionReason::{OldTerm, Revoked, StillValid};
-    let held_by_third = StoredState::InCib(state(Some(2), 5));
-    let held_by_candidate = StoredState::InCib(state(Some(1), 5));
+    let held_by_third = StoredState::InCib(state(Some(ARBITRATOR), 5));
+    let held_by_candidate = StoredState::InCib(state(Some(OTHER_SITE), 5));
     let [revoked, revoked_at_first] = [5, 0].map(|term| StoredState::InFile(state(None, term)));
-    for (stored, second, round, reason, known_term, term, expected) in [
+    for (stored, second, reason, candidate, expected) in [
         // A member that knows nothing agrees.
-        (StoredState::Nothing, 0, BOOTHD_ROUND, Administrator, 0, 0, None),
-        (StoredState::Nothing, 0, BOOTHD_ROUND, Lost, 0, 1, None),
-        (StoredState::Nothing, 0, OUR_ROUND, Lost, 0, 1, None),
+        (StoredState::Nothing, START, Administrator, Boothd { term: 0 }, None),
+        (StoredState::Nothing, START, Lost, Boothd { term: 1 }, None),
+        (StoredState::Nothing, START, Lost, Ours { known_term: 0, term: 1 }, None),
         // The lease of another site must end first, and the term must be new.
-        (held_by_third, 0, OUR_ROUND, Administrator, 5, 6, Some(StillValid)),
-        (held_by_third, LATER, OUR_ROUND, Lost, 5, 6, None),
-        (held_by_third, LATER, OUR_ROUND, Lost, 4, 5, Some(OldTerm)),
-        (held_by_third, LATER, BOOTHD_ROUND, Reacquire, 0, 5, Some(OldTerm)),
+        (held_by_third, START, Administrator, Ours { known_term: 5, term: 6 }, Some(StillValid)),
+        (held_by_third, LATER, Lost, Ours { known_term: 5, term: 6 }, None),
+        (held_by_third, LATER, Lost, Ours { known_term: 4, term: 5 }, Some(OldTerm)),
+        (held_by_third, LATER, Reacquire, Boothd { term: 5 }, Some(OldTerm)),
         // The holder may take its own ticket again, but not with outdated knowledge.
-        (held_by_candidate, 0, BOOTHD_ROUND, Reacquire, 0, 5, None),
-        (held_by_candidate, 0, OUR_ROUND, Lost, 4, 5, Some(OldTerm)),
+        (held_by_candidate, START, Reacquire, Boothd { term: 5 }, None),
+        (held_by_candidate, START, Lost, Ours { known_term: 4, term: 5 }, Some(OldTerm)),
         // Only an administrator, or a site that knows a later term, overrides a revocation.
-        (revoked, 0, OUR_ROUND, Lost, 5, 6, Some(Revoked)),
-        (revoked, 0, OUR_ROUND, Reacquire, 5, 6, Some(Revoked)),
-        (revoked, 0, OUR_ROUND, Lost, 6, 7, None),
-        (revoked, 0, OUR_ROUND, Administrator, 5, 6, None),
-        (revoked, 0, BOOTHD_ROUND, Lost, 0, 6, Some(Revoked)),
-        (revoked, 0, BOOTHD_ROUND, Administrator, 0, 6, None),
-        (revoked_at_first, 0, OUR_ROUND, Lost, 0, 1, Some(Revoked)),
-        (revoked_at_first, 0, BOOTHD_ROUND, Lost, 0, 1, Some(Revoked)),
+        (revoked, START, Lost, Ours { known_term: 5, term: 6 }, Some(Revoked)),
+        (revoked, START, Reacquire, Ours { known_term: 5, term: 6 }, Some(Revoked)),
+        (revoked, START, Lost, Ours { known_term: 6, term: 7 }, None),
+        (revoked, START, Administrator, Ours { known_term: 5, term: 6 }, None),
+        (revoked, START, Lost, Boothd { term: 6 }, Some(Revoked)),
+        (revoked, START, Administrator, Boothd { term: 6 }, None),
+        (revoked_at_first, START, Lost, Ours { known_term: 0, term: 1 }, Some(Revoked)),
+        (revoked_at_first, START, Lost, Boothd { term: 1 }, Some(Revoked)),
     ] {
-        let request = Message { reason, known_term, ..message(MemberCommand::AskVote, round, Some(1), term) };
+        let request = candidate.request(reason);
         assert_eq!(
             TestMember::new(stored).refusal(second, request),
             expected,
@@ -144,14 +165,14 @@ fn a_heartbeat_is_refused_for_a_promise_or_an_old_term() {
     use RejectionReason::{OldTerm, StillValid};
     for (holder, second, command, round, term, expected) in [
         // The promise to another site holds, unless an update brings a later term.
-        (Some(1), 0, Heartbeat, OUR_ROUND, 5, None),
-        (Some(2), 0, Heartbeat, OUR_ROUND, 6, Some(StillValid)),
-        (Some(2), 0, Update, OUR_ROUND, 6, None),
-        (Some(2), 0, Update, OUR_ROUND, 5, Some(StillValid)),
+        (Some(OTHER_SITE), 0, Heartbeat, OUR_ROUND, 5, None),
+        (Some(ARBITRATOR), 0, Heartbeat, OUR_ROUND, 6, Some(StillValid)),
+        (Some(ARBITRATOR), 0, Update, OUR_ROUND, 6, None),
+        (Some(ARBITRATOR), 0, Update, OUR_ROUND, 5, Some(StillValid)),
         // After the promise, our daemons need a later term, and boothd does not.
-        (Some(2), LATER, Heartbeat, OUR_ROUND, 6, None),
-        (Some(2), LATER, Heartbeat, OUR_ROUND, 5, Some(OldTerm)),
-        (Some(2), LATER, Heartbeat, BOOTHD_ROUND, 4, None),
+        (Some(ARBITRATOR), LATER, Heartbeat, OUR_ROUND, 6, None),
+        (Some(ARBITRATOR), LATER, Heartbeat, OUR_ROUND, 5, Some(OldTerm)),
+        (Some(ARBITRATOR), LATER, Heartbeat, BOOTHD_ROUND, 4, None),
         // After a revocation, boothd needs a later term too, but only for a time.
         (None, 0, Heartbeat, OUR_ROUND, 6, None),
         (None, LATER, Heartbeat, OUR_ROUND, 5, Some(OldTerm)),
@@ -159,31 +180,31 @@ fn a_heartbeat_is_refused_for_a_promise_or_an_old_term() {
         (None, LATER, Heartbeat, BOOTHD_ROUND, 5, None),
     ] {
         let mut member = TestMember::new(StoredState::InCib(state(holder, 5)));
-        let request = message(command, round, Some(1), term);
+        let request = message(command, round, Some(OTHER_SITE), term);
         assert_eq!(member.refusal(second, request), expected, "{holder:?} at {second}: {request:?}");
-        assert!(expected.is_some() || member.lease.leader() == Some(1));
+        assert!(expected.is_some() || member.lease.leader() == Some(OTHER_SITE));
     }
 }
 
 #[test]
 fn a_state_only_in_the_file_needs_a_witness_before_an_election() {
-    let last = state(Some(0), 5);
+    let last = state(Some(OWN_SITE), 5);
     for (stored, received, stands) in [
         (StoredState::InCib(last), None, true),
         (StoredState::InFile(last), None, false),
-        (StoredState::InFile(last), Some((BOOTHD_ROUND, Some(0), 5)), true),
+        (StoredState::InFile(last), Some((BOOTHD_ROUND, Some(OWN_SITE), 5)), true),
         (StoredState::InFile(last), Some((BOOTHD_ROUND, None, 0)), false),
-        (StoredState::InFile(last), Some((BOOTHD_ROUND, Some(1), 4)), false),
+        (StoredState::InFile(last), Some((BOOTHD_ROUND, Some(OTHER_SITE), 4)), false),
         (StoredState::InFile(last), Some((BOOTHD_ROUND, None, 6)), false),
-        (StoredState::InFile(last), Some((OUR_ROUND, Some(0), 5)), true),
+        (StoredState::InFile(last), Some((OUR_ROUND, Some(OWN_SITE), 5)), true),
         (StoredState::InFile(last), Some((OUR_ROUND, None, 4)), true),
         (StoredState::InFile(last), Some((OUR_ROUND, None, 5)), false),
-        (StoredState::InFile(state(None, 5)), Some((OUR_ROUND, Some(0), 5)), false),
+        (StoredState::InFile(state(None, 5)), Some((OUR_ROUND, Some(OWN_SITE), 5)), false),
         (StoredState::Nothing, None, false),
     ] {
         let mut member = TestMember::new(stored);
         if let Some((round, leader, term)) = received {
-            member.at(0, LeaseEvent::Message(2, message(MemberCommand::State, round, leader, term)));
+            member.at(0, LeaseEvent::Message(ARBITRATOR, message(MemberCommand::State, round, leader, term)));
         }
         let reason =
             member.at(LATER, LeaseEvent::Tick).last(MemberCommand::AskVote).map(|request| request.reason);
@@ -193,17 +214,18 @@ fn a_state_only_in_the_file_needs_a_witness_before_an_election() {
 
 #[test]
 fn a_boothd_without_a_holder_is_sent_only_a_valid_lease_or_a_revocation() {
-    let held = state(Some(2), 5);
+    let held = state(Some(ARBITRATOR), 5);
     let revoked = state(None, 5);
     for (stored, second, round, its_holder, expected) in [
-        (StoredState::InCib(held), 0, BOOTHD_ROUND, None, (Some(2), 5)),
+        (StoredState::InCib(held), 0, BOOTHD_ROUND, None, (Some(ARBITRATOR), 5)),
         (StoredState::InCib(held), LATER, BOOTHD_ROUND, None, (None, 0)),
-        (StoredState::InCib(held), LATER, BOOTHD_ROUND, Some(1), (Some(2), 5)),
+        (StoredState::InCib(held), LATER, BOOTHD_ROUND, Some(OTHER_SITE), (Some(ARBITRATOR), 5)),
         (StoredState::InFile(held), 0, BOOTHD_ROUND, None, (None, 0)),
-        (StoredState::InFile(held), LATER, OUR_ROUND, None, (Some(2), 5)),
+        (StoredState::InFile(held), LATER, OUR_ROUND, None, (Some(ARBITRATOR), 5)),
         (StoredState::InFile(revoked), 0, BOOTHD_ROUND, None, (None, 5)),
     ] {
-        let question = LeaseEvent::Message(1, message(MemberCommand::AskState, round, its_holder, 0));
+        let question =
+            LeaseEvent::Message(OTHER_SITE, message(MemberCommand::AskState, round, its_holder, 0));
         let reply = TestMember::new(stored).at(second, question).last(MemberCommand::State).unwrap();
         assert_eq!((reply.leader, reply.term), expected, "{stored:?} at {second}: {question:?}");
     }
@@ -218,22 +240,22 @@ fn an_election_waits_one_timeout_for_an_objection() {
         (Some((Revoked, None, 5)), false, false),
         (Some((Revoked, None, 6)), false, false),
         (Some((Revoked, None, 4)), true, true),
-        (Some((StillValid, Some(0), 5)), true, true),
-        (Some((StillValid, Some(1), 6)), false, false),
+        (Some((StillValid, Some(OWN_SITE), 5)), true, true),
+        (Some((StillValid, Some(OTHER_SITE), 6)), false, false),
     ] {
-        let mut member = TestMember::new(StoredState::InCib(state(Some(0), 5)));
+        let mut member = TestMember::new(StoredState::InCib(state(Some(OWN_SITE), 5)));
         let request = member.at(0, LeaseEvent::Tick).last(MemberCommand::AskVote).unwrap();
-        assert_eq!(member.agree(0, 2, request).last(MemberCommand::Heartbeat), None);
+        assert_eq!(member.agree(0, ARBITRATOR, request).last(MemberCommand::Heartbeat), None);
         if let Some((refusal, leader, term)) = objection {
             let rejection = message(MemberCommand::Rejection, BOOTHD_ROUND, leader, term);
             let rejection =
                 Message { request: Some(MemberCommand::AskVote), refusal: Some(refusal), ..rejection };
-            let again = member.at(0, LeaseEvent::Message(1, rejection)).last(MemberCommand::AskVote);
+            let again = member.at(0, LeaseEvent::Message(OTHER_SITE, rejection)).last(MemberCommand::AskVote);
             assert_eq!(
                 again.map(|request| request.reason),
                 is_asked_again.then_some(MessageReason::Reacquire)
             );
-            assert_eq!(member.at(0, LeaseEvent::Message(1, rejection)).sent, []);
+            assert_eq!(member.at(0, LeaseEvent::Message(OTHER_SITE, rejection)).sent, []);
         }
         assert_eq!(
             member.at(1, LeaseEvent::Tick).last(MemberCommand::Heartbeat).is_some(),
@@ -245,9 +267,11 @@ fn an_election_waits_one_timeout_for_an_objection() {
 
 #[test]
 fn a_first_grant_waits_for_a_silent_site_unless_it_is_forced() {
-    for (helper, is_forced, expected) in
-        [(1, false, RequestStatus::Ok), (2, false, RequestStatus::Pending), (2, true, RequestStatus::Ok)]
-    {
+    for (helper, is_forced, expected) in [
+        (OTHER_SITE, false, RequestStatus::Ok),
+        (ARBITRATOR, false, RequestStatus::Pending),
+        (ARBITRATOR, true, RequestStatus::Ok),
+    ] {
         let mut member = TestMember::new(StoredState::Nothing);
         assert_eq!(member.grant_with(helper, is_forced).answer, Some(expected));
         assert_eq!(member.lease.state().is_granted, expected == RequestStatus::Ok);
@@ -260,10 +284,13 @@ fn a_holder_stops_a_tenth_early_unless_a_majority_renews_the_lease() {
         [(false, 17, true), (false, 18, false), (true, 27, true), (true, 28, false)]
     {
         let mut member = TestMember::new(StoredState::Nothing);
-        let heartbeat =
-            member.grant_with(1, false).at(10, LeaseEvent::Tick).last(MemberCommand::Heartbeat).unwrap();
+        let heartbeat = member
+            .grant_with(OTHER_SITE, false)
+            .at(10, LeaseEvent::Tick)
+            .last(MemberCommand::Heartbeat)
+            .unwrap();
         if is_renewed {
-            member.agree(12, 2, heartbeat);
+            member.agree(12, ARBITRATOR, heartbeat);
         }
         assert_eq!(member.at(second, LeaseEvent::Tick).lease.state().is_granted, is_granted, "at {second}");
     }
@@ -272,19 +299,22 @@ fn a_holder_stops_a_tenth_early_unless_a_majority_renews_the_lease() {
 #[test]
 fn a_failed_handler_releases_the_ticket() {
     let mut member = TestMember::new(StoredState::Nothing);
-    let release =
-        member.grant_with(1, false).at(1, LeaseEvent::Checked(false)).last(MemberCommand::Vote).unwrap();
+    let release = member
+        .grant_with(OTHER_SITE, false)
+        .at(1, LeaseEvent::Checked(false))
+        .last(MemberCommand::Vote)
+        .unwrap();
     assert_eq!((release.leader, member.lease.state().is_granted), (None, false));
 }
 
 #[test]
 fn a_revocation_is_noted_unless_another_site_has_a_lease() {
-    let granted = LeaseState { is_granted: true, left: Duration::from_secs(9), ..state(Some(0), 5) };
+    let granted = LeaseState { is_granted: true, left: Duration::from_secs(9), ..state(Some(OWN_SITE), 5) };
     for (stored, second, status, is_revoked) in [
         (StoredState::InCib(granted), 0, RequestStatus::InProgress, true),
-        (StoredState::InCib(state(Some(1), 5)), 0, RequestStatus::Elsewhere, false),
-        (StoredState::InCib(state(Some(1), 5)), LATER, RequestStatus::InProgress, true),
-        (StoredState::InFile(state(Some(0), 5)), 0, RequestStatus::InProgress, true),
+        (StoredState::InCib(state(Some(OTHER_SITE), 5)), 0, RequestStatus::Elsewhere, false),
+        (StoredState::InCib(state(Some(OTHER_SITE), 5)), LATER, RequestStatus::InProgress, true),
+        (StoredState::InFile(state(Some(OWN_SITE), 5)), 0, RequestStatus::InProgress, true),
         (StoredState::Nothing, 0, RequestStatus::InProgress, false),
     ] {
         let mut member = TestMember::new(stored);
@@ -296,22 +326,24 @@ fn a_revocation_is_noted_unless_another_site_has_a_lease() {
 
 #[test]
 fn a_revocation_succeeds_only_with_a_majority() {
-    for stored in
-        [StoredState::Nothing, StoredState::InFile(state(Some(0), 1)), StoredState::InFile(state(None, 1))]
-    {
+    for stored in [
+        StoredState::Nothing,
+        StoredState::InFile(state(Some(OWN_SITE), 1)),
+        StoredState::InFile(state(None, 1)),
+    ] {
         let mut member = TestMember::new(stored);
         assert_eq!(
             member.at(0, LeaseEvent::Revoke).at(5, LeaseEvent::Tick).answer,
             Some(RequestStatus::NoMajority)
         );
         let request = member.at(6, LeaseEvent::Revoke).last(MemberCommand::Revocation).unwrap();
-        assert_eq!(member.agree(6, 2, request).answer, Some(RequestStatus::Ok), "{stored:?}");
+        assert_eq!(member.agree(6, ARBITRATOR, request).answer, Some(RequestStatus::Ok), "{stored:?}");
     }
 }
 
 #[test]
 fn a_boothd_without_a_holder_does_not_speak_for_a_silent_site() {
-    for (from, expected) in [(1, Some(RequestStatus::Ok)), (2, None)] {
+    for (from, expected) in [(OTHER_SITE, Some(RequestStatus::Ok)), (ARBITRATOR, None)] {
         let mut member = TestMember::new(StoredState::Nothing);
         assert!(
             member.at(0, LeaseEvent::Revoke).at(0, LeaseEvent::Tick).last(MemberCommand::AskState).is_some()
@@ -324,22 +356,22 @@ fn a_boothd_without_a_holder_does_not_speak_for_a_silent_site() {
 #[test]
 fn a_revocation_moves_to_a_newer_term_or_to_its_holder() {
     for (leader, seconds, answer, term) in [
-        (Some(1), 9, Some(RequestStatus::Elsewhere), None),
-        (Some(1), 0, None, Some(2)),
-        (Some(0), 9, None, Some(2)),
+        (Some(OTHER_SITE), 9, Some(RequestStatus::Elsewhere), None),
+        (Some(OTHER_SITE), 0, None, Some(2)),
+        (Some(OWN_SITE), 9, None, Some(2)),
         (None, 0, None, Some(2)),
     ] {
-        let mut member = TestMember::new(StoredState::InFile(state(Some(0), 1)));
+        let mut member = TestMember::new(StoredState::InFile(state(Some(OWN_SITE), 1)));
         let outdated = member.at(0, LeaseEvent::Revoke).last(MemberCommand::Revocation).unwrap();
         let newer = Message {
             valid_for: Duration::from_secs(seconds),
             ..message(MemberCommand::State, OUR_ROUND, leader, 2)
         };
-        member.at(0, LeaseEvent::Message(2, newer));
+        member.at(0, LeaseEvent::Message(ARBITRATOR, newer));
         assert_eq!((member.answer, member.last(MemberCommand::Revocation).map(|it| it.term)), (answer, term));
         let expected_leader = if answer.is_some() { leader } else { None };
         assert_eq!(member.lease.leader(), expected_leader);
-        assert_eq!(member.agree(0, 1, outdated).answer, None);
+        assert_eq!(member.agree(0, OTHER_SITE, outdated).answer, None);
     }
 }
 
@@ -348,7 +380,7 @@ fn a_revocation_replaces_a_grant_that_waits() {
     let mut member = TestMember::new(StoredState::Nothing);
     member.at(0, LeaseEvent::Grant { is_forced: false }).at(0, LeaseEvent::Tick);
     let request = member.at(0, LeaseEvent::Revoke).last(MemberCommand::Revocation).unwrap();
-    assert_eq!(member.agree(0, 2, request).answer, Some(RequestStatus::Ok));
+    assert_eq!(member.agree(0, ARBITRATOR, request).answer, Some(RequestStatus::Ok));
     assert_eq!(
         member.at(LATER, LeaseEvent::Tick).at(2 * LATER, LeaseEvent::Tick).last(MemberCommand::AskVote),
         None
@@ -363,7 +395,7 @@ fn prerequisites_apply_to_their_kind_of_grant() {
         (Some(("copy", "stale")), false, RequestStatus::InProgress),
         (Some(("state", "broken")), false, RequestStatus::PrerequisiteFailed),
     ] {
-        let mut member = TestMember::with_ticket(1, StoredState::InCib(state(Some(1), 5)));
+        let mut member = TestMember::with_ticket(1, StoredState::InCib(state(Some(OTHER_SITE), 5)));
         member.lease.attributes.extend(attribute.map(|(name, value)| (name.to_owned(), value.to_owned())));
         assert_eq!(
             member.at(LATER, LeaseEvent::Tick).last(MemberCommand::AskVote).is_some(),
@@ -380,7 +412,7 @@ fn prerequisites_apply_to_their_kind_of_grant() {
 
 #[test]
 fn a_manual_ticket_needs_no_majority_and_never_expires() {
-    let elsewhere = StoredState::InCib(state(Some(1), 5));
+    let elsewhere = StoredState::InCib(state(Some(OTHER_SITE), 5));
     for (stored, is_forced, is_granted) in
         [(StoredState::Nothing, false, true), (elsewhere, false, false), (elsewhere, true, true)]
     {

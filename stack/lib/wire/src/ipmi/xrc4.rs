@@ -1,7 +1,8 @@
 //! xRC4 (IPMI 2.0 §13.30). A payload starts with its offset in the key stream, and at offset 0 with a new IV.
 
-use std::sync::{Mutex, PoisonError};
+use std::sync::Mutex;
 
+use fencelab_base::sync::lock;
 use md5::{Digest, Md5};
 use rc4::{KeyInit, Rc4, StreamCipher};
 
@@ -37,7 +38,7 @@ impl Xrc4 {
     /// Decrypts a payload: four bytes of offset, 16 bytes of IV if the offset is 0, and the ciphertext.
     pub(super) fn decrypt(&self, payload: &[u8]) -> Option<Vec<u8>> {
         let (offset, rest) = payload.split_first_chunk()?;
-        let mut received = self.received_iv.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut received = lock(&self.received_iv);
         match u32::from_le_bytes(*offset) as usize {
             0 => {
                 let (iv, text) = rest.split_first_chunk::<16>()?;

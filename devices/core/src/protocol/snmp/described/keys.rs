@@ -1,8 +1,9 @@
 //! Caches the keys of SNMPv3 users. Deriving a key hashes a megabyte (RFC 3414 §A.2), so ten thousand devices
 //! share the result.
 
-use std::sync::{Mutex, PoisonError};
+use std::sync::Mutex;
 
+use fencelab_base::sync::lock;
 use fencelab_wire::Secret;
 use fencelab_wire::snmp::usm;
 
@@ -19,7 +20,7 @@ pub(crate) struct KeyCache(Mutex<Vec<(Credentials, Vec<usm::User>)>>);
 impl KeyCache {
     /// Returns the users for these credentials. The copies share their keys.
     pub(crate) fn users(&self, users: &[SnmpV3User], credentials: &Credentials) -> Vec<usm::User> {
-        let mut cache = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut cache = lock(&self.0);
         if let Some((_, users)) = cache.iter().find(|(known, _)| known == credentials) {
             return users.clone();
         }

@@ -49,11 +49,17 @@ pub(in crate::input) struct PcsListing {
     is_whole_so_far: bool,
 }
 
-/// Matches the heading of a section, and captures its title and the rest of its line.
-fn heading() -> &'static regex::Regex {
-    pattern!(
-        r"^(?:(Cluster Name|Cluster Properties): *(.*)|(Corosync Nodes|Pacemaker (?:Remote )?Nodes|Resources|Stonith Devices|Fencing Levels|(?:Location|Ordering|Order|Colocation|Ticket)(?: Set)? Constraints|Alerts|(?:Resources|Operations) Defaults|Node (?:Attributes|Utilization)|Tags|Quorum|ACLs|UID/GID|Watchdogs):())$"
-    )
+/// Returns the title and the rest of the line, if it is the heading of a section.
+fn heading(text: &str) -> Option<(&str, &str)> {
+    if let Some(found) = pattern!(r"^(Cluster Name|Cluster Properties): *(.*)$").captures(text) {
+        let (_, [title, rest]) = found.extract();
+        return Some((title, rest));
+    }
+    let title_alone = pattern!(
+        r"^(Corosync Nodes|Pacemaker (?:Remote )?Nodes|Resources|Stonith Devices|Fencing Levels|(?:Location|Ordering|Order|Colocation|Ticket)(?: Set)? Constraints|Alerts|(?:Resources|Operations) Defaults|Node (?:Attributes|Utilization)|Tags|Quorum|ACLs|UID/GID|Watchdogs):$"
+    );
+    let (_, [title]) = title_alone.captures(text)?.extract();
+    Some((title, ""))
 }
 
 /// Returns whether a line begins with a heading or a label of pcs.
@@ -61,7 +67,7 @@ pub(in crate::input) fn is_label(text: &str) -> bool {
     let label = pattern!(
         r"^(?:(?:Resource|Group|Clone|Master|Bundle|Attributes|Meta Attrs|Meta Attributes|Operations|Target(?: \(\w+\))?|(?:En|Dis)abled on|Constraint|Rule|Expression):(?: |$)|Level \d+(?: -|:) )"
     );
-    heading().is_match(text) || label.is_match(text)
+    heading(text).is_some() || label.is_match(text)
 }
 
 impl PcsListing {
@@ -136,8 +142,8 @@ impl PcsListing {
         text: &str,
         output: &CommandOutput,
     ) -> Option<Understood> {
-        let result = match heading().captures(text).map(|found| found.extract::<2>()) {
-            Some((_, [title, rest])) => {
+        let result = match heading(text) {
+            Some((title, rest)) => {
                 self.begin_titled(draft, indent, title, rest, output);
                 Ok(())
             }
@@ -175,9 +181,8 @@ impl PcsListing {
             "Corosync Nodes" => Section::CorosyncNodes,
             "Pacemaker Nodes" => Section::Nodes,
             "Pacemaker Remote Nodes" => Section::RemoteNodes,
-            "Resources" | "Stonith Devices" => {
-                Section::Resources(ResourceListing::new(title != "Resources", output.is_filtered))
-            }
+            "Resources" => Section::Resources(ResourceListing::new(output.is_filtered)),
+            "Stonith Devices" => Section::Resources(ResourceListing::of_devices(output.is_filtered)),
             "Fencing Levels" => Section::Levels(None),
             "Location Constraints" | "Location Set Constraints" => {
                 Section::Locations(LocationListing::default())
@@ -215,7 +220,10 @@ impl PcsListing {
             "Cluster Properties" if self.is_whole_so_far => {
                 draft.show(&[ConfigPart::Devices, ConfigPart::Levels, ConfigPart::Constraints]);
             }
-            "Quorum" => _ = draft.corosync.quorum_mut(),
+            "Quorum" => {
+                // This creates the summary, because even an empty section shows how the quorum is set.
+                draft.corosync.quorum_mut();
+            }
             _ => {}
         }
     }
@@ -227,12 +235,16 @@ impl PcsListing {
         let is_target = pattern!(r"^Target(?: \((?:node|regexp|attribute)\))?: \S+$").is_match(text);
         let lists_levels = output.shows.contains(&ConfigPart::Levels);
         match &self.section {
+            // `Resource: bmc (class=stonith type=fence_ipmilan)` or `Group: web`.
             Section::Resources(_) if is_resource => None,
-            _ if is_resource => Some(Section::Resources(ResourceListing::new(false, output.is_filtered))),
+            _ if is_resource => Some(Section::Resources(ResourceListing::new(output.is_filtered))),
+            // `Target: node1` or `Target (regexp): node.*`.
             Section::Levels(_) => None,
             _ if is_target => Some(Section::Levels(None)),
+            // `Node: node1` is a target only after the devices, or from a command that lists levels.
             Section::Resources(_) if pattern!(r"^Node: \S+$").is_match(text) => Some(Section::Levels(None)),
             Section::None if lists_levels && text.starts_with("Node: ") => Some(Section::Levels(None)),
+            // `Devices:` after the list of `Watchdogs:`.
             Section::Sbd(_) if text == "Devices:" => Some(Section::Sbd("SBD_DEVICE")),
             _ => None,
         }
@@ -247,6 +259,13 @@ impl PcsListing {
         if self.is_open() && pattern!(r"^No \w+ (?:set|defined|configured)$").is_match(text) {
             return Some(Ok(()));
         }
+        // After a blank line, a line without indentation needs a `-` or `_` to pass for a name or a setting.
+        let looks_like_prose = !is_inside && !text.contains(['-', '_']);
+        let knows_its_lines =
+            matches!(self.section, Section::Resources(_) | Section::Locations(_) | Section::Levels(_));
+        if looks_like_prose && !knows_its_lines {
+            return None;
+        }
         match &mut self.section {
             Section::None => return None,
             Section::Resources(listing) => return listing.read_line(draft, indent, text),
@@ -254,12 +273,14 @@ impl PcsListing {
             Section::Levels(target) => read_level(draft, target, text)?,
             Section::Ignored if indent > self.indent => {}
             Section::Ignored => return None,
-            // After a blank line, a line without indentation needs a `-` or `_` to pass for a name or a
-            // setting.
-            _ if !is_inside && !text.contains(['-', '_']) => return None,
             Section::CorosyncNodes | Section::Nodes | Section::RemoteNodes if is_sentence => return None,
             Section::CorosyncNodes => self.corosync_nodes.extend(node_names(text)?.map(str::to_owned)),
-            Section::Nodes => node_names(text)?.for_each(|name| _ = draft.cib.node_mut(name)),
+            Section::Nodes => {
+                for name in node_names(text)? {
+                    // This adds the node if it is new.
+                    draft.cib.node_mut(name);
+                }
+            }
             Section::RemoteNodes => {
                 node_names(text)?.for_each(|name| draft.cib.node_mut(name).set("type", "remote"))
             }

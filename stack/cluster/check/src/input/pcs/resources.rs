@@ -42,8 +42,13 @@ pub(super) struct ResourceListing {
 }
 
 impl ResourceListing {
-    pub(super) fn new(is_of_devices: bool, is_filtered: bool) -> Self {
-        Self { is_of_devices, is_filtered, ..Self::default() }
+    pub(super) fn new(is_filtered: bool) -> Self {
+        Self { is_filtered, ..Self::default() }
+    }
+
+    /// Begins the section of the fence devices.
+    pub(super) fn of_devices(is_filtered: bool) -> Self {
+        Self { is_of_devices: true, ..Self::new(is_filtered) }
     }
 
     /// Returns the device whose options the next line may continue.
