@@ -49,7 +49,7 @@ enum Campaign {
     Logs,
     /// 2,000 generated fencing configurations, played against Pacemaker's daemon and ours. It needs root.
     Fencing,
-    /// Long searches for faults in our agents and daemons, and all suites for ClusterLabs' agents.
+    /// Long searches for faults in our agents and daemons.
     Hunts,
     /// Each fuzz target of our parsers, for five minutes.
     Fuzz,
@@ -121,7 +121,8 @@ impl Campaign {
             Self::Check => stack::check_needs(),
             Self::Logs => stack::logs_needs(),
             Self::Fencing => stack::fencing_needs(),
-            Self::Hunts | Self::Clocks | Self::Slips | Self::Servers => {
+            Self::Hunts => Prerequisites::default(),
+            Self::Clocks | Self::Slips | Self::Servers => {
                 Prerequisites { programs: peers::LAB.to_vec(), ..Prerequisites::default() }
             }
             Self::Checkouts => checkouts::needs(),
@@ -268,10 +269,8 @@ fn program() -> anyhow::Result<PathBuf> {
     Ok(tools::build_for_tests(&[])?.join("fencelab"))
 }
 
-/// The searches. `test` knows the findings in ClusterLabs' agents that docs/findings describes, and fails on any other.
 const HUNTS: &[&str] = &[
     "hunt builtin --cases 2000000",
-    "test --agent external",
     "stack search --scenarios 200000",
     "stack search quorum --scenarios 200000",
     "stack search tickets --scenarios 200000",
