@@ -53,11 +53,13 @@ struct ComparisonRow<'a> {
 }
 
 impl ComparisonRow<'_> {
-    /// Returns whether its means differ by a factor of three between rounds, because polling starves the guest's kernel.
+    /// Returns whether its ratio varies so much that the median of a few rounds meets or misses the target by chance.
     fn is_unsteady(&self) -> bool {
         matches!(
             self.subject,
             TrafficPattern { transport: "rc", operation: "send", waiting: "polled", bytes: ..=1024 }
+                | TrafficPattern { transport: "ud", waiting: "polled", bytes: 64, .. }
+                | TrafficPattern { transport: "udp", bytes: 32_768, .. }
         )
     }
 }

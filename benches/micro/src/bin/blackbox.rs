@@ -54,10 +54,14 @@ fn main() -> Result<()> {
         times[2].push(measure_layer(RecorderLayer::new(&tempfile::tempfile_in("/dev/shm")?, 1 << 20)?));
     }
     let mut table = ResultTable::new("blackbox", ["what", "costs", "target"]);
-    for (name, time) in
-        ["libqb's blackbox", "tracing-flight-recorder", "ours"].into_iter().zip(times.map(median))
-    {
-        let target = if name == "ours" { table.target("< 100 ns", time < 100.0) } else { String::new() };
+    let [libqb, flight_recorder, ours] = times.map(median);
+    // The target is a ratio, because all three times differ threefold between machines.
+    let target = table.target("< 0.7 × libqb", ours < 0.7 * libqb);
+    for (name, time, target) in [
+        ("libqb's blackbox", libqb, String::new()),
+        ("tracing-flight-recorder", flight_recorder, String::new()),
+        ("ours", ours, target),
+    ] {
         table.row([format!("an event in {name}"), format!("{time:.0} ns"), target]);
     }
     let program = peer::program("fencelab")?;
