@@ -14,7 +14,7 @@ pub(crate) fn merge(outcomes: Vec<RunOutcome>, command: String) -> Option<RunOut
     let missing_parts = missing_parts(&outcomes);
     let sources = source_merge::unite_files(&outcomes);
     let unreached = source_merge::still_unreached(&outcomes, &sources);
-    let mended = still_mended(&outcomes);
+    let fixed = still_fixed(&outcomes);
     let mut outcomes = outcomes.into_iter();
     let mut merged = outcomes.next()?;
     for other in outcomes {
@@ -22,7 +22,7 @@ pub(crate) fn merge(outcomes: Vec<RunOutcome>, command: String) -> Option<RunOut
     }
     let report = &mut merged.report;
     (report.sources, report.unreached) = (sources, unreached);
-    report.mended = mended;
+    report.mended = fixed;
     report.not_observed.retain(|sentence| !report.cells.iter().any(|cell| refutes(cell, sentence)));
     report.troubles.extend(missing_parts);
     report.coverage = CaseCoverage::merge(std::mem::take(&mut report.coverage));
@@ -55,13 +55,13 @@ fn missing_parts(outcomes: &[RunOutcome]) -> Vec<String> {
 }
 
 /// Returns the expected findings that one run has missed and no other has found.
-fn still_mended(outcomes: &[RunOutcome]) -> Vec<FixedFinding> {
-    let mut mended = Vec::new();
+fn still_fixed(outcomes: &[RunOutcome]) -> Vec<FixedFinding> {
+    let mut fixed = Vec::new();
     for outcome in outcomes {
-        add_distinct(&mut mended, outcome.report.mended.clone());
+        add_distinct(&mut fixed, outcome.report.mended.clone());
     }
-    mended.retain(|entry| !outcomes.iter().any(|outcome| has_found(outcome, entry)));
-    mended
+    fixed.retain(|entry| !outcomes.iter().any(|outcome| has_found(outcome, entry)));
+    fixed
 }
 
 /// Returns whether a run has a finding that this entry of the expected findings has excused.
@@ -182,7 +182,7 @@ mod tests {
     const CHECK: &str = "no-false-off";
 
     #[test]
-    fn what_another_run_has_found_is_not_mended() {
+    fn what_another_run_has_found_is_not_fixed() {
         let entry = |device: &str, reason: &str| FixedFinding {
             agent: String::from("fence_mine"),
             device: device.to_owned(),
