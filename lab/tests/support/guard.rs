@@ -11,7 +11,7 @@ use fencelab_hardware::access::{self, DeviceAccess};
 use fencelab_hardware::guard::{DropReason, SafetyError, SwitchPermit};
 use fencelab_hardware::inventory::RealDevice;
 use fencelab_link::LinkTarget;
-use fencelab_peers::{HANG_LIMIT, is_campaign};
+use fencelab_peers::{GNUTLS_WITHOUT_ECHO, HANG_LIMIT, is_campaign};
 use fencelab_serve::{BoundEndpoint, DeviceHandle, PtyEndpoint};
 use fencelab_suites::{
     Action, Agent, AgentChoice, AgentUnderTest, AgentVariables, StopHandle, agents_for, hardware,
@@ -87,19 +87,26 @@ impl StandInDevice {
         stop: &StopHandle,
     ) -> Option<Vec<DropReason>> {
         let mut options = access::agent_options(&self.real, subject);
-        let seconds = timeout.as_secs();
-        let times = [
-            ("login_timeout", seconds),
-            ("shell_timeout", seconds),
-            ("power_timeout", seconds),
-            ("power_wait", 0),
+        let seconds = timeout.as_secs().to_string();
+        let settings = [
+            ("login_timeout", seconds.as_str()),
+            ("shell_timeout", seconds.as_str()),
+            ("power_timeout", seconds.as_str()),
+            ("power_wait", "0"),
+            ("gnutlscli_path", GNUTLS_WITHOUT_ECHO),
         ];
-        let known = times.into_iter().filter(|(name, _)| subject.metadata.parameters.contains_key(*name));
-        options.extend(known.map(|(name, value)| (name.to_owned(), value.to_string())));
+        let known = settings.into_iter().filter(|(name, _)| subject.metadata.parameters.contains_key(*name));
+        options.extend(known.map(|(name, value)| (name.to_owned(), value.to_owned())));
         let case = hardware::case(&self.real.spec, subject, Action::Off, plugs, options);
         match access.call(&self.real, subject, &case, permit, false, stop) {
             Err(_) if stop.is_requested() => None,
-            called => Some(called.unwrap().traffic.dropped),
+            called => {
+                let call = called.unwrap();
+                // The harness shows this only if the test fails.
+                let message = call.end.stderr.trim().lines().last().unwrap_or_default();
+                println!("{}: {} {message}", subject.agent, call.end.exit);
+                Some(call.traffic.dropped)
+            }
         }
     }
 }

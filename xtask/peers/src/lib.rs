@@ -35,6 +35,9 @@ pub const HANG_LIMIT: Duration = Duration::from_secs(120);
 /// The timeout for a real program whose request must stay unanswered. The test waits for all of it.
 pub const SILENCE_LIMIT: Duration = Duration::from_secs(5);
 
+/// The `gnutlscli_path` with which ClusterLabs' fence_ilo is reliable in real time. The script says why.
+pub const GNUTLS_WITHOUT_ECHO: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/gnutls-cli-without-echo.sh");
+
 /// Returns whether `cargo xtask campaign` runs the test. Some tests then try combinations that take too long for CI.
 #[must_use]
 pub fn is_campaign() -> bool {

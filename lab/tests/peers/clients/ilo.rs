@@ -3,7 +3,7 @@
 use std::path::Path;
 use std::process::Command;
 
-use fencelab_peers::{ProgramOutput, run};
+use fencelab_peers::{GNUTLS_WITHOUT_ECHO, ProgramOutput, run};
 
 use crate::support::pdu::{EmulatedPdu, PASSWORD};
 use crate::support::programs::{LONG_TIMEOUTS, our_agents};
@@ -28,6 +28,7 @@ fn run_under(verb: &mut Command, agent: &[&str], password: &str, action: &str) -
         "--username=lab",
         "--power-wait=0",
     ]);
+    verb.arg(format!("--gnutlscli-path={GNUTLS_WITHOUT_ECHO}"));
     run(verb.args([format!("--action={action}"), format!("--password-script=printf %s {password}")]))
 }
 

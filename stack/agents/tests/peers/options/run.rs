@@ -8,7 +8,7 @@ use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::{Duration, Instant};
 
 use fencelab_devices::{ConsoleCarrier, Credentials, Device, Fault, Power};
-use fencelab_peers::HANG_LIMIT;
+use fencelab_peers::{GNUTLS_WITHOUT_ECHO, HANG_LIMIT};
 use fencelab_serve::BoundEndpoint;
 
 use super::command::{self, RunOptions};
@@ -50,6 +50,7 @@ pub(super) fn observe(
             .replace("{port}", &served.address.port().to_string())
             .replace("{first}", plug(0))
             .replace("{second}", plug(1))
+            .replace("{gnutls}", GNUTLS_WITHOUT_ECHO)
             .replace("{folder}", &folder.path().display().to_string())
     };
     options.values_mut().for_each(|value| *value = fill(value));
