@@ -4,7 +4,7 @@
 use std::collections::HashMap;
 use std::io;
 use std::net::SocketAddr;
-use std::sync::{Arc, Mutex};
+use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 
 use fencelab_base::sync::lock;
@@ -29,13 +29,16 @@ const HELD_LIMIT: usize = 1 << 16;
 /// The pause after the listener has failed to accept.
 const ACCEPT_PAUSE: Duration = Duration::from_millis(10);
 
+/// The channel to each open connection.
+type OutputSenders = HashMap<SocketAddr, mpsc::UnboundedSender<Vec<u8>>>;
+
 /// The link between one stream endpoint and its connections. It feeds input to the device, and routes output
 /// to each client.
 #[derive(Debug)]
 pub(super) struct StreamPump {
     pub(super) device: DeviceHandle,
     face: usize,
-    open: Mutex<HashMap<SocketAddr, mpsc::UnboundedSender<Vec<u8>>>>,
+    open: Mutex<OutputSenders>,
     held: Mutex<Option<HeldInput>>,
     /// Signals that the next wake-up time may have changed, or that input is held.
     wake_changed: Notify,
@@ -88,9 +91,7 @@ impl StreamPump {
     /// Returns whether a user may open a session with this password.
     pub(super) fn admits(&self, peer: SocketAddr, user: &str, password: &str) -> bool {
         let login = ClientAction::LogIn { user: user.to_owned(), password: password.to_owned() };
-        let reaction = self.react(peer, login);
-        self.route(reaction.due);
-        reaction.is_accepted
+        self.react(peer, login).is_accepted
     }
 
     /// Returns whether neither side has disconnected.
@@ -114,7 +115,7 @@ impl StreamPump {
         self.senders().insert(peer, sender);
         let connect =
             ClientAction::Connect { user: user.map(str::to_owned), prompt: prompt.map(str::to_owned) };
-        self.route(self.react(peer, connect).due);
+        self.react(peer, connect);
         receiver
     }
 
@@ -129,7 +130,6 @@ impl StreamPump {
         self.senders().insert(peer, sender);
         let run = ClientAction::Run { user: user.to_owned(), command: command.to_owned() };
         let reaction = self.react(peer, run);
-        self.route(reaction.due);
         RunningCommand { output, status: reaction.status }
     }
 
@@ -137,7 +137,6 @@ impl StreamPump {
     /// connection is closed.
     pub(super) fn finish(&self, peer: SocketAddr) {
         let reaction = self.react(peer, ClientAction::Finish);
-        self.route(reaction.due);
         if !reaction.is_accepted {
             self.feed(peer, &[]);
         }
@@ -196,19 +195,22 @@ impl StreamPump {
         true
     }
 
-    fn held(&self) -> std::sync::MutexGuard<'_, Option<HeldInput>> {
+    fn held(&self) -> MutexGuard<'_, Option<HeldInput>> {
         lock(&self.held)
     }
 
-    /// Passes an action of a client on, after the input that came before it.
+    /// Passes an action of a client on, after the input that came before it, and sends the output that is due.
     fn react(&self, peer: SocketAddr, action: ClientAction<'_>) -> DeviceReaction {
         self.release_input();
-        self.device.react(self.face, peer, action)
+        let senders = self.senders();
+        let mut reaction = self.device.react(self.face, peer, action);
+        self.route(senders, std::mem::take(&mut reaction.due));
+        reaction
     }
 
     /// Feeds bytes to the device at once. No bytes mean that the client has disconnected.
     pub(super) fn feed(&self, peer: SocketAddr, bytes: &[u8]) {
-        self.route(self.react(peer, ClientAction::Send(bytes.into())).due);
+        self.react(peer, ClientAction::Send(bytes.into()));
         if bytes.is_empty() {
             self.senders().remove(&peer);
         }
@@ -219,12 +221,13 @@ impl StreamPump {
         self.device.lock().set_client_line(self.face, line);
     }
 
-    fn senders(&self) -> std::sync::MutexGuard<'_, HashMap<SocketAddr, mpsc::UnboundedSender<Vec<u8>>>> {
+    fn senders(&self) -> MutexGuard<'_, OutputSenders> {
         lock(&self.open)
     }
 
-    fn route(&self, due: Vec<DeviceOutput>) {
-        let mut senders = self.senders();
+    /// Sends output to its clients. Lock `senders` before taking the output from the device, or another task could send later
+    /// output first.
+    fn route(&self, mut senders: MutexGuard<'_, OutputSenders>, due: Vec<DeviceOutput>) {
         for output in due {
             let is_end = output.bytes.is_empty();
             if let Some(sender) = senders.get(&output.to) {
@@ -260,10 +263,11 @@ impl StreamPump {
                     }
                 }
             }
+            let senders = self.senders();
             let now = self.device.now();
             let due = self.device.lock().take_output_for(now, self.face);
             if !due.is_empty() {
-                self.route(due);
+                self.route(senders, due);
             }
         }
     }
