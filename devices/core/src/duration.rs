@@ -30,6 +30,11 @@ pub fn parse(text: &str) -> Result<Duration, DurationError> {
     let text = text.trim();
     let split = text.find(|c: char| !(c.is_ascii_digit() || c == '.')).unwrap_or(text.len());
     let (number, unit) = text.split_at(split);
+    let (whole, fraction) = number.split_once('.').unwrap_or((number, ""));
+    let no_number = || DurationError::NoNumber(text.to_owned());
+    if whole.is_empty() && fraction.is_empty() || fraction.contains('.') || fraction.len() > 12 {
+        return Err(no_number());
+    }
     let nanoseconds_per_unit: u128 = match unit.trim() {
         "ns" => 1,
         "us" | "µs" => 1_000,
@@ -40,11 +45,6 @@ pub fn parse(text: &str) -> Result<Duration, DurationError> {
         "" => return Err(DurationError::NoUnit(text.to_owned())),
         other => return Err(DurationError::UnknownUnit(other.to_owned())),
     };
-    let (whole, fraction) = number.split_once('.').unwrap_or((number, ""));
-    let no_number = || DurationError::NoNumber(text.to_owned());
-    if whole.is_empty() && fraction.is_empty() || fraction.contains('.') || fraction.len() > 12 {
-        return Err(no_number());
-    }
     let digits =
         |part: &str| if part.is_empty() { Ok(0) } else { part.parse::<u128>().map_err(|_| no_number()) };
     let nanoseconds = digits(whole)?.checked_mul(nanoseconds_per_unit).and_then(|whole| {
@@ -62,7 +62,7 @@ pub fn parse(text: &str) -> Result<Duration, DurationError> {
     }
 }
 
-/// Writes the shortest exact form in one unit that [`parse`] reads back to the same value.
+/// Writes a duration as a whole number of seconds or of a smaller unit, which [`parse`] reads back exactly.
 #[must_use]
 pub fn format(duration: Duration) -> String {
     let total = duration.as_nanos();
@@ -92,7 +92,10 @@ mod tests {
     fn says_how_to_fix() {
         assert!(parse("3").unwrap_err().to_string().contains("`3s`"));
         assert!(parse("3 days").unwrap_err().to_string().contains("no unit of time"));
-        for bad in ["", "s", ".", "1.2.3s", "-1s", "99999999999999999999999999999999999999999s", "1e9s"] {
+        for bad in ["", "s", ".", "1.2.3s", "-1s", "soon"] {
+            assert_eq!(parse(bad), Err(DurationError::NoNumber(bad.to_owned())));
+        }
+        for bad in ["99999999999999999999999999999999999999999s", "1e9s"] {
             assert!(parse(bad).is_err(), "{bad}");
         }
     }
