@@ -1,6 +1,7 @@
 //! Chooses the rules of `parts/rules.py` by which a reproducer judges the agent.
 
 use anyhow::{Context, bail};
+use fencelab_suites::check::why_no_reproducer;
 use fencelab_suites::model::run::AgentExit;
 use fencelab_suites::{Action, BreachClass, Finding, Property};
 
@@ -14,48 +15,20 @@ pub(super) struct Judgement {
     pub(super) must_reach: &'static str,
 }
 
-/// The properties that the rules know. Any other gets no reproducer, because the rules for its class might judge something else.
-const KNOWN_PROPERTIES: &[Property] = &[
-    Property::NoFalseOff,
-    Property::NoFalseStatus,
-    Property::RightPlug,
-    Property::Segmentation,
-    Property::Bounded,
-    Property::Idempotent,
-    Property::Parity,
-    Property::EveryAction,
-    Property::NoLeak,
-    Property::NoCrash,
-    Property::NoExtraOrder,
-    Property::ClosesSessions,
-    Property::NoLeftovers,
-    Property::MeetsDeadline,
-    Property::VerifiesCertificate,
-    Property::ReachesDevice,
-    Property::ObeysOptions,
-    Property::HonestMonitor,
-    Property::Validates,
-    Property::CompleteList,
-];
-
 /// Returns the rules for a finding, or the reason why there are none.
 ///
 /// Most findings get the rules of `truthfulness`, with the rule for their own mistake added, usually in front. The arms
 /// that return `only` judge by that one rule.
 pub(super) fn choose(finding: &Finding) -> anyhow::Result<Judgement> {
+    if let Some(property) = finding.property()
+        && let Some(reason) = why_no_reproducer(property)
+    {
+        bail!("the property {property} {reason}");
+    }
     let only = |rule, must_reach| Ok(Judgement { rules: vec![rule], must_reach });
     let check = finding.check.as_str();
     let mut rules = truthfulness(finding);
     match (finding.property(), finding.class) {
-        (Some(Property::Heals), _) => {
-            bail!("the property heals depends on what the device keeps from an earlier run")
-        }
-        (Some(Property::SameBehaviour), _) => {
-            bail!("the property same-behaviour needs the earlier version of the agent")
-        }
-        (Some(property), _) if !KNOWN_PROPERTIES.contains(&property) => {
-            bail!("a reproducer has no rule for the property {property}")
-        }
         (Some(Property::Parity), _) => return only("other_result_with_stdin", "request"),
         (Some(Property::MeetsDeadline), _) => rules.insert(0, "missed_deadline"),
         (Some(Property::ClosesSessions), _) => rules.insert(0, "open_session"),

@@ -97,6 +97,11 @@ pub(crate) fn definition(property: Property) -> &'static PropertyDefinition {
     BY_PROPERTY[property as usize]
 }
 
+/// Returns why the findings of a property get no reproducer, in words that follow its name.
+pub fn why_no_reproducer(property: Property) -> Option<&'static str> {
+    definition(property).why_no_reproducer
+}
+
 /// Returns the runs that a property needs of a case.
 pub(crate) fn required_runs(property: Property, case: &Case) -> RequiredRuns {
     definition(property).runs.for_case(case)

@@ -48,6 +48,7 @@ pub(super) const DEFINITION: PropertyDefinition = PropertyDefinition {
         },
     }],
     wording: FindingWording::GENERAL,
+    why_no_reproducer: None,
 };
 
 fn skip_reason(target: &PropertyTarget<'_>) -> Option<&'static str> {

@@ -44,6 +44,9 @@ pub(crate) struct PropertyDefinition {
     pub(crate) advice: &'static [AdviceRow],
     /// How reports describe its findings.
     pub(crate) wording: FindingWording,
+    /// Why its findings get no reproducer, in words that follow its name. Use `None` only if `lab/src/reproducer/rules.rs` has a
+    /// rule for it, or if the general rules for the classes of its breaches judge the same.
+    pub(crate) why_no_reproducer: Option<&'static str>,
 }
 
 /// How reports describe the findings of a property.

@@ -31,6 +31,7 @@ pub(super) const DEFINITION: PropertyDefinition = PropertyDefinition {
     passed_by_failure_of: &[],
     advice: &[],
     wording: FindingWording { symptoms: &[], shows_evidence_of_lies: true },
+    why_no_reproducer: None,
 };
 
 /// Demands the whole contract where the agent must succeed. Elsewhere, only a success of `on` is judged.
@@ -105,11 +106,15 @@ fn reports_refused_on(case: &Case, run: &AgentRun) -> bool {
         && case.plugs().all(was_refused)
 }
 
-/// Quotes the agent's last message on standard error, so that the evidence shows why it failed.
+/// Returns the agent's last message on standard error.
+pub(crate) fn last_message(run: &AgentRun) -> Option<&str> {
+    // ClusterLabs' library adds this hint after the message itself.
+    run.stderr.lines().rev().map(str::trim).find(|line| !line.is_empty() && !line.contains("Please use '-h'"))
+}
+
+/// Quotes the agent's last message, so that the evidence shows why it failed.
 pub(crate) fn quote_last_message(run: &AgentRun) -> String {
-    let line =
-        run.stderr.lines().rev().find(|line| !line.trim().is_empty() && !line.contains("Please use '-h'"));
-    line.map(|line| format!("; it wrote \"{}\"", line.trim())).unwrap_or_default()
+    last_message(run).map(|line| format!("; it wrote \"{line}\"")).unwrap_or_default()
 }
 
 #[cfg(test)]

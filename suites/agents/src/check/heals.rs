@@ -54,6 +54,7 @@ pub(super) const DEFINITION: PropertyDefinition = PropertyDefinition {
         },
     ],
     wording: FindingWording::GENERAL,
+    why_no_reproducer: Some("depends on what the device keeps from an earlier run"),
 };
 
 fn judge(&JudgedCase { case, planned, played, .. }: &JudgedCase<'_>) -> Option<CheckResult> {

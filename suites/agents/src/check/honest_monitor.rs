@@ -49,6 +49,7 @@ pub(super) const DEFINITION: PropertyDefinition = PropertyDefinition {
         },
     }],
     wording: FindingWording::GENERAL,
+    why_no_reproducer: None,
 };
 
 fn skip_reason(metadata: &AgentMetadata) -> Option<&'static str> {

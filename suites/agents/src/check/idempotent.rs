@@ -46,6 +46,7 @@ pub(super) const DEFINITION: PropertyDefinition = PropertyDefinition {
         },
     ],
     wording: FindingWording::GENERAL,
+    why_no_reproducer: None,
 };
 
 /// Returns the first change with which a command moved a plug away from the wanted state. A command towards that state is fine,

@@ -42,6 +42,7 @@ pub(super) const DEFINITION: PropertyDefinition = PropertyDefinition {
         },
     }],
     wording: FindingWording::GENERAL,
+    why_no_reproducer: None,
 };
 
 fn judge(&JudgedCase { case, run, spec, metadata, .. }: &JudgedCase<'_>) -> Option<CheckResult> {

@@ -31,6 +31,7 @@ pub(super) const DEFINITION: PropertyDefinition = PropertyDefinition {
     passed_by_failure_of: &[],
     advice: &[],
     wording: FindingWording::GENERAL,
+    why_no_reproducer: None,
 };
 
 /// Checks that the agent was not ended by a signal of its own making, and that its output has no report of an unhandled error.

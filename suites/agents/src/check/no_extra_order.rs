@@ -44,6 +44,7 @@ pub(super) const DEFINITION: PropertyDefinition = PropertyDefinition {
         },
     }],
     wording: FindingWording::GENERAL,
+    why_no_reproducer: None,
 };
 
 /// Checks the orders that the device accepted for the requested plugs. Those for other plugs are a matter for `right-plug`,

@@ -29,6 +29,7 @@ pub(super) const DEFINITION: PropertyDefinition = PropertyDefinition {
     passed_by_failure_of: &[Action::Off, Action::Reboot, Action::Disable],
     advice: &[],
     wording: FindingWording::GENERAL,
+    why_no_reproducer: None,
 };
 
 /// Checks that, after exit 0 of off or reboot, each requested plug was really off at some instant of the run.

@@ -28,6 +28,7 @@ pub(super) const DEFINITION: PropertyDefinition = PropertyDefinition {
     passed_by_failure_of: &[Action::Status, Action::ListStatus],
     advice: &[],
     wording: FindingWording::GENERAL,
+    why_no_reproducer: None,
 };
 
 /// Checks that `status` does not report off (exit 2) for a plug that was on during the whole run, nor on

@@ -29,6 +29,7 @@ pub(super) const DEFINITION: PropertyDefinition = PropertyDefinition {
     passed_by_failure_of: &[],
     advice: &[],
     wording: FindingWording::GENERAL,
+    why_no_reproducer: None,
 };
 
 /// Checks that the run's secret appears nowhere that others can read, whether in plain text, in hexadecimal

@@ -48,6 +48,7 @@ pub(super) const DEFINITION: PropertyDefinition = PropertyDefinition {
         symptoms: &[(BreachClass::Refusal, "does not do what an option says")],
         shows_evidence_of_lies: false,
     },
+    why_no_reproducer: None,
 };
 
 fn skip_reason(target: &PropertyTarget<'_>) -> Option<&'static str> {

@@ -42,6 +42,7 @@ pub(super) const DEFINITION: PropertyDefinition = PropertyDefinition {
         },
     }],
     wording: FindingWording::GENERAL,
+    why_no_reproducer: None,
 };
 
 fn skip_reason(target: &PropertyTarget<'_>) -> Option<&'static str> {

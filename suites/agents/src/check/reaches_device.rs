@@ -25,6 +25,7 @@ pub(super) const DEFINITION: PropertyDefinition = PropertyDefinition {
     passed_by_failure_of: &[],
     advice: &[],
     wording: FindingWording::GENERAL,
+    why_no_reproducer: None,
 };
 
 const PROPERTY: Property = Property::ReachesDevice;

@@ -38,6 +38,7 @@ pub(super) const DEFINITION: PropertyDefinition = PropertyDefinition {
         },
     }],
     wording: FindingWording::GENERAL,
+    why_no_reproducer: None,
 };
 
 /// The reason why it does not apply to a device.

@@ -59,6 +59,7 @@ pub(super) const DEFINITION: PropertyDefinition = PropertyDefinition {
         },
     ],
     wording: FindingWording::GENERAL,
+    why_no_reproducer: None,
 };
 
 /// A word that is no choice of any option.

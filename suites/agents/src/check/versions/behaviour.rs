@@ -8,7 +8,7 @@ use crate::check::contract::check_contract;
 use crate::check::definition::{
     Checker, FindingKey, FindingWording, GuessRule, PropertyDefinition, PropertyRuns, SameCause, SearchScope,
 };
-use crate::check::every_action::quote_last_message;
+use crate::check::every_action::{last_message, quote_last_message};
 use crate::check::require_contact;
 use crate::model::call_detail::CallDetail;
 use crate::model::case::{Action, Case, LoginKind};
@@ -42,6 +42,7 @@ pub(crate) const DEFINITION: PropertyDefinition = PropertyDefinition {
         },
     }],
     wording: FindingWording::GENERAL,
+    why_no_reproducer: Some("needs the earlier version of the agent"),
 };
 
 /// A difference between two runs: its class, and the evidence.
@@ -184,12 +185,13 @@ fn compare_plugs(case: &Case, new: &AgentRun, old: &AgentRun, is_undisturbed: bo
 
 /// Compares the last message of a failure.
 fn compare_messages(new: &AgentRun, old: &AgentRun) -> Option<RunDifference> {
-    let [new_message, old_message] = [new, old].map(|run| without_numbers(&quote_last_message(run)));
+    let [new_message, old_message] = [new, old].map(|run| match last_message(run) {
+        Some(line) => without_numbers(&format!("\"{line}\"")),
+        None => "nothing".to_owned(),
+    });
     if new.exit.is_success() || new_message == old_message {
         return None;
     }
-    let [new_message, old_message] = [new_message, old_message]
-        .map(|message| message.strip_prefix("; it wrote ").unwrap_or("nothing").to_owned());
     Some((BreachClass::Change, format!("its last message is {new_message}, and was {old_message}")))
 }
 
