@@ -31,3 +31,14 @@ jobs:
           git config --global --add safe.directory "$PWD"
           rustup component add clippy
           cargo xtask campaign ${{ matrix.campaign }}
+      # These results are only in files, and would vanish with the runner.
+      - if: failure()
+        uses: actions/upload-artifact@v6
+        with:
+          name: ${{ matrix.campaign }}
+          if-no-files-found: ignore
+          path: |
+            target/fuzz/runs
+            !target/fuzz/runs/*/corpus
+            target/tools/cts-fencing.log
+            target/tools/quorum.jsonl

@@ -302,7 +302,13 @@ fn published_recordings() -> anyhow::Result<()> {
     all_of(recordings::check_all(&program()?, &folder)?)
 }
 
-const TICKET_PEERS: [(&str, &str); 3] = [("boothd", "booth"), ("ip", "iproute2"), ("python3", "python3")];
+const TICKET_PEERS: [(&str, &str); 4] = [
+    // This package makes the user hacluster, as which both daemons run.
+    ("/usr/share/pacemaker/pacemaker.rng", "pacemaker-common"),
+    ("boothd", "booth"),
+    ("ip", "iproute2"),
+    ("python3", "python3"),
+];
 
 /// The histories are divided, because a script may run for 10 minutes.
 fn ticket_histories() -> anyhow::Result<()> {
