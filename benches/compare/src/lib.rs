@@ -10,6 +10,7 @@ pub mod console;
 pub mod interconnect;
 pub mod load;
 pub mod peer;
+pub mod rounds;
 pub mod snmp;
 pub mod table;
 pub mod web;

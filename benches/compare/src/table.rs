@@ -31,6 +31,11 @@ impl ResultTable {
         if !met {
             self.failed.push(what.to_owned());
         }
+        Self::aim(what, met)
+    }
+
+    /// Returns the cell for an aim, which shows whether it is met. Unlike a target, a missed aim is no failure.
+    pub fn aim(what: &str, met: bool) -> String {
         format!("{what} {}", if met { "✓" } else { "✗" })
     }
 

@@ -18,6 +18,10 @@ pub(crate) struct BenchRun {
 
 const OPENIPMI: &[AptPackage] = &[("ipmi_sim", "openipmi")];
 
+/// The options of `fencelab bench fabric` with which it searches for the lowest token timeouts.
+const TIMEOUT_OPTIONS: &str =
+    "--transport udp,tcp,rc,ud,ipoib-ud,ipoib-rc --waiting events --parts timeout --seconds 0.5";
+
 const ALL: &[BenchRun] = &[
     BenchRun { name: "sessions", packages: OPENIPMI, downloads: &[], command: || program("sessions") },
     BenchRun { name: "swarm", packages: &[], downloads: &[], command: || program("swarm") },
@@ -43,6 +47,7 @@ const ALL: &[BenchRun] = &[
         command: || program("consoles --rounds 3 --seconds 2 --fakenos-devices 100"),
     },
     BenchRun { name: "cases", packages: &[], downloads: &[], command: || program("cases") },
+    BenchRun { name: "searching", packages: peers::LAB, downloads: &[], command: || program("searching") },
     BenchRun { name: "proxy", packages: OPENIPMI, downloads: &[], command: || program("proxy") },
     BenchRun {
         name: "loopback",
@@ -61,6 +66,17 @@ const ALL: &[BenchRun] = &[
         packages: peers::KERNEL_TOOLS,
         downloads: &[&peers::GUEST_IMAGE],
         command: || program("interconnect --only one-sided --kernel uml"),
+    },
+    // This has no target: it prints the timeouts that it finds.
+    BenchRun {
+        name: "timeouts",
+        packages: peers::KERNEL_TOOLS,
+        downloads: &[&peers::GUEST_IMAGE],
+        command: || {
+            let mut command = program("xtask guest --kernel uml --nodes 3 --mtu 4200 --limit 1500 --bench");
+            command.arg(TIMEOUT_OPTIONS).arg("--html").arg(tools::target().join("timeouts.html"));
+            command
+        },
     },
     BenchRun {
         name: "machines",

@@ -8,14 +8,14 @@ use fencelab_benches::interconnect::{
     TrafficPattern,
 };
 use fencelab_benches::table::ResultTable;
-use fencelab_benches::{median, peer};
+use fencelab_benches::{median, peer, rounds};
 use fencelab_guest::Kernel;
 
 /// Latency and message rate beside perftest, qperf and sockperf.
 #[derive(Parser)]
 struct InterconnectArgs {
     /// How often each is measured, in turn with the others; the median of the ratios counts. On a shared machine, single
-    /// measurements differ by more than the target allows.
+    /// measurements differ by more than the target allows, so a row that is near its target gets up to four times as many.
     #[arg(long, default_value_t = 11)]
     rounds: usize,
     /// Only one table: on loopback, sends between guests, or write and read between guests.
@@ -41,8 +41,8 @@ struct InterconnectArgs {
 /// The factor by which our figures may be worse than theirs.
 const WITHIN: f64 = 1.1;
 
-/// The factor by which an unsteady row gets more rounds.
-const UNSTEADY_FACTOR: usize = 4;
+/// The factor by which an undecided row may get more rounds.
+const UNDECIDED_FACTOR: usize = 4;
 
 /// One combination of transport, waiting and size, with the tools that can measure it.
 struct ComparisonRow<'a> {
@@ -53,14 +53,29 @@ struct ComparisonRow<'a> {
 }
 
 impl ComparisonRow<'_> {
-    /// Returns whether its ratio varies so much that the median of a few rounds meets or misses the target by chance.
-    fn is_unsteady(&self) -> bool {
-        matches!(
-            self.subject,
-            TrafficPattern { transport: "rc", operation: "send", waiting: "polled", bytes: ..=1024 }
-                | TrafficPattern { transport: "ud", waiting: "polled", bytes: 64, .. }
-                | TrafficPattern { transport: "udp", bytes: 32_768, .. }
-        )
+    /// Returns our latency and that of the tool at this place of a round.
+    fn latency(&self, tool_index: usize) -> PairedFigures {
+        let medians = PairedFigures::collect(self, tool_index, |figures| figures.median);
+        // qperf reports only the mean.
+        if medians.is_empty() {
+            PairedFigures::collect(self, tool_index, |figures| figures.mean)
+        } else {
+            medians
+        }
+    }
+
+    /// Returns our message rate and that of the tool at this place of a round. sockperf reports none.
+    fn rate(&self, tool_index: usize) -> PairedFigures {
+        PairedFigures::collect(self, tool_index, |figures| figures.rate)
+    }
+
+    /// Returns whether the rounds so far clearly meet or miss each target.
+    fn is_decided(&self) -> bool {
+        (1..=self.peers.len()).all(|tool_index| {
+            let rate = self.rate(tool_index);
+            rounds::is_decided(&self.latency(tool_index).ratios(), WITHIN)
+                && (rate.is_empty() || rounds::is_decided(&rate.ratios(), 1.0 / WITHIN))
+        })
     }
 }
 
@@ -136,8 +151,8 @@ fn measure(
     rows.retain(|row| options.transport.as_ref().is_none_or(|wanted| *wanted == row.subject.transport));
     rows.retain(|row| options.waiting.as_ref().is_none_or(|wanted| *wanted == row.subject.waiting));
     rows.retain(|row| options.sizes.is_empty() || options.sizes.contains(&row.subject.bytes));
-    for round in 0..options.rounds * UNSTEADY_FACTOR {
-        for row in rows.iter_mut().filter(|row| round < options.rounds || row.is_unsteady()) {
+    for round in 0..options.rounds * UNDECIDED_FACTOR {
+        for row in rows.iter_mut().filter(|row| round < options.rounds || !row.is_decided()) {
             let mut tools: Vec<&dyn MeasuringTool> =
                 std::iter::once(ours).chain(row.peers.iter().copied()).collect();
             // The order alternates, so that no tool always runs after the same other one.
@@ -235,12 +250,8 @@ fn median_cell(values: &[f64], digits: usize) -> String {
 /// Adds the row that compares ours with one tool. It has the median of each figure, and the median of the
 /// ratios of each round.
 fn show(table: &mut ResultTable, row: &ComparisonRow<'_>, tool_index: usize, tool: &str) {
-    let mut latency = PairedFigures::collect(row, tool_index, |figures| figures.median);
-    // qperf reports only the mean.
-    if latency.is_empty() {
-        latency = PairedFigures::collect(row, tool_index, |figures| figures.mean);
-    }
-    let rate = PairedFigures::collect(row, tool_index, |figures| figures.rate);
+    let latency = row.latency(tool_index);
+    let rate = row.rate(tool_index);
     let is_latency_met = !latency.is_empty() && median(latency.ratios()) <= WITHIN;
     let is_rate_met = rate.is_empty() || median(rate.ratios()) >= 1.0 / WITHIN;
     let target = table

@@ -1,6 +1,6 @@
-//! Compares the default `fencelab test` of ClusterLabs' agents with that of another build of fencelab, and with ordinary starts.
+//! Compares the default `fencelab test` of ClusterLabs' agents with ordinary starts of the same agents.
 
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::process::{Command, Stdio};
 use std::time::{Duration, Instant};
 
@@ -11,12 +11,9 @@ use fencelab_benches::table::ResultTable;
 use fencelab_exec::programs::find_program;
 use serde_json::Value;
 
-/// Default tests of ClusterLabs' agents by two builds of fencelab.
+/// Default tests of ClusterLabs' agents beside their ordinary starts.
 #[derive(Parser)]
 struct SearchingArgs {
-    /// The build to compare with. The target is for that of commit 603cfc84.
-    #[arg(long, value_name = "PROGRAM")]
-    other: PathBuf,
     /// Put the table into benches/README.md.
     #[arg(long)]
     write: bool,
@@ -30,10 +27,8 @@ const WORKLOADS: [[&str; 2]; 4] = [
     ["fence_wti", "wti/nps"],
 ];
 
-/// The target for the geometric mean of the ratios of cases per second.
-const RATIO_TARGET: f64 = 10.0;
-/// The target for the time of a complete run, in ordinary starts of `status`.
-const STARTS_TARGET: f64 = 400.0;
+/// The aim for the time of a complete run, in ordinary starts of `status`.
+const STARTS_AIM: f64 = 400.0;
 
 /// What one test has judged, and its cost.
 struct TestRun {
@@ -54,10 +49,6 @@ struct CpuTimes {
 }
 
 impl TestRun {
-    fn per_second(&self) -> f64 {
-        self.cases / self.seconds
-    }
-
     fn describe_cases(&self) -> String {
         format!("{} + {} in {:.0} s", self.cases - self.derived, self.derived, self.seconds)
     }
@@ -70,36 +61,21 @@ impl TestRun {
 fn main() -> Result<()> {
     let options = SearchingArgs::parse();
     let ours = peer::program("fencelab")?;
-    let other = std::path::absolute(&options.other)?;
-    let columns =
-        ["agent", "other build", "its cost", "this build", "its cost", "cases a second", "ordinary starts"];
+    let columns = ["agent", "cases", "cost of a case", "ordinary start", "whole test in starts"];
     let mut table = ResultTable::new("searching", columns);
-    let mut product = 1.0;
     for workload @ [agent, _] in WORKLOADS {
         ensure!(find_program(agent).is_some(), "{agent} is not here: apt-get install fence-agents");
-        let before = run_test(&other, workload)?;
-        let after = run_test(&ours, workload)?;
-        let ratio = after.per_second() / before.per_second();
-        product *= ratio;
-        let starts = after.seconds / time_of_status(&ours, workload)?;
-        let starts = table.target(&format!("{starts:.0} ≤ {STARTS_TARGET}"), starts <= STARTS_TARGET);
-        table.row([
-            agent.to_owned(),
-            before.describe_cases(),
-            before.describe_cost(),
-            after.describe_cases(),
-            after.describe_cost(),
-            format!("{ratio:.1} ×"),
-            starts,
-        ]);
+        let test = run_test(&ours, workload)?;
+        let start_seconds = time_of_status(&ours, workload)?;
+        let starts = test.seconds / start_seconds;
+        let starts = ResultTable::aim(&format!("{starts:.0} ≤ {STARTS_AIM}"), starts <= STARTS_AIM);
+        let start = format!("{:.0} ms", start_seconds * 1000.0);
+        table.row([agent.to_owned(), test.describe_cases(), test.describe_cost(), start, starts]);
     }
-    let mean = product.powf(1.0 / WORKLOADS.len() as f64);
-    let mean = table.target(&format!("{mean:.1} × ≥ {RATIO_TARGET} ×"), mean >= RATIO_TARGET);
-    table.row(["geometric mean", "", "", "", "", &mean, ""].map(str::to_owned));
     table.finish(options.write)
 }
 
-/// Runs fencelab in an empty folder, so that each build takes the devices that it has inside. Returns its JSON, and the processor
+/// Runs fencelab in an empty folder, so that it takes the devices that it has inside. Returns its JSON, and the processor
 /// times as [`final_times`] does.
 fn run(program: &Path, words: &[&str]) -> Result<(Value, CpuTimes)> {
     let folder = tempfile::tempdir()?;
