@@ -1,6 +1,8 @@
-//! Takes out of a dialogue with a service what is different in each run, so that a row fits its request again.
+//! Replaces the times, nonces and signatures in a recorded dialogue with placeholders.
+//!
+//! They differ in each run, so a recorded request that kept them would never match the agent's next one.
 
-use regex::{Captures, Regex};
+use regex::Regex;
 
 use super::exchanges::{ANY, Answer, Exchange, MASK};
 
@@ -32,22 +34,7 @@ pub(super) fn remove(dialogue: &mut [Exchange], call: &str, checks_password: boo
         if !repeated.iter().any(|(value, _)| comes_back(value)) {
             repeated.clear();
         }
-        let placeholder = |found: &Captures<'_>| {
-            let word = found.get_match().as_str();
-            if let Some((_, name)) = repeated.iter().find(|(value, _)| value == word) {
-                name.clone()
-            } else if known.contains(word) {
-                // The agent has not made this up. It may be the id of a machine, for example.
-                word.to_owned()
-            } else if comes_back(word) {
-                let name = format!("{{any{}}}", repeated.len() + 1);
-                repeated.push((word.to_owned(), name.clone()));
-                name
-            } else {
-                ANY.to_owned()
-            }
-        };
-        *request = changing.replace_all(request, placeholder).into_owned();
+        *request = with_placeholders(request, &changing, &known, comes_back, &mut repeated);
         if !checks_password {
             *request = request.replace(MASK, ANY);
         }
@@ -61,6 +48,38 @@ pub(super) fn remove(dialogue: &mut [Exchange], call: &str, checks_password: boo
         }
     }
     Ok(())
+}
+
+/// Returns a request with a placeholder for each match of `changing` that the agent has made up.
+///
+/// A new value that `comes_back` in an answer gets the next number, and is added to `repeated`.
+fn with_placeholders(
+    request: &str,
+    changing: &Regex,
+    known: &str,
+    comes_back: impl Fn(&str) -> bool,
+    repeated: &mut Vec<(String, String)>,
+) -> String {
+    let mut output = String::new();
+    let mut copied_to = 0;
+    for found in changing.find_iter(request) {
+        output += &request[copied_to..found.start()];
+        copied_to = found.end();
+        let word = found.as_str();
+        if let Some((_, name)) = repeated.iter().find(|(value, _)| value == word) {
+            output.push_str(name);
+        } else if known.contains(word) {
+            // The agent has not made this up. It may be the id of a machine, for example.
+            output.push_str(word);
+        } else if comes_back(word) {
+            let name = format!("{{any{}}}", repeated.len() + 1);
+            output.push_str(&name);
+            repeated.push((word.to_owned(), name));
+        } else {
+            output.push_str(ANY);
+        }
+    }
+    output + &request[copied_to..]
 }
 
 #[cfg(test)]

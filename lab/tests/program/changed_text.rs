@@ -10,7 +10,11 @@ use crate::support::rack::WorkFolder;
 /// A password in a command, which neither a result nor a message may have.
 const SECRET: &str = "Kestrel4ward";
 /// How many random combinations of changes each sample gets, after each change alone.
-const COMBINATIONS: u64 = 8;
+const COMBINATIONS: usize = 8;
+/// The BER tag of an integer. An snmprec file gives each type as its tag.
+const INTEGER: u8 = 2;
+/// The BER tag of a string.
+const OCTET_STRING: u8 = 4;
 
 /// The kinds of files, which differ in what can be undone.
 #[derive(Clone, Copy, Debug, PartialEq)]
@@ -93,15 +97,17 @@ fn prefixed(text: &str, prefix: &str) -> String {
     text.split_inclusive('\n').map(|line| format!("{prefix}{line}")).collect()
 }
 
-/// Breaks each line where `end` says. It gets the rest of the line, and returns where a piece ends and the next begins.
-fn wrapped(text: &str, width: usize, end: fn(&str, usize) -> Option<(usize, usize)>) -> String {
+/// Breaks each line that is longer than `width`. `find_break` gets the rest of the line and the width, and returns
+/// where a piece ends and where the next one starts.
+fn wrapped(text: &str, width: usize, find_break: fn(&str, usize) -> Option<(usize, usize)>) -> String {
     let mut output = String::new();
     for line in text.replace('\t', "    ").split_inclusive('\n') {
         let mut rest = line;
-        while let Some((end, next)) = (rest.trim_end().len() > width).then(|| end(rest, width)).flatten() {
-            output += &rest[..end];
+        while rest.trim_end().len() > width {
+            let Some((piece_end, next_start)) = find_break(rest, width) else { break };
+            output += &rest[..piece_end];
             output += "\n";
-            rest = &rest[next..];
+            rest = &rest[next_start..];
         }
         output += rest;
     }
@@ -143,6 +149,7 @@ fn outcome(desk: &WorkFolder, command: &str, bytes: &[u8]) -> ImportOutcome {
     ImportOutcome { result: (ran.code == Some(0)).then_some(result), messages: ran.stderr }
 }
 
+/// Checks a sample in UTF-16, after each change alone, and after random combinations of changes.
 fn check(kind: SampleKind, command: &str, sample: &str) {
     let desk = WorkFolder::new();
     desk.write("clean", sample);
@@ -155,11 +162,12 @@ fn check(kind: SampleKind, command: &str, sample: &str) {
         assert_eq!(outcome(&desk, command, &bytes).result, clean.result, "UTF-16");
     }
     let mut failures = Vec::new();
-    for seed in 0..CHANGES.len() as u64 + COMBINATIONS {
+    let single_changes = CHANGES.into_iter().map(Some);
+    let random_combinations = std::iter::repeat_n(None, COMBINATIONS);
+    for (seed, single_change) in (0_u64..).zip(single_changes.chain(random_combinations)) {
         let mut dice = SeededDice::new(seed << 32 | sample.len() as u64);
-        let alone = CHANGES.get(usize::try_from(seed).unwrap());
-        let changes: Vec<TextChange> = match alone {
-            Some(change) => vec![*change],
+        let changes: Vec<TextChange> = match single_change {
+            Some(change) => vec![change],
             None => CHANGES.into_iter().filter(|_| dice.below(3) == 0).collect(),
         };
         let text = changes.iter().fold(sample.to_owned(), |text, change| (change.apply)(&text, &mut dice));
@@ -168,11 +176,16 @@ fn check(kind: SampleKind, command: &str, sample: &str) {
             let names_it = |line: &&str| line.contains("in:") && line.contains(change.cause);
             changed.messages.lines().filter(names_it).any(|line| !clean.messages.contains(line))
         };
-        let may_differ = alone.is_none_or(|change| !change.undone_in.contains(&kind))
-            && changes.iter().filter(|change| change.undone_in != ALL).any(is_named);
-        // A line that is dropped needs a warning, even if the result is the same.
-        let is_silent = changes.first().is_some_and(|first| first.cause == "shell" && !is_named(first));
-        if changed.result != clean.result && !may_differ || is_silent {
+        let must_be_undone = single_change.is_some_and(|change| change.undone_in.contains(&kind));
+        // A change that is undone in every kind of file cannot explain a difference.
+        let is_explained = changes.iter().filter(|change| change.undone_in != ALL).any(is_named);
+        let is_same = changed.result == clean.result;
+        let is_acceptable = if must_be_undone { is_same } else { is_same || is_explained };
+        // The lines with a prompt are dropped. That needs a warning, even if the result is the same.
+        let prompt = changes.first().filter(|change| change.cause == "shell");
+        let warns_if_needed = prompt.is_none_or(is_named);
+        let passes = is_acceptable && warns_if_needed;
+        if !passes {
             let names: Vec<&str> = changes.iter().map(|change| change.name).collect();
             failures.push(format!("seed {seed}, {names:?}:\n{}", changed.messages));
         }
@@ -180,16 +193,17 @@ fn check(kind: SampleKind, command: &str, sample: &str) {
     assert!(failures.is_empty(), "{}", failures.join("\n"));
 }
 
-/// Returns the type, the object and the value of each line of a PDU's walk.
+/// Returns the BER tag, the object and the value of each line of a PDU's walk.
 fn objects(outlets: u32) -> Vec<(u8, String, String)> {
     let description =
         "APC Web/SNMP Management Card (MB:v3.9.2 PF:v3.7.3 PN:apc_hw02_aos_373.bin MN:AP7921 HR:B2)";
     let table = "1.3.6.1.4.1.318.1.1.12.3.3.1.1";
-    let names = (1..=outlets)
-        .map(|n| (4, format!("{table}.2.{n}"), format!("server number {n} in the upper half, left feed")));
-    let states = (1..=outlets).map(|n| (2, format!("{table}.4.{n}"), (n % 2 + 1).to_string()));
-    let last = (4, "1.3.6.1.4.1.318.1.1.12.9.1.0".to_owned(), "hall 2".to_owned());
-    std::iter::once((4, "1.3.6.1.2.1.1.1.0".to_owned(), description.to_owned()))
+    let names = (1..=outlets).map(|n| {
+        (OCTET_STRING, format!("{table}.2.{n}"), format!("server number {n} in the upper half, left feed"))
+    });
+    let states = (1..=outlets).map(|n| (INTEGER, format!("{table}.4.{n}"), (n % 2 + 1).to_string()));
+    let last = (OCTET_STRING, "1.3.6.1.4.1.318.1.1.12.9.1.0".to_owned(), "hall 2".to_owned());
+    std::iter::once((OCTET_STRING, "1.3.6.1.2.1.1.1.0".to_owned(), description.to_owned()))
         .chain(names)
         .chain(states)
         .chain([last])
@@ -220,8 +234,8 @@ fn crawl(systems: u32) -> String {
 #[test]
 fn walks() {
     for quote in ["\"", ""] {
-        let line = |(tag, object, value): &(u8, String, String)| match tag {
-            4 => format!(".{object} = STRING: {quote}{value}{quote}\n"),
+        let line = |(tag, object, value): &(u8, String, String)| match *tag {
+            OCTET_STRING => format!(".{object} = STRING: {quote}{value}{quote}\n"),
             _ => format!(".{object} = INTEGER: {value}\n"),
         };
         check(Lines, "import in", &objects(4).iter().map(line).collect::<String>());

@@ -58,7 +58,8 @@ fn a_property_that_the_old_report_lacks_fails_nothing() {
 
     for (baseline, passes) in [(earlier_release, true), (with_crash_cell(Vec::new()), false)] {
         let mut outcome = crashed();
-        assert!(!crate::compare::excuse_what_is_not_worse(&baseline, &mut outcome));
+        let is_undecided = crate::compare::excuse_what_is_not_worse(&baseline, &mut outcome);
+        assert!(!is_undecided, "either baseline settles whether the run passes");
         assert_eq!(outcome.report.holds(), passes);
     }
 }
@@ -138,7 +139,7 @@ fn names_count_only_where_a_report_has_several_agents() {
 }
 
 #[test]
-fn only_an_agent_that_no_longer_runs_is_worse_than_a_test() {
+fn a_newly_broken_agent_fails_but_an_unfinished_run_is_only_untested() {
     let whole = run(Vec::new(), &[1]);
     let troubled = |trouble: &str| {
         let mut outcome = run(Vec::new(), &[1]);
@@ -155,11 +156,15 @@ fn only_an_agent_that_no_longer_runs_is_worse_than_a_test() {
 }
 
 #[test]
-fn a_finding_with_a_reason_makes_nothing_worse_but_another_baseline_is_no_reason() {
+fn a_new_finding_passes_if_it_is_expected() {
     let passed = run(Vec::new(), &[1]);
     let excused = run(vec![Finding { expected: Some("it is known".to_owned()), ..lie(&[1]) }], &[]);
     assert_compares(&passed, &excused, &[FindingChange::New], ExitKind::Success);
+}
 
+#[test]
+fn a_finding_that_one_baseline_excused_still_fails_against_another() {
+    let passed = run(Vec::new(), &[1]);
     let mut again = run(vec![lie(&[1])], &[]);
     crate::compare::excuse_what_is_not_worse(&run(vec![lie(&[1])], &[]), &mut again);
     assert!(again.report.holds());

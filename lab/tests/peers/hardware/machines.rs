@@ -8,6 +8,21 @@ use fencelab_peers::{EmulatorProcess, run};
 use crate::support::programs::LONG_TIMEOUTS;
 use crate::support::rack::{FENCELAB, PASSWORD, PROCESS, TestRack, WorkFolder, emulate, get};
 
+// The exit codes of a fence agent.
+const SUCCESS: i32 = 0;
+const FAILURE: i32 = 1;
+const STATUS_ON: i32 = 0;
+const STATUS_OFF: i32 = 2;
+
+// The endpoints of a `TestRack`.
+const RACK_SNMP: usize = 0;
+const RACK_IPMI: usize = 1;
+const RACK_REDFISH: usize = 2;
+
+// A BMC on its own has two endpoints, of which the first is IPMI.
+const BMC_ENDPOINT_COUNT: usize = 2;
+const BMC_IPMI: usize = 0;
+
 /// Runs one of ClusterLabs' agents, and returns its exit code.
 fn fence(agent: &str, emulator: &EmulatorProcess, endpoint: usize, options: &str) -> i32 {
     let port = emulator.faces[endpoint].address.port();
@@ -22,12 +37,14 @@ fn fence(agent: &str, emulator: &EmulatorProcess, endpoint: usize, options: &str
 fn a_node_lives_on_one_feed_and_its_load_follows() {
     let rack =
         TestRack::with(WorkFolder::new(), &format!("unshare --map-root-user --pid --kill-child {PROCESS}"));
-    assert_eq!(fence("apc_snmp", &rack.devices, 0, "-n node1-a -o off"), 0);
+    assert_eq!(fence("apc_snmp", &rack.devices, RACK_SNMP, "-n node1-a -o off"), SUCCESS);
     assert_eq!(rack.states(), "on off on on");
     rack.expect("lab check", 0, "outlet 3 of pdu: off, 0 W\n  outlet 11 of pdu: on, 2");
-    assert_eq!(fence("redfish", &rack.devices, 2, "--ssl-insecure -o off"), 0);
-    assert_eq!(fence("ipmilan", &rack.devices, 1, "-P -o status"), 2);
-    assert_eq!(get(&rack.devices, "/nodes")[0]["plugs"][1]["watts"], 10.0);
+    assert_eq!(fence("redfish", &rack.devices, RACK_REDFISH, "--ssl-insecure -o off"), SUCCESS);
+    assert_eq!(fence("ipmilan", &rack.devices, RACK_IPMI, "-P -o status"), STATUS_OFF);
+    // The second feed still supplies the load of the node in standby.
+    let standby_watts = 10.0;
+    assert_eq!(get(&rack.devices, "/nodes")[0]["plugs"][1]["watts"], standby_watts);
 }
 
 #[test]
@@ -35,13 +52,13 @@ fn a_plug_is_off_only_when_its_machine_is() {
     let desk = WorkFolder::new();
     let file = desk.path("runs");
     desk.write("nodes.toml", &format!("[node.a]\nplugs = ['system']\npower = '{{mkdir|rmdir}} {file}'\nstatus = 'test -d {file} || exit 3'\nshutdown = '1s'"));
-    let bmc = emulate(&format!("generic/bmc --nodes {}", desk.path("nodes.toml")), 2);
-    assert_eq!(fence("ipmilan", &bmc, 0, "-P -o status"), 2);
-    assert_eq!(fence("ipmilan", &bmc, 0, "-P -o on"), 0);
+    let bmc = emulate(&format!("generic/bmc --nodes {}", desk.path("nodes.toml")), BMC_ENDPOINT_COUNT);
+    assert_eq!(fence("ipmilan", &bmc, BMC_IPMI, "-P -o status"), STATUS_OFF);
+    assert_eq!(fence("ipmilan", &bmc, BMC_IPMI, "-P -o on"), SUCCESS);
     desk.write("runs/busy", "");
-    assert_eq!(fence("ipmilan", &bmc, 0, "-P -o off --power-timeout=4"), 1);
+    assert_eq!(fence("ipmilan", &bmc, BMC_IPMI, "-P -o off --power-timeout=4"), FAILURE);
     std::fs::remove_file(desk.path("runs/busy")).unwrap();
-    assert_eq!(fence("ipmilan", &bmc, 0, "-P -o off"), 0);
+    assert_eq!(fence("ipmilan", &bmc, BMC_IPMI, "-P -o off"), SUCCESS);
     assert!(!Path::new(&file).exists());
 }
 
@@ -68,25 +85,25 @@ fn a_domain_is_found_by_its_name_and_is_on_while_it_has_a_saved_state() {
     );
     let path = format!("{}:/usr/bin:/bin", desk.path(""));
     for (name, status, order, call) in [
-        ("1", 2, "on", format!("start --force-boot --domain {}", uuid(2))),
-        ("saved", 0, "off", "managedsave-remove --domain saved".to_owned()),
+        ("1", STATUS_OFF, "on", format!("start --force-boot --domain {}", uuid(2))),
+        ("saved", STATUS_ON, "off", "managedsave-remove --domain saved".to_owned()),
     ] {
         let words = ["emulate", "generic/bmc", "--power", &format!("system=libvirt:{name}")];
         let bmc = EmulatorProcess::start_with(
             Path::new(FENCELAB),
             words,
-            2,
+            BMC_ENDPOINT_COUNT,
             &[("PATH", &path), ("FENCELAB_PASSWORD", PASSWORD)],
         );
-        assert_eq!(fence("ipmilan", &bmc, 0, "-P -o status"), status, "{name}");
-        fence("ipmilan", &bmc, 0, &format!("-P -o {order} --power-timeout=3"));
+        assert_eq!(fence("ipmilan", &bmc, BMC_IPMI, "-P -o status"), status, "{name}");
+        fence("ipmilan", &bmc, BMC_IPMI, &format!("-P -o {order} --power-timeout=3"));
         assert!(desk.read("calls").contains(&call), "{}", desk.read("calls"));
     }
 }
 
 /// Sets the boot device with ipmitool.
 fn set_boot_device(bmc: &EmulatorProcess, words: &str) {
-    let port = bmc.faces[0].address.port();
+    let port = bmc.faces[BMC_IPMI].address.port();
     let line = format!("-I lanplus -C 3 -H 127.0.0.1 -p {port} -U lab -P {PASSWORD} chassis bootdev {words}");
     let output = run(Command::new("ipmitool").args(line.split(' ')));
     assert_eq!(output.code, Some(0), "{}", output.text());
@@ -97,17 +114,12 @@ fn a_command_gets_a_one_time_boot_device_once() {
     let desk = WorkFolder::new();
     let script = "#!/bin/sh\n[ $1 = off ] || echo \"$FENCELAB_BOOT_DEVICE,$FENCELAB_BOOT_MODE\" >>$0.log\n";
     desk.write("power", script);
-    let bmc = emulate(
-        &format!("generic/bmc --nodes {}", {
-            let power = desk.path("power");
-            desk.write("nodes.toml", &format!("[node.a]\nplugs = ['system']\npower = '{power} {{on|off}}'"));
-            desk.path("nodes.toml")
-        }),
-        2,
-    );
+    let power = desk.path("power");
+    desk.write("nodes.toml", &format!("[node.a]\nplugs = ['system']\npower = '{power} {{on|off}}'"));
+    let bmc = emulate(&format!("generic/bmc --nodes {}", desk.path("nodes.toml")), BMC_ENDPOINT_COUNT);
     for boot in [Some("pxe options=efiboot"), None, Some("cdrom options=persistent"), None] {
         boot.into_iter().for_each(|words| set_boot_device(&bmc, words));
-        assert_eq!(fence("ipmilan", &bmc, 0, "-P -o reboot"), 0);
+        assert_eq!(fence("ipmilan", &bmc, BMC_IPMI, "-P -o reboot"), SUCCESS);
     }
     assert_eq!(desk.read("power.log"), ",\nnetwork,uefi\n,\ncd,legacy\ncd,legacy\n");
 }
@@ -124,17 +136,15 @@ fn a_domain_runs_with_the_boot_device_and_keeps_its_definition() {
     );
     // The test driver forgets the domain after each call, so the call that starts it also asks about it.
     let real = format!("/usr/bin/virsh -q -c test://{}", desk.path("host.xml"));
-    let ask = format!("domstate a; dumpxml a; echo STORED; dumpxml --inactive a\" >{}", desk.path("seen"));
-    desk.write(
-        "virsh",
-        &format!("#!/bin/sh\n[ \"$2\" = create ] || exec {real} \"$@\"\n{real} \"create $3; {ask}\n"),
-    );
+    let questions = "domstate a; dumpxml a; echo STORED; dumpxml --inactive a";
+    let create_and_ask = format!("{real} \"create $3; {questions}\" >{}", desk.path("seen"));
+    desk.write("virsh", &format!("#!/bin/sh\n[ \"$2\" = create ] || exec {real} \"$@\"\n{create_and_ask}\n"));
     let path = format!("{}:/usr/bin:/bin", desk.path(""));
     let words = ["emulate", "generic/bmc", "--power", "system=libvirt:a"];
     let variables = [("PATH", &*path), ("FENCELAB_PASSWORD", PASSWORD)];
-    let bmc = EmulatorProcess::start_with(Path::new(FENCELAB), words, 2, &variables);
+    let bmc = EmulatorProcess::start_with(Path::new(FENCELAB), words, BMC_ENDPOINT_COUNT, &variables);
     set_boot_device(&bmc, "pxe");
-    fence("ipmilan", &bmc, 0, "-P -o on --power-timeout=3");
+    fence("ipmilan", &bmc, BMC_IPMI, "-P -o on --power-timeout=3");
     let seen = desk.read("seen");
     let (running, stored) = seen.split_once("STORED").unwrap();
     assert!(running.contains("running") && running.contains("<boot dev='network'/>"), "{seen}");

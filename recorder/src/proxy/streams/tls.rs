@@ -49,8 +49,9 @@ pub(super) async fn relay(
 
 /// Completes the client's handshake. `is_old` says that the device has needed older TLS, so that the client gets it too.
 async fn accept(client: TcpStream, is_old: bool) -> io::Result<TlsSide> {
-    let acceptor = if is_old { tls::old::acceptor(OLD) } else { tls::acceptor(client.local_addr()?.ip()) };
-    let session = acceptor?()?;
+    let new_session =
+        if is_old { tls::old::acceptor(OLD)? } else { tls::acceptor(client.local_addr()?.ip())? };
+    let session = new_session()?;
     TlsSide::handshake(client, session).await
 }
 
@@ -86,8 +87,11 @@ impl TlsSide {
         let handshake = async {
             side.flush().await?;
             while side.tls.is_handshaking() {
-                // The peer gets the alert that explains a failure.
-                side.decrypt_more().await.and(side.flush().await)?;
+                let decrypted = side.decrypt_more().await;
+                // Flush even after a failure, so that the peer gets the alert that explains it.
+                let flushed = side.flush().await;
+                decrypted?;
+                flushed?;
             }
             Ok(side)
         };
@@ -110,12 +114,20 @@ impl TlsSide {
 
 impl HttpTransport for TlsSide {
     async fn receive(&mut self) -> Vec<u8> {
-        while self.plain.is_empty() && self.is_open && self.decrypt_more().await.is_ok() {}
+        while self.plain.is_empty() && self.is_open {
+            if self.decrypt_more().await.is_err() {
+                break;
+            }
+        }
         std::mem::take(&mut self.plain)
     }
 
     async fn send(&mut self, bytes: &[u8]) -> io::Result<()> {
-        self.tls.send(bytes).and(self.flush().await)
+        let encrypted = self.tls.send(bytes);
+        // Flush even after a failure, so that the peer gets what the session has queued.
+        let flushed = self.flush().await;
+        encrypted?;
+        flushed
     }
 
     // Before version 1.3, TLS cannot stay open in one direction.

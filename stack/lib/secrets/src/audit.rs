@@ -27,19 +27,13 @@ pub fn leaks<'a>(text: &[u8], secrets: &'a [Secret]) -> Vec<&'a Secret> {
         return Vec::new();
     }
     let text = widen(text);
-    let is_word: Vec<bool> = secrets.iter().map(Secret::is_common_word).collect();
-    let mut is_found: Vec<bool> = secrets
-        .iter()
-        .zip(&is_word)
-        .map(|(secret, is_word)| is_typed_or_in_login(&text, secret, *is_word))
-        .collect();
+    let mut audited: Vec<_> = secrets.iter().map(|secret| AuditedSecret::new(secret, &text)).collect();
 
-    // Every other secret counts wherever it occurs.
     let mut search = |form: &str| {
         let haystack = comparable(form);
         let pairs = PairSet::new(&haystack);
-        for ((secret, is_word), is_found) in secrets.iter().zip(&is_word).zip(&mut is_found) {
-            if !*is_found && !is_word && secret.value.len() >= SHORTEST && pairs.may_contain(&secret.value) {
+        for AuditedSecret { secret, counts_anywhere, is_found } in &mut audited {
+            if !*is_found && *counts_anywhere && pairs.may_contain(&secret.value) {
                 *is_found = contains_secret(&haystack, secret);
             }
         }
@@ -60,7 +54,27 @@ pub fn leaks<'a>(text: &[u8], secrets: &'a [Secret]) -> Vec<&'a Secret> {
         }
         forms = next;
     }
-    secrets.iter().zip(is_found).filter_map(|(secret, is_found)| is_found.then_some(secret)).collect()
+    audited.iter().filter(|entry| entry.is_found).map(|entry| entry.secret).collect()
+}
+
+/// A secret, and whether the audit has found it so far.
+struct AuditedSecret<'a> {
+    secret: &'a Secret,
+    /// Whether any occurrence is a leak. That is so unless the secret is short or a common word.
+    counts_anywhere: bool,
+    is_found: bool,
+}
+
+impl<'a> AuditedSecret<'a> {
+    /// Decides at once whether the text leaks a short secret or a common word. Any other secret starts as not found.
+    fn new(secret: &'a Secret, text: &str) -> Self {
+        let is_common_word = secret.is_common_word();
+        Self {
+            secret,
+            counts_anywhere: !is_common_word && secret.value.len() >= SHORTEST,
+            is_found: is_typed_or_in_login(text, secret, is_common_word),
+        }
+    }
 }
 
 /// Returns whether a text leaks a secret that is too short or too common to be searched for everywhere.
@@ -76,9 +90,11 @@ fn is_typed_or_in_login(text: &str, secret: &Secret, is_common_word: bool) -> bo
 
 /// Returns whether a result of [`comparable`] contains a secret.
 fn contains_secret(haystack: &str, secret: &Secret) -> bool {
-    // The second form is the secret in Latin-1.
-    let forms = [Some(widen(&secret.value)), String::from_utf8(secret.value.clone()).ok()];
-    forms.iter().flatten().any(|form| haystack.contains(&comparable(form)))
+    let as_given = widen(&secret.value);
+    // Each character of the haystack stands for one byte. So a decoded `é` (U+00E9) matches the byte 0xE9, which is
+    // how Latin-1 writes it.
+    let as_latin_1 = String::from_utf8(secret.value.clone()).ok();
+    [Some(as_given), as_latin_1].iter().flatten().any(|form| haystack.contains(&comparable(form)))
 }
 
 /// Returns whether a text is only a word and a line end, or has a login of HTTP Basic with that word as its password.
@@ -109,7 +125,9 @@ impl PairSet {
     fn may_contain(&self, secret: &[u8]) -> bool {
         let mut pairs = secret.windows(2).filter(|pair| pair.iter().all(u8::is_ascii_alphanumeric));
         pairs.all(|pair| {
-            self.0[usize::from(pair[0].to_ascii_lowercase())] >> pair[1].to_ascii_lowercase() & 1 == 1
+            let row = self.0[usize::from(pair[0].to_ascii_lowercase())];
+            let bit = 1_u128 << pair[1].to_ascii_lowercase();
+            row & bit != 0
         })
     }
 }

@@ -13,7 +13,9 @@ use crate::report::Report;
 use crate::search::pair::TestPair;
 use crate::search::plan::Plan;
 
-/// Marks the expected findings, decides the verdicts, and lists the expected findings that no longer occur.
+/// Marks each finding that the plan expects, so that it no longer fails its cell of the report.
+///
+/// It also fills `report.mended` with the findings that the plan expects, but a complete search has not found.
 pub(super) fn apply(plan: &Plan, pairs: &[TestPair], report: &mut Report) {
     let expected = &plan.expected;
     let agents: BTreeSet<_> = pairs.iter().map(|pair| &pair.subject.agent).collect();
@@ -34,12 +36,16 @@ pub(super) fn apply(plan: &Plan, pairs: &[TestPair], report: &mut Report) {
     });
     // A finding that a partial search has not met may still be there.
     let is_narrowed = plan.action.is_some() || plan.power.is_some() || !plan.plugs.is_empty();
-    let complete = report.coverage.iter().filter(|coverage| {
-        !is_narrowed && coverage.is_complete() && coverage.shared == 0 && excused.contains(&coverage.agent)
-    });
-    let complete: BTreeSet<_> = complete.map(|coverage| (&coverage.agent, &coverage.device)).collect();
+    let mut fully_searched = BTreeSet::new();
+    for coverage in &report.coverage {
+        // `shared` counts the cases that the agent played on its other devices instead of this one.
+        let played_every_case = !is_narrowed && coverage.is_complete() && coverage.shared == 0;
+        if played_every_case && excused.contains(&coverage.agent) {
+            fully_searched.insert((&coverage.agent, &coverage.device));
+        }
+    }
     let cells: Vec<&ReportCell> =
-        report.cells.iter().filter(|cell| complete.contains(&(&cell.agent, &cell.device))).collect();
+        report.cells.iter().filter(|cell| fully_searched.contains(&(&cell.agent, &cell.device))).collect();
     report.mended = expected.find_fixed(&cells);
 }
 

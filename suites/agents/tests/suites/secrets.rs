@@ -26,17 +26,46 @@ use serde_json::json;
 
 const MASK: &str = "********";
 
+/// How special characters are escaped.
+#[derive(Clone, Copy, Debug, PartialEq)]
+enum EscapeStyle {
+    /// By a short form, such as `\"` in JSON, `&quot;` in XML, or `+` for a blank in a form.
+    Short,
+    /// By their numbers, such as `\u0022`, `&#34;` or `%20`.
+    Numeric,
+}
+
+/// The format of the document that holds the password.
+#[derive(Clone, Copy, Debug)]
+enum InnerFormat {
+    Json,
+    XmlAttribute,
+    XmlElement,
+    XmlCdata,
+    XmlRpc,
+    Multipart,
+    Form,
+}
+
+/// The format of a second document, which holds the first one as a string.
+#[derive(Clone, Copy, Debug)]
+enum OuterFormat {
+    Json,
+    Xml,
+    Form,
+}
+
 fn escaped(text: &str, is_plain: fn(char) -> bool, escape: impl Fn(char) -> String) -> String {
     let write =
         |letter: char| if letter == '*' || is_plain(letter) { letter.to_string() } else { escape(letter) };
     text.chars().map(write).collect()
 }
 
-fn in_json(text: &str, style: usize) -> String {
+fn in_json(text: &str, style: EscapeStyle) -> String {
     let units =
         |letter: char| letter.encode_utf16(&mut [0; 2]).iter().map(|unit| format!("\\u{unit:04x}")).collect();
-    match style % 2 {
-        0 => escaped(
+    match style {
+        EscapeStyle::Short => escaped(
             text,
             |letter| !"\"\\/\r\n".contains(letter),
             |letter| match letter {
@@ -44,16 +73,20 @@ fn in_json(text: &str, style: usize) -> String {
                 _ => format!("\\{letter}"),
             },
         ),
-        _ => escaped(text, |letter| letter.is_ascii_alphanumeric() || " =:{}".contains(letter), units),
+        EscapeStyle::Numeric => {
+            escaped(text, |letter| letter.is_ascii_alphanumeric() || " =:{}".contains(letter), units)
+        }
     }
 }
 
-fn in_xml(text: &str, style: usize) -> String {
-    match style % 2 {
-        0 => [("&", "&amp;"), ("<", "&lt;"), (">", "&gt;"), ("\"", "&quot;"), ("'", "&apos;")]
-            .iter()
-            .fold(text.to_owned(), |text, (sign, name)| text.replace(sign, name)),
-        _ => escaped(
+fn in_xml(text: &str, style: EscapeStyle) -> String {
+    match style {
+        EscapeStyle::Short => {
+            [("&", "&amp;"), ("<", "&lt;"), (">", "&gt;"), ("\"", "&quot;"), ("'", "&apos;")]
+                .iter()
+                .fold(text.to_owned(), |text, (sign, name)| text.replace(sign, name))
+        }
+        EscapeStyle::Numeric => escaped(
             text,
             |letter| letter.is_ascii_alphanumeric(),
             |letter| format!("&#{};", u32::from(letter)),
@@ -61,9 +94,9 @@ fn in_xml(text: &str, style: usize) -> String {
     }
 }
 
-fn in_form(text: &str, style: usize) -> String {
+fn in_form(text: &str, style: EscapeStyle) -> String {
     let bytes = |letter: char| match letter {
-        ' ' if style.is_multiple_of(2) => "+".to_owned(),
+        ' ' if style == EscapeStyle::Short => "+".to_owned(),
         _ => letter.to_string().bytes().map(|byte| format!("%{byte:02X}")).collect(),
     };
     escaped(text, |letter| letter.is_ascii_alphanumeric(), bytes)
@@ -72,11 +105,12 @@ fn in_form(text: &str, style: usize) -> String {
 /// The format in which a login and its echo are written.
 #[derive(Clone, Debug)]
 struct MessageFormat {
+    /// The name of the field that holds the password.
     name: &'static str,
-    format: usize,
-    /// The format that the first one is nested in.
-    outer: usize,
-    style: usize,
+    inner: InnerFormat,
+    inner_style: EscapeStyle,
+    outer: Option<OuterFormat>,
+    outer_style: EscapeStyle,
     coding: Option<ContentCoding>,
     /// The size of chunks, or 0 for a length.
     chunk: usize,
@@ -86,26 +120,28 @@ struct MessageFormat {
 
 impl MessageFormat {
     fn content(&self, name: &str, value: &str) -> String {
-        let style = self.style;
-        let inner = match self.format {
-            0 => format!(r#"{{"a":"b","{name}":"{}","outlet":3}}"#, in_json(value, style)),
-            1 => format!(r#"<login {name}="{}" outlet="3"/>"#, in_xml(value, style)),
-            2 => format!("<a><{name}>{}</{name}><outlet>3</outlet></a>", in_xml(value, style)),
-            3 => format!("<a><{name}><![CDATA[{value}]]></{name}></a>"),
-            4 => format!(
+        let style = self.inner_style;
+        let inner = match self.inner {
+            InnerFormat::Json => format!(r#"{{"a":"b","{name}":"{}","outlet":3}}"#, in_json(value, style)),
+            InnerFormat::XmlAttribute => format!(r#"<login {name}="{}" outlet="3"/>"#, in_xml(value, style)),
+            InnerFormat::XmlElement => {
+                format!("<a><{name}>{}</{name}><outlet>3</outlet></a>", in_xml(value, style))
+            }
+            InnerFormat::XmlCdata => format!("<a><{name}><![CDATA[{value}]]></{name}></a>"),
+            InnerFormat::XmlRpc => format!(
                 "<member><name>{name}</name><value><string>{}</string></value></member>",
                 in_xml(value, style)
             ),
-            5 => {
+            InnerFormat::Multipart => {
                 format!("--b\r\nContent-Disposition: form-data; name=\"{name}\"\r\n\r\n{value}\r\n--b--\r\n")
             }
-            _ => format!("a=b&{name}={}&outlet=3", in_form(value, style)),
+            InnerFormat::Form => format!("a=b&{name}={}&outlet=3", in_form(value, style)),
         };
         match self.outer {
-            0 => format!(r#"{{"data":"{}"}}"#, in_json(&inner, style / 2)),
-            1 => format!("<data>{}</data>", in_xml(&inner, style / 2)),
-            2 => format!("data={}&x=1", in_form(&inner, style / 2)),
-            _ => inner,
+            Some(OuterFormat::Json) => format!(r#"{{"data":"{}"}}"#, in_json(&inner, self.outer_style)),
+            Some(OuterFormat::Xml) => format!("<data>{}</data>", in_xml(&inner, self.outer_style)),
+            Some(OuterFormat::Form) => format!("data={}&x=1", in_form(&inner, self.outer_style)),
+            None => inner,
         }
     }
 
@@ -153,7 +189,7 @@ impl MessageFormat {
     }
 }
 
-fn writing() -> impl Strategy<Value = MessageFormat> {
+fn message_format() -> impl Strategy<Value = MessageFormat> {
     let names =
         prop::sample::select(&["password", "pw", "ProxyPassword", "Users.2.Password", "CommunityString"][..]);
     let codings = prop::sample::select(vec![
@@ -162,16 +198,37 @@ fn writing() -> impl Strategy<Value = MessageFormat> {
         ContentCoding::from_name("gzip"),
         ContentCoding::from_name("deflate"),
     ]);
-    (names, 0..7_usize, 0..5_usize, 0..4_usize, codings, prop_oneof![Just(0), 1..40_usize], 1..300_usize)
-        .prop_map(|(name, format, outer, style, coding, chunk, read)| MessageFormat {
+    let inners = prop::sample::select(vec![
+        InnerFormat::Json,
+        InnerFormat::XmlAttribute,
+        InnerFormat::XmlElement,
+        InnerFormat::XmlCdata,
+        InnerFormat::XmlRpc,
+        InnerFormat::Multipart,
+        InnerFormat::Form,
+    ]);
+    let outers = prop::sample::select(vec![
+        Some(OuterFormat::Json),
+        Some(OuterFormat::Xml),
+        Some(OuterFormat::Form),
+        None,
+        None,
+    ]);
+    let styles = || prop::sample::select(vec![EscapeStyle::Short, EscapeStyle::Numeric]);
+    let chunk_sizes = prop_oneof![Just(0), 1..40_usize];
+    let read_sizes = 1..300_usize;
+    (names, inners, styles(), outers, styles(), codings, chunk_sizes, read_sizes).prop_map(
+        |(name, inner, inner_style, outer, outer_style, coding, chunk, read)| MessageFormat {
             name,
-            format,
+            inner,
+            inner_style,
             outer,
-            style,
+            outer_style,
             coding,
             chunk,
             read,
-        })
+        },
+    )
 }
 
 /// Both ends are marked, so that a part of the password is noticed too.
@@ -238,15 +295,15 @@ fn contents(events: &[TranscriptEvent]) -> Vec<String> {
 }
 
 /// Replays a transcript to a client that has another password, and returns what the emulator has recorded of it.
-fn replay(transcript: Transcript, writing: &MessageFormat, password: &str) -> Vec<TranscriptEvent> {
+fn replay(transcript: Transcript, format: &MessageFormat, password: &str) -> Vec<TranscriptEvent> {
     let credentials = Credentials { password: password.to_owned(), ..Credentials::default() };
     let mut device = Device::new(DeviceSpec::from_transcript(transcript).unwrap(), &credentials, 1);
     let at = Duration::ZERO;
     let peer = SocketAddr::from(([127, 0, 0, 1], 40_000));
     device.record();
     device.connect(at, 0, peer, None);
-    for (_, request) in writing.dialogue(password).iter().filter(|(side, _)| *side == Side::Agent) {
-        request.chunks(writing.read).for_each(|piece| device.handle(at, 0, peer, piece));
+    for (_, request) in format.dialogue(password).iter().filter(|(side, _)| *side == Side::Agent) {
+        request.chunks(format.read).for_each(|piece| device.handle(at, 0, peer, piece));
         device.take_output(at);
     }
     assert_eq!(device.divergences(), []);
@@ -257,33 +314,35 @@ proptest! {
     #![proptest_config(ProptestConfig { cases: 200, failure_persistence: None, ..ProptestConfig::default() })]
 
     #[test]
-    fn a_recording_of_http_has_no_password_and_replays(real in password(), other in password(), writing in writing(), reconnects: bool) {
-        let transcript = record(&web::link(&web::HTTP, &[]), &writing.dialogue(&real), writing.read, reconnects);
-        prop_assert_eq!(contents(&transcript.events), writing.contents(MASK));
-        prop_assert_eq!(contents(&replay(transcript, &writing, &other)), writing.contents(MASK));
+    fn a_recording_of_http_has_no_password_and_replays(
+        real in password(), other in password(), format in message_format(), reconnects: bool
+    ) {
+        let transcript = record(&web::link(&web::HTTP, &[]), &format.dialogue(&real), format.read, reconnects);
+        prop_assert_eq!(contents(&transcript.events), format.contents(MASK));
+        prop_assert_eq!(contents(&replay(transcript, &format, &other)), format.contents(MASK));
     }
 
     #[test]
-    fn an_imported_archive_has_no_password(real in password(), writing in writing()) {
+    fn an_imported_archive_has_no_password(real in password(), format in message_format()) {
         let entry = |pair: &[String]| json!({
             "startedDateTime": "2026-01-01T00:00:00Z",
             "request": {"method": "POST", "url": "http://pdu/", "postData": {"text": pair[0]}},
             "response": {"status": 200, "content": {"text": pair[1]}},
         });
-        let archive = json!({"log": {"entries": writing.contents(&real).chunks(2).map(entry).collect::<Vec<_>>()}});
+        let archive = json!({"log": {"entries": format.contents(&real).chunks(2).map(entry).collect::<Vec<_>>()}});
         let imported = har::import("a.har", archive.to_string().as_bytes(), &ConsoleOptions::default()).unwrap();
-        prop_assert_eq!(contents(&imported.dialogues["pdu"].events), writing.contents(MASK));
+        prop_assert_eq!(contents(&imported.dialogues["pdu"].events), format.contents(MASK));
     }
 
     #[test]
-    fn a_password_that_is_typed_is_masked_in_an_earlier_session_too(real in password(), writing in writing()) {
+    fn a_password_that_is_typed_is_masked_in_an_earlier_session_too(real in password(), format in message_format()) {
         let dialogue = |password: &str| vec![
             (Side::Device, b"> ".to_vec()),
-            (Side::Agent, format!("note {}\r\n", writing.content("echo", password)).into_bytes()),
+            (Side::Agent, format!("note {}\r\n", format.content("echo", password)).into_bytes()),
             (Side::Device, b"Password: ".to_vec()),
             (Side::Agent, format!("{password}\r\n").into_bytes()),
         ];
-        let transcript = record(&console::telnet(&[]), &dialogue(&real), writing.read, true);
+        let transcript = record(&console::telnet(&[]), &dialogue(&real), format.read, true);
         prop_assert_eq!(dialogue_bytes(&transcript.events), dialogue(MASK));
     }
 

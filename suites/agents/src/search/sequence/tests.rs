@@ -11,6 +11,10 @@ use crate::model::agent::Agent;
 use crate::model::metadata::AgentMetadata;
 use crate::search::plan::Plan;
 
+const SEED: u64 = 7;
+/// The search is not narrowed to one property.
+const ALL_PROPERTIES: Option<Property> = None;
+
 pub(in crate::search) fn console() -> std::sync::Arc<DeviceSpec> {
     DeviceSpec::load(&Path::new(env!("CARGO_MANIFEST_DIR")).join("../../transcripts/corpus/hpe/ilo-mp"))
         .unwrap()
@@ -43,7 +47,8 @@ pub(in crate::search) fn space() -> SearchSpace {
 fn cases(change: impl FnOnce(&mut SearchSpace)) -> Vec<PlannedCase> {
     let mut space = space();
     change(&mut space);
-    let mut sequence = CaseSequence::new(space, None, true, 7);
+    let is_cheap = true;
+    let mut sequence = CaseSequence::new(space, ALL_PROPERTIES, is_cheap, SEED);
     let next = || {
         let NextCase::Case(planned) = sequence.next() else { return None };
         sequence.learn(planned.number, Some(CaseFeedback { mark: planned.number, places: Vec::new() }));
@@ -56,10 +61,12 @@ fn cases(change: impl FnOnce(&mut SearchSpace)) -> Vec<PlannedCase> {
 fn answers_in_pieces_come_early_and_leave_every_other_case_its_number() {
     let with = cases(|_| {});
     let is_cut = |planned: &&PlannedCase| planned.case.fault_expression().starts_with("split-word");
-    assert_eq!(with.iter().take(100).filter(is_cut).count(), 4 * 4);
+    // An answer is cut at each `WordEdge`. The starts are `status` with the plug on and with it off, `off`, and `on`.
+    let (edges, starts) = (4, 4);
+    assert_eq!(with.iter().take(100).filter(is_cut).count(), edges * starts);
     let others = with.iter().filter(|planned| planned.number < split_answers::FIRST_NUMBER);
     let without = cases(|space| space.pieces.clear());
-    assert!(others.clone().count() > 200);
+    assert!(others.clone().count() > 200, "most of the cases must be compared");
     assert!(others.zip(&without).all(|(one, two)| (one.number, &one.case) == (two.number, &two.case)));
 }
 
@@ -69,7 +76,8 @@ fn side_by_side(width: usize, salt: u32) -> Vec<Case> {
     let mut space = space();
     space.singles.truncate(3);
     space.dimensions.iter_mut().for_each(|changes| changes.truncate(1));
-    let mut sequence = CaseSequence::new(space, None, false, 7);
+    let is_cheap = false;
+    let mut sequence = CaseSequence::new(space, ALL_PROPERTIES, is_cheap, SEED);
     let mut cases = Vec::new();
     let mut running = Vec::new();
     while cases.len() < 2000 {
@@ -80,14 +88,17 @@ fn side_by_side(width: usize, salt: u32) -> Vec<Case> {
                 false
             }
             NextCase::Wait => true,
-            NextCase::Done => panic!("a course has no end"),
+            NextCase::Done => panic!("a sequence has no end"),
         };
         if waits || running.len() == width {
             let number = running.pop().unwrap();
+            // The salt moves the exchange that gets faults, and changes how many cases in a row behave alike.
             let places = vec![HealthyExchange { number: 1 + salt, kind: String::new(), is_order: true }];
-            sequence.learn(number, Some(CaseFeedback { mark: number / u64::from(5 + salt), places }));
+            let cases_per_behaviour = u64::from(5 + salt);
+            sequence.learn(number, Some(CaseFeedback { mark: number / cases_per_behaviour, places }));
         }
     }
+    // More than two generations of random cases have run, so some could build on other random cases.
     assert!(sequence.guided_from.is_some_and(|from| from + 2 * GENERATION < sequence.given));
     cases
 }
@@ -96,5 +107,5 @@ fn side_by_side(width: usize, salt: u32) -> Vec<Case> {
 fn the_order_in_which_cases_end_changes_nothing() {
     let one_by_one = side_by_side(1, 0);
     assert!(side_by_side(40, 0) == one_by_one);
-    assert!(side_by_side(1, 1) != one_by_one, "what cases show does steer the course");
+    assert!(side_by_side(1, 1) != one_by_one, "other feedback must change the sequence");
 }
