@@ -18,6 +18,7 @@ use crate::support::snmp::{
 };
 
 const COMMAND: &str = ".1.3.6.1.4.1.318.1.1.12.3.3.1.1.4.1";
+const ENGINE_TIME: &str = ".1.3.6.1.6.3.10.2.1.3.0";
 const UP_TIME: &str = ".1.3.6.1.2.1.1.3.0";
 
 /// Returns our privacy protocols except 3DES, which net-snmp 5.9 lacks.
@@ -285,12 +286,18 @@ fn our_manager_follows_their_clock() {
     let mut carry = udp_transport(snmpd.address);
     let user = user(Some(AuthProtocol::Sha512), Some(PrivProtocol::Aes256Cisco));
     let mut client = LoggingManager::new(login_v3(user.clone(), SecurityLevel::AuthPriv), 5);
-    let get = || vec![Binding::ask(oid(UP_TIME))];
-    client.ask(Duration::ZERO, PduKind::Get, get(), &mut carry).answer();
-    client.log.clear();
-    // An hour has passed on our clock and hardly any time on theirs, so the response is too old.
+    let get = || vec![Binding::ask(oid(ENGINE_TIME))];
+    let their_time = |result: RequestResult| match result.answer().bindings[0].value {
+        Value::Integer(seconds) => seconds,
+        ref other => panic!("{other:?}"),
+    };
+    let first_time = their_time(client.ask(Duration::ZERO, PduKind::Get, get(), &mut carry));
+    // An hour has passed on our clock and hardly any time on theirs, so the response is too old. Only if their next
+    // second has begun, it sets our clock and is accepted (RFC 3414, 3.2, step 7b).
     let ended = client.ask(Duration::from_secs(3600), PduKind::Get, get(), &mut carry);
-    assert_eq!(ended, RequestResult::Silence);
+    if ended != RequestResult::Silence {
+        assert!(their_time(ended) > first_time);
+    }
     // A new manager learns the time again.
     let mut client = LoggingManager::new(login_v3(user, SecurityLevel::AuthPriv), 6);
     client.ask(Duration::from_secs(3600), PduKind::Get, get(), &mut carry).answer();
