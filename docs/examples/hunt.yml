@@ -23,7 +23,7 @@ jobs:
         part: [1, 2]
     steps:
       - uses: actions/checkout@v5
-      - uses: OWNER/fencelab@v0.1.0 # Without an agent, it only installs.
+      - uses: OWNER/fencelab@main # Without an agent, it only installs.
       # Findings (exit code 1) are judged below, when all parts are there. Anything else, such as an agent that does not start,
       # fails here. With --cases, every run plays the same cases, so that two reports can be compared.
       - name: Hunt
@@ -43,7 +43,7 @@ jobs:
     if: always()
     runs-on: ubuntu-latest
     steps:
-      - uses: OWNER/fencelab@v0.1.0
+      - uses: OWNER/fencelab@main
       - uses: actions/download-artifact@v7
         with:
           path: parts

@@ -20,7 +20,7 @@ jobs:
         with:
           fetch-depth: 0 # the base branch, and the commit at which the pull request left it
           persist-credentials: false
-      - uses: OWNER/fencelab@v0.1.0
+      - uses: OWNER/fencelab@main
         with:
           agent: .
           against: origin/${{ github.base_ref }}

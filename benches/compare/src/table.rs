@@ -74,10 +74,20 @@ impl ResultTable {
                 old.split_once(&begin).with_context(|| format!("no {begin:?} in benches/README.md"))?;
             let (_, after) =
                 rest.split_once(&end).with_context(|| format!("no {end:?} in benches/README.md"))?;
-            let new = format!("{before}{begin}{}{end}{after}", self.markdown());
+            let new = format!("{before}{begin}{}{}{end}{after}", self.markdown(), processor_line());
             fs::write(&readme, new).context("failed to write benches/README.md")?;
         }
         ensure!(self.failed.is_empty(), "missed: {}", self.failed.join("; "));
         Ok(())
+    }
+}
+
+/// Returns the paragraph that names this machine's processor, or nothing if the kernel does not report it.
+fn processor_line() -> String {
+    let Ok(info) = fs::read_to_string("/proc/cpuinfo") else { return String::new() };
+    let mut fields = info.lines().filter_map(|line| line.split_once(':'));
+    match fields.find(|(name, _)| name.trim() == "model name") {
+        Some((_, model)) => format!("\nProcessor: {}.\n", model.trim()),
+        None => String::new(),
     }
 }

@@ -53,7 +53,7 @@ enum Campaign {
     Hunts,
     /// Each fuzz target of our parsers, for five minutes.
     Fuzz,
-    /// 3,000 drawn cases of ClusterLabs' agents, each in virtual time and in real time.
+    /// Thousands of drawn cases of ClusterLabs' agents, each in virtual time and in real time.
     Clocks,
     /// 200 seeded slips in ClusterLabs' agents and their library, each compared with the original.
     Slips,
