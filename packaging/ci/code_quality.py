@@ -2,6 +2,7 @@
 
 import hashlib
 import json
+import re
 import sys
 from typing import Any
 from urllib.parse import unquote
@@ -9,10 +10,10 @@ from urllib.parse import unquote
 SEVERITIES = {"error": "critical", "warning": "major", "note": "info"}
 
 
-def convert(result: dict[str, Any]) -> dict[str, Any]:
+def convert(result: "dict[str, Any]") -> "dict[str, Any]":
     """Returns the entry for one result that has a place."""
     place = result["locations"][0]["physicalLocation"]
-    path = unquote(place["artifactLocation"]["uri"].removeprefix("file://"))
+    path = unquote(re.sub("^file://", "", place["artifactLocation"]["uri"]))
     line = place.get("region", {}).get("startLine", 1)
     # GitLab compares two branches by the fingerprints, so that of a finding must not change when its line moves.
     identity = result.get("partialFingerprints") or [result["ruleId"], path, line]
@@ -26,5 +27,5 @@ def convert(result: dict[str, Any]) -> dict[str, Any]:
 
 
 if __name__ == "__main__":
-    results = json.load(sys.stdin)["runs"][0]["results"]
+    results = json.load(sys.stdin.buffer)["runs"][0]["results"]
     json.dump([convert(result) for result in results if "locations" in result], sys.stdout, indent=1)

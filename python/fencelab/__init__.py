@@ -8,7 +8,7 @@ A device runs as a process of its own, on real sockets, as long as the ``with`` 
     with fencelab.emulate("apc/rpdu-cli") as pdu:
         login = [f"ip={pdu.address}", f"ipport={pdu.port}", f"username={pdu.user}", f"password={pdu.password}"]
         options = "\\n".join([*login, "plug=3", "action=off"])
-        subprocess.run(["./fence_mine"], input=options, text=True, check=True)
+        subprocess.run(["./fence_mine"], input=options, encoding="utf-8", check=True)
         assert pdu.plugs["3"] == "off"
 
 ``plugs`` is the true state: what the plugs really do, whatever the device reports to its clients. With

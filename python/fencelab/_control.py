@@ -1,7 +1,5 @@
 """The client of the control interface that ``fencelab emulate --control`` serves."""
 
-from __future__ import annotations
-
 import http.client
 import json
 from typing import Any

@@ -1,15 +1,12 @@
 """An emulated device, and the process that emulates it."""
 
-from __future__ import annotations
-
 import json
 import os
 import subprocess
 import sys
 import tempfile
-from dataclasses import dataclass
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, Literal
+from typing import TYPE_CHECKING, Any, NamedTuple
 from urllib.parse import quote
 
 from . import _keeper, _program
@@ -20,17 +17,21 @@ if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping
     from types import TracebackType
 
-Power = Literal["on", "off"]
+if sys.version_info >= (3, 8):
+    from typing import Literal  # novermin
+
+    Power = Literal["on", "off"]  # novermin
+else:
+    Power = str
 
 
-@dataclass(frozen=True)
-class Endpoint:
+class Endpoint(NamedTuple):
     """The location of one protocol of a device: an address and a port, or the path of a serial line."""
 
     protocol: str
-    address: str | None = None
-    port: int | None = None
-    path: str | None = None
+    address: "str | None" = None
+    port: "int | None" = None
+    path: "str | None" = None
 
 
 class Device:
@@ -42,10 +43,10 @@ class Device:
     """The user that the device accepts."""
     password: str
     """Its password; also the community of SNMP 1 and 2c, and both passphrases of SNMP 3."""
-    endpoints: dict[str, Endpoint]
+    endpoints: "dict[str, Endpoint]"
     """Its protocols by name: ``ipmi``, ``snmp``, ``telnet``, ``ssh``, ``serial``, ``rfc2217``."""
 
-    def __init__(self, arguments: list[str]) -> None:
+    def __init__(self, arguments: "list[str]") -> None:
         # The log goes to a file, because a pipe that nobody reads would fill up and block the program.
         self._log = tempfile.TemporaryFile()  # noqa: SIM115, closed with the device
         command = [sys.executable, "-I", "-S", _keeper.__file__, _program.find(), "emulate"]
@@ -99,28 +100,28 @@ class Device:
         raise FencelabError(message)
 
     @property
-    def plugs(self) -> dict[str, Power]:
+    def plugs(self) -> "dict[str, Power]":
         """The true state of each plug, at this moment."""
         return {plug["plug"]: plug["power"] for plug in self._control.request("GET", "/plugs")}
 
-    def set_plug(self, plug: str | int, power: Power) -> None:
+    def set_plug(self, plug: "str | int", power: Power) -> None:
         """Switch a plug at once, as if somebody pulled or connected the cable."""
         self._control.request("PUT", f"/plugs/{quote(str(plug), safe='')}", {"power": power})
 
     @property
-    def faults(self) -> list[str]:
+    def faults(self) -> "list[str]":
         """The faults that the device has now. Assign a list to replace them; an empty one removes all."""
         return list(self._control.request("GET", "/faults"))
 
     @faults.setter
-    def faults(self, faults: Iterable[str]) -> None:
+    def faults(self, faults: "Iterable[str]") -> None:
         self._control.request("PUT", "/faults", [faults] if isinstance(faults, str) else list(faults))
 
-    def timeline(self) -> dict[str, Any]:
+    def timeline(self) -> "dict[str, Any]":
         """Return every change of power since the start with its cause, as docs/control.md describes it."""
         return dict(self._control.request("GET", "/timeline"))
 
-    def requests(self) -> list[dict[str, Any]]:
+    def requests(self) -> "list[dict[str, Any]]":
         """Return the newest requests of clients: what was asked, what was answered, what it switched."""
         return list(self._control.request("GET", "/requests")["requests"])
 
@@ -137,14 +138,14 @@ class Device:
             log.seek(0)
             return log.read().decode(errors="replace")
 
-    def __enter__(self) -> Device:
+    def __enter__(self) -> "Device":
         return self
 
     def __exit__(
         self,
-        kind: type[BaseException] | None,
-        error: BaseException | None,
-        traceback: TracebackType | None,
+        kind: "type[BaseException] | None",
+        error: "BaseException | None",
+        traceback: "TracebackType | None",
     ) -> None:
         self.close()
 
@@ -153,11 +154,11 @@ class Device:
 
 
 def emulate(
-    device: str | os.PathLike[str],
+    device: "str | os.PathLike[str]",
     *,
-    plugs: Mapping[str, Power] | None = None,
-    faults: Iterable[str] = (),
-    corpus: str | os.PathLike[str] | None = None,
+    plugs: "Mapping[str, Power] | None" = None,
+    faults: "Iterable[str]" = (),
+    corpus: "str | os.PathLike[str] | None" = None,
 ) -> Device:
     """Start an emulated device on a free port of 127.0.0.1, and return it when it is ready.
 

@@ -4,15 +4,13 @@ The test's process holds the other end of that pipe. The kernel closes it howeve
 by SIGKILL, so no device outlives its test.
 """
 
-from __future__ import annotations
-
 import os
 import subprocess
 import sys
 import threading
 
 
-def _stop_at_end_of_input(child: subprocess.Popen[bytes]) -> None:
+def _stop_at_end_of_input(child: "subprocess.Popen[bytes]") -> None:
     # Reading `sys.stdin` would hold its lock, which would break the shutdown of the interpreter.
     os.read(0, 1)
     child.terminate()

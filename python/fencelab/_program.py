@@ -1,7 +1,5 @@
 """Find the program ``fencelab``."""
 
-from __future__ import annotations
-
 import shutil
 import sysconfig
 from pathlib import Path

@@ -1,7 +1,5 @@
 """The fixture ``fencelab_emulate``; pytest finds it by itself once the package is installed."""
 
-from __future__ import annotations
-
 from contextlib import ExitStack
 from typing import TYPE_CHECKING, Callable
 
@@ -14,7 +12,7 @@ if TYPE_CHECKING:
 
 
 @pytest.fixture
-def fencelab_emulate() -> Iterator[Callable[..., Device]]:
+def fencelab_emulate() -> "Iterator[Callable[..., Device]]":
     """Provide a function like ``fencelab.emulate`` whose devices run until the end of the test."""
     with ExitStack() as devices:
 

@@ -22,6 +22,9 @@ const PARTS: [&str; 14] = [
     include_str!("parts/run.py"),
 ];
 
+/// What stands before the imports, so that no error ends a reproducer with the exit code of a bug.
+const GUARD: &str = include_str!("parts/guard.py");
+
 /// The parts that other parts import. In a reproducer, all of them are one file.
 const OWN_MODULES: [&str; 8] = ["finding", "device", "network", "run", "sandbox", "streams", "tools", "web"];
 
@@ -42,7 +45,7 @@ pub(super) fn needed_by(start: &str) -> SelectedCode {
         let mut rest = part;
         while let Some((line, after)) = rest.split_once('\n') {
             match line.split(' ').collect::<Vec<_>>().as_slice() {
-                ["from", module, ..] if OWN_MODULES.contains(module) || *module == "__future__" => {}
+                ["from", module, ..] if OWN_MODULES.contains(module) => {}
                 [kind @ ("from" | "import"), ..] => _ = imports.insert((*kind == "from", line)),
                 _ if line.is_empty() || line.starts_with("\"\"\"") => {}
                 _ => break,
@@ -72,8 +75,10 @@ pub(super) fn needed_by(start: &str) -> SelectedCode {
             words(module).all(|word| named.contains(word)) && definitions.contains(&format!("{module}."))
         }),
     };
-    let imports: Vec<&str> = imports.into_iter().filter(is_used).map(|(_, line)| line).collect();
-    SelectedCode { imports: imports.join("\n"), definitions }
+    let mut imports: Vec<&str> = imports.into_iter().filter(is_used).map(|(_, line)| line).collect();
+    let (_docstring, guard) = GUARD.split_once("\n\n").unwrap_or_default();
+    imports.retain(|import| !guard.lines().any(|line| line == *import));
+    SelectedCode { imports: format!("{guard}\n{}", imports.join("\n")), definitions }
 }
 
 fn words(code: &str) -> impl Iterator<Item = &str> {

@@ -18,7 +18,7 @@ use super::{certificate, code, literal};
 const USAGE: &str = "\
 Usage: python3 THIS_FILE [AGENT]
 
-It needs Linux and Python 3.9 or later. It leaves the network for a namespace that has only loopback,
+It needs Linux and Python 3.6 or later. It leaves the network for a namespace that has only loopback,
 plays the device there, runs the agent, and judges it by what the plugs really did.
 Exit code 1: the bug is there. 0: it is not. 2: this run cannot tell.";
 
@@ -64,7 +64,7 @@ pub(super) fn render(facts: &ScriptFacts<'_>) -> anyhow::Result<String> {
         String::new()
     };
     Ok(format!(
-        "#!/usr/bin/env python3\n\"\"\"{}\n\n{USAGE}\n\"\"\"\n\nfrom __future__ import annotations\n\n{}\n\n{}\n\
+        "#!/usr/bin/env python3\n\"\"\"{}\n\n{USAGE}\n\"\"\"\n\n{}\n\n{}\n\
          {TABLE_NOTE}\nTABLE = [\n{rows}]\n{certificate}\n\n{}\n\n\nif __name__ == \"__main__\":\n    {start}\n",
         describe(facts),
         code.imports,

@@ -64,6 +64,7 @@ pub(crate) fn scripts() -> anyhow::Result<()> {
     ]);
     ruff.args(sound_agents()?);
     run("scripts: ruff", &mut ruff)?;
+    oldest_python()?;
     // Scripts in different folders may have the same name, so each group is checked by itself.
     for sources in [
         "suites/exec/src/library/probe.py suites/exec/src/testability",
@@ -93,6 +94,15 @@ pub(crate) fn scripts() -> anyhow::Result<()> {
         "xtask/servers",
     ]);
     run("scripts: mypy", mypy.args(sound_agents()?))
+}
+
+/// Checks that what runs in the user's Python needs no more than 3.6, which RHEL 8 and SLES 15 have.
+fn oldest_python() -> anyhow::Result<()> {
+    let mut vermin = LINTERS.command("vermin");
+    vermin.current_dir(workspace_root());
+    vermin.args(["--target=3.6-", "--eval-annotations", "--violations", "--no-tips"]);
+    vermin.args(["docs/examples", "lab/src/reproducer/parts", "packaging/ci", "python/fencelab", "suites/exec/src"]);
+    run("scripts: vermin", &mut vermin)
 }
 
 /// Returns the sound agents, which the linters do not find by themselves because their names have no extension.

@@ -1,17 +1,29 @@
 """Services of clouds. An agent with a built-in address is led to the played device by a proxy or by `/etc/hosts`."""
 
-from __future__ import annotations
-
 import contextlib
 import os
 import socket
 import ssl
+from pathlib import Path
 
 from device import Device
-from finding import DIRECT_NAMES, HOST, SERVICE_NAMES, SERVICE_PORT, TEST_CERTIFICATE
-from sandbox import bind_file
+from finding import DIRECT_NAMES, HOST, SERVICE_NAMES, SERVICE_PORT, TEST_CERTIFICATE, TRUST_STORES
+from network import bind_file
 from streams import listen_on_loopback, receive_exactly
 from web import serve_http
+
+
+def install_authority(certificate: Path) -> None:
+    """Makes the sandbox trust only this certificate. libcurl reads no variable for its authorities."""
+    trusted = certificate.with_name("trusted")
+    trusted.mkdir()
+    for name in TRUST_STORES["names"]:
+        (trusted / name).write_text(TEST_CERTIFICATE)
+
+    for bundle in filter(os.path.isfile, TRUST_STORES["files"]):
+        bind_file(str(certificate), bundle)
+    for store in filter(os.path.isdir, TRUST_STORES["folders"]):
+        bind_file(str(trusted), store)
 
 
 def play_service(device: Device) -> None:
@@ -20,9 +32,7 @@ def play_service(device: Device) -> None:
     certificate.write_text(TEST_CERTIFICATE)
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
     context.load_cert_chain(certificate)
-    # libcurl reads no variable for its authorities. Only the sandbox sees this change.
-    for bundle in filter(os.path.isfile, ["/etc/ssl/certs/ca-certificates.crt", "/etc/pki/tls/certs/ca-bundle.crt"]):
-        bind_file(str(certificate), bundle)
+    install_authority(certificate)
     if DIRECT_NAMES:
         (device.folder / "hosts").write_text(f"{HOST} localhost {' '.join(DIRECT_NAMES)}\n")
         bind_file(str(device.folder / "hosts"), "/etc/hosts")

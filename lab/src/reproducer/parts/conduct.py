@@ -1,7 +1,5 @@
 """The rules about more than the result of one call. Like the others, each returns what the agent did wrong."""
 
-from __future__ import annotations
-
 import contextlib
 import os
 import re
@@ -65,7 +63,7 @@ def leftover_file(run: AgentRun, device: Device) -> str:
 def leftover_program(run: AgentRun, device: Device) -> str:
     """No program of the agent still runs 2 s after its end. Only these have the agent's new home."""
 
-    def survivors() -> dict[int, str]:
+    def survivors() -> "dict[int, str]":
         found = {}
         for process in Path("/proc").glob("[0-9]*"):
             with contextlib.suppress(OSError):
@@ -73,8 +71,9 @@ def leftover_program(run: AgentRun, device: Device) -> str:
                     found[int(process.name)] = (process / "comm").read_text("utf-8", "replace").strip()
         return found
 
-    while (left := survivors()) and time.monotonic() < run.ended + 2:
+    while survivors() and time.monotonic() < run.ended + 2:
         time.sleep(0.1)
+    left = survivors()
     for number in left:
         with contextlib.suppress(ProcessLookupError):
             os.kill(number, signal.SIGKILL)

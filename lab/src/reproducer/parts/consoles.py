@@ -1,7 +1,5 @@
 """Devices that read lines: over telnet, in place of ssh, or inside TLS."""
 
-from __future__ import annotations
-
 import html
 import re
 import socket
@@ -31,13 +29,13 @@ os.write(1, b"Connection to device closed.\\r\\n")
 """
 
 
-def received_lines(connection: socket.socket) -> Iterator[str]:
+def received_lines(connection: socket.socket) -> "Iterator[str]":
     """Yields the lines of the agent, without the commands of telnet. CR, LF, and both together end a line."""
     data, ended_with_return = b"", False
-    while more := connection.recv(4096):
+    for more in iter(lambda: connection.recv(4096), b""):
         data = re.sub(rb"\xff\xfa.*?\xff\xf0|\xff[\xfb-\xfe].|\x00", b"", data + more, flags=re.DOTALL)
-        while match := re.match(rb"([^\r\n]*)([\r\n])", data):
-            data = data[match.end() :]
+        for match in re.finditer(rb"([^\r\n]*)([\r\n])", data):
+            data = data[len(match[0]) :]
             if match[0] != b"\n" or not ended_with_return:
                 yield match[1].decode(errors="replace")
             ended_with_return = match[2] == b"\r"

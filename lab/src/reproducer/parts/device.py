@@ -1,7 +1,5 @@
 """The played device: the true state of its plugs, and the choice of a row of the table."""
 
-from __future__ import annotations
-
 import contextlib
 import re
 import threading
@@ -13,7 +11,7 @@ from typing import Any
 from finding import HOST, PLUGS, TABLE
 
 
-def match_request(wanted: str, request: str) -> dict[str, str] | None:
+def match_request(wanted: str, request: str) -> "dict[str, str] | None":
     """Returns the text that a request has for each {any} of a row, or None if it does not fit."""
     parts = re.split(r"({any\d*})", wanted)
     match = re.fullmatch("(.*)".join(map(re.escape, parts[::2])), request)
@@ -25,24 +23,24 @@ class Device:
 
     def __init__(self, folder: Path) -> None:
         self.folder = folder
-        self.own_files: set[Path] = set()
+        self.own_files: "set[Path]" = set()
         self.cleanup = contextlib.ExitStack()
         self.port = 0
         self.was_connected = False
         self.lock = threading.Lock()
         self.rows = [dict(row, used=0) for row in TABLE]
         # Each order is a list of changes: when, which plug, and to which state.
-        self.orders: list[list[tuple[float, str, str]]] = []
+        self.orders: "list[list[tuple[float, str, str]]]" = []
         # What the agent has sent for each {any}.
-        self.values: dict[str, str] = {}
-        self.tool_calls: list[list[str]] = []
-        self.not_understood: list[str] = []
+        self.values: "dict[str, str]" = {}
+        self.tool_calls: "list[list[str]]" = []
+        self.not_understood: "list[str]" = []
         # Why this run cannot pass, even if no rule is broken.
         self.doubt = ""
-        self.log: list[str] = []
+        self.log: "list[str]" = []
         self.last_request = time.monotonic()
 
-    def history(self, plug: str, until: float = float("inf")) -> list[str]:
+    def history(self, plug: str, until: float = float("inf")) -> "list[str]":
         """Returns the states that a plug has had. Without a time, also those that it was ordered to take later."""
         changes = sorted((change for order in self.orders for change in order), key=lambda change: change[0])
         states = [state for at, name, state in changes if name == plug and at <= until]
@@ -54,7 +52,7 @@ class Device:
         coming = [later for later in self.history(plug)[len(past) :] if later != past[-1]]
         return state == (f"turning {coming[0]}" if coming and exactly else past[-1])
 
-    def answer(self, request: str, after: str = "", plain: Callable[[str], str] = str) -> dict[str, Any] | None:
+    def answer(self, request: str, after: str = "", plain: "Callable[[str], str]" = str) -> "dict[str, Any] | None":
         """Returns the first row that fits, and carries it out. `plain` removes the differences that mean nothing."""
         with self.lock:
             self.last_request = time.monotonic()
@@ -81,7 +79,7 @@ class Device:
         """Puts the address of the device into a text."""
         return text.replace("{host}", HOST).replace("{port}", str(self.port))
 
-    def in_background(self, work: Callable[..., None], *arguments: Any) -> None:
+    def in_background(self, work: "Callable[..., None]", *arguments: Any) -> None:
         """Runs a part of the device in a thread. A mistake there must never look like a fixed agent."""
 
         def guarded() -> None:

@@ -1,7 +1,5 @@
 """Shared disks. Persistent reservations are played by their rules, because a fixed agent sends other commands."""
 
-from __future__ import annotations
-
 import getopt
 import time
 from typing import Any
@@ -12,7 +10,7 @@ from run import AgentRun
 from tools import as_tools, respond_as_program
 
 
-def respond_as_sbd(device: Device, words: list[str]) -> dict[str, Any]:
+def respond_as_sbd(device: Device, words: "list[str]") -> "dict[str, Any]":
     """Returns what the table has for a call of sbd. The slots show the last message, whether or not it is obeyed."""
     messages = [request for request in device.log if " message " in request]
     row = device.answer(" ".join(words), after=messages[-1] if messages else "") or {}
@@ -26,15 +24,15 @@ def respond_as_sbd(device: Device, words: list[str]) -> dict[str, Any]:
 class SharedDisk:
     """A disk as in SPC-4, with the type "write exclusive, registrants only". Keys belong to a node and a path."""
 
-    def __init__(self, facts: dict[str, Any]) -> None:
-        self.paths: list[str] = facts["paths"]
+    def __init__(self, facts: "dict[str, Any]") -> None:
+        self.paths: "list[str]" = facts["paths"]
         self.multipath = facts.get("multipath")
         self.failed = [tuple(pair) for pair in facts.get("failed", [])]
         self.keys = {(node, path): int(NODE_KEYS[node], 16) for node in facts["registered"] for path in self.paths}
         self.holder = (facts["holder"], self.paths[0]) if "holder" in facts else None
         self.generation = len(self.keys)
 
-    def working_paths(self, node: str) -> list[str]:
+    def working_paths(self, node: str) -> "list[str]":
         """Returns the paths over which a node reaches the disk."""
         return [path for path in self.paths if (node, path) not in self.failed]
 
@@ -88,10 +86,10 @@ SHARED_DISKS = [SharedDisk(facts) for facts in DISKS]
 
 
 # Each change of what a node can write: the node, the path, and whether it can write now.
-ACCESS_CHANGES: list[tuple[str, str, bool]] = []
+ACCESS_CHANGES: "list[tuple[str, str, bool]]" = []
 
 
-def read_disk_call(words: list[str]) -> tuple[str, str, int, int]:
+def read_disk_call(words: "list[str]") -> "tuple[str, str, int, int]":
     """Returns the device, the action and both keys of a call. Raises an error for all that the disks do not play."""
     actions = {"k": "read-keys", "r": "read-reservation", "G": "register", "I": "register-ignore", "R": "reserve"}
     actions.update(P="preempt", A="preempt-abort")
@@ -112,7 +110,7 @@ def read_disk_call(words: list[str]) -> tuple[str, str, int, int]:
     return name, action, key, other_key
 
 
-def ask_disk(words: list[str]) -> dict[str, Any]:
+def ask_disk(words: "list[str]") -> "dict[str, Any]":
     """Does what sg3_utils 1.46 and multipath-tools 0.9.4 do."""
     name, action, key, other_key = read_disk_call(words)
     (disk,) = [it for it in SHARED_DISKS if name in (*it.paths, it.multipath)]
@@ -135,12 +133,12 @@ def ask_disk(words: list[str]) -> dict[str, Any]:
     return {} if all(results) else {"stderr": "PR out: Reservation conflict\n", "exit": 11 if is_multipath else 24}
 
 
-def write_access() -> dict[tuple[str, str], bool]:
+def write_access() -> "dict[tuple[str, str], bool]":
     """Returns for each node and path whether the node can write there."""
     return {(node, path): it.can_write(node, path) for it in SHARED_DISKS for node in NODE_KEYS for path in it.paths}
 
 
-def respond_as_disks(device: Device, words: list[str]) -> dict[str, Any]:
+def respond_as_disks(device: Device, words: "list[str]") -> "dict[str, Any]":
     """Answers from the table if it has a row for the call, and otherwise from the disks."""
     request = " ".join(words)
     if words[0] in ("sg_persist", "mpathpersist") and "-V" not in words:

@@ -1,7 +1,5 @@
 """Hypervisors with binary protocols of their own."""
 
-from __future__ import annotations
-
 import hashlib
 import os
 import socket

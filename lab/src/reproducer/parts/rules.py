@@ -1,7 +1,5 @@
 """The rules by which a run is judged. Each returns a sentence about what the agent did wrong, or an empty text."""
 
-from __future__ import annotations
-
 import re
 
 from device import Device
@@ -47,7 +45,7 @@ def false_status(run: AgentRun, device: Device) -> str:
     return ""
 
 
-def lines_about(plug: str, run: AgentRun) -> list[str]:
+def lines_about(plug: str, run: AgentRun) -> "list[str]":
     """Returns the lines of a list that begin with the name of a plug, as Pacemaker splits them."""
     start = re.compile(rf"{re.escape(plug)}($|[\s,;]|{re.escape(SEPARATOR)})")
     return [line.strip() for line in run.stdout.splitlines() if start.match(line)]

@@ -1,11 +1,12 @@
 """Runs the agent against the played device, and turns the result into an exit code."""
 
-from __future__ import annotations
-
 import contextlib
+import io
 import os
+import re
 import shutil
 import signal
+import site
 import subprocess
 import sys
 import tempfile
@@ -23,7 +24,7 @@ class AgentRun(NamedTuple):
     """What the agent did. It has no exit code if it had to be killed."""
 
     agent: str
-    code: int | None
+    code: "int | None"
     stdout: str
     stderr: str
     started: float
@@ -36,19 +37,20 @@ def fill_in_call(device: Device, text: str) -> str:
     return text.replace("{path}", os.environ.get("PATH", os.defpath)).replace("{password}", PASSWORD)
 
 
-def kill_with_tools(process: subprocess.Popen[bytes]) -> None:
+def kill_with_tools(process: "subprocess.Popen[bytes]") -> None:
     """Ends the agent and the programs that it has started."""
     with contextlib.suppress(ProcessLookupError):
         os.killpg(process.pid, signal.SIGKILL)
     process.wait()
 
 
-def run_agent(agent: str, device: Device, arguments: list[str], lines: list[str]) -> AgentRun:
+def run_agent(agent: str, device: Device, arguments: "list[str]", lines: "list[str]") -> AgentRun:
     """Calls the agent as a cluster would, and kills it with all its tools when its time is over."""
     folder = device.folder
     # Few variables are passed on, so that the agent finds no credentials and no proxy.
     variables = {name: fill_in_call(device, value) for name, value in {"PATH": "{path}", **ENVIRONMENT}.items()}
     variables.update({name: os.environ[name] for name in ["PYTHONPATH"] if name in os.environ})
+    variables.update(PYTHONUSERBASE=site.getuserbase())
     variables.update(HOME=str(folder), TMPDIR=str(folder), LANG="C.UTF-8", PATH=f"{folder}:{variables['PATH']}")
     lines = [fill_in_call(device, line) for line in lines]
     arguments = [fill_in_call(device, argument) for argument in arguments]
@@ -60,11 +62,14 @@ def run_agent(agent: str, device: Device, arguments: list[str], lines: list[str]
         else:
             lines.append(f"{tool}_path={folder / tool}")
     (folder / "stdin").write_text("".join(line + "\n" for line in lines), encoding="utf-8")
-    with (folder / "stdin").open() as stdin, (folder / "out").open("w") as out, (folder / "err").open("w") as err:
+    streams = [folder / name for name in ("stdin", "out", "err")]
+    with streams[0].open() as stdin, streams[1].open("w") as out, streams[2].open("w") as err:
         device.own_files = set(folder.iterdir())
-        command = [agent, *arguments]
+        # In the C locale, Python 3.6 would accept only ASCII.
+        command = [word.encode("utf-8", "surrogateescape") for word in [agent, *arguments]]
+        encoded = {name: value.encode("utf-8", "surrogateescape") for name, value in variables.items()}
         process = subprocess.Popen(
-            command, stdin=stdin, stdout=out, stderr=err, cwd=folder, env=variables, start_new_session=True
+            command, stdin=stdin, stdout=out, stderr=err, cwd=folder, env=encoded, start_new_session=True
         )
     device.cleanup.callback(kill_with_tools, process)
     started = device.last_request = time.monotonic()
@@ -77,7 +82,7 @@ def run_agent(agent: str, device: Device, arguments: list[str], lines: list[str]
     return AgentRun(agent, code, stdout, stderr, started, ended)
 
 
-def reach_verdict(run: AgentRun, device: Device, rules: list[Callable[[AgentRun, Device], str]]) -> tuple[int, str]:
+def reach_verdict(run: AgentRun, device: Device, rules: "list[Callable[[AgentRun, Device], str]]") -> "tuple[int, str]":
     """Returns the exit code and its reason. A run passes only if the device has understood all of it."""
     # This comes first, because a rule may run the agent again.
     wrong = next(filter(None, (rule(run, device) for rule in rules)), "")
@@ -99,8 +104,9 @@ def reach_verdict(run: AgentRun, device: Device, rules: list[Callable[[AgentRun,
     return 0, f"PASS: the finding did not show. The agent ended with exit code {run.code}."
 
 
-def main(play: Callable[[Device], None], rules: list[Callable[[AgentRun, Device], str]]) -> int:
+def main(play: "Callable[[Device], None]", rules: "list[Callable[[AgentRun, Device], str]]") -> int:
     """Plays the device, runs the agent, and prints what happened."""
+    sys.stdout = io.TextIOWrapper(sys.stdout.buffer, "utf-8", "backslashreplace", line_buffering=True)
     if len(sys.argv) > 2 or any(argument.startswith("-") for argument in sys.argv[1:]):
         print(__doc__)
         return 2
@@ -112,15 +118,16 @@ def main(play: Callable[[Device], None], rules: list[Callable[[AgentRun, Device]
     if agent is None:
         print(f"CANNOT TELL: {names[0]} is not a program. Give the path of the agent: python3 {sys.argv[0]} AGENT")
         return 2
+    # Agents put the paths of their tools into command lines without quotes.
+    parent = None if re.fullmatch(r"[A-Za-z0-9/._-]+", tempfile.gettempdir()) else "/tmp"
     try:
-        with tempfile.TemporaryDirectory() as folder:
+        with tempfile.TemporaryDirectory(dir=parent) as folder:
             device = Device(Path(folder))
             play(device)
             with device.cleanup:
                 run = run_agent(str(Path(agent).absolute()), device, ARGUMENTS, INPUT)
                 code, reason = reach_verdict(run, device, rules)
     except Exception:
-        # Python itself would exit with 1, which means that the bug is there.
         traceback.print_exc()
         print("CANNOT TELL: the device could not be played, or the agent could not be started.")
         return 2

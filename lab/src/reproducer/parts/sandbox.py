@@ -1,30 +1,18 @@
 """The namespaces in which an agent can reach neither a network, nor a disk, nor the `/run` of this machine."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Callable
 from pathlib import Path
 
 from device import Device
 from finding import BLOCK_DEVICES, FILES
-from network import call_libc, leave_network
+from network import bind_file, call_libc, leave_network, replace_home
 from run import fill_in_call
-
-
-def bind_file(source: str, target: str) -> None:
-    """Shows a file at another path."""
-    if not Path(target).exists():
-        Path(target).parent.mkdir(parents=True, exist_ok=True)
-        Path(target).touch()
-    call_libc("mount", source, target, None, 0x1000, None)  # MS_BIND
 
 
 def enter_namespaces() -> None:
     """Moves this process into new namespaces, whose only network is a loopback of their own."""
     leave_network(0, 0)
-    call_libc("unshare", 0x20000)  # CLONE_NEWNS
-    call_libc("mount", None, "/", None, 0x4000 | 0x40000, None)  # MS_REC, MS_PRIVATE
     # The agent is root here. Without capabilities, it cannot take away what covers the real files.
     for capability in range(int(Path("/proc/sys/kernel/cap_last_cap").read_text("ascii")) + 1):
         call_libc("prctl", 24, capability, 0, 0, 0)  # PR_CAPBSET_DROP
@@ -59,20 +47,21 @@ def write_files(device: Device) -> None:
     """Writes the files of the device. Some of them have its address."""
     for name, text in FILES.items():
         path = (device.folder / name).resolve()
-        if not any(path.is_relative_to(it) for it in ["/run", "/sys/block", str(device.folder.resolve())]):
+        if not any(Path(it) in path.parents for it in ["/run", "/sys/block", str(device.folder.resolve())]):
             raise OSError(f"{path} would be a real file")
         path.parent.mkdir(parents=True, exist_ok=True)
         path.write_text(fill_in_call(device, text), encoding="utf-8")
         path.chmod(0o700 if text.startswith("#!") else 0o600)
 
 
-def in_sandbox(play: Callable[[Device], None]) -> Callable[[Device], None]:
+def in_sandbox(play: "Callable[[Device], None]") -> "Callable[[Device], None]":
     """Plays a device where the agent can reach nothing else. If that cannot be had, the agent is not started."""
 
     def enter_and_play(device: Device) -> None:
         try:
             enter_namespaces()
             cover_real_files()
+            replace_home(device.folder)
         except (OSError, AttributeError) as error:
             print("This file needs Linux with user namespaces. `unshare -Urnm true` shows whether you have them.")
             print(f"CANNOT TELL: there is no sandbox ({error}), so the agent was not started.")

@@ -1,7 +1,5 @@
 """Devices that speak SNMP without encryption (RFC 3416)."""
 
-from __future__ import annotations
-
 import socket
 import time
 from collections.abc import Callable
@@ -24,7 +22,7 @@ def ber_item(tag: int, *parts: bytes) -> bytes:
     return bytes([tag]) + size + content
 
 
-def ber_items(data: bytes) -> list[tuple[int, bytes]]:
+def ber_items(data: bytes) -> "list[tuple[int, bytes]]":
     """Splits bytes into items, each with its tag and its content."""
     items = []
     while data:
@@ -65,7 +63,7 @@ def decode_value(tag: int, content: bytes) -> str:
     return content.decode(errors="replace")
 
 
-def answer_pdu(device: Device, tag: int, pdu: bytes) -> bytes | None:
+def answer_pdu(device: Device, tag: int, pdu: bytes) -> "bytes | None":
     """Returns the response to a request, or None if the device stays silent."""
     request_id, _, _, bindings = ber_items(pdu)
     words = [{0xA0: "get", 0xA1: "get-next", 0xA3: "set", 0xA5: "get-bulk"}[tag]]
@@ -80,14 +78,14 @@ def answer_pdu(device: Device, tag: int, pdu: bytes) -> bytes | None:
     return ber_item(0xA2, ber_item(*request_id), *error, ber_item(0x30, *values))
 
 
-def answer_snmp(device: Device, message: bytes) -> bytes | None:
+def answer_snmp(device: Device, message: bytes) -> "bytes | None":
     """Answers a message of SNMP 1 or 2c, whatever its community is."""
     version, community, pdu = ber_items(ber_items(message)[0][1])
     response = answer_pdu(device, *pdu)
     return response and ber_item(0x30, ber_item(*version), ber_item(*community), response)
 
 
-def answer_snmp_3(device: Device, message: bytes) -> bytes | None:
+def answer_snmp_3(device: Device, message: bytes) -> "bytes | None":
     """Answers a message of SNMP 3 that is neither signed nor encrypted (RFC 3412, RFC 3414)."""
     version, header, security, scope = ber_items(ber_items(message)[0][1])
     message_id, size, _, model = ber_items(header[1])
@@ -109,13 +107,14 @@ def answer_snmp_3(device: Device, message: bytes) -> bytes | None:
     )
 
 
-def over_udp(respond: Callable[[Device, bytes], bytes | None]) -> Callable[[Device], None]:
+def over_udp(respond: "Callable[[Device, bytes], bytes | None]") -> "Callable[[Device], None]":
     """Plays a device on a port of this machine."""
 
     def serve(device: Device, endpoint: socket.socket) -> None:
         while True:
             message, client = endpoint.recvfrom(65536)
-            if response := respond(device, message):
+            response = respond(device, message)
+            if response:
                 endpoint.sendto(response, client)
 
     def play(device: Device) -> None:

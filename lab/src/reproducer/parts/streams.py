@@ -1,7 +1,5 @@
 """What all devices on TCP share, with and without TLS."""
 
-from __future__ import annotations
-
 import contextlib
 import socket
 import ssl
@@ -13,9 +11,11 @@ from device import Device
 from finding import HOST, TEST_CERTIFICATE
 
 
-def listen_on_loopback(device: Device, serve: Callable[[Device, socket.socket], None], port: int = 0) -> int:
+def listen_on_loopback(device: Device, serve: "Callable[[Device, socket.socket], None]", port: int = 0) -> int:
     """Serves each connection in a thread, and returns the port."""
-    listener = socket.create_server((HOST, port), family=socket.AF_INET6 if ":" in HOST else socket.AF_INET)
+    listener = socket.socket(socket.AF_INET6 if ":" in HOST else socket.AF_INET)
+    listener.bind((HOST, port))
+    listener.listen()
 
     def serve_and_close(connection: socket.socket) -> None:
         device.was_connected = True
@@ -31,7 +31,7 @@ def listen_on_loopback(device: Device, serve: Callable[[Device, socket.socket], 
     return int(listener.getsockname()[1])
 
 
-def over_tcp(serve: Callable[[Device, socket.socket], None]) -> Callable[[Device], None]:
+def over_tcp(serve: "Callable[[Device, socket.socket], None]") -> "Callable[[Device], None]":
     """Plays a device on a port of this machine."""
 
     def play(device: Device) -> None:
@@ -40,7 +40,7 @@ def over_tcp(serve: Callable[[Device, socket.socket], None]) -> Callable[[Device
     return play
 
 
-def over_tls(serve: Callable[[Device, socket.socket], None]) -> Callable[[Device], None]:
+def over_tls(serve: "Callable[[Device, socket.socket], None]") -> "Callable[[Device], None]":
     """Plays a device on a port of this machine, with TLS."""
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
 
@@ -57,7 +57,7 @@ def over_tls(serve: Callable[[Device, socket.socket], None]) -> Callable[[Device
     return play
 
 
-def send_answer(device: Device, connection: socket.socket, row: dict[str, Any]) -> None:
+def send_answer(device: Device, connection: socket.socket, row: "dict[str, Any]") -> None:
     """Sends the answer of a row, late or in two pieces if the row says so."""
     answer = row.get("answer", b"")
     data = answer if isinstance(answer, bytes) else device.fill_in(answer).encode()
@@ -65,7 +65,8 @@ def send_answer(device: Device, connection: socket.socket, row: dict[str, Any]) 
     if "cut_at" in row:
         connection.sendall(data[: row["cut_at"]])
         time.sleep(0.5)
-    if rest := data[row.get("cut_at", 0) :]:
+    rest = data[row.get("cut_at", 0) :]
+    if rest:
         connection.sendall(rest)
     if row.get("hangs_up"):
         raise EOFError

@@ -1,7 +1,5 @@
 """Programs that stand in for the tools of an agent, and ask the played device what to print."""
 
-from __future__ import annotations
-
 import json
 import re
 import shutil
@@ -30,14 +28,14 @@ sys.exit(result.get("exit", 0))
 """
 
 
-def install_stand_ins(device: Device, program: str, address: tuple[str, int]) -> None:
+def install_stand_ins(device: Device, program: str, address: "tuple[str, int]") -> None:
     """Writes a program under the name of each tool, into the folder that is first on the agent's path."""
     for tool in TOOLS:
         (device.folder / tool).write_text(f"#!{sys.executable} -IS\nADDRESS = {address!r}{program}")
         (device.folder / tool).chmod(0o700)
 
 
-def as_tools(respond: Callable[[Device, list[str]], dict[str, Any]]) -> Callable[[Device], None]:
+def as_tools(respond: "Callable[[Device, list[str]], dict[str, Any]]") -> "Callable[[Device], None]":
     """Plays a device through the tools that the agent runs."""
 
     def serve(device: Device, connection: socket.socket) -> None:
@@ -56,7 +54,7 @@ def as_tools(respond: Callable[[Device, list[str]], dict[str, Any]]) -> Callable
     return play
 
 
-def with_watched_tools(play: Callable[[Device], None]) -> Callable[[Device], None]:
+def with_watched_tools(play: "Callable[[Device], None]") -> "Callable[[Device], None]":
     """Notes the arguments of the real tools, which wipe them a moment after their start."""
 
     def play_and_watch(device: Device) -> None:
@@ -66,7 +64,7 @@ def with_watched_tools(play: Callable[[Device], None]) -> Callable[[Device], Non
     return play_and_watch
 
 
-def respond_as_program(device: Device, words: list[str]) -> dict[str, Any]:
+def respond_as_program(device: Device, words: "list[str]") -> "dict[str, Any]":
     """Returns what the table has for a command line."""
     row = device.answer(" ".join(words).replace(PASSWORD, "********"))
     while row and "answer" not in row:
@@ -76,7 +74,7 @@ def respond_as_program(device: Device, words: list[str]) -> dict[str, Any]:
     return {key: device.fill_in(value) if isinstance(value, str) else value for key, value in result.items()}
 
 
-def respond_as_ipmitool(device: Device, words: list[str]) -> dict[str, Any]:
+def respond_as_ipmitool(device: Device, words: "list[str]") -> "dict[str, Any]":
     """Does what ipmitool 1.8.19 does for `chassis power` and `raw`. The table has the messages of IPMI in hex."""
     controls = {"off": "Down/Off", "on": "Up/On", "cycle": "Cycle", "reset": "Reset", "diag": "Diag", "soft": "Soft"}
     command, rest = [], iter(words[1:])

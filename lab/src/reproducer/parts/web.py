@@ -1,9 +1,8 @@
 """Devices that speak HTTP."""
 
-from __future__ import annotations
-
 import base64
 import http.client
+import io
 import json
 import re
 import socket
@@ -15,6 +14,27 @@ from finding import PASSWORD
 from streams import send_answer
 
 
+def plain_xml(document: str) -> str:
+    """Writes XML with namespaces in place of prefixes, with sorted attributes, and without blanks around texts."""
+    # SOAP has prefixes in the values of this attribute, too.
+    typed = "{http://www.w3.org/2001/XMLSchema-instance}type"
+    prefixes, parts = [], []
+    for event, item in list(ElementTree.iterparse(io.StringIO(document), ["start-ns", "end-ns", "start", "end"])):
+        if event == "start-ns":
+            prefixes.append(item)
+        elif event == "end-ns":
+            prefixes.pop()
+        elif event == "end":
+            parts.append(f"</{item.tag}>{(item.tail or '').strip()}")
+        else:
+            if typed in item.attrib:
+                prefix, _, kind = item.attrib[typed].rpartition(":")
+                item.set(typed, f"{dict(prefixes).get(prefix, prefix)}:{kind}")
+            attributes = "".join(f' {key}="{value}"' for key, value in sorted(item.items()))
+            parts.append(f"<{item.tag}{attributes}>{(item.text or '').strip()}")
+    return "".join(parts)
+
+
 def plain_request(request: str) -> str:
     """Removes the differences that mean nothing to a server: escapes, blanks, and the order of fields."""
     line, _, body = request.partition("\n")
@@ -24,11 +44,7 @@ def plain_request(request: str) -> str:
     line, body = "\n&".join([line, *sorted(query.split("&"))]), body.strip()
     try:
         if body.startswith("<"):
-            # SOAP has prefixes in the values of this attribute, too.
-            typed = ["{http://www.w3.org/2001/XMLSchema-instance}type"]
-            body = ElementTree.canonicalize(body, strip_text=True, rewrite_prefixes=True, qname_aware_attrs=typed)
-            secret = ElementTree.canonicalize(ElementTree.tostring(ElementTree.Element("a", b=PASSWORD)))
-            body = body.replace(secret.split('"')[1], "********")
+            body = plain_xml(body)
         elif body.startswith(("{", "[")):
             body = json.dumps(json.loads(body), sort_keys=True).replace(json.dumps(PASSWORD)[1:-1], "********")
         else:
@@ -42,7 +58,7 @@ def plain_request(request: str) -> str:
 def serve_http(device: Device, connection: socket.socket) -> None:
     """Answers the requests of one connection."""
     with connection.makefile("rb") as reader:
-        while line := reader.readline().decode("latin-1"):
+        for line in (raw.decode("latin-1") for raw in reader):
             headers = http.client.parse_headers(reader)
             if headers["Expect"]:
                 connection.sendall(b"HTTP/1.1 100 Continue\r\n\r\n")

@@ -115,7 +115,7 @@ def become_script(script: str, arguments: "list[str]") -> "dict[str, Any]":
 
     sys.argv = [script] + arguments
     if hasattr(sys, "orig_argv"):
-        sys.orig_argv = sys.orig_argv[:sys.orig_argv.index("-c")] + sys.argv
+        sys.orig_argv = sys.orig_argv[:sys.orig_argv.index("-c")] + sys.argv  # novermin
     main = sys.modules["__main__"]
     name, annotations = "__main__", main.__dict__.get("__annotations__")
     main.__dict__.clear()

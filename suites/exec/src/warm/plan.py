@@ -9,7 +9,7 @@ TYPE_CHECKING = False
 if TYPE_CHECKING:
     import ast
     from types import FrameType, ModuleType
-    from typing import Any
+    from typing import Any, Callable
 
 # Functions that tell one process or moment from another, or leave a mark that a fork does not keep.
 TELLING = {
@@ -29,10 +29,13 @@ TELLING = {
 MOMENTS = {"now", "utcnow", "today"}
 # Events of sys.audit that reach out of the process.
 REACHING = ("socket.", "subprocess.", "os.system", "os.exec", "os.fork", "os.posix_spawn")
+# The functions of `socket` that ask the resolver. Python has no audit events for them before 3.8.
+LOOKUPS = ("getaddr", "gethost", "getname", "getserv")
 # Modules whose only such state each run makes anew: the seed, and the time from which log records count.
 RENEWED = {"random", "logging"}
-# Modules that only find out what the machine can do. This one binds a socket to see whether there is IPv6.
-PROBING = {"urllib3.util.connection"}
+# Modules that only find out what the machine can do. The first binds a socket to see whether there is IPv6, and in
+# Python 3.6 the second asks ldconfig for a library.
+PROBING = {"urllib3.util.connection", "uuid"}
 
 
 # A step is ("import", level, module, names) or ("path", method, arguments).
@@ -41,7 +44,7 @@ def leading(source: "str | bytes", filename: str) -> "list[tuple[Any, ...]]":
     import ast
 
     def inert(node: "ast.AST") -> bool:
-        return not any(isinstance(part, (ast.Call, ast.Await, ast.NamedExpr)) for part in ast.walk(node))
+        return not any(type(part).__name__ in ("Call", "Await", "NamedExpr") for part in ast.walk(node))
 
     def imports(node: "ast.AST") -> "list[tuple[Any, ...]] | None":
         if isinstance(node, ast.Import):
@@ -81,7 +84,7 @@ def leading(source: "str | bytes", filename: str) -> "list[tuple[Any, ...]]":
         elif isinstance(node, ast.Assign):
             if not inert(node) or not all(isinstance(target, ast.Name) for target in node.targets):
                 break
-        elif not (isinstance(node, ast.Expr) and isinstance(node.value, ast.Constant)):
+        elif not (isinstance(node, ast.Expr) and type(node.value).__name__ in ("Constant", "Str")):
             break
     return steps
 
@@ -89,6 +92,27 @@ def leading(source: "str | bytes", filename: str) -> "list[tuple[Any, ...]]":
 def change_path(method: str, arguments: "tuple[Any, ...]") -> None:
     import sys
     getattr(sys.path, method)(*arguments)
+
+
+def imitate_audit_events(hook: "Callable[[str, tuple[Any, ...]], None]") -> None:
+    """Reports each file and folder that is opened, as Python does by itself from 3.8 on."""
+    import builtins
+    import io
+    import os
+
+    # A function would become a method if a class stores it, as one of pathlib does.
+    class Reporting:
+        def __init__(self, function: "Any") -> None:
+            self.function = function
+
+        def __call__(self, *arguments: "Any", **keywords: "Any") -> "Any":
+            path = arguments[0] if arguments else keywords.get("file", keywords.get("path", "."))
+            mode = arguments[1] if len(arguments) > 1 else keywords.get("mode")
+            hook("open", (os.fspath(path) if isinstance(path, os.PathLike) else path, mode))
+            return self.function(*arguments, **keywords)
+
+    for module, name in ((builtins, "open"), (io, "open"), (os, "open"), (os, "listdir"), (os, "scandir")):
+        setattr(module, name, Reporting(getattr(module, name)))
 
 
 class Trial:
@@ -164,12 +188,16 @@ class Trial:
                     trial.mark(frame, "calls " + name)
                 elif name in MOMENTS and isinstance(owner, type):
                     trial.mark(frame, "calls " + name)
+                elif getattr(what, "__module__", None) == "_socket" and name.startswith(LOOKUPS):
+                    trial.mark(frame, "calls " + name)
                 elif any(owner is stream for stream in streams):
                     trial.mark(frame, "uses a standard stream")
             elif event == "call":
                 code = frame.f_code
                 if id(code) in environment:
                     trial.mark(frame, "uses the environment")
+                elif code.co_name == "__init__" and frame.f_globals.get("__name__") == "socket":
+                    trial.mark(frame, "makes a socket")
                 elif code.co_name == "__init__" and frame.f_globals.get("__name__") == "random":
                     if type(frame.f_locals.get("self")).__name__ != "SystemRandom":
                         trial.mark(frame, "makes random numbers")
@@ -203,7 +231,7 @@ class Trial:
         sys.argv = Arguments(sys.argv)
         builtins.__import__ = import_
         bootstrap._gcd_import = gcd  # type: ignore[attr-defined]
-        sys.addaudithook(audit)
+        getattr(sys, "addaudithook", imitate_audit_events)(audit)
         sys.setprofile(profile)
 
     def unclean(self) -> "set[str | None]":

@@ -184,7 +184,8 @@ def serve(script: str, is_sandboxed: bool, libraries: "list[str]") -> None:
         if random is not None:
             random.seed()
         if hasattr(logging, "_startTime"):
-            logging._startTime = time.time_ns() if isinstance(logging._startTime, int) else time.time()  # type: ignore[union-attr]
+            is_in_nanoseconds = isinstance(vars(logging)["_startTime"], int)
+            vars(logging)["_startTime"] = time.time_ns() if is_in_nanoseconds else time.time()  # novermin
         return become_script(script, arguments)
 
     def execute(code: "CodeType | None", source: bytes, namespace: "dict[str, Any]") -> int:
@@ -237,14 +238,15 @@ def serve(script: str, is_sandboxed: bool, libraries: "list[str]") -> None:
 
     # What the libraries made stays for good, so a fork need not look at it, and copy its pages, when it collects
     # garbage.
-    gc.freeze()
+    if sys.version_info >= (3, 7):
+        gc.freeze()  # novermin
     # The end of a run makes the pipe `wake` readable, so that one poll waits for both requests and children.
     before = _signal.getsignal(_signal.SIGCHLD)
     wake = os.pipe()
     for end in wake:
         os.set_blocking(end, False)
     _signal.signal(_signal.SIGCHLD, lambda number, frame: None)
-    _signal.set_wakeup_fd(wake[1], warn_on_full_buffer=False)
+    _signal.set_wakeup_fd(wake[1])
     poll = select.poll()
     poll.register(control.fileno(), select.POLLIN)
     poll.register(wake[0], select.POLLIN)
@@ -265,7 +267,7 @@ def serve(script: str, is_sandboxed: bool, libraries: "list[str]") -> None:
             descriptors = []
             for _, _, data in ancillary:
                 descriptors += [int.from_bytes(data[at:at + 4], sys.byteorder) for at in range(0, len(data), 4)]
-            kind, number, *fields = message.decode().split("\0")
+            kind, number, *fields = os.fsdecode(message).split("\0")
             if kind == "kill":
                 for group, other in running.items():
                     if other == number:

@@ -12,7 +12,7 @@ def take_shortcuts() -> None:
 
     if "ssl" in sys.modules:
         load_authorities_late(sys.modules["ssl"])
-    if "ptyprocess.ptyprocess" in sys.modules:
+    if "ptyprocess.ptyprocess" in sys.modules and sys.version_info >= (3, 8):
         spawn_without_fork(sys.modules["ptyprocess.ptyprocess"])
 
 
@@ -42,7 +42,7 @@ def load_authorities_late(ssl: "Any") -> None:
         load_before(name, lambda context: True)
 
 
-def spawn_without_fork(library: "Any") -> None:
+def spawn_without_fork(library: "Any") -> None:  # novermin
     """Starts the programs of pexpect with posix_spawn(3). A fork of the interpreter costs more than most of them."""
     import os
 
@@ -153,7 +153,8 @@ def quick_exit() -> "Callable[[int], None]":
             return
         if "threading" in sys.modules:
             sys.modules["threading"]._shutdown()
-        atexit._run_exitfuncs()
+        # Before Python 3.10, each import of this module has a list of its own.
+        sys.modules.get("atexit", atexit)._run_exitfuncs()
         if flush():
             finalize_own_modules()
             if flush():
