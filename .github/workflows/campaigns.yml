@@ -17,7 +17,7 @@ jobs:
         # `recordings` is missing, because it needs files that this repository may not contain.
         campaign:
           [agents, agreement, benches, check, checkouts, cited-lines, clocks, clouds, cts, docs, fencing, fuzz, hunts, logs, matrix,
-           quorum, servers, slips, storage, tickets, user-mode, variants]
+           platforms, quorum, servers, slips, storage, tickets, user-mode, variants]
     runs-on: ubuntu-latest
     timeout-minutes: 360
     container:
@@ -27,6 +27,10 @@ jobs:
       - uses: actions/checkout@v5
         with:
           persist-credentials: false
+      - if: matrix.campaign == 'platforms'
+        uses: mamba-org/setup-micromamba@v2
+        with:
+          init-shell: none
       - run: |
           git config --global --add safe.directory "$PWD"
           rustup component add clippy
@@ -42,3 +46,4 @@ jobs:
             !target/fuzz/runs/*/corpus
             target/tools/cts-fencing.log
             target/tools/quorum.jsonl
+            target/tools/roots/reports

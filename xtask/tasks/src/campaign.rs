@@ -14,7 +14,7 @@ use crate::host::as_root;
 use crate::needs::Prerequisites;
 use crate::recordings::RECORDINGS;
 use crate::step::{cargo, cargo_test, run, workspace_root};
-use crate::{benches, checkouts, clouds, newest, peers, recordings, stack, tools, variants};
+use crate::{benches, checkouts, clouds, newest, peers, platforms, recordings, stack, tools, variants};
 
 /// Run the checks that take too long for CI. All of them together take hours.
 #[derive(Args)]
@@ -55,6 +55,8 @@ enum Campaign {
     Fuzz,
     /// Thousands of drawn cases of ClusterLabs' agents, each in virtual time and in real time.
     Clocks,
+    /// Agents of five protocols on Debian 11, 12 and unstable, and with Python 3.6. It needs root and micromamba.
+    Platforms,
     /// 200 seeded slips in ClusterLabs' agents and their library, each compared with the original.
     Slips,
     /// Debian's source of fence-agents, or the trees in FENCELAB_TREES (with colons): as they are, and with a broken library.
@@ -126,6 +128,7 @@ impl Campaign {
                 Prerequisites { programs: peers::LAB.to_vec(), ..Prerequisites::default() }
             }
             Self::Checkouts => checkouts::needs(),
+            Self::Platforms => platforms::needs(),
             Self::Fuzz => fuzz::needs(),
             Self::Agents | Self::Agreement | Self::CitedLines | Self::Variants => newest::needs(),
             Self::Clouds => clouds::needs(),
@@ -155,6 +158,7 @@ impl Campaign {
             Self::Fencing => stack::fencing_campaign(),
             Self::Hunts => hunts(),
             Self::Fuzz => all_of(fuzz.run()?),
+            Self::Platforms => platforms::compare(&program()?),
             Self::Clocks => both_clocks(),
             Self::Slips => {
                 run("slips", Command::new(workspace_root().join("xtask/slips.py")).arg(program()?))

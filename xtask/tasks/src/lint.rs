@@ -101,7 +101,13 @@ fn oldest_python() -> anyhow::Result<()> {
     let mut vermin = LINTERS.command("vermin");
     vermin.current_dir(workspace_root());
     vermin.args(["--target=3.6-", "--eval-annotations", "--violations", "--no-tips"]);
-    vermin.args(["docs/examples", "lab/src/reproducer/parts", "packaging/ci", "python/fencelab", "suites/exec/src"]);
+    vermin.args([
+        "docs/examples",
+        "lab/src/reproducer/parts",
+        "packaging/ci",
+        "python/fencelab",
+        "suites/exec/src",
+    ]);
     run("scripts: vermin", &mut vermin)
 }
 

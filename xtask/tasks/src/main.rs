@@ -16,6 +16,7 @@ mod needs;
 mod newest;
 mod package;
 mod peers;
+mod platforms;
 mod python;
 mod recordings;
 mod stack;

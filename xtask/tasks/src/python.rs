@@ -82,7 +82,12 @@ macro_rules! environment {
     };
 }
 
-environment!(LINTERS, GET_LINTERS, "linters", ["mypy==2.4.1", "pytest==9.2.0", "ruff==0.17.7", "vermin==1.9.2"]);
+environment!(
+    LINTERS,
+    GET_LINTERS,
+    "linters",
+    ["mypy==2.4.1", "pytest==9.2.0", "ruff==0.17.7", "vermin==1.9.2"]
+);
 environment!(PACKAGING, GET_PACKAGING, "packaging", ["maturin==1.16.0", "pytest==9.2.0", "wheel==0.48.0"]);
 // Debian 12 has an older version, without gRPC.
 environment!(LABGRID, GET_LABGRID, "labgrid", ["labgrid[snmp]==26.0.1", "pysnmp==5.1.0"]);
