@@ -6,7 +6,7 @@ use std::fs::Permissions;
 use std::io::{self, Read, Write};
 use std::os::unix::ffi::{OsStrExt, OsStringExt};
 use std::os::unix::fs::PermissionsExt;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 use std::sync::Mutex;
 
@@ -15,6 +15,7 @@ use fencelab_base::process::ProcessGroup;
 use fencelab_base::process::leftovers::LeftoverGuard;
 use fencelab_base::process::orphans::OrphanGuard;
 use fencelab_base::sync::lock;
+use fencelab_exec::programs;
 
 use crate::exit::{ExitKind, OrExit, VerbError};
 
@@ -30,7 +31,7 @@ impl ScratchFolder {
     pub(crate) fn start() -> Self {
         let warn =
             |error: &io::Error| tracing::warn!(%error, "this run may leave processes of its agents behind");
-        let owner = start_owner().inspect_err(warn).ok();
+        let owner = start_owner(&programs::temp_dir()).inspect_err(warn).ok();
         Self { owner, orphans: OrphanGuard::adopt().inspect_err(warn).ok() }
     }
 
@@ -61,10 +62,20 @@ impl Drop for ScratchFolder {
 
 /// Makes a private folder that is removed when this program ends, however it ends.
 pub(crate) fn folder_until_exit() -> io::Result<PathBuf> {
+    owned_folder(&std::env::temp_dir())
+}
+
+/// Like [`folder_until_exit`], for programs that an agent starts.
+pub(crate) fn program_folder_until_exit() -> io::Result<PathBuf> {
+    owned_folder(&programs::temp_dir())
+}
+
+/// Makes a folder in that of the owner, which is started in `parent` if there is none yet.
+fn owned_folder(parent: &Path) -> io::Result<PathBuf> {
     static OWNER: Mutex<Option<ProcessGroup>> = Mutex::new(None);
     let mut owner = lock(&OWNER);
     if owner.is_none() {
-        *owner = Some(start_owner()?);
+        *owner = Some(start_owner(parent)?);
     }
     Ok(tempfile::Builder::new().permissions(Permissions::from_mode(0o700)).tempdir()?.keep())
 }
@@ -72,8 +83,9 @@ pub(crate) fn folder_until_exit() -> io::Result<PathBuf> {
 /// Starts the owner process, and makes its folder the place for all further temporary files of this program.
 ///
 /// The owner cleans up when its standard input is closed, which the kernel does however this program ends.
-fn start_owner() -> io::Result<ProcessGroup> {
+fn start_owner(parent: &Path) -> io::Result<ProcessGroup> {
     let mut command = Command::new(std::env::current_exe()?);
+    command.env("TMPDIR", parent);
     // It must not hold the pipes of our caller open.
     command.arg("clean-up").stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::null());
     let mut owner = ProcessGroup::spawn(command)?;

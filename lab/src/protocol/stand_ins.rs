@@ -54,7 +54,7 @@ pub(crate) fn write(face: &dyn FaceSpec, place: &ListenLocation) -> Result<Optio
         return Ok(None);
     }
     let write = || {
-        let folder = scratch::folder_until_exit()?.join("bin");
+        let folder = scratch::program_folder_until_exit()?.join("bin");
         stand_in::write_folder(&folder, &programs, &address.ip().to_string(), address.port())
             .map(|()| Some(folder))
     };

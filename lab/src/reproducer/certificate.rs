@@ -3,11 +3,14 @@
 use data_encoding::BASE64;
 use rcgen::{BasicConstraints, CertificateParams, DnType, IsCa, KeyPair, KeyUsagePurpose};
 
+/// The whole subject of the certificate.
+pub(super) const COMMON_NAME: &str = "test device";
+
 /// Returns a new key and its self-signed certificate as PEM. It is valid for loopback and for `hosts`.
 pub(super) fn for_hosts(hosts: &[String]) -> anyhow::Result<String> {
     let loopback = ["localhost", "127.0.0.1", "::1"].map(String::from);
     let mut params = CertificateParams::new([loopback.as_slice(), hosts].concat())?;
-    params.distinguished_name.push(DnType::CommonName, "test device");
+    params.distinguished_name.push(DnType::CommonName, COMMON_NAME);
     // The agent gets the same file as its list of authorities.
     params.is_ca = IsCa::Ca(BasicConstraints::Constrained(0));
     params.key_usages = vec![KeyUsagePurpose::DigitalSignature, KeyUsagePurpose::KeyCertSign];

@@ -10,6 +10,7 @@ use fencelab_devices::spec::SandboxSpec;
 use fencelab_devices::{Credentials, DeviceSpec, ReservationsFace, SbdFace};
 use fencelab_exec::sandbox::Placeholders;
 use fencelab_exec::testability::is_confined;
+use fencelab_exec::trust;
 use fencelab_suites::Finding;
 use fencelab_transcript::{EventKind, MessageBody, Side, Transcript};
 use serde_json::{Value, json};
@@ -75,6 +76,11 @@ pub(super) fn prepare(finding: &Finding, spec: &DeviceSpec, link: Link) -> anyho
             settings.push(("# 0 is any free port.\nSERVICE_PORT", json!(port)));
             settings
                 .push(("# The hosts that lead to this port without the proxy.\nDIRECT_NAMES", json!(direct)));
+            let names = trust::file_names(super::certificate::COMMON_NAME);
+            settings.push((
+                "# Where systems keep their authorities, and the names of ours in such a folder.\nTRUST_STORES",
+                json!({"files": trust::BUNDLES, "folders": trust::FOLDERS, "names": names}),
+            ));
             Played::Service
         }
         _ => Played::AsUsual,

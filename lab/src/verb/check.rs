@@ -129,7 +129,7 @@ fn describe_agent(name: &str) -> Option<fencelab_check::DescribedAgent> {
     if name.starts_with("fence_") && !name.contains('/') && testability::is_confined(&path) {
         return fencelab_check::printed_or_known(
             name,
-            &testability::confined_metadata(&path).unwrap_or_default(),
+            &fencelab_exec::library::confined_metadata(&path).unwrap_or_default(),
         );
     }
     fencelab_check::installed_or_known(name)

@@ -7,11 +7,12 @@ use std::collections::BTreeSet;
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::path::{Path, PathBuf};
 
-use anyhow::anyhow;
+use anyhow::{Context, anyhow};
 use clap::Args;
 use fencelab_devices::recorded_requests;
 use fencelab_devices::spec::FaceTransport;
 use fencelab_devices::{Device, DeviceSpec};
+use fencelab_exec::home::{HOME_VARIABLE, HomeLibrary, PRELOAD_VARIABLE};
 use fencelab_exec::testability::refuse_confined;
 use fencelab_recorder::ListenLocation;
 use fencelab_recorder::import::console::LOG_GAP;
@@ -26,6 +27,7 @@ use crate::input;
 use crate::output;
 use crate::protocol::stand_ins;
 use crate::ready::ready_line;
+use crate::scratch;
 use crate::signals::{ShutdownSignals, runtime};
 use crate::terminal::harmless;
 use crate::verb::bench;
@@ -195,7 +197,11 @@ async fn command(
     let Some((program, args)) = words.split_first() else {
         return Err(VerbError::new(ExitKind::Usage, "no command is given after `--`"));
     };
-    let mut child = tokio::process::Command::new(program)
+    let mut command = tokio::process::Command::new(program);
+    hide_ssh_settings(&mut command)
+        .context("cannot make a home for the command")
+        .or_exit(ExitKind::System)?;
+    let mut child = command
         .args(args)
         .envs(folder.map(|folder| ("PATH", stand_ins::search_path(folder))))
         .kill_on_drop(true)
@@ -206,6 +212,19 @@ async fn command(
         status = child.wait() => status.map_err(|error| anyhow!("cannot wait for {program}: {error}")).or_exit(ExitKind::Command),
         () = signals.wait() => Err(VerbError::new(ExitKind::Command, format!("{program} was interrupted"))),
     }
+}
+
+/// Keeps a command from the user's settings, keys and agent of ssh. `HOME` stays, because the command is the
+/// user's own, and may need it to start.
+fn hide_ssh_settings(command: &mut tokio::process::Command) -> std::io::Result<()> {
+    command.env_remove("SSH_AUTH_SOCK");
+
+    let home = scratch::program_folder_until_exit()?;
+    if let Some(library) = HomeLibrary::install(&home)? {
+        let others = credentials::variable(PRELOAD_VARIABLE);
+        command.env(PRELOAD_VARIABLE, library.preload_after(others.as_deref())).env(HOME_VARIABLE, home);
+    }
+    Ok(())
 }
 
 /// The result of a command that ran against the replay.

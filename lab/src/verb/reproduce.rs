@@ -5,7 +5,9 @@ use std::process::{Command, Stdio};
 
 use anyhow::{Context, ensure};
 use clap::Args;
-use fencelab_suites::Finding;
+use fencelab_exec::interpreter::python_command;
+use fencelab_exec::programs::find_program;
+use fencelab_suites::{AgentVariables, Finding};
 
 use crate::corpus::CorpusArgs;
 use crate::exit::{ExitKind, VerbError};
@@ -58,7 +60,7 @@ pub(crate) fn run(args: &ReproduceArgs) -> Result<ExitKind, VerbError> {
     let fixed = args.fixed.as_deref().map(find_fixed).transpose()?;
     let reproducer = reproducer::build(finding, &spec, fixed.as_deref()).map_err(refuse)?;
     if !args.no_check {
-        check(&reproducer.text, fixed.as_deref()).map_err(refuse)?;
+        check(&find_python(&finding.agent), &reproducer.text, fixed.as_deref()).map_err(refuse)?;
     }
     if !reproducer.has_further_runs {
         eprintln!(
@@ -80,27 +82,45 @@ fn find_fixed(agent: &Path) -> Result<PathBuf, VerbError> {
     })
 }
 
+/// Returns the command for `python3`, or else for the agent's own Python, which is the only one on RHEL 8.
+fn find_python(agent: &str) -> Vec<String> {
+    if find_program("python3").is_none()
+        && let Some(command) = python_command(Path::new(agent), &AgentVariables::default())
+    {
+        return command;
+    }
+    vec!["python3".to_owned()]
+}
+
 /// Runs a reproducer. One that passes although the bug is there would mislead its reader, so it is not handed out.
-fn check(text: &str, fixed: Option<&Path>) -> anyhow::Result<()> {
+fn check(python: &[String], text: &str, fixed: Option<&Path>) -> anyhow::Result<()> {
     const HINT: &str = "(--no-check writes the file all the same)";
     let folder = tempfile::tempdir().context("cannot make a temporary folder")?;
     let path = folder.path().join("reproducer.py");
     output::to_file(&path, text.as_bytes()).map_err(|error| error.error)?;
-    let (code, verdict) = run_file(&path, None)?;
+    let (code, verdict) = run_file(python, &path, None)?;
+    let has_run = ["BUG: ", "PASS: ", "CANNOT TELL: "].iter().any(|start| verdict.starts_with(start))
+        && !verdict.starts_with("CANNOT TELL: this file cannot run");
+    ensure!(
+        has_run,
+        "{} cannot run the file ({verdict}); it needs a complete Python 3.6 or later {HINT}",
+        python.join(" ")
+    );
     ensure!(
         code == Some(1) && verdict.starts_with("BUG: "),
         "the file does not show it ({verdict}), so the agent has changed, or a table cannot play this trouble {HINT}"
     );
     if fixed.is_some() {
-        let (code, verdict) = run_file(&path, fixed)?;
+        let (code, verdict) = run_file(python, &path, fixed)?;
         ensure!(code == Some(0), "the file does not pass with the fixed agent ({verdict}) {HINT}");
     }
     Ok(())
 }
 
 /// Returns the exit code and the last line of a reproducer.
-fn run_file(path: &Path, agent: Option<&Path>) -> anyhow::Result<(Option<i32>, String)> {
-    let result = Command::new("python3").arg(path).args(agent).stdin(Stdio::null()).output();
+fn run_file(python: &[String], path: &Path, agent: Option<&Path>) -> anyhow::Result<(Option<i32>, String)> {
+    let (program, flags) = python.split_first().context("there is no Python")?;
+    let result = Command::new(program).args(flags).arg(path).args(agent).stdin(Stdio::null()).output();
     let result =
         result.context("python3 cannot be run to check it (--no-check writes the file without that)")?;
     let printed =

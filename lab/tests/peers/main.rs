@@ -15,6 +15,7 @@ mod lines;
 #[path = "../manual/peers.rs"]
 mod manual;
 mod pages;
+mod platforms;
 #[path = "../program/process.rs"]
 #[allow(dead_code, reason = "each test program uses a part of it")]
 mod process;

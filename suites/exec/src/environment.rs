@@ -22,6 +22,15 @@ struct VariableValue {
 }
 
 impl AgentVariables {
+    /// Takes the variables of a run. Any of them may be a secret.
+    pub(crate) fn from_values(values: &BTreeMap<String, String>) -> Self {
+        let mut environment = Self::default();
+        for (name, value) in values {
+            environment.set_hidden(name, value);
+        }
+        environment
+    }
+
     /// Sets a variable that the user typed on the command line. Reports show its value, unless that holds a secret.
     pub fn set(&mut self, name: &str, value: &str) {
         let is_shown = given::in_value(name, value).is_empty();

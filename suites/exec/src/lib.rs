@@ -6,21 +6,28 @@
 
 mod agent;
 pub mod checkout;
+mod confinement;
 pub mod environment;
 mod exit;
+pub mod home;
+pub mod interpreter;
 pub mod library;
 pub mod lines;
+mod needs;
+mod observed;
 pub mod origin;
 pub mod process;
 pub mod programs;
 pub mod sandbox;
 mod sandbox_entry;
-pub mod shebang;
+mod script;
+mod shebang;
 pub mod source;
 pub mod source_change;
 pub mod source_report;
 pub mod sources;
 pub mod testability;
+pub mod trust;
 pub mod warm;
 
 pub use agent::Agent;

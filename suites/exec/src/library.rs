@@ -6,51 +6,107 @@ use std::path::{Path, PathBuf};
 
 use crate::environment::AgentVariables;
 use crate::exit::AgentExit;
+use crate::interpreter::python_command;
+use crate::needs::NEEDS;
+use crate::observed::{self, ObservedImports};
 use crate::origin::OwnLibrary;
 use crate::process::{self, ProcessOutput};
-use crate::sandbox::SandboxId;
-use crate::shebang::python_command;
+use crate::sandbox::{Sandbox, SandboxId};
+use crate::shebang;
+use crate::testability::is_confined;
 
 const PROBE: &str = include_str!("library/probe.py");
 /// Code that runs the probe in a namespace of its own, so that `__main__` is left to the script.
 const BOOT: &str = "exec(__import__('sys').argv[1], {'__name__': 'fencelab_probe'})";
 
-/// Asks a program for its metadata. Also returns the files of the library that it loaded, which can be
-/// seen only of a Python script.
+/// How often an agent is asked at most. Each answer may reveal a further folder that its sandbox must show.
+const ATTEMPT_LIMIT: usize = 8;
+
+/// Asks a program for its metadata, in a sandbox if `wants_sandbox` is set or the program is confined. Also
+/// returns the files of the library that it loaded, which can be seen only of a Python script.
 pub fn query(
     path: &Path,
     environment: &AgentVariables,
-    sandbox: Option<SandboxId>,
+    wants_sandbox: bool,
 ) -> Result<(ProcessOutput, Vec<PathBuf>), String> {
-    match probe(path, environment, sandbox) {
-        Some(answer) => Ok(answer),
-        // An ordinary start also gives the error that the user would see.
-        None => Ok((process::query_metadata(path, environment, sandbox)?, Vec::new())),
+    for _ in 0..ATTEMPT_LIMIT {
+        let folders = observed::library_folders(path);
+        let sandbox = (wants_sandbox || is_confined(path)).then(|| Sandbox::for_metadata(path, environment));
+        let sandbox = sandbox.transpose().map_err(|error| format!("not tested: {error}"))?;
+        let id = sandbox.as_ref().map(Sandbox::id);
+        let answer = probe(path, environment, id);
+
+        let needs_other_sandbox = match &sandbox {
+            Some(sandbox) => {
+                observed::library_folders(path).difference(&folders).any(|new| sandbox.hides(new))
+            }
+            None => is_confined(path),
+        };
+        if needs_other_sandbox {
+            continue;
+        }
+        return match answer {
+            Some(answer) => Ok(answer),
+            // An ordinary start also gives the error that the user would see.
+            None => Ok((process::query_metadata(path, environment, id)?, Vec::new())),
+        };
     }
+    Err("not tested: it keeps adding folders that its sandbox hides; name them by --env PYTHONPATH=…"
+        .to_owned())
 }
 
-/// Asks a Python script for its metadata through `probe.py`, which writes the paths of the loaded libraries into a file,
-/// each followed by NUL. Returns `None` for any other program, and if the script fails.
+/// Asks a program for its metadata in a sandbox. Returns `None` if it is missing, it fails, or there is no
+/// sandbox.
+#[must_use]
+pub fn confined_metadata(program: &Path) -> Option<String> {
+    if !program.is_file() {
+        return None;
+    }
+    let (output, _) = query(program, &AgentVariables::default(), true).ok()?;
+    (output.exit == AgentExit::Code(0)).then_some(output.stdout)
+}
+
+/// Asks a Python script for its metadata through `probe.py`, and notes its imports. Returns `None` for any
+/// other program, and if the script fails.
 fn probe(
     path: &Path,
     environment: &AgentVariables,
     sandbox: Option<SandboxId>,
 ) -> Option<(ProcessOutput, Vec<PathBuf>)> {
-    let mut args = python_command(path)?.into_iter();
+    let mut args = python_command(path, environment)?.into_iter();
     let interpreter = PathBuf::from(args.next()?);
     let script = std::path::absolute(path).ok()?;
     let folder = tempfile::tempdir().ok()?;
     let result = folder.path().join("modules");
-    let probe_args = ["-c", BOOT, PROBE, script.to_str()?, result.to_str()?].map(str::to_owned);
+    let forbidden = if sandbox.is_some() { String::new() } else { NEEDS.confined.importing.join(" ") };
+    let probe_args = ["-c", BOOT, PROBE, script.to_str()?, result.to_str()?, &forbidden].map(str::to_owned);
     let output =
         process::query_metadata_with(&interpreter, args.chain(probe_args).collect(), environment, sandbox)
             .ok()?;
-    if output.exit != AgentExit::Code(0) {
-        return None;
+
+    let (imports, library) = parse_notes(&std::fs::read(result).ok()?);
+    observed::note(path, imports);
+    (output.exit == AgentExit::Code(0)).then_some((output, library))
+}
+
+/// Returns the imports and the files of the library that `probe.py` has noted.
+fn parse_notes(notes: &[u8]) -> (ObservedImports, Vec<PathBuf>) {
+    let mut imports = ObservedImports::default();
+    let mut library = Vec::new();
+    let mut fields = notes.split(|byte| *byte == 0);
+    while let (Some(kind), Some(value)) = (fields.next(), fields.next().map(OsStr::from_bytes)) {
+        match kind {
+            b"forbidden" => imports.has_cloud_library = true,
+            b"folder" if Path::new(value).exists() => _ = imports.folders.insert(value.into()),
+            b"module" => {
+                let need = NEEDS.module.iter().find(|need| value == need.name.as_str());
+                imports.modules.extend(need.map(|need| need.name.clone()));
+            }
+            b"library" => library.push(value.into()),
+            _ => {}
+        }
     }
-    let names = std::fs::read(result).ok()?;
-    let files = names.split(|byte| *byte == 0).filter(|name| !name.is_empty());
-    Some((output, files.map(|name| PathBuf::from(OsStr::from_bytes(name))).collect()))
+    (imports, library)
 }
 
 /// Checks that an agent of a checkout has loaded no other copy of the checkout's library.
@@ -74,7 +130,8 @@ pub fn check_own(library: &OwnLibrary, loaded: &[PathBuf]) -> Result<(), String>
 pub fn missing_module(path: &Path, output: &ProcessOutput) -> Option<String> {
     let (_, rest) = output.stderr.rsplit_once("ModuleNotFoundError: No module named '")?;
     let module = rest.split(['\'', '.']).next()?;
-    let python = python_command(path)?.into_iter().find(|word| word.contains("python"))?;
+    let command = shebang::command(path)?;
+    let python = shebang::name(&command)?;
     Some(format!(
         "not tested: {python} lacks the module `{module}`; install it (the package is usually python3-{}), or name \
          another Python by --env PYTHON=PATH",

@@ -15,8 +15,9 @@ use tempfile::TempDir;
 
 use crate::agent::Agent;
 use crate::environment::AgentVariables;
+use crate::interpreter;
 use crate::process::{self, ProgramCall};
-use crate::shebang::{self, python_command};
+use crate::shebang::{self, InterpreterKind};
 use crate::source::{AgentSources, Point, RunTrace, SourceFile, Statement};
 use crate::source_change::SourceChange;
 
@@ -87,7 +88,7 @@ impl SourceStore {
         let script = std::path::absolute(agent.program().ok_or("it is built in")?)
             .map_err(|error| error.to_string())?;
         // This is the command of the interpreter, or `None` for bash.
-        let python = language_of(&script)?;
+        let python = language_of(&script, environment)?;
         let mut libraries = if python.is_some() { loaded.to_vec() } else { bash::libraries(&script) };
         let templates = agent.origin().and_then(|origin| origin.templates.as_ref());
         let is_of_language = |file: &&PathBuf| is_python_file(file) == python.is_some();
@@ -122,7 +123,7 @@ impl SourceStore {
         path: &Path,
         environment: &AgentVariables,
     ) -> Result<AgentSources, String> {
-        let python = language_of(agent.program().unwrap_or(path))?;
+        let python = language_of(agent.program().unwrap_or(path), environment)?;
         let (_, script) = self.read(agent, python.as_deref(), path, environment)?;
         Ok(AgentSources { script, libraries: Vec::new() })
     }
@@ -143,8 +144,10 @@ impl SourceStore {
         let (number, cell) = {
             let mut files = lock(&self.files);
             let next = (files.len() + 1, Arc::default());
-            let interpreter =
-                python.map(|words| words.iter().filter(|word| !word.starts_with('-')).cloned().collect());
+            let interpreter = python.map(|words| {
+                let words = words.iter().flat_map(|part| part.split_whitespace());
+                words.filter(|word| !word.starts_with('-')).collect()
+            });
             files.entry((interpreter, path.to_owned())).or_insert(next).clone()
         };
         let file = cell.get_or_init(|| self.read_new_file(agent, python, path, number, environment));
@@ -216,10 +219,13 @@ fn is_python_file(path: &Path) -> bool {
 }
 
 /// Returns the command of the interpreter for a Python script, and `None` for a bash script.
-fn language_of(script: &Path) -> Result<Option<Vec<String>>, String> {
-    match python_command(script) {
-        None if !bash::is_script(script) => Err("it is written in neither Python nor bash".to_owned()),
-        python => Ok(python),
+fn language_of(script: &Path, environment: &AgentVariables) -> Result<Option<Vec<String>>, String> {
+    match interpreter::kind(script, environment) {
+        InterpreterKind::Python => Ok(shebang::command(script)),
+        InterpreterKind::Bash => Ok(None),
+        InterpreterKind::Confined | InterpreterKind::Other => {
+            Err("it is written in neither Python nor bash".to_owned())
+        }
     }
 }
 
@@ -237,8 +243,7 @@ fn read_point(trace: &mut impl Read) -> Option<Point> {
 impl FollowedAgent {
     /// Returns whether two agents are started by the same command. The line that names it is no statement.
     pub fn has_same_interpreter(&self, other: &FollowedAgent) -> bool {
-        let command =
-            |agent: &FollowedAgent| agent.paths.first().and_then(|script| shebang::command(script, ""));
+        let command = |agent: &FollowedAgent| agent.paths.first().and_then(|script| shebang::command(script));
         command(self) == command(other)
     }
 

@@ -151,6 +151,7 @@ pub(crate) fn environment(program: &ProgramCall) -> BTreeMap<String, OsString> {
     variables.extend(
         crate::programs::FOLDER_VARIABLES.map(|name| (name.to_owned(), program.folder.clone().into())),
     );
+    variables.extend(crate::home::python_user_base());
     variables.extend(program.env.iter().map(|(name, value)| (name.clone(), value.into())));
     variables.insert(leftovers::VARIABLE.to_owned(), program.folder.clone().into());
     variables

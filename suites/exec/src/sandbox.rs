@@ -29,7 +29,6 @@ use tempfile::TempDir;
 pub use self::case::{CaseSandbox, SandboxPool, SandboxedCall};
 pub use self::helper::run_helper;
 pub use self::layout::SandboxLayout;
-pub(crate) use self::layout::library_folders;
 use self::mounts::MountPlan;
 pub use self::placeholders::Placeholders;
 use crate::environment::AgentVariables;
@@ -124,6 +123,12 @@ impl Sandbox {
     /// Returns the handle by which a process joins it.
     pub fn id(&self) -> SandboxId {
         SandboxId(self.keeper.id())
+    }
+
+    /// Returns whether a path of this machine may be missing inside.
+    pub(crate) fn hides(&self, path: &Path) -> bool {
+        self.mounts.outer_path(path).is_ok()
+            || path.canonicalize().is_ok_and(|real| self.mounts.outer_path(&real).is_ok())
     }
 
     /// Returns whether another case can use it, after removing what the last one has written.

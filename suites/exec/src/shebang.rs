@@ -2,26 +2,34 @@
 //! it.
 
 use std::io::Read;
-use std::path::Path;
+use std::path::{Path, PathBuf};
+
+use crate::programs::find_program;
 
 /// The number of bytes that the kernel reads of a first line.
 const LINE_LIMIT: u64 = 256;
 
-/// Returns the interpreter of a Python script and at most one argument, split as the kernel splits them.
-/// Returns `None` for any other file.
-pub(crate) fn python_command(path: &Path) -> Option<Vec<String>> {
-    command(path, "python")
+/// What kind of program the first line of a script starts.
+#[derive(Clone, Copy, Debug, Eq, PartialEq)]
+pub(crate) enum InterpreterKind {
+    Python,
+    /// A bash that reads `BASH_ENV`. Under the name `sh`, it does not.
+    Bash,
+    /// A program that itself may start only in a sandbox, and therefore was not asked.
+    Confined,
+    Other,
 }
 
-/// Does the same for an interpreter whose name begins with `language`.
-pub fn command(path: &Path, language: &str) -> Option<Vec<String>> {
+/// Returns the interpreter of a script and at most one argument, split as the kernel splits them. Returns
+/// `None` for any other file.
+pub(crate) fn command(path: &Path) -> Option<Vec<String>> {
     let mut head = Vec::new();
     std::fs::File::open(path).ok()?.take(LINE_LIMIT).read_to_end(&mut head).ok()?;
     let end = head.iter().position(|byte| *byte == b'\n')?;
-    parse(std::str::from_utf8(head.get(..end)?).ok()?, language)
+    parse(std::str::from_utf8(head.get(..end)?).ok()?)
 }
 
-fn parse(line: &str, language: &str) -> Option<Vec<String>> {
+fn parse(line: &str) -> Option<Vec<String>> {
     let blank = |letter: char| matches!(letter, ' ' | '\t');
     let command = line.strip_prefix("#!")?.trim_matches(blank);
     let words = match command.split_once(blank) {
@@ -30,13 +38,34 @@ fn parse(line: &str, language: &str) -> Option<Vec<String>> {
         }
         None => vec![command.to_owned()],
     };
-    let named = |word: &str| Path::new(word).file_name().and_then(|name| name.to_str()).map(str::to_owned);
-    // With `env`, the argument names the interpreter.
-    let is_wanted = match named(words.first()?)?.as_str() {
-        "env" => words.get(1)?.split(blank).filter_map(named).any(|word| word.starts_with(language)),
-        interpreter => interpreter.starts_with(language),
-    };
-    is_wanted.then_some(words)
+    (!command.is_empty()).then_some(words)
+}
+
+/// Returns the name by which a message refers to the interpreter of a command: the one that `env` looks for,
+/// or else the first word.
+pub(crate) fn name(command: &[String]) -> Option<&str> {
+    let (first, rest) = command.split_first()?;
+    if !Path::new(first).ends_with("env") {
+        return Some(first);
+    }
+
+    let mut words = rest.first()?.split_whitespace();
+    while let Some(word) = words.next() {
+        if ["-u", "-C", "--unset", "--chdir"].contains(&word) {
+            words.next();
+        } else if !word.starts_with('-') && !word.contains('=') {
+            return Some(word);
+        }
+    }
+    None
+}
+
+/// Returns the files that the words of a command name.
+pub(crate) fn files(command: &[String]) -> Vec<PathBuf> {
+    let words = command.iter().flat_map(|part| part.split([' ', '\t', '"', '\'', ';']));
+    let paths =
+        words.filter_map(|word| if word.starts_with('/') { Some(word.into()) } else { find_program(word) });
+    paths.filter(|path: &PathBuf| path.is_file()).collect()
 }
 
 #[cfg(test)]
@@ -45,12 +74,12 @@ mod tests {
 
     #[test]
     fn lines_are_split_as_the_kernel_does() {
-        let words = |line: &str| parse(line, "python").map(|words| words.join("|"));
+        let words = |line: &str| parse(line).map(|words| words.join("|"));
         assert_eq!(words("#!/usr/bin/python3 -tt").as_deref(), Some("/usr/bin/python3|-tt"));
         assert_eq!(words("#! /usr/bin/python3.11 \t -t -E ").as_deref(), Some("/usr/bin/python3.11|-t -E"));
         assert_eq!(words("#!/usr/bin/env python3").as_deref(), Some("/usr/bin/env|python3"));
         assert_eq!(words("#!/usr/bin/env -S python3 -tt").as_deref(), Some("/usr/bin/env|-S python3 -tt"));
-        for other in ["#!/bin/sh", "#!/usr/bin/env", "#!/usr/bin/env sh", "#!", "import sys", "\u{7f}ELF"] {
+        for other in ["#!", "import sys", "\u{7f}ELF"] {
             assert_eq!(words(other), None, "{other}");
         }
     }

@@ -1,73 +1,25 @@
 //! Says whether an agent can be tested on this machine, and if not, what to do. `testability/needs.toml` has the facts.
 
-mod script;
-
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
-use std::sync::{LazyLock, Mutex};
+use std::sync::Mutex;
 
 use fencelab_base::sync::lock;
 use fencelab_devices::DeviceSpec;
 use fencelab_devices::spec::SandboxSpec;
-use serde::Deserialize;
 
-use self::script::ScriptText;
 use crate::agent::Agent;
 use crate::environment::AgentVariables;
 use crate::exit::AgentExit;
-use crate::process;
+use crate::needs::{ModuleNeed, NEEDS, ProgramNeed};
 use crate::programs::{find_program, is_program};
-use crate::sandbox::{self, Sandbox, SandboxError};
-use crate::shebang::python_command;
+use crate::sandbox::{self, SandboxError};
+use crate::script::ScriptText;
+use crate::{confinement, interpreter, observed, process, shebang};
 use fencelab_base::shell::shell_quote;
 
 /// Prints the modules among its further arguments that it cannot find. Its first argument lists more folders to search.
 const FIND_MODULES: &str = include_str!("testability/find_modules.py");
-
-/// The program of our own agents. They keep to the address that they are given, whatever the name of the link to it.
-const OWN_AGENTS: &str = "fence-agents";
-
-static NEEDS: LazyLock<NeedTable> = LazyLock::new(|| {
-    toml::from_str(include_str!("testability/needs.toml")).expect("a test reads this table")
-});
-
-#[derive(Deserialize)]
-#[serde(deny_unknown_fields, rename_all = "kebab-case")]
-struct NeedTable {
-    confined: ConfinedAgents,
-    fixed_port: Vec<String>,
-    module: Vec<ModuleNeed>,
-    program: Vec<ProgramNeed>,
-}
-
-/// The agents that start only in a sandbox.
-#[derive(Deserialize)]
-#[serde(deny_unknown_fields)]
-struct ConfinedAgents {
-    names: Vec<String>,
-    importing: Vec<String>,
-    addresses: Vec<String>,
-}
-
-/// A Python module, which scripts need that import it or one of `for-importers-of`.
-#[derive(Deserialize)]
-#[serde(deny_unknown_fields, rename_all = "kebab-case")]
-struct ModuleNeed {
-    name: String,
-    #[serde(default)]
-    for_importers_of: Vec<String>,
-    debian: Option<String>,
-    pypi: Option<String>,
-}
-
-/// A program, which the agents of the library `fencing` need if their text holds `marker`.
-#[derive(Deserialize)]
-#[serde(deny_unknown_fields)]
-struct ProgramNeed {
-    name: String,
-    marker: String,
-    debian: String,
-}
 
 /// Returns the modules of `needs.toml` that a script needs.
 fn modules_of(script: &ScriptText) -> Vec<&'static ModuleNeed> {
@@ -81,28 +33,10 @@ fn modules_of(script: &ScriptText) -> Vec<&'static ModuleNeed> {
 /// uses. It must start only in a sandbox.
 #[must_use]
 pub fn is_confined(program: &Path) -> bool {
-    let ConfinedAgents { names, importing, addresses } = &NEEDS.confined;
-    let is_listed =
-        |path: &Path| path.file_stem().is_some_and(|stem| names.iter().any(|name| stem == name.as_str()));
-    let mut seen = BTreeSet::new();
-    let mut files = vec![program.to_owned()];
-    while let Some(file) = files.pop() {
-        let real = file.canonicalize().ok();
-        // Both the name of a link and that of its target count. A link to our own agents is the exception.
-        if is_listed(&file) && !real.as_ref().is_some_and(|real| real.ends_with(OWN_AGENTS)) {
-            return true;
-        }
-        let Some(real) = real.filter(|real| seen.insert(real.clone())) else { continue };
-        let script = ScriptText::read(&real);
-        if is_listed(&real)
-            || importing.iter().any(|module| script.imports(module))
-            || addresses.iter().any(|address| script.code.contains(address))
-        {
-            return true;
-        }
-        files.extend(script.used_files(&real));
-    }
-    false
+    observed::imports_of(program).has_cloud_library
+        || confinement::is_any_confined(vec![program.to_owned()], &|script| {
+            interpreter::kind(script, &AgentVariables::default())
+        })
 }
 
 /// Returns the sandbox that a program needs on a device which describes none.
@@ -113,27 +47,14 @@ pub fn sandbox_of_program(program: &Path) -> Option<SandboxSpec> {
     (has_fixed_port || is_confined(program)).then(|| SandboxSpec { has_fixed_port, ..SandboxSpec::default() })
 }
 
-/// Returns the interpreter that a Python script names, if this machine lacks it.
+/// Returns the interpreter that a script names, if this machine lacks it.
 #[must_use]
 pub fn missing_interpreter(program: &Path) -> Option<String> {
-    let words = python_command(program)?;
-    let python =
-        words.iter().flat_map(|words| words.split_whitespace()).find(|word| word.contains("python"))?;
+    let command = shebang::command(program)?;
+    let name = shebang::name(&command)?;
     let is_installed =
-        if python.contains('/') { Path::new(python).exists() } else { find_program(python).is_some() };
-    (!is_installed).then(|| python.to_owned())
-}
-
-/// Asks a program for its metadata in a sandbox. Returns `None` if it is missing, it fails, or there is no sandbox.
-#[must_use]
-pub fn confined_metadata(program: &Path) -> Option<String> {
-    let environment = AgentVariables::default();
-    if !program.is_file() {
-        return None;
-    }
-    let sandbox = Sandbox::for_metadata(program, &environment).ok()?;
-    let output = process::query_metadata(program, &environment, Some(sandbox.id())).ok()?;
-    (output.exit == AgentExit::Code(0)).then_some(output.stdout)
+        if name.contains('/') { Path::new(name).exists() } else { find_program(name).is_some() };
+    (!is_installed).then(|| name.to_owned())
 }
 
 /// Returns the files that a command may start: its words, and the words of a script such as that of `sh -c`.
@@ -228,21 +149,24 @@ impl MissingNeed {
     }
 }
 
-/// Returns what an agent needs and cannot find, when it gets these variables. The agent itself is not started.
+/// Returns what an agent needs and cannot find, when it gets these variables. The agent itself is not
+/// started, so the folders that it computes count only after it has been asked for its metadata.
 #[must_use]
 pub fn missing_needs(program: &Path, environment: &AgentVariables) -> Vec<MissingNeed> {
     let script = ScriptText::read(program);
     let modules = modules_of(&script);
     let mut missing = Vec::new();
-    if let Some(words) = python_command(program)
-        && !modules.is_empty()
+    if !modules.is_empty()
+        && let Some(words) = interpreter::python_command(program, environment)
     {
-        let absent = absent_modules(&words, sandbox::library_folders(program), environment);
-        let python = words.iter().rfind(|word| word.contains("python"));
+        let loaded = observed::imports_of(program).modules;
+        let mut absent = absent_modules(&words, observed::library_folders(program), environment);
+        absent.retain(|module| !loaded.contains(module));
+        let python = shebang::name(&words);
         missing.extend(modules.into_iter().filter(|module| absent.contains(&module.name)).map(|module| {
             MissingNeed {
                 name: module.name.clone(),
-                python: python.cloned(),
+                python: python.map(str::to_owned),
                 debian: module.debian.clone(),
                 pypi: module.pypi.clone(),
             }
@@ -266,7 +190,11 @@ pub fn missing_needs(program: &Path, environment: &AgentVariables) -> Vec<Missin
 
 /// Returns the modules of the table that an interpreter cannot find. Each interpreter is asked once. One that does not run lacks
 /// none, because starting the agent then gives a better message.
-fn absent_modules(python: &[String], folders: Vec<PathBuf>, environment: &AgentVariables) -> Vec<String> {
+fn absent_modules(
+    python: &[String],
+    folders: BTreeSet<PathBuf>,
+    environment: &AgentVariables,
+) -> Vec<String> {
     type Question = (Vec<String>, BTreeMap<String, String>);
     static ANSWERS: Mutex<BTreeMap<Question, Vec<String>>> = Mutex::new(BTreeMap::new());
     let folders = std::env::join_paths(folders).unwrap_or_default().to_string_lossy().into_owned();
@@ -299,6 +227,8 @@ mod tests {
             ("copy", "#!/usr/bin/python3\nfrom google import auth\n", true),
             ("copy", "#!/usr/bin/python3\nif True: import os; import boto3\n", true),
             ("copy", "#!/usr/bin/python3\nURL = 'https://iam.cloud.ibm.com/identity'\n", true),
+            ("copy", "#!/no/libexec/platform-python -tt\nimport boto3\n", true),
+            ("copy", "#!/bin/sh\nexec python3 - <<END\nimport boto3\nEND\n", true),
             ("helper.py", "import boto3\n", true),
             ("copy", "#!/usr/bin/python3\nfrom helper import client\n", true),
             ("wrapper", "#!/bin/sh\nexec \"$(dirname \"$0\")/copy\" \"$@\"\n", true),
@@ -357,6 +287,7 @@ mod tests {
         for (line, expected) in [
             ("#!/no/python3 -tt\n", Some("/no/python3")),
             ("#!/usr/bin/env python0\n", Some("python0")),
+            ("#!/usr/bin/env -S -u A B=1 no-such-snake -tt\n", Some("no-such-snake")),
             ("#!/bin/sh\n", None),
         ] {
             std::fs::write(&path, line).unwrap();

@@ -44,7 +44,9 @@ use tokio::time::timeout;
 pub use self::agents::WarmAgents;
 use self::ledger::{RunEvent, RunTable};
 use self::wire::{InterpreterAnswer, InterpreterRequest};
+use crate::environment::AgentVariables;
 use crate::exit::AgentExit;
+use crate::interpreter::python_command;
 use crate::process::{self, ProcessOutput, ProcessStreams, ProgramCall};
 use crate::sandbox_entry::{self, SandboxId};
 use crate::{lines, testability};
@@ -174,7 +176,8 @@ impl WarmInterpreter {
         if !path.is_absolute() {
             return Err("its path is relative".to_owned());
         }
-        let words = crate::shebang::python_command(path).ok_or("it is no Python script")?;
+        let words =
+            python_command(path, &AgentVariables::from_values(&env)).ok_or("it is no Python script")?;
         let (warm, ready) =
             Self::spawn(&words, path, env, folder, sandbox).map_err(|error| error.to_string())?;
         let limit = if sandbox.is_some() { SANDBOXED_IMPORT_TIMEOUT } else { IMPORT_TIMEOUT };

@@ -5,6 +5,7 @@ use std::io::IsTerminal;
 use std::path::PathBuf;
 
 use fencelab_devices::DeviceSummary;
+use fencelab_exec::library;
 use fencelab_exec::programs::find_program;
 use fencelab_exec::programs::installed_agents;
 use fencelab_exec::sandbox::{self, SandboxError};
@@ -26,6 +27,8 @@ pub(super) fn names(devices: &[DeviceSummary]) -> BTreeSet<String> {
 
 /// Plays one healthy case of each agent that can be tested, and notes its clock.
 pub(super) fn find_clocks(agents: &mut [AgentRow], corpus: &CorpusArgs) -> Result<(), VerbError> {
+    agents.iter_mut().for_each(AgentRow::ask_for_modules);
+
     let is_testable = |agent: &&mut AgentRow| agent.program.is_some() && agent.obstacle().is_none();
     let testable = Vec::from_iter(agents.iter_mut().filter(is_testable));
     let mut plan = Plan::new(Vec::new());
@@ -86,6 +89,16 @@ impl AgentRow {
         }
         let devices = devices.into_iter().map(|device| device.id.clone()).collect();
         Self { name, program, devices, missing, sandbox_error, clock: None }
+    }
+
+    /// Starts an agent that seems to lack a module, in a sandbox. It may know a further folder.
+    fn ask_for_modules(&mut self) {
+        let Some(program) = &self.program else { return };
+        if self.missing.iter().any(|need| need.python.is_some())
+            && library::confined_metadata(program).is_some()
+        {
+            self.missing = testability::missing_needs(program, &AgentVariables::default());
+        }
     }
 
     /// Returns why the installed program cannot be tested, with what to do.

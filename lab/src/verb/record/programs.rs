@@ -98,7 +98,7 @@ fn find_program(name: &str) -> Result<PathBuf, VerbError> {
 
 /// Starts a recorder, and returns it with the folder of the programs' wrappers.
 fn wrap(programs: &[PathBuf]) -> std::io::Result<(PathBuf, ProgramRecorder)> {
-    let private = scratch::folder_until_exit()?;
+    let private = scratch::program_folder_until_exit()?;
     let (folder, socket) = (private.join("bin"), private.join("socket"));
     std::fs::create_dir(&folder)?;
     for program in programs {

@@ -34,10 +34,11 @@ use crate::model::conduct::ProcessNotes;
 use crate::model::protocol;
 use crate::model::run::{AgentExit, AgentResult};
 use crate::model::time_limits::TimeLimits;
+use fencelab_exec::home::{HomeLibrary, PRELOAD_VARIABLE};
 use fencelab_exec::process::{self, ProcessOutput, ProgramCall};
 use fencelab_exec::sandbox::{CaseSandbox, SandboxPool, SandboxedCall};
-use fencelab_exec::testability;
 use fencelab_exec::warm::WarmAgents;
+use fencelab_exec::{programs, testability};
 
 /// The environment variable whose value the password script prints.
 const PASSWORD_VARIABLE: &str = "FENCELAB_PASSWORD";
@@ -54,6 +55,7 @@ pub struct AgentRunner {
     script: PathBuf,
     /// The certificate of the authority that signed the devices' certificates, for agents that verify them.
     authority: PathBuf,
+    home_library: Option<HomeLibrary>,
     next_run: AtomicU32,
     warm: Option<WarmAgents>,
     sandboxes: SandboxPool,
@@ -126,11 +128,12 @@ impl AgentRunner {
     /// # Errors
     /// The system refuses threads or a temporary folder.
     pub fn new(warm: bool) -> io::Result<Self> {
-        let owner = tempfile::Builder::new().prefix("fencelab-").tempdir()?;
+        let owner = tempfile::Builder::new().prefix("fencelab-").tempdir_in(programs::temp_dir())?;
         let mut caller = Self::in_folder(owner.path())?;
         write_program(&caller.script, &format!("#!/bin/sh\nprintf '%s\\n' \"${PASSWORD_VARIABLE}\"\n"))?;
         std::fs::write(&caller.authority, fencelab_serve::authority_certificate()?)?;
         connection::write_files(owner.path())?;
+        caller.home_library = HomeLibrary::install(owner.path())?;
         caller._owner = Some(owner);
         caller.warm = warm.then(WarmAgents::default);
         Ok(caller)
@@ -152,6 +155,7 @@ impl AgentRunner {
             _owner: None,
             script: folder.join("password"),
             authority: folder.join("authority.pem"),
+            home_library: None,
             next_run: AtomicU32::new(0),
             warm: None,
             sandboxes: SandboxPool::default(),
@@ -250,6 +254,11 @@ impl AgentRunner {
             if subject.agent.is_builtin() { None } else { StandIns::write(spec, folder, &job.place)? };
         if let Some(stand_ins) = &stand_ins {
             stand_ins.set_options(&subject.metadata, &mut case.to_mut().options);
+        }
+        // A real device may be reachable only with the user's settings.
+        if job.device.is_some() && !subject.agent.is_builtin() {
+            connection::ignore_ssh_settings(&mut case.to_mut().options);
+            self.replace_home(job, &mut env);
         }
 
         // Build the input, and the form of it without secrets that a report shows.
@@ -378,6 +387,14 @@ impl AgentRunner {
                 AgentResult { call: shown, exit, stdout, stderr, children, process, secret, other_secrets };
             (result.masked(), at)
         }))
+    }
+
+    /// Keeps the tools of a program out of the user's home, unless a sandbox hides that anyway.
+    fn replace_home(&self, job: &AgentJob<'_>, env: &mut BTreeMap<String, String>) {
+        if let (Some(library), None) = (&self.home_library, job.sandbox) {
+            let libraries = library.preload_after(env.get(PRELOAD_VARIABLE).map(String::as_str));
+            env.insert(PRELOAD_VARIABLE.to_owned(), libraries);
+        }
     }
 
     /// Sets the variables that name the certificate authority that a program is to trust.

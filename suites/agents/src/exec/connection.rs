@@ -1,6 +1,7 @@
 //! Makes the details of a case that are about reaching the device take effect: in the agent's options, in the files
 //! that they name, and at the device's endpoint.
 
+use std::collections::BTreeMap;
 use std::fs::{self, FileTimes};
 use std::io::{self, Write};
 use std::net::SocketAddr;
@@ -54,6 +55,14 @@ pub(crate) fn write_files(folder: &Path) -> io::Result<()> {
         fs::set_permissions(folder.join(name), fs::Permissions::from_mode(mode))?;
     }
     Ok(())
+}
+
+/// Makes ssh ignore the settings of the user and of the machine, and the user's keys. These arguments are no
+/// part of a case, whose options stored reports and journals refer to. A later `-F` overrides ours.
+pub(crate) fn ignore_ssh_settings(options: &mut BTreeMap<String, String>) {
+    if let Some(arguments) = options.get_mut("ssh_options").filter(|arguments| !arguments.is_empty()) {
+        arguments.insert_str(0, "-F /dev/null -o IdentityFile=none ");
+    }
 }
 
 /// Changes the options of a call as the details of its case demand.

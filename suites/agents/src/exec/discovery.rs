@@ -19,10 +19,8 @@ use crate::model::environment::AgentVariables;
 use crate::model::metadata::AgentMetadata;
 use crate::model::origin::LoadedLibrary;
 use crate::model::run::AgentExit;
-use fencelab_exec::library;
 use fencelab_exec::lines::FollowedAgent;
-use fencelab_exec::sandbox::Sandbox;
-use fencelab_exec::testability;
+use fencelab_exec::{interpreter, library};
 
 /// The reason why a chosen agent cannot be tested.
 #[derive(Debug, thiserror::Error)]
@@ -228,12 +226,9 @@ impl AgentUnderTest {
                 run(&call, &mut MemoryWorld::new(1)).stdout
             }
             Agent::External(path) | Agent::Prepared { path, .. } => {
-                let start = || Sandbox::for_metadata(path, &environment);
-                let sandbox = (is_sandboxed || testability::is_confined(path)).then(start).transpose();
-                let sandbox = sandbox.map_err(|error| no_metadata(format!("not tested: {error}")))?;
+                interpreter::ensure_utf8(path, &mut environment);
                 let (finished, loaded) =
-                    library::query(path, &environment, sandbox.as_ref().map(Sandbox::id))
-                        .map_err(no_metadata)?;
+                    library::query(path, &environment, is_sandboxed).map_err(no_metadata)?;
                 if finished.exit != AgentExit::Code(0) || finished.stdout.trim().is_empty() {
                     let missing = agent.origin().and_then(|_| library::missing_module(path, &finished));
                     return Err(no_metadata(missing.unwrap_or_else(|| hint::no_metadata(path, &finished))));

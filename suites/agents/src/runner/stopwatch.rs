@@ -96,7 +96,7 @@ pub fn measure_run(
         secret_options: Vec::new(),
         watches_tools: false,
         authority: None,
-        device: None,
+        device: Some(served.device.clone()),
         sandbox: sandbox.as_ref(),
     };
 

@@ -199,7 +199,7 @@ fn load_version(plan: &Plan, agent: &Agent, is_sandboxed: bool) -> Result<AgentU
     let subject = load(agent.clone(), &plan.environment);
     let missing = match &subject {
         // The agents for clouds cannot work without their libraries, and may try for minutes.
-        Ok(subject) if is_sandboxed => {
+        Ok(subject) if is_sandboxed || agent.program().is_some_and(testability::is_confined) => {
             let missing = missing_needs(agent, &subject.environment).into_iter();
             missing.filter(|need| need.python.is_some()).collect()
         }

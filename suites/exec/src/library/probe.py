@@ -1,12 +1,51 @@
-# Runs a script as its interpreter would, and notes the files of the library that it has loaded.
+# Runs a script as its interpreter would, and notes where it looks for modules, and which ones it has loaded.
 #
 # A library is a single module from outside the interpreter's own folders, or one whose name begins with "fencing".
-# The arguments are the script and the file for the result.
+# The arguments are the script, the file for the notes, and the modules that must not be imported outside a sandbox.
+# A note is a kind and a value, each followed by NUL.
 import os
 import sys
 
 
-def run(script: str, result: str) -> None:
+class ImportWatch:
+    """Sees each import before the real finders do, and finds nothing itself."""
+
+    def __init__(self, result: str, forbidden: "list[str]") -> None:
+        self.result = result
+        self.forbidden = forbidden
+        self.folders = set(sys.path)
+
+    def note(self, kind: str, *values: str) -> None:
+        with open(self.result, "ab") as output:
+            output.writelines(os.fsencode(kind + "\0" + value + "\0") for value in values)
+
+    def note_folders(self) -> None:
+        for folder in sys.path:
+            if isinstance(folder, str) and folder not in self.folders:
+                self.folders.add(folder)
+                self.note("folder", os.path.abspath(folder))
+
+    def find_spec(self, name: str, path: object = None, target: object = None) -> None:
+        self.note_folders()
+        if name in self.forbidden:
+            self.note("forbidden", name)
+            # The script could catch an exception, and go on.
+            os._exit(1)
+
+
+def note_modules(watch: ImportWatch, standard: "set[str]") -> None:
+    watch.note("module", *(name for name, module in list(sys.modules.items()) if module is not None))
+    for name, module in sorted(sys.modules.items()):
+        # Asking a module for an attribute could run its code.
+        file = vars(module).get("__file__") if type(module) is type(sys) else None
+        if not isinstance(file, str) or "." in name or name == "__main__":
+            continue
+        is_single = os.path.basename(file).startswith(name + ".")
+        if name.startswith("fencing") or (is_single and os.path.dirname(file) not in standard):
+            watch.note("library", os.path.abspath(file))
+
+
+def run(script: str, watch: ImportWatch) -> None:
     given = {os.path.abspath(folder) for folder in os.environ.get("PYTHONPATH", "").split(":") if folder}
     standard = set(sys.path) - given - {""}
     sys.argv = [script]
@@ -16,18 +55,13 @@ def run(script: str, result: str) -> None:
     main["__file__"] = script
     with open(script, "rb") as source:
         code = compile(source.read(), script, "exec")
+
+    sys.meta_path.insert(0, watch)
     try:
         exec(code, main)
     finally:
-        with open(result, "wb") as output:
-            for name, module in sorted(sys.modules.items()):
-                # Asking a module for an attribute could run its code.
-                file = vars(module).get("__file__") if type(module) is type(sys) else None
-                if not isinstance(file, str) or "." in name or name == "__main__":
-                    continue
-                is_single = os.path.basename(file).startswith(name + ".")
-                if name.startswith("fencing") or (is_single and os.path.dirname(file) not in standard):
-                    output.write(os.fsencode(os.path.abspath(file)) + b"\0")
+        watch.note_folders()
+        note_modules(watch, standard)
 
 
-run(sys.argv[2], sys.argv[3])
+run(sys.argv[2], ImportWatch(sys.argv[3], sys.argv[4].split()))

@@ -4,7 +4,6 @@ use std::collections::{BTreeMap, HashMap};
 use std::io::{self, BufRead};
 use std::path::{Path, PathBuf};
 
-use crate::shebang;
 use crate::source::{AgentSources, Point, Statement};
 use crate::sources;
 use fencelab_base::shell::shell_quote;
@@ -15,10 +14,6 @@ const STRUCTURE: [&str; 12] = ["then", "else", "fi", "do", "done", "esac", "{", 
 const NOTES_PER_LINE: u32 = 64;
 /// The maximum number of bytes that are read of a trace, because a loop may never end.
 const TRACE_LIMIT: u64 = 16 << 20;
-
-pub(super) fn is_script(path: &Path) -> bool {
-    shebang::command(path, "bash").is_some()
-}
 
 /// Returns the files that a script sources.
 pub(super) fn libraries(script: &Path) -> Vec<PathBuf> {

@@ -6,20 +6,13 @@ use std::path::{Path, PathBuf};
 
 use fencelab_devices::spec::SandboxSpec;
 
-use crate::programs::find_program;
-use crate::shebang::python_command;
+use crate::environment::AgentVariables;
+use crate::{interpreter, observed, shebang, trust};
 
 /// What belongs to a folder of programs, relative to its parent. The rest of `~/.local` or `~/.cargo` may hold credentials.
 const INSTALLATION: [&str; 7] = ["bin", "sbin", "lib", "lib64", "libexec", "share/fence", "pyvenv.cfg"];
 /// The variables that list folders of libraries.
 const LIBRARY_VARIABLES: [&str; 3] = ["PYTHONPATH", "PYTHONHOME", "LD_LIBRARY_PATH"];
-/// The places where distributions keep the certificates that the system trusts.
-const SYSTEM_BUNDLES: [&str; 4] = [
-    "/etc/ssl/certs/ca-certificates.crt",
-    "/etc/pki/tls/certs/ca-bundle.crt",
-    "/etc/ssl/ca-bundle.pem",
-    "/etc/ssl/cert.pem",
-];
 
 /// What distinguishes the file system of one sandbox from that of another.
 #[derive(Clone, Debug, Default, Eq, PartialEq)]
@@ -41,7 +34,7 @@ impl SandboxLayout {
     pub fn new(programs: &[&Path], env: &BTreeMap<String, String>, spec: &SandboxSpec) -> Self {
         let mut layout = SandboxLayout {
             visible: BTreeSet::from([tempfile::env::temp_dir()]),
-            bundles: SYSTEM_BUNDLES.into_iter().map(PathBuf::from).collect(),
+            bundles: trust::BUNDLES.into_iter().map(PathBuf::from).collect(),
             block_devices: spec.block_devices.clone(),
             has_own_hosts: spec.direct_hosts().next().is_some(),
             has_own_disks: spec.files.keys().any(|path| Path::new(path).starts_with("/sys/block")),
@@ -55,18 +48,38 @@ impl SandboxLayout {
             layout.add_program_folder(&folder);
         }
         let libraries = LIBRARY_VARIABLES.iter().filter_map(|name| env.get(*name));
-        layout.visible.extend(libraries.flat_map(std::env::split_paths));
+        for folder in libraries.flat_map(std::env::split_paths) {
+            layout.add_module_folder(&folder);
+        }
         for program in programs.iter().filter_map(|program| std::path::absolute(program).ok()) {
             layout.add_program(&program);
-            layout.visible.extend(library_folders(&program));
-            let words = python_command(&program).unwrap_or_default();
-            let words = words.iter().flat_map(|words| words.split_whitespace());
-            for python in words.filter_map(find_program) {
-                layout.add_program(&python);
+            layout.add_interpreter(&program, env);
+            for folder in observed::library_folders(&program) {
+                layout.add_module_folder(&folder);
             }
         }
         layout.visible.retain(|path| path.is_absolute());
         layout
+    }
+
+    fn add_interpreter(&mut self, script: &Path, env: &BTreeMap<String, String>) {
+        for file in shebang::files(&shebang::command(script).unwrap_or_default()) {
+            self.add_program(&file);
+        }
+
+        let interpreter = interpreter::of_script(script, &AgentVariables::from_values(env));
+        let Some(python) = interpreter.as_ref().and_then(|it| it.python.as_ref()) else { return };
+        self.add_program(&python.executable);
+        for folder in &python.path {
+            self.add_module_folder(folder);
+        }
+    }
+
+    fn add_module_folder(&mut self, folder: &Path) {
+        if folder.is_absolute() {
+            self.visible.insert(folder.to_owned());
+            self.bundles.insert(folder.join("certifi/cacert.pem"));
+        }
     }
 
     fn add_program(&mut self, program: &Path) {
@@ -95,12 +108,4 @@ impl SandboxLayout {
             self.add_program_folder(Path::new(base.trim()));
         }
     }
-}
-
-/// Returns the absolute paths that a Python script adds to `sys.path`.
-pub(crate) fn library_folders(script: &Path) -> Vec<PathBuf> {
-    let text = python_command(script).and_then(|_| fs::read_to_string(script).ok()).unwrap_or_default();
-    let changes = text.lines().filter(|line| line.trim_start().starts_with("sys.path."));
-    let paths = changes.filter_map(|line| line.split(['"', '\'']).nth(1));
-    paths.map(PathBuf::from).filter(|path| path.is_absolute()).collect()
 }

@@ -13,6 +13,7 @@ use nix::unistd::{User, geteuid};
 
 use super::{SandboxError, SandboxLayout};
 use crate::programs::find_program;
+use crate::trust;
 
 /// The file in the folder of a sandbox that lists the arguments of each call of mount(8).
 const PLAN_FILE: &str = "mounts.json";
@@ -20,6 +21,8 @@ const PLAN_FILE: &str = "mounts.json";
 const HOSTS_FILE: &str = "hosts";
 /// The certificate of the lab's authority, as the agent sees it.
 pub(super) const AUTHORITY: &str = "/run/fencelab/authority.pem";
+/// The common name of that authority.
+const AUTHORITY_NAME: &str = "fencelab, authority of one run";
 /// The folders that are always covered. In the sandbox the agent is root, whose home it finds in the password file. ssh refuses
 /// the files of `ssh_config.d` if their owner is unknown, as the real root is there.
 const HIDDEN_FOLDERS: [&str; 6] =
@@ -61,12 +64,8 @@ impl MountPlan {
         plan.covers.values().try_for_each(|cover| fs::create_dir(folder.join(cover)))?;
         plan.call(&["--make-rprivate"], &[Path::new("/")]);
 
-        // Replace single files: the trusted certificates, the hidden files and `/etc/hosts`.
-        fs::write(folder.join("authority.pem"), fencelab_serve::authority_certificate()?)?;
-        let bundles = BTreeSet::from_iter(layout.bundles.iter().filter_map(|path| path.canonicalize().ok()));
-        for bundle in &bundles {
-            plan.call(&["--bind", "authority.pem"], &[bundle]);
-        }
+        // Replace the trusted certificates, the hidden files and `/etc/hosts`.
+        plan.add_authority(layout)?;
         for file in HIDDEN_FILES.map(Path::new).into_iter().filter(|file| file.is_file()) {
             plan.call(&["--bind", "/dev/null"], &[file]);
         }
@@ -149,6 +148,25 @@ impl MountPlan {
         let target = self.add_entry(inner, make)?;
         self.call(&["--rbind"], &[source, &target]);
         Ok(target)
+    }
+
+    /// Puts the lab's authority in the place of those that the system trusts.
+    fn add_authority(&mut self, layout: &SandboxLayout) -> io::Result<()> {
+        let certificate = fencelab_serve::authority_certificate()?;
+        fs::write(self.folder.join("authority.pem"), &certificate)?;
+        for bundle in BTreeSet::from_iter(layout.bundles.iter().flat_map(fs::canonicalize)) {
+            self.call(&["--bind", "authority.pem"], &[&bundle]);
+        }
+
+        let trusted = self.folder.join("trusted");
+        fs::create_dir(&trusted)?;
+        for name in trust::file_names(AUTHORITY_NAME) {
+            fs::write(trusted.join(name), &certificate)?;
+        }
+        for store in BTreeSet::from_iter(trust::FOLDERS.iter().flat_map(fs::canonicalize)) {
+            self.call(&["--bind", "trusted"], &[&store]);
+        }
+        Ok(())
     }
 
     fn add_devices(&mut self, layout: &SandboxLayout) -> Result<(), SandboxError> {

@@ -6,7 +6,7 @@ The first argument lists further folders to search.
 import importlib.util
 import sys
 
-sys.path += sys.argv[1].split(":")
+sys.path[:0] = sys.argv[1].split(":")
 for name in sys.argv[2:]:
     try:
         is_found = importlib.util.find_spec(name) is not None

@@ -94,14 +94,15 @@ impl<'a> RehearsalStage<'a> {
         let environment = AgentVariables::default();
         sandbox::check_support(&model.sandbox.clone().unwrap_or_default())
             .map_err(|error| RehearsalObstacle::Machine(error.to_string()))?;
+        // This comes first, because it shows where the agent looks for its modules.
+        let subject = AgentUnderTest::load_sandboxed(Agent::External(call.program.clone()), &environment);
         let missing = testability::missing_needs(&call.program, &environment);
         let is_confined = testability::is_confined(&call.program);
         // An import may be optional, which only a run shows. The libraries of a cloud never are.
         if is_confined && !missing.is_empty() {
             return Err(RehearsalObstacle::Machine(MissingNeed::describe(&missing)));
         }
-        let subject = AgentUnderTest::load_sandboxed(Agent::External(call.program.clone()), &environment)
-            .map_err(|error| RehearsalObstacle::Machine(error.to_string()))?;
+        let subject = subject.map_err(|error| RehearsalObstacle::Machine(error.to_string()))?;
         let stage = Self { processes, call, subject: Arc::new(subject), stop };
         if !missing.is_empty()
             && !matches!(stage.play(&FittedPlugs::usual(model), &AgentOptions::new())?, CallResult::Fenced(_))
