@@ -34,12 +34,15 @@ install_lab() {
   sed -i 's/^from pipes import/from shlex import/' "$1/usr/sbin/fence_ipmilan"
 }
 
-# play SYSTEM ROOT PYTHON PATH [FOLDER PLACE]...: runs play.sh as the ordinary user.
+# play SYSTEM ROOT PYTHON PATH [FOLDER PLACE]...: runs play.sh as the ordinary user, with only loopback.
+# telnet looks up the name of the machine, which therefore must be in /etc/hosts.
 play() {
   local home=$roots/reports/$1
   rm -rf "$home"
   install -d -o "$user_id" -g "$user_id" "$home"
-  enter "$2" "$home" /home/tester "${@:5}" -- setpriv --reuid="$user_id" --regid="$user_id" --clear-groups \
+  enter "$2" "$home" /home/tester "${@:5}" -- \
+    unshare --net --uts sh -ec 'ip link set lo up; hostname localhost; exec "$@"' sh \
+    setpriv --reuid="$user_id" --regid="$user_id" --clear-groups \
     env HOME=/home/tester PATH="$4" play "$3"
   fingerprint >"$home/fingerprint"
 }

@@ -5,10 +5,12 @@
 
 use std::collections::BTreeSet;
 
+/// The first two define the classes that the annotations of the others name.
 const PARTS: [&str; 14] = [
+    include_str!("parts/device.py"),
+    include_str!("parts/run.py"),
     include_str!("parts/rules.py"),
     include_str!("parts/conduct.py"),
-    include_str!("parts/device.py"),
     include_str!("parts/consoles.py"),
     include_str!("parts/web.py"),
     include_str!("parts/snmp.py"),
@@ -19,7 +21,6 @@ const PARTS: [&str; 14] = [
     include_str!("parts/sandbox.py"),
     include_str!("parts/network.py"),
     include_str!("parts/streams.py"),
-    include_str!("parts/run.py"),
 ];
 
 /// What stands before the imports, so that no error ends a reproducer with the exit code of a bug.

@@ -21,11 +21,12 @@ def enter_namespaces() -> None:
 def cover_real_files() -> None:
     """Hides the devices, the runtime files and the credentials of this machine, and adds the disks."""
     # These must be opened before they are covered. O_PATH does not touch the device itself.
-    kept = {name: os.open(f"/dev/{name}", os.O_PATH) for name in ["null", "zero", "random", "urandom"]}
+    only_path = 0o10000000  # O_PATH, which some builds of Python lack
+    kept = {name: os.open(f"/dev/{name}", only_path) for name in ["null", "zero", "random", "urandom"]}
     nodes = sorted(filter(Path.is_block_device, Path("/dev").iterdir()), key=lambda it: "loop" not in it.name)
     if BLOCK_DEVICES and not nodes:
         raise OSError("/dev has no block device that could stand in for the disks")
-    borrowed = {path: os.open(nodes[0], os.O_PATH) for path in BLOCK_DEVICES}
+    borrowed = {path: os.open(nodes[0], only_path) for path in BLOCK_DEVICES}
     for folder in {Path(it).resolve() for it in ["/dev", "/run", "/var/run", "/sys/block", "/etc/openstack"]}:
         if folder.is_dir():
             call_libc("mount", "tmpfs", str(folder), "tmpfs", 0, None)

@@ -72,7 +72,9 @@ def serve(script: str, is_sandboxed: bool, libraries: "list[str]") -> None:
         return result
 
     def open_descriptors() -> "set[str]":
-        return set(os.listdir("/proc/self/fd"))
+        # A Python that was built without getrandom(2) keeps this device open, and forks can share it.
+        names = os.listdir("/proc/self/fd")
+        return {name for name in names if os.path.realpath("/proc/self/fd/" + name) != "/dev/urandom"}
 
     def read_script() -> bytes:
         with open(script, "rb") as file:
