@@ -15,10 +15,13 @@ test_agent snmp fence_apc_snmp apc/rpdu --cases 40
 test_agent redfish fence_redfish generic/redfish --cases 40
 test_agent telnet fence_apc apc/rpdu-cli --cases 40
 test_agent ssh fence_ilo_ssh hpe/ilo-smash --cases 40
-test_agent sample fence_strip /usr/share/strip --action off --property no-false-off --first
+
+mkdir -p corpus/sample
+cp -r /usr/share/strip corpus/sample
+test_agent sample fence_strip ./corpus/sample/strip --action off --property no-false-off --first
 
 id=$("$1" -c 'import json; print(json.load(open("sample.json", "rb"))["findings"][0]["id"])')
-fencelab reproduce sample.json "$id" --no-check -o bug.py
+fencelab reproduce sample.json "$id" --corpus corpus --no-check -o bug.py
 "$1" bug.py >bug.log 2>&1 || true
 grep '^BUG: ' bug.log || { cat bug.log; exit 1; }
 

@@ -93,7 +93,7 @@ impl Account {
              --json report.json || [ $? = 1 ]",
         );
         let id = &self.report()["findings"][0]["id"];
-        self.succeed(&format!("fencelab reproduce report.json {id} --no-check -o bug.py"));
+        self.succeed(&format!("fencelab reproduce report.json {id} --corpus . --no-check -o bug.py"));
     }
 }
 
