@@ -89,8 +89,8 @@ impl Account {
     fn write_reproducer(&self) {
         symlink(workspace().join("docs/examples"), self.at("examples")).unwrap();
         self.succeed(
-            "fencelab test examples/fence_strip ./examples/strip --action off --property no-false-off --first \
-             --json report.json || [ $? = 1 ]",
+            "fencelab test examples/fence_strip ./examples/strip --action off --property no-false-off \
+             --power on --fault state-unknown --json report.json || [ $? = 1 ]",
         );
         let id = &self.report()["findings"][0]["id"];
         self.succeed(&format!("fencelab reproduce report.json {id} --corpus . --no-check -o bug.py"));
