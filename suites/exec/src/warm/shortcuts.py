@@ -10,7 +10,8 @@ if TYPE_CHECKING:
 def take_shortcuts() -> None:
     import sys
 
-    if "ssl" in sys.modules:
+    # The contexts of Python 3.6 take no further attribute.
+    if "ssl" in sys.modules and sys.version_info >= (3, 7):
         load_authorities_late(sys.modules["ssl"])
     if "ptyprocess.ptyprocess" in sys.modules and sys.version_info >= (3, 8):
         spawn_without_fork(sys.modules["ptyprocess.ptyprocess"])
