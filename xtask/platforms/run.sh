@@ -87,7 +87,7 @@ run_system() {
 }
 
 findings() {
-  jq -r '.findings[] | "\(.agent) \(.id) \(.check) \(.action): \(.condition)"' "$roots/reports/$1"/*.json | sort
+  jq -r '.findings[] | "\(.agent) \(.id) \(.property) \(.action): \(.condition)"' "$roots/reports/$1"/*.json | sort
 }
 
 # Prints what is wrong with the reports of a system.
