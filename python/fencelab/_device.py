@@ -5,8 +5,9 @@ import os
 import subprocess
 import sys
 import tempfile
+from dataclasses import dataclass  # novermin
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, NamedTuple
+from typing import TYPE_CHECKING, Any
 from urllib.parse import quote
 
 from . import _keeper, _program
@@ -25,7 +26,8 @@ else:
     Power = str
 
 
-class Endpoint(NamedTuple):
+@dataclass(frozen=True)
+class Endpoint:
     """The location of one protocol of a device: an address and a port, or the path of a serial line."""
 
     protocol: str
