@@ -4,10 +4,10 @@
 # which takes about 6 minutes on two processors.
 # It needs bash, because dash removes variables such as CARGO_BIN_EXE_fencelab-cib from the environment.
 set -eu
-# cargo gives a test the optimization of its library, and optimizing most tests takes longer than running them: those of the
-# codecs compile in 9 s of processor time without it, and in 39 s with it. These three compute for a long time in their own code.
+# cargo gives a test the optimization of its library, and optimizing most tests takes longer than running them.
+# Only the searches compute for a long time in their own code.
 case " $* " in
-*" --crate-name fencelab_cluster_suites "* | *" --crate-name suites "* | *" --crate-name interconnect "*) ;;
+*" --crate-name searches "*) ;;
 *" --test "*) set -- "$@" -C opt-level=0 ;;
 esac
 exec clippy-driver "$@" -D warnings

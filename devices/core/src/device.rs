@@ -11,11 +11,11 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
+use chacha20::ChaCha8Rng;
+use chacha20::rand_core::{Rng, SeedableRng};
 use fencelab_transcript::TranscriptEvent;
 use fencelab_transcript::scan::Secret;
 use fencelab_transcript::turns::TurnBuilder;
-use rand_chacha::ChaCha8Rng;
-use rand_chacha::rand_core::{Rng, SeedableRng};
 
 use crate::credentials::{Credentials, SharedAddress};
 use crate::face::log::RequestHistory;

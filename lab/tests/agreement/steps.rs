@@ -4,6 +4,8 @@ use std::path::Path;
 use std::process::{Command, Stdio};
 use std::sync::Arc;
 
+use chacha20::ChaCha8Rng;
+use chacha20::rand_core::{Rng as _, SeedableRng as _};
 use fencelab_devices::{DeviceSpec, IpmiFace, Power};
 use fencelab_learn::verify::{DifferenceWeight, FitVerdict, verify_evidence};
 use fencelab_learn::{LearnError, LearnOptions, NamedTranscript};
@@ -11,8 +13,6 @@ use fencelab_mibs::WalkSurvey;
 use fencelab_suites::Action;
 use fencelab_transcript::EventKind;
 use fencelab_wire::snmp::walk;
-use rand_chacha::ChaCha8Rng;
-use rand_chacha::rand_core::{Rng as _, SeedableRng as _};
 
 use crate::recording::{self, DeviceAgent};
 

@@ -2,7 +2,7 @@
 //! chooses the agent and its defect, so a symbolic link creates a new agent.
 
 #[allow(dead_code, reason = "programs and tests share it, and each uses a part")]
-#[path = "../tests/suites/mutants/fixture/mod.rs"]
+#[path = "../tests/searches/mutants/fixture/mod.rs"]
 mod fixture;
 
 use std::io::Read;

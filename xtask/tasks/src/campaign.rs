@@ -13,7 +13,7 @@ use crate::fuzz::{self, FuzzArgs};
 use crate::host::as_root;
 use crate::needs::Prerequisites;
 use crate::recordings::RECORDINGS;
-use crate::step::{cargo, cargo_test, run, workspace_root};
+use crate::step::{OPTIMIZED, cargo, cargo_test, run, workspace_root};
 use crate::{benches, checkouts, clouds, newest, peers, platforms, recordings, stack, tools, variants};
 
 /// Run the checks that take too long for CI. All of them together take hours.
@@ -148,7 +148,7 @@ impl Campaign {
 
     fn run(self, benches: &[&benches::BenchRun], fuzz: &FuzzArgs) -> anyhow::Result<()> {
         match self {
-            Self::Matrix => all_of([quick_matrix(), matrix_with_peers()]),
+            Self::Matrix => all_of([matrix_without_peers(), matrix_with_peers()]),
             Self::Quorum => quorum_scenarios(),
             Self::Cts => all_of([stack::cts_with_known_failure(), stack::cts_cli()]),
             Self::Logs => stack::logs_campaign(),
@@ -221,14 +221,19 @@ fn matrix() -> SharedBuild {
     SharedBuild::new([CiPart::Lab, CiPart::Fabric])
 }
 
-fn quick_matrix() -> anyhow::Result<()> {
-    let mut test = cargo();
-    test.args(["test", "--locked", "--no-fail-fast"]).env("FENCELAB_CAMPAIGN", "1");
-    // In full, this test needs the newest agents. It is the campaign `agreement`.
-    test.args(["--", "--skip=every_device_is_recorded_verified_made_again"]);
+/// Runs the quick tests and the searches.
+fn matrix_without_peers() -> anyhow::Result<()> {
     // CI always draws the same cases for the property tests, so new ones are only tried here.
     let seed = UNIX_EPOCH.elapsed()?.as_secs().to_string();
-    run(&format!("matrix: quick tests with PROPTEST_RNG_SEED={seed}"), test.env("PROPTEST_RNG_SEED", &seed))
+
+    all_of([("quick tests", None), ("searches", Some("--test=searches"))].map(|(name, target)| {
+        let mut test = cargo();
+        test.args(["test", "--locked", OPTIMIZED, "--no-fail-fast"]).args(target);
+        // In full, this test needs the newest agents. It is the campaign `agreement`.
+        test.args(["--", "--skip=every_device_is_recorded_verified_made_again"]);
+        test.env("FENCELAB_CAMPAIGN", "1").env("PROPTEST_RNG_SEED", &seed);
+        run(&format!("matrix: {name} with PROPTEST_RNG_SEED={seed}"), &mut test)
+    }))
 }
 
 fn matrix_with_peers() -> anyhow::Result<()> {
@@ -244,6 +249,7 @@ fn user_mode_tests() -> anyhow::Result<()> {
     test.args([
         "test",
         "--locked",
+        OPTIMIZED,
         "--package=fencelab-guest",
         "--features=user-mode-linux",
         "--test=fabric",
@@ -268,7 +274,7 @@ fn build_release() -> anyhow::Result<()> {
     run("release build", cargo().args(["build", "--release", "--locked"]))
 }
 
-/// Builds the program as the tests do, and returns its path.
+/// Builds the program with optimization, and returns its path.
 fn program() -> anyhow::Result<PathBuf> {
     Ok(tools::build_for_tests(&[])?.join("fencelab"))
 }

@@ -84,6 +84,7 @@ mod tests {
     fn a_part_runs_only_its_own_steps() {
         let names = |part| select(&steps::ALL.names(&SharedBuild::new([part])), None).unwrap();
         assert_eq!(names(CiPart::Test), ["quick tests"]);
+        assert_eq!(names(CiPart::Searches), ["libraries", "build", "install", "tests"]);
         assert_eq!(names(CiPart::Lab), ["libraries", "build", "install", "judges", "tests"]);
         assert_eq!(
             names(CiPart::Cluster),

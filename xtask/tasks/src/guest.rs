@@ -129,7 +129,7 @@ impl GuestArgs {
         }
         step::run(
             "guest: agent",
-            step::cargo().args(["build", "-q", "--profile=test", "--bin=fencelab-guest-agent"]),
+            step::cargo().args(["build", "-q", step::OPTIMIZED, "--bin=fencelab-guest-agent"]),
         )?;
         let mut options = self.options();
         if self.bench.is_some() {

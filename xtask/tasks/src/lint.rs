@@ -1,7 +1,10 @@
 //! Checks of the source: formatting, lints, documentation and dependencies.
 
+use std::collections::BTreeSet;
 use std::fs;
 use std::process::Command;
+
+use anyhow::ensure;
 
 use crate::apt::AptPackage;
 use crate::python::LINTERS;
@@ -11,13 +14,53 @@ use crate::tools;
 /// The linters that Debian has.
 pub(crate) const PACKAGES: &[AptPackage] = &[("git", "git"), ("shellcheck", "shellcheck")];
 
+/// A build script compiles this library, so it is in no target of cargo.
+const HOME_LIBRARY: [&str; 2] = ["suites/exec/preload/home.rs", "--edition=2024"];
+
 pub(crate) fn format(name: &str) -> anyhow::Result<()> {
-    run(name, cargo().args(["fmt", "--all", "--check"]))
+    run(name, cargo().args(["fmt", "--all", "--check"]))?;
+    run(name, Command::new("rustfmt").current_dir(workspace_root()).arg("--check").args(HOME_LIBRARY))
 }
 
 /// Lints the code without features, in the build that `cargo test` uses. The step `build` lints the rest.
 pub(crate) fn clippy(name: &str) -> anyhow::Result<()> {
-    run(name, linting(cargo()).args(["test", "--locked", "--no-run", "--quiet"]))
+    run(name, linting(cargo()).args(["test", "--locked", "--no-run", "--quiet"]))?;
+
+    let mut clippy = Command::new("clippy-driver");
+    clippy.current_dir(workspace_root()).args(HOME_LIBRARY);
+    clippy.args([
+        "--crate-type=lib",
+        "--emit=metadata",
+        "-Dwarnings",
+        "-Dclippy::undocumented_unsafe_blocks",
+    ]);
+    run(name, clippy.arg("--out-dir").arg(tools::own_root()))
+}
+
+/// Checks that `cargo run` and `cargo test` use the same libraries. Small changes of a profile or of a
+/// dependency can make cargo build most crates twice.
+pub(crate) fn demo_reuses_the_build() -> anyhow::Result<()> {
+    let for_tests = built_files(&["test", "--no-run"])?;
+    let for_demo = built_files(&["build", "--bin=fencelab"])?;
+    let built_twice: Vec<_> = for_demo.difference(&for_tests).collect();
+
+    ensure!(!for_demo.is_empty(), "cargo has named no file that it builds");
+    ensure!(
+        built_twice.is_empty(),
+        "`cargo test` does not reuse these files of `cargo run`: {built_twice:#?}"
+    );
+    Ok(())
+}
+
+/// Runs cargo, and returns one file for each crate that the command needs.
+fn built_files(arguments: &[&str]) -> anyhow::Result<BTreeSet<String>> {
+    let messages = output(linting(cargo()).args(arguments).args(["--locked", "--message-format=json"]))?;
+
+    let mut files = BTreeSet::new();
+    for message in serde_json::Deserializer::from_slice(&messages).into_iter::<serde_json::Value>() {
+        files.extend(message?["filenames"][0].as_str().map(str::to_owned));
+    }
+    Ok(files)
 }
 
 /// Checks licences, sources and duplicate versions. Advisories change without a commit, so they must not fail one.

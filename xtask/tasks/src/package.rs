@@ -77,10 +77,10 @@ impl PackageArgs {
 pub(crate) fn build_trial_programs(shared_features: &BTreeSet<CargoFeature>) -> anyhow::Result<()> {
     let mut command = step::linting(cargo());
     // With a test and this feature, the libraries get the features that they have in the other steps.
-    command.args(["build", "--profile=test", "--workspace", "--test=tidy"]);
+    command.args(["build", step::OPTIMIZED, "--workspace", "--test=tidy"]);
     command.args(shared_features.get(&CargoFeature::OldTls).map(|feature| feature.option()));
     // This one has fewer features in a package, so it is built again. The trial does not need it to be fast.
-    build_programs(command.arg("--config=profile.test.package.fencelab-fabric.opt-level=0"), "test")
+    build_programs(command.arg("--config=profile.dev.package.fencelab-fabric.opt-level=0"), "dev")
 }
 
 /// Packages the programs of [`build_trial_programs`], and uses each package in a minimal Debian.

@@ -23,15 +23,15 @@ pub(crate) fn cargo() -> Command {
     command
 }
 
-/// Returns the command that runs the test programs of this name, in the build of `cargo test`.
+/// The option of cargo that optimizes the crates in which searches spend their time.
+pub(crate) const OPTIMIZED: &str = "--config=.cargo/optimized.toml";
+
+/// Returns the command that runs the test programs of this name, in the optimized build.
 pub(crate) fn cargo_test(name: &str) -> Command {
     let mut command = cargo();
-    command.args(["test", "--locked", SAME_BUILD, &format!("--test={name}")]);
+    command.args(["test", "--locked", OPTIMIZED, &format!("--test={name}")]);
     command
 }
-
-/// `tidy` shares a library with the macros. Without it, cargo would build them, and then all our crates, a second time.
-pub(crate) const SAME_BUILD: &str = "--test=tidy";
 
 /// Makes cargo compile our crates with `xtask/rustc.sh`. All steps that share a build must do so.
 pub(crate) fn linting(mut cargo: Command) -> Command {
@@ -52,14 +52,7 @@ pub(crate) fn guarded(program: impl AsRef<std::ffi::OsStr>) -> Command {
 /// When the program can't be started or exits with anything but 0.
 pub(crate) fn run(name: &str, command: &mut Command) -> anyhow::Result<()> {
     eprintln!("=== {name}");
-    // Cargo's variables for this crate must not reach the child. Some build scripts would run again because
-    // of them, and all that depends on those would be built twice: here, and when somebody calls cargo by
-    // hand.
-    for (variable, _) in std::env::vars_os() {
-        if ["CARGO_PKG_", "CARGO_MANIFEST_"].iter().any(|own| variable.to_string_lossy().starts_with(own)) {
-            command.env_remove(variable);
-        }
-    }
+    remove_cargo_variables(command);
     // In a job of GitHub, fencelab would print annotations, which show planted bugs as errors.
     command.env_remove("GITHUB_ACTIONS");
     let started = Instant::now();
@@ -70,6 +63,16 @@ pub(crate) fn run(name: &str, command: &mut Command) -> anyhow::Result<()> {
         .status()
         .with_context(|| format!("{name}: can't start {:?}", command.get_program()))?;
     report(name, status, started)
+}
+
+/// Keeps cargo's variables for this crate from a child. Some build scripts would run again because of them,
+/// and all that depends on those would be built twice: here, and when somebody calls cargo by hand.
+fn remove_cargo_variables(command: &mut Command) {
+    for (variable, _) in std::env::vars_os() {
+        if ["CARGO_PKG_", "CARGO_MANIFEST_"].iter().any(|own| variable.to_string_lossy().starts_with(own)) {
+            command.env_remove(variable);
+        }
+    }
 }
 
 /// Extends a search path by the folders in which distributions put fence agents and SNMP daemons.
@@ -93,6 +96,7 @@ fn report(name: &str, status: ExitStatus, started: Instant) -> anyhow::Result<()
 /// # Errors
 /// When it can't be started or fails.
 pub(crate) fn output(command: &mut Command) -> anyhow::Result<Vec<u8>> {
+    remove_cargo_variables(command);
     let output = command.output().with_context(|| format!("cannot start {:?}", command.get_program()))?;
     if !output.status.success() {
         bail!("{command:?} failed: {}", String::from_utf8_lossy(&output.stderr));

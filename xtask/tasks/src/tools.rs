@@ -8,7 +8,7 @@ use std::process::Command;
 use anyhow::Context;
 
 use crate::needs::ToolDownload;
-use crate::step::{self, SAME_BUILD, cargo};
+use crate::step::{self, OPTIMIZED, cargo};
 
 /// A cargo subcommand and the version that is built where it is missing.
 pub(crate) struct CargoTool {
@@ -92,11 +92,8 @@ fn fetch(tool: &CargoTool, prefix: &Path) -> bool {
     micromamba.arg(tool.name).output().is_ok_and(|output| output.status.success())
 }
 
-/// Builds all programs as `cargo test` does, with these further targets. Returns the folder that has them.
+/// Builds all programs with optimization, with these further targets. Returns the folder that has them.
 pub(crate) fn build_for_tests(targets: &[&str]) -> anyhow::Result<PathBuf> {
-    step::run(
-        "build",
-        cargo().args(["build", "--profile=test", "--locked", "--bins", SAME_BUILD]).args(targets),
-    )?;
+    step::run("build", cargo().args(["build", "--locked", "--bins", OPTIMIZED]).args(targets))?;
     Ok(target().join("debug"))
 }

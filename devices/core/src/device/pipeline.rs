@@ -11,7 +11,7 @@ use std::any::Any;
 use std::net::SocketAddr;
 use std::time::Duration;
 
-use rand_chacha::rand_core::Rng;
+use chacha20::rand_core::Rng;
 
 use super::Device;
 use super::network::{IncomingDatagram, Route};

@@ -1,6 +1,5 @@
 //! Tests of the guard's classifier for consoles, in front of emulated devices in virtual time.
 
-mod dialogues;
 mod examples;
 mod folder;
 mod guarded;

@@ -3,10 +3,10 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use chacha20::ChaCha8Rng;
+use chacha20::rand_core::{Rng as _, SeedableRng as _};
 use fencelab_devices::{Credentials, Device};
 use fencelab_learn::{LearnError, LearnOptions, LearnedDevice, NamedTranscript, learn};
-use rand_chacha::ChaCha8Rng;
-use rand_chacha::rand_core::{Rng as _, SeedableRng as _};
 
 use crate::learn_web::{after, ask, learn_both, recording};
 

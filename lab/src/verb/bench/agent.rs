@@ -6,14 +6,14 @@ mod table;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
+use chacha20::ChaCha8Rng;
+use chacha20::rand_core::{Rng, SeedableRng};
 use clap::Args;
 use fencelab_base::input::InputKind;
 use fencelab_devices::DeviceSpec;
 use fencelab_suites::{
     Action, Agent, AgentChoice, AgentRunner, AgentUnderTest, StopHandle, agents_for, stopwatch,
 };
-use rand_chacha::ChaCha8Rng;
-use rand_chacha::rand_core::{Rng, SeedableRng};
 
 use crate::corpus::CorpusArgs;
 use crate::exit::{ExitKind, OrExit, VerbError};

@@ -1,4 +1,3 @@
-//! Tests of the ring in virtual time, and of the transports over loopback.
+//! Tests of the transports over loopback.
 
-mod ring;
 mod transports;

@@ -10,8 +10,8 @@
 
 use std::collections::BTreeSet;
 
-use rand_chacha::ChaCha8Rng;
-use rand_chacha::rand_core::Rng;
+use chacha20::ChaCha8Rng;
+use chacha20::rand_core::Rng;
 
 /// The number of random candidates for each case.
 const CANDIDATES: usize = 8;
@@ -160,7 +160,7 @@ pub(crate) fn random_below(random: &mut ChaCha8Rng, limit: usize) -> usize {
 
 #[cfg(test)]
 mod tests {
-    use rand_chacha::rand_core::SeedableRng;
+    use chacha20::rand_core::SeedableRng;
 
     use super::*;
 

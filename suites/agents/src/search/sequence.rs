@@ -22,10 +22,10 @@ mod items;
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
+use chacha20::ChaCha8Rng;
+use chacha20::rand_core::SeedableRng;
 use fencelab_devices::Power;
 use fencelab_devices::fault::Fault;
-use rand_chacha::ChaCha8Rng;
-use rand_chacha::rand_core::SeedableRng;
 
 use self::items::{
     CompactCase, ItemVariation, change_items, required_runs, single_fault_items, sort_by_priority, to_index,

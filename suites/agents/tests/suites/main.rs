@@ -3,13 +3,8 @@
 mod actions;
 mod builtin;
 mod connections;
-mod idle;
 mod journal;
-mod learn;
-mod mutants;
-mod options;
-mod recorded;
+mod plans;
 mod secrets;
 mod serial;
-mod variants;
 mod verdicts;

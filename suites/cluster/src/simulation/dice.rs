@@ -4,8 +4,8 @@ use std::collections::BTreeSet;
 use std::marker::PhantomData;
 use std::ops::Rem;
 
-use rand_chacha::ChaCha8Rng;
-use rand_chacha::rand_core::{Rng, SeedableRng};
+use chacha20::ChaCha8Rng;
+use chacha20::rand_core::{Rng, SeedableRng};
 
 /// The type of the numbers that [`SeededDice`] take from their generator: `u32` or `u64`.
 pub trait DrawWidth: Copy + Rem<Output = Self> + Into<u64> {

@@ -10,10 +10,10 @@ use super::CiPart;
 use crate::feature::CargoFeature;
 use crate::host::as_root;
 use crate::needs::Prerequisites;
-use crate::step::{cargo, linting, run, workspace_root};
+use crate::step::{OPTIMIZED, cargo, linting, run, workspace_root};
 use crate::{peers, python, tools};
 
-/// The build that the selected parts of CI share. It has all their features, because different features would
+/// The optimized build that the parts of CI share. It has all their features, because different features would
 /// rebuild most crates.
 pub(crate) struct SharedBuild {
     parts: BTreeSet<CiPart>,
@@ -38,16 +38,16 @@ impl SharedBuild {
 
     /// Returns the options of cargo that every command on this build needs.
     pub(crate) fn options(&self) -> Vec<&'static str> {
-        self.features().into_iter().map(CargoFeature::option).chain(["--locked"]).collect()
+        self.features().into_iter().map(CargoFeature::option).chain(["--locked", OPTIMIZED]).collect()
     }
 
     /// Builds and lints the programs and the tests. Tests of one crate start the programs of another.
     pub(crate) fn compile(&self, name: &str) -> anyhow::Result<()> {
         let mut command = linting(cargo());
-        command.args(["build", "--profile=test", "--workspace", "--bins"]).args(self.options());
+        command.args(["build", "--workspace", "--bins", "--examples"]).args(self.options());
         if self.has(CiPart::Lint) {
-            command.args(["--examples", "--bench=*"]);
-            command.args(test_targets([CiPart::Lab, CiPart::Cluster, CiPart::Fabric]));
+            command.arg("--bench=*");
+            command.args(test_targets([CiPart::Searches, CiPart::Lab, CiPart::Cluster, CiPart::Fabric]));
         } else {
             // With any test, the libraries get the features that they have in the later steps.
             command.arg("--test=tidy").args(test_targets(self.parts.iter().copied()));

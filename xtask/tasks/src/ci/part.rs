@@ -9,8 +9,10 @@ use crate::{judges, lint, package, peers, python, stack, tools};
 /// A part of CI that runs alone.
 #[derive(Clone, Copy, Debug, Eq, Ord, PartialEq, PartialOrd, ValueEnum)]
 pub(crate) enum CiPart {
-    /// `cargo test`: all tests that need no other program.
+    /// `cargo test`: the quick tests, which need no other program.
     Test,
+    /// Whole searches and sweeps over the corpus, in an optimized build. They need no other program.
+    Searches,
     /// Formatting, clippy, documentation, licences, and the linters of scripts.
     Lint,
     /// Emulated devices, the recorder and our agents with real clients, servers and agents.
@@ -27,7 +29,7 @@ impl CiPart {
     /// Returns the features that the program is built with for this part.
     pub(crate) fn features(self) -> &'static [CargoFeature] {
         match self {
-            Self::Test => &[],
+            Self::Test | Self::Searches => &[],
             Self::Lint => CargoFeature::ALL,
             Self::Lab => &[CargoFeature::Labgrid, CargoFeature::OldTls],
             Self::Cluster => &[CargoFeature::Corosync],
@@ -39,6 +41,7 @@ impl CiPart {
     /// Returns the names of the test targets of this part. They are the same in every crate.
     pub(crate) fn test_targets(self) -> &'static [&'static str] {
         match self {
+            Self::Searches => &["searches"],
             Self::Lab => &["peers"],
             Self::Cluster => &["cluster", "scenarios"],
             Self::Fabric => &["fabric"],
@@ -50,6 +53,7 @@ impl CiPart {
     pub(crate) fn needs(self) -> Prerequisites {
         let (programs, downloads) = match self {
             Self::Test => (Vec::new(), Vec::new()),
+            Self::Searches => (Vec::new(), vec![&tools::GET_NEXTEST]),
             Self::Lint => {
                 ([lint::PACKAGES, python::PACKAGES].concat(), vec![&python::GET_LINTERS, &tools::GET_DENY])
             }

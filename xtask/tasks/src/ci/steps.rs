@@ -1,7 +1,7 @@
 //! The steps of CI, and their order.
 
 use self::StepTree::{InOrder, SideBySide, Step};
-use super::CiPart::{self, Cluster, Fabric, Lab, Lint, Packages, Test};
+use super::CiPart::{self, Cluster, Fabric, Lab, Lint, Packages, Searches, Test};
 use super::SharedBuild;
 use crate::step::{cargo, linting, run, side_by_side};
 use crate::{judges, lint, package, stack};
@@ -14,8 +14,8 @@ pub(super) enum StepTree {
     SideBySide(&'static [StepTree]),
 }
 
-const WITH_FEATURES: &[CiPart] = &[Lint, Lab, Cluster, Fabric, Packages];
-const WITH_PEERS: &[CiPart] = &[Lab, Cluster, Fabric];
+const WITH_SHARED_BUILD: &[CiPart] = &[Lint, Searches, Lab, Cluster, Fabric, Packages];
+const WITH_NEXTEST: &[CiPart] = &[Searches, Lab, Cluster, Fabric];
 
 /// Work that waits for the network or for timeouts runs beside work that computes.
 pub(super) const ALL: StepTree = InOrder(&[
@@ -24,18 +24,19 @@ pub(super) const ALL: StepTree = InOrder(&[
         run(name, linting(cargo()).args(["test", "--locked", "--no-fail-fast"]))
     }),
     Step("clippy", &[Lint], |name, _| lint::clippy(name)),
-    Step("libraries", WITH_FEATURES, |_, build| build.needs().install_libraries()),
+    Step("reuse", &[Lint], |_, _| lint::demo_reuses_the_build()),
+    Step("libraries", WITH_SHARED_BUILD, |_, build| build.needs().install_libraries()),
     SideBySide(&[
         InOrder(&[
             // The packages have fewer features, so they come first, and the next step puts its own programs in their place.
             Step("package programs", &[Packages], |_, build| {
                 package::build_trial_programs(&build.features())
             }),
-            Step("build", &[Lint, Lab, Cluster, Fabric], |name, build| build.compile(name)),
+            Step("build", &[Lint, Searches, Lab, Cluster, Fabric], |name, build| build.compile(name)),
             Step("features", &[Fabric], |name, build| build.test_features(name)),
         ]),
         InOrder(&[
-            Step("install", WITH_FEATURES, |_, build| build.needs().install()),
+            Step("install", WITH_SHARED_BUILD, |_, build| build.needs().install()),
             Step("scripts", &[Lint], |_, _| lint::scripts()),
             Step("deny", &[Lint], |name, _| lint::dependencies(name)),
         ]),
@@ -46,11 +47,11 @@ pub(super) const ALL: StepTree = InOrder(&[
         Step("pacemaker", &[Cluster], |name, _| stack::pacemaker(name)),
         Step("judges", &[Lab], |name, _| judges::judge(name)),
     ]),
-    Step("tests", WITH_PEERS, |name, build| build.list_tests(name)),
+    Step("tests", WITH_NEXTEST, |name, build| build.list_tests(name)),
     SideBySide(&[
         Step("docs", &[Lint], |name, build| lint::documentation(name, &build.options())),
         InOrder(&[
-            Step("tests", WITH_PEERS, |name, _| run(name, &mut SharedBuild::nextest()?)),
+            Step("tests", WITH_NEXTEST, |name, _| run(name, &mut SharedBuild::nextest()?)),
             Step("scenarios", &[Cluster], |name, _| SharedBuild::run_scenarios(name)),
         ]),
     ]),

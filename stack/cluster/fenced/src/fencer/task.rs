@@ -3,7 +3,7 @@
 use std::cmp::Reverse;
 use std::time::Duration;
 
-use rand_chacha::rand_core::Rng;
+use chacha20::rand_core::Rng;
 
 use super::peers::subject;
 use super::state::{FencerCore, FencerOutput, ReplyRecipient};

@@ -1,7 +1,7 @@
 //! Gives the generated resources UUIDs and MAC addresses, which differ between resources and between devices.
 
-use rand_chacha::ChaCha8Rng;
-use rand_chacha::rand_core::{Rng, SeedableRng};
+use chacha20::ChaCha8Rng;
+use chacha20::rand_core::{Rng, SeedableRng};
 use serde_json::Value;
 
 use crate::face::RandomSource;
