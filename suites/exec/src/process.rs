@@ -186,6 +186,8 @@ pub async fn start(program: &ProgramCall) -> io::Result<Child> {
 
 /// Waits until `end` says that the process `leader` has ended, or for `bound`. A virtual clock keeps the error if it cannot govern the
 /// programs, and the caller then discards the run.
+///
+/// `None` always means that `end` has not completed, so the caller may go on waiting for it.
 pub(crate) async fn wait_for_end<T>(
     clock: &Clock,
     leader: Option<u32>,
@@ -194,7 +196,7 @@ pub(crate) async fn wait_for_end<T>(
 ) -> Option<T> {
     let ended = clock.govern(leader, clock.timeout(bound, end)).await.ok()?;
     // What the program has left running gets as far on every machine before it is killed.
-    clock.settle().await.ok()?;
+    let _ = clock.settle().await;
     ended
 }
 
@@ -323,6 +325,8 @@ pub(crate) fn query_metadata_with(
 
 #[cfg(test)]
 mod tests {
+    use fencelab_clock::{ClockLibrary, VirtualTime};
+
     use super::*;
 
     fn shell(script: &str, stdin: &str, bound: Duration) -> ProcessOutput {
@@ -346,6 +350,20 @@ mod tests {
         let finished = shell("cat; echo err >&2; exit 2", "action=status\n", LONG);
         assert_eq!(finished.exit, AgentExit::Code(2));
         assert_eq!((finished.stdout.as_str(), finished.stderr.as_str()), ("action=status\n", "err\n"));
+    }
+
+    #[test]
+    fn an_end_is_not_lost_if_the_clock_gives_up_after_it() {
+        let library = ClockLibrary::install().unwrap();
+        let VirtualTime { clock, runtime } = VirtualTime::start(&library, Duration::ZERO).unwrap();
+        runtime.block_on(async {
+            let without_clock = Command::new("cat").stdin(Stdio::piped()).kill_on_drop(true).spawn().unwrap();
+
+            let end = wait_for_end(&clock, without_clock.id(), LONG, async { "ended" }).await;
+
+            assert_eq!(end, Some("ended"));
+            assert!(clock.settle().await.is_err());
+        });
     }
 
     #[test]
