@@ -1,18 +1,52 @@
 //! Replaces the functions that set timers, and those of sockets that would make the kernel use a timer.
 //!
-//! A timer that only sends SIGALRM gets a slot in the shared page, and the keeper of the clock sends the signal. Any other timer
+//! A timer that only sends a signal gets a slot in the shared page, and the keeper of the clock sends the signal. Any other timer
 //! would run in real time, so it is reported to the keeper as foreign. TCP sockets are made to send at once.
 
 use core::ffi::{c_int, c_uint, c_void};
 use core::sync::atomic::Ordering::SeqCst;
 
-use crate::c::{self, CTime, Opaque, Timespec, Timeval, original};
-use crate::page::{AlarmSlot, LATENESS, Page};
-use crate::{page, time};
+use crate::c::{self, CTime, Opaque, SignalEvent, Timespec, Timeval, original};
+use crate::page::{AlarmSlot, LATENESS, Obstacle, Page, WAKE_SIGNAL};
+use crate::{page, report, time};
 
 const ITIMER_REAL: c_int = 0;
 const IPPROTO_TCP: c_int = 6;
 const TCP_NODELAY: c_int = 1;
+const SIGALRM: c_int = 14;
+const FIRST_REAL_TIME_SIGNAL: c_int = 32;
+const SIGEV_SIGNAL: c_int = 0;
+const SIGEV_NONE: c_int = 1;
+const SIGEV_THREAD_ID: c_int = 4;
+
+/// Returns the event of a timer with zeros in its unused fields, or `None` if the keeper cannot deliver it.
+fn deliverable(event: Option<&SignalEvent>) -> Option<SignalEvent> {
+    let Some(&event) = event else {
+        return Some(SignalEvent { value: 0, signal: SIGALRM, notify: SIGEV_SIGNAL, thread: 0 });
+    };
+    match event.notify {
+        SIGEV_NONE => Some(SignalEvent { signal: 0, thread: 0, ..event }),
+        _ if !(1..=64).contains(&event.signal) || event.signal == WAKE_SIGNAL => None,
+        SIGEV_SIGNAL => Some(SignalEvent { thread: 0, ..event }),
+        SIGEV_THREAD_ID => Some(event),
+        _ => None,
+    }
+}
+
+/// Claims a slot for timer_create(2). Returns `None` if the timer has to be one of the kernel.
+fn create(clock: c_int, event: Option<&SignalEvent>) -> Option<&'static AlarmSlot> {
+    let page = page()?;
+    time::start_of(page, clock)?;
+    let event = deliverable(event)?;
+
+    let slot = new_slot(page, true)?;
+    slot.clock.store(clock, SeqCst);
+    slot.signal.store(event.signal, SeqCst);
+    slot.thread.store(event.thread, SeqCst);
+    slot.value.store(event.value, SeqCst);
+    slot.interval.store(0, SeqCst);
+    Some(slot)
+}
 
 /// Claims a free slot for this process. `is_created` says that the timer comes from timer_create(2).
 fn new_slot(page: &Page, is_created: bool) -> Option<&AlarmSlot> {
@@ -67,18 +101,16 @@ fn set(page: &Page, slot: &AlarmSlot, interval: u64, delay: u64) {
 }
 
 pub(crate) fn note_foreign_timer() {
-    if let Some(page) = page() {
-        page.has_foreign_timer.store(1, SeqCst);
-    }
+    report(Obstacle::ForeignTimer);
 }
 
 /// Notices a real alarm, which a program without the library has set before it has executed this one.
-pub(crate) fn note_inherited_timer(page: &Page) {
+pub(crate) fn note_inherited_timer() {
     let mut setting = [Timeval::from_nanos(0); 2];
     // SAFETY: the pointer is that of a local value of the right type.
     unsafe { original::getitimer(ITIMER_REAL, &raw mut setting) };
     if setting[1].nanos() != Some(0) {
-        page.has_foreign_timer.store(1, SeqCst);
+        note_foreign_timer();
     }
 }
 
@@ -142,10 +174,8 @@ replace! {
         (old[1].nanos().unwrap_or_default() / 1000) as c_uint
     }
 
-    /// Without an event, the timer sends SIGALRM. That is how timeout(1) uses it.
-    fn timer_create(clock: c_int, event: Opaque, timer: *mut Opaque) -> c_int {
-        let is_simple = |page: &&Page| event.is_null() && time::start_of(page, clock).is_some();
-        let Some(slot) = page().filter(is_simple).and_then(|page| new_slot(page, true)) else {
+    fn timer_create(clock: c_int, event: *const SignalEvent, timer: *mut Opaque) -> c_int {
+        let Some(slot) = create(clock, event.as_ref()) else {
             note_foreign_timer();
             return original::timer_create(clock, event, timer);
         };
@@ -161,14 +191,32 @@ replace! {
 
     fn timer_settime(timer: Opaque, flags: c_int, new: *const [Timespec; 2], old: *mut [Timespec; 2]) -> c_int {
         let Some((page, slot)) = created_timer(timer) else { return original::timer_settime(timer, flags, new, old) };
-        let [interval, delay] = (*new).map(|time| time.nanos().unwrap_or_default());
+        let Some([interval, end]) = new.as_ref() else { return c::fail(c::EINVAL) };
+        let (Some(interval), Some(mut delay)) = (interval.nanos(), end.nanos()) else {
+            return c::fail(c::EINVAL);
+        };
+        if flags & c::TIMER_ABSTIME != 0 && delay != 0 {
+            // A time in the past makes the timer expire, while a delay of 0 would stop it.
+            delay = time::until(page, slot.clock.load(SeqCst), Some(end)).unwrap_or_default().max(1);
+        }
+        // The kernel queues one such signal for a timer, but those of the keeper would pile up.
+        if interval != 0 && slot.signal.load(SeqCst) >= FIRST_REAL_TIME_SIGNAL {
+            note_foreign_timer();
+        }
+
         if let Some(old) = old.as_mut() {
             *old = setting(page, Some(slot));
         }
-        if flags & c::TIMER_ABSTIME != 0 {
+        set(page, slot, interval, delay);
+        0
+    }
+
+    /// The keeper does not count the signals of a repeating timer that were lost.
+    fn timer_getoverrun(timer: Opaque) -> c_int {
+        let Some((_, slot)) = created_timer(timer) else { return original::timer_getoverrun(timer) };
+        if slot.interval.load(SeqCst) != 0 {
             note_foreign_timer();
         }
-        set(page, slot, interval, delay);
         0
     }
 

@@ -4,8 +4,12 @@ use core::ffi::{CStr, c_char, c_int, c_long, c_uint, c_void};
 use core::sync::atomic::AtomicPtr;
 use core::sync::atomic::Ordering::Relaxed;
 
+use crate::page::Obstacle;
+
 pub(crate) const EINTR: c_int = 4;
 pub(crate) const EAGAIN: c_int = 11;
+pub(crate) const EINVAL: c_int = 22;
+const ENOSYS: c_int = 38;
 pub(crate) const ETIMEDOUT: c_int = 110;
 pub(crate) const O_RDWR: c_int = 2;
 pub(crate) const O_NONBLOCK: c_int = 0o4000;
@@ -68,11 +72,26 @@ pub(crate) struct SignalAction {
     pub(crate) restorer: usize,
 }
 
+/// The start of a `struct sigevent`.
+#[repr(C)]
+#[derive(Clone, Copy)]
+pub(crate) struct SignalEvent {
+    pub(crate) value: u64,
+    pub(crate) signal: c_int,
+    pub(crate) notify: c_int,
+    pub(crate) thread: u32,
+}
+
 /// A list of C strings that ends with a null pointer.
 pub(crate) type Strings = *const *const c_char;
 /// A pointer that is only passed on.
 pub(crate) type Opaque = *mut c_void;
 
+// Before glibc 2.34, the C library is split into these parts.
+#[link(name = "dl")]
+#[link(name = "pthread")]
+#[link(name = "rt")]
+#[link(name = "util")]
 #[link(name = "c")]
 unsafe extern "C" {
     pub(crate) static environ: Strings;
@@ -82,12 +101,19 @@ unsafe extern "C" {
     safe fn __errno_location() -> *mut c_int;
     fn dlsym(handle: isize, name: *const c_char) -> Opaque;
     fn dlvsym(handle: isize, name: *const c_char, version: *const c_char) -> Opaque;
+    safe fn dlerror() -> *const c_char;
+    fn sem_post(semaphore: Opaque) -> c_int;
+    fn mq_close(queue: c_int) -> c_int;
+    fn login_tty(terminal: c_int) -> c_int;
     pub(crate) safe fn _exit(status: c_int) -> !;
     pub(crate) safe fn setsid() -> c_int;
     pub(crate) fn chdir(path: *const c_char) -> c_int;
     pub(crate) fn dup2(file: c_int, copy: c_int) -> c_int;
     pub(crate) fn getenv(name: *const c_char) -> *mut c_char;
     pub(crate) fn open(path: *const c_char, flags: c_int, ...) -> c_int;
+    pub(crate) fn openat(folder: c_int, path: *const c_char, flags: c_int, ...) -> c_int;
+    pub(crate) fn access(path: *const c_char, rights: c_int) -> c_int;
+    pub(crate) fn pread(file: c_int, bytes: *mut u8, length: usize, from: i64) -> isize;
     pub(crate) fn write(file: c_int, bytes: *const u8, length: usize) -> isize;
     pub(crate) fn close(file: c_int) -> c_int;
     pub(crate) fn mmap(
@@ -100,6 +126,13 @@ unsafe extern "C" {
     ) -> Opaque;
     pub(crate) fn sigaction(signal: c_int, action: *const SignalAction, old: *mut SignalAction) -> c_int;
     pub(crate) fn pthread_sigmask(how: c_int, set: *const SignalSet, old: *mut SignalSet) -> c_int;
+}
+
+/// Refers to a function each of libpthread, librt and libutil, so that they are loaded with this library.
+///
+/// If a plug-in loaded one of them later, its calls would reach us, but [`find`] would not see the originals.
+pub(crate) fn require_libraries() {
+    core::hint::black_box([sem_post as *const (), mq_close as *const (), login_tty as *const ()]);
 }
 
 pub(crate) fn process_id() -> u32 {
@@ -136,14 +169,18 @@ fn current_version(name: &CStr) -> Option<&'static CStr> {
     match name.to_bytes() {
         _ if !cfg!(target_arch = "x86_64") => None,
         b"pthread_cond_timedwait" => Some(c"GLIBC_2.3.2"),
-        b"timer_create" | b"timer_settime" | b"timer_gettime" | b"timer_delete" => Some(c"GLIBC_2.3.3"),
+        b"timer_create" | b"timer_settime" | b"timer_gettime" | b"timer_getoverrun" | b"timer_delete" => {
+            Some(c"GLIBC_2.3.3")
+        }
         b"posix_spawn" | b"posix_spawnp" => Some(c"GLIBC_2.15"),
         _ => None,
     }
 }
 
 /// Returns the address of the next function of this name, which may be that of another preloaded library.
-fn find(cache: &AtomicPtr<c_void>, name: &str) -> Opaque {
+fn find(cache: &AtomicPtr<c_void>, name: &str) -> Option<Opaque> {
+    /// Marks a search that has failed, so that it is not repeated in a signal handler.
+    const MISSING: Opaque = core::ptr::dangling_mut();
     const RTLD_NEXT: isize = -1;
     if cache.load(Relaxed).is_null()
         && let Ok(name) = CStr::from_bytes_with_nul(name.as_bytes())
@@ -155,14 +192,31 @@ fn find(cache: &AtomicPtr<c_void>, name: &str) -> Opaque {
                 None => dlsym(RTLD_NEXT, name.as_ptr()),
             }
         };
-        cache.store(address, Relaxed);
+        if address.is_null() {
+            // The program must not take this error for one of its own.
+            dlerror();
+        }
+        cache.store(if address.is_null() { MISSING } else { address }, Relaxed);
     }
-    cache.load(Relaxed)
+
+    let address = cache.load(Relaxed);
+    (!address.is_null() && address != MISSING).then_some(address)
 }
 
-/// Declares the replaced functions whose originals are needed.
+/// The result of a call whose original this C library does not have.
+macro_rules! failure {
+    () => {
+        -1
+    };
+    ($result:expr) => {
+        $result
+    };
+}
+
+/// Declares the replaced functions whose originals are needed. One that does not fail with -1 has its result
+/// after `=>`.
 macro_rules! originals {
-    ($(fn $name:ident($($argument:ident: $kind:ty),*) -> $result:ty;)*) => {
+    ($(fn $name:ident($($argument:ident: $kind:ty),*) -> $result:ty $(=> $failure:expr)?;)*) => {
         #[allow(non_upper_case_globals)]
         mod address {
             $(pub(super) static $name: super::AtomicPtr<super::c_void> = super::AtomicPtr::new(core::ptr::null_mut());)*
@@ -172,7 +226,13 @@ macro_rules! originals {
         pub(crate) mod original {
             use super::*;
             $(pub(crate) unsafe fn $name($($argument: $kind),*) -> $result {
-                let address = find(&address::$name, concat!(stringify!($name), "\0"));
+                let Some(address) = find(&address::$name, concat!(stringify!($name), "\0")) else {
+                    // The program has looked for the function, and would have done without it if it had not
+                    // found ours.
+                    crate::report(Obstacle::MissingFunction);
+                    fail(ENOSYS);
+                    return failure!($($failure)?);
+                };
                 // SAFETY: the function has this signature, and the caller keeps its contract.
                 unsafe { core::mem::transmute::<Opaque, unsafe extern "C" fn($($kind),*) -> $result>(address)($($argument),*) }
             })*
@@ -188,7 +248,7 @@ macro_rules! originals {
 originals! {
     fn syscall(number: c_long, a: usize, b: usize, c: usize, d: usize, e: usize, f: usize) -> c_long;
     fn clock_gettime(clock: c_int, time: *mut Timespec) -> c_int;
-    fn clock_nanosleep(clock: c_int, flags: c_int, time: *const Timespec, left: *mut Timespec) -> c_int;
+    fn clock_nanosleep(clock: c_int, flags: c_int, time: *const Timespec, left: *mut Timespec) -> c_int => ENOSYS;
     fn ppoll(files: Opaque, count: usize, time: *const Timespec, mask: *const SignalSet) -> c_int;
     fn select(count: c_int, read: Opaque, write: Opaque, other: Opaque, time: *mut Timeval) -> c_int;
     fn pselect(count: c_int, read: Opaque, write: Opaque, other: Opaque, time: *const Timespec, mask: *const SignalSet) -> c_int;
@@ -196,21 +256,22 @@ originals! {
     fn sigtimedwait(set: *const SignalSet, info: Opaque, time: *const Timespec) -> c_int;
     fn sem_timedwait(semaphore: Opaque, time: *const Timespec) -> c_int;
     fn sem_clockwait(semaphore: Opaque, clock: c_int, time: *const Timespec) -> c_int;
-    fn pthread_cond_timedwait(condition: Opaque, mutex: Opaque, time: *const Timespec) -> c_int;
-    fn pthread_cond_clockwait(condition: Opaque, mutex: Opaque, clock: c_int, time: *const Timespec) -> c_int;
-    fn pthread_mutex_timedlock(lock: Opaque, time: *const Timespec) -> c_int;
-    fn pthread_mutex_clocklock(lock: Opaque, clock: c_int, time: *const Timespec) -> c_int;
-    fn pthread_rwlock_timedrdlock(lock: Opaque, time: *const Timespec) -> c_int;
-    fn pthread_rwlock_clockrdlock(lock: Opaque, clock: c_int, time: *const Timespec) -> c_int;
-    fn pthread_rwlock_timedwrlock(lock: Opaque, time: *const Timespec) -> c_int;
-    fn pthread_rwlock_clockwrlock(lock: Opaque, clock: c_int, time: *const Timespec) -> c_int;
-    fn pthread_timedjoin_np(thread: usize, result: Opaque, time: *const Timespec) -> c_int;
-    fn pthread_clockjoin_np(thread: usize, result: Opaque, clock: c_int, time: *const Timespec) -> c_int;
+    fn pthread_cond_timedwait(condition: Opaque, mutex: Opaque, time: *const Timespec) -> c_int => ENOSYS;
+    fn pthread_cond_clockwait(condition: Opaque, mutex: Opaque, clock: c_int, time: *const Timespec) -> c_int => ENOSYS;
+    fn pthread_mutex_timedlock(lock: Opaque, time: *const Timespec) -> c_int => ENOSYS;
+    fn pthread_mutex_clocklock(lock: Opaque, clock: c_int, time: *const Timespec) -> c_int => ENOSYS;
+    fn pthread_rwlock_timedrdlock(lock: Opaque, time: *const Timespec) -> c_int => ENOSYS;
+    fn pthread_rwlock_clockrdlock(lock: Opaque, clock: c_int, time: *const Timespec) -> c_int => ENOSYS;
+    fn pthread_rwlock_timedwrlock(lock: Opaque, time: *const Timespec) -> c_int => ENOSYS;
+    fn pthread_rwlock_clockwrlock(lock: Opaque, clock: c_int, time: *const Timespec) -> c_int => ENOSYS;
+    fn pthread_timedjoin_np(thread: usize, result: Opaque, time: *const Timespec) -> c_int => ENOSYS;
+    fn pthread_clockjoin_np(thread: usize, result: Opaque, clock: c_int, time: *const Timespec) -> c_int => ENOSYS;
     fn setitimer(which: c_int, new: *const [Timeval; 2], old: *mut [Timeval; 2]) -> c_int;
     fn getitimer(which: c_int, value: *mut [Timeval; 2]) -> c_int;
-    fn timer_create(clock: c_int, event: Opaque, timer: *mut Opaque) -> c_int;
+    fn timer_create(clock: c_int, event: *const SignalEvent, timer: *mut Opaque) -> c_int;
     fn timer_settime(timer: Opaque, flags: c_int, new: *const [Timespec; 2], old: *mut [Timespec; 2]) -> c_int;
     fn timer_gettime(timer: Opaque, value: *mut [Timespec; 2]) -> c_int;
+    fn timer_getoverrun(timer: Opaque) -> c_int;
     fn timer_delete(timer: Opaque) -> c_int;
     fn timerfd_settime(file: c_int, flags: c_int, new: Opaque, old: Opaque) -> c_int;
     fn setsockopt(socket: c_int, level: c_int, name: c_int, value: *const c_void, size: c_uint) -> c_int;
@@ -222,11 +283,11 @@ originals! {
     fn fexecve(file: c_int, arguments: Strings, variables: Strings) -> c_int;
     fn execveat(folder: c_int, path: *const c_char, arguments: Strings, variables: Strings, flags: c_int) -> c_int;
     fn system(command: *const c_char) -> c_int;
-    fn popen(command: *const c_char, mode: *const c_char) -> Opaque;
+    fn popen(command: *const c_char, mode: *const c_char) -> Opaque => core::ptr::null_mut();
     fn daemon(keeps_folder: c_int, keeps_streams: c_int) -> c_int;
     fn unshare(flags: c_int) -> c_int;
-    fn posix_spawn(child: *mut c_int, path: *const c_char, actions: Opaque, settings: Opaque, arguments: Strings, variables: Strings) -> c_int;
-    fn posix_spawnp(child: *mut c_int, name: *const c_char, actions: Opaque, settings: Opaque, arguments: Strings, variables: Strings) -> c_int;
+    fn posix_spawn(child: *mut c_int, path: *const c_char, actions: Opaque, settings: Opaque, arguments: Strings, variables: Strings) -> c_int => ENOSYS;
+    fn posix_spawnp(child: *mut c_int, name: *const c_char, actions: Opaque, settings: Opaque, arguments: Strings, variables: Strings) -> c_int => ENOSYS;
     fn unlockpt(master: c_int) -> c_int;
     fn openpty(master: *mut c_int, slave: Opaque, name: Opaque, modes: Opaque, size: Opaque) -> c_int;
     fn forkpty(master: *mut c_int, name: Opaque, modes: Opaque, size: Opaque) -> c_int;

@@ -12,6 +12,7 @@
 #[macro_use]
 mod c;
 mod alarms;
+mod executable;
 mod lists;
 #[path = "../src/page.rs"]
 mod page;
@@ -24,7 +25,7 @@ use core::ptr;
 use core::sync::atomic::AtomicPtr;
 use core::sync::atomic::Ordering::SeqCst;
 
-use page::{PAGE_VARIABLE, Page, ProcessEvent, Work};
+use page::{Obstacle, PAGE_VARIABLE, Page, ProcessEvent, Work};
 
 static PAGE: AtomicPtr<Page> = AtomicPtr::new(ptr::null_mut());
 
@@ -34,7 +35,8 @@ static PAGE: AtomicPtr<Page> = AtomicPtr::new(ptr::null_mut());
 static START: extern "C" fn() = start;
 
 extern "C" fn start() {
-    c::find_originals();
+    c::require_libraries();
+    c::keeping_errno(c::find_originals);
     page();
 }
 
@@ -62,10 +64,23 @@ fn join() -> Option<&'static Page> {
     // The program that this process was before may have left these.
     waits::forget_all(page, process);
     alarms::forget_created(page, process);
-    alarms::note_inherited_timer(page);
+    alarms::note_inherited_timer();
     page.record(process, ProcessEvent::Joined);
     waits::charge(page, Work::StartProgram);
     Some(page)
+}
+
+/// Makes the keeper give up, with the name of this program.
+fn report(obstacle: Obstacle) {
+    let Some(page) = page() else { return };
+    let mut name = [0; 16];
+    // SAFETY: the path is a C string, and the buffer has this length. A failure leaves the name empty.
+    c::keeping_errno(|| unsafe {
+        let file = c::open(c"/proc/self/comm".as_ptr(), c::O_CLOEXEC);
+        c::pread(file, name.as_mut_ptr(), name.len(), 0);
+        c::close(file);
+    });
+    page.report(obstacle, &name);
 }
 
 #[cfg(standalone)]

@@ -6,8 +6,9 @@ use core::ptr::null;
 use core::sync::atomic::Ordering::SeqCst;
 
 use crate::c::{self, Opaque, Strings, original};
-use crate::page;
-use crate::page::{PAGE_VARIABLE, Page, ProcessEvent, SharedText};
+use crate::executable::Executable;
+use crate::page::{Obstacle, PAGE_VARIABLE, Page, ProcessEvent, SharedText};
+use crate::{page, report};
 
 const PRELOAD: &[u8] = b"LD_PRELOAD=";
 /// The limits of what is built on the stack.
@@ -20,7 +21,7 @@ fn text(shared: &SharedText) -> &[u8] {
 }
 
 /// Joins parts into a C string in a buffer of zeros.
-fn join(buffer: &mut [u8; VARIABLE_SIZE], parts: &[&[u8]]) -> Option<*const c_char> {
+pub(crate) fn join(buffer: &mut [u8; VARIABLE_SIZE], parts: &[&[u8]]) -> Option<*const c_char> {
     let mut free_bytes = buffer.iter_mut().take(VARIABLE_SIZE - 1);
     for byte in parts.iter().copied().flatten() {
         *free_bytes.next()? = *byte;
@@ -84,8 +85,15 @@ fn record(process: u32, event: ProcessEvent) {
 ///
 /// # Safety
 /// As for [`with_clock`].
-pub(crate) unsafe fn execute(variables: Strings, call: impl Fn(Strings) -> c_int) -> c_int {
-    record(c::process_id(), ProcessEvent::Executes);
+pub(crate) unsafe fn execute(
+    program: Executable<'_>,
+    variables: Strings,
+    call: impl Fn(Strings) -> c_int,
+) -> c_int {
+    if let Some(page) = page() {
+        let event = if program.is_static { ProcessEvent::ExecutesStatic } else { ProcessEvent::Executes };
+        page.record_named(c::process_id(), event, program.name);
+    }
     // SAFETY: the caller's promise.
     let result = unsafe { start(variables, call) };
     record(c::process_id(), ProcessEvent::Joined);
@@ -102,26 +110,31 @@ fn check_variables() {
         value.is_some_and(|value| value.to_bytes().starts_with(text(start)))
     };
     if !begins_with(c"LD_PRELOAD", &page.library_path) || !begins_with(PAGE_VARIABLE, &page.own_path) {
-        page.has_stray_program.store(1, SeqCst);
+        report(Obstacle::StrayProgram);
     }
 }
 
 /// Notes a new namespace of process ids. To the keeper, the ids that its processes write into the page would mean other processes.
 pub(crate) fn check_namespaces(flags: usize) {
     const CLONE_NEWPID: usize = 0x2000_0000;
-    if let Some(page) = page()
-        && flags & CLONE_NEWPID != 0
-    {
-        page.has_stray_program.store(1, SeqCst);
+    if flags & CLONE_NEWPID != 0 {
+        report(Obstacle::StrayProgram);
     }
 }
 
 /// Calls a function like posix_spawn(3).
-fn spawn(child: Option<&mut c_int>, call: impl FnOnce(*mut c_int) -> c_int) -> c_int {
+fn spawn(
+    program: Executable<'_>,
+    child: Option<&mut c_int>,
+    call: impl FnOnce(*mut c_int) -> c_int,
+) -> c_int {
     let mut id = 0;
     let error = call(&raw mut id);
     if error == 0 {
-        record(id as u32, ProcessEvent::Spawned);
+        if let Some(page) = page() {
+            let event = if program.is_static { ProcessEvent::SpawnedStatic } else { ProcessEvent::Spawned };
+            page.record_named(id as u32, event, program.name);
+        }
         if let Some(child) = child {
             *child = id;
         }
@@ -135,19 +148,23 @@ fn record_terminal() {
 
 replace! {
     fn execve(path: *const c_char, arguments: Strings, variables: Strings) -> c_int {
-        execute(variables, |variables| original::execve(path, arguments, variables))
+        let program = Executable::at(path);
+        execute(program, variables, |variables| original::execve(path, arguments, variables))
     }
 
     fn execvpe(name: *const c_char, arguments: Strings, variables: Strings) -> c_int {
-        execute(variables, |variables| original::execvpe(name, arguments, variables))
+        let program = Executable::search(name);
+        execute(program, variables, |variables| original::execvpe(name, arguments, variables))
     }
 
     fn fexecve(file: c_int, arguments: Strings, variables: Strings) -> c_int {
-        execute(variables, |variables| original::fexecve(file, arguments, variables))
+        let program = Executable::in_file(file);
+        execute(program, variables, |variables| original::fexecve(file, arguments, variables))
     }
 
     fn execveat(folder: c_int, path: *const c_char, arguments: Strings, variables: Strings, flags: c_int) -> c_int {
-        execute(variables, |variables| original::execveat(folder, path, arguments, variables, flags))
+        let program = Executable::in_folder(folder, path);
+        execute(program, variables, |variables| original::execveat(folder, path, arguments, variables, flags))
     }
 
     fn execv(path: *const c_char, arguments: Strings) -> c_int {
@@ -159,11 +176,13 @@ replace! {
     }
 
     fn posix_spawn(child: *mut c_int, path: *const c_char, actions: Opaque, settings: Opaque, arguments: Strings, variables: Strings) -> c_int {
-        spawn(child.as_mut(), |id| start(variables, |variables| original::posix_spawn(id, path, actions, settings, arguments, variables)))
+        let program = Executable::at(path);
+        spawn(program, child.as_mut(), |id| start(variables, |variables| original::posix_spawn(id, path, actions, settings, arguments, variables)))
     }
 
     fn posix_spawnp(child: *mut c_int, name: *const c_char, actions: Opaque, settings: Opaque, arguments: Strings, variables: Strings) -> c_int {
-        spawn(child.as_mut(), |id| start(variables, |variables| original::posix_spawnp(id, name, actions, settings, arguments, variables)))
+        let program = Executable::search(name);
+        spawn(program, child.as_mut(), |id| start(variables, |variables| original::posix_spawnp(id, name, actions, settings, arguments, variables)))
     }
 
     /// The parent may end before the child has run, and then nothing else leads to the child.

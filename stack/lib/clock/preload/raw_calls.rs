@@ -4,6 +4,7 @@
 use core::ffi::{c_int, c_long, c_uint};
 
 use crate::c::{Strings, Timespec, call_number, original};
+use crate::executable::Executable;
 use crate::{alarms, programs, time};
 
 const CLOCK_GETTIME: c_long = call_number(228, 113);
@@ -39,12 +40,18 @@ pub(crate) unsafe fn call(number: c_long, [a, b, c, d, e, f]: [usize; 6]) -> c_l
                 return alarms::setsockopt(a as c_int, b as c_int, c as c_int, d as _, e as c_uint).into();
             }
             EXECVE => {
-                return programs::execute(c as Strings, |variables| call(variables as usize, d) as c_int)
-                    .into();
+                let program = Executable::at(a as _);
+                return programs::execute(program, c as Strings, |variables| {
+                    call(variables as usize, d) as c_int
+                })
+                .into();
             }
             EXECVEAT => {
-                return programs::execute(d as Strings, |variables| call(c, variables as usize) as c_int)
-                    .into();
+                let program = Executable::in_folder(a as c_int, b as _);
+                return programs::execute(program, d as Strings, |variables| {
+                    call(c, variables as usize) as c_int
+                })
+                .into();
             }
             CLONE | UNSHARE => programs::check_namespaces(a),
             _ => {}

@@ -10,12 +10,10 @@ use core::ptr::{null, null_mut};
 use core::sync::atomic::Ordering::SeqCst;
 
 use crate::c::{self, Opaque, SignalAction, SignalSet, Timespec, Timeval, original};
-use crate::page::{BUSY_PAUSE, LATENESS, NEVER, Page, WAKE_SIGNAL, WaitSlot, Work};
+use crate::page::{BUSY_PAUSE, FAR_FUTURE, LATENESS, NEVER, Page, WAKE_SIGNAL, WaitSlot, Work};
 use crate::{page, raw_calls, time};
 
 const WAKE_BIT: u64 = 1 << (WAKE_SIGNAL - 1);
-/// Seconds that no clock reaches, and that the kernel can still count in nanoseconds.
-const FAR_FUTURE: i64 = 1 << 33;
 
 /// The nanoseconds that a sleep of no time takes. A program asks for it to let the others go first, for example to let its tool
 /// send a logout before it ends that tool.

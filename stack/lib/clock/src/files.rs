@@ -21,8 +21,6 @@ use tempfile::TempDir;
 use crate::page::{Page, SharedText};
 use crate::{CLOCK_VARIABLE, Ungoverned};
 
-/// The compiled library. It is empty on a system for which there is none.
-const LIBRARY: &[u8] = include_bytes!(concat!(env!("OUT_DIR"), "/preload.so"));
 const PRELOAD_VARIABLE: &str = "LD_PRELOAD";
 /// The path of the temporary folder must be shorter than this, so that the paths of its files fit into a [`SharedText`].
 const FOLDER_BYTES_LIMIT: usize = 400;
@@ -38,13 +36,10 @@ pub struct ClockLibrary {
 }
 
 impl ClockLibrary {
-    /// Writes the library.
-    ///
-    /// # Errors
-    /// This machine cannot run programs in virtual time.
-    pub fn install() -> Result<Self, Ungoverned> {
+    /// Writes the library with this code, if the machine has what the clock needs.
+    pub(crate) fn unpack(code: &[u8]) -> Result<Self, Ungoverned> {
         let unavailable = |why: &str| Ungoverned::Unavailable(why.to_owned());
-        if LIBRARY.is_empty() {
+        if code.is_empty() {
             return Err(unavailable("it needs x86-64 or AArch64, and the GNU C library"));
         }
         if !is_proc_usable() {
@@ -63,13 +58,13 @@ impl ClockLibrary {
         let Some(parent) = candidates.into_iter().find(|folder| can_hold_library(folder)) else {
             return Err(unavailable("no temporary folder may hold programs; set TMPDIR to one"));
         };
-        Self::write(&parent).map_err(|error| unavailable(&format!("{}: {error}", parent.display())))
+        Self::write(&parent, code).map_err(|error| unavailable(&format!("{}: {error}", parent.display())))
     }
 
-    fn write(parent: &Path) -> io::Result<Self> {
+    fn write(parent: &Path, code: &[u8]) -> io::Result<Self> {
         let folder = tempfile::Builder::new().prefix("fencelab-clock-").tempdir_in(parent)?;
         let path = folder.path().join("preload.so");
-        fs::write(&path, LIBRARY)?;
+        fs::write(&path, code)?;
         Ok(Self { path: path.display().to_string(), folder, next_clock: AtomicU64::new(0) })
     }
 }
@@ -126,6 +121,13 @@ impl SharedPage {
         page.start_date.store(Duration::from_secs(date).as_nanos() as u64, SeqCst);
         page.start_uptime.store(START_UPTIME.as_nanos() as u64, SeqCst);
         Ok((page, bell))
+    }
+
+    /// Returns whether a process was started with the variables of this clock.
+    pub(crate) fn is_given_to(&self, process: u32) -> bool {
+        let own = format!("{CLOCK_VARIABLE}={}", self.path.display());
+        let variables = fs::read(format!("/proc/{process}/environ")).unwrap_or_default();
+        variables.split(|byte| *byte == 0).any(|variable| variable == own.as_bytes())
     }
 
     /// Adds the variables that make a program follow this clock.

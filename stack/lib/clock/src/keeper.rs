@@ -10,14 +10,10 @@ use std::convert::Infallible;
 use std::sync::atomic::Ordering::SeqCst;
 use std::time::{Duration, Instant};
 
-use nix::sys::signal::{Signal, kill};
-use nix::unistd::Pid;
-
-use crate::Ungoverned;
-use crate::page::{AlarmSlot, NEVER, Page, ProcessEvent, WAKE_SIGNAL, WaitSlot};
+use crate::page::{FAR_FUTURE, NEVER, Obstacle, Page, ProcessEvent, WAKE_SIGNAL, WaitSlot};
 use crate::state::ClockState;
 use crate::threads::{self, KernelWait, Thread, ThreadState};
-use crate::{starts, terminals};
+use crate::{ProgramName, Ungoverned, alarms, starts, terminals};
 
 /// The pause between two looks while a program is about to sleep, and the number of such pauses.
 const SHORT_PAUSE: Duration = Duration::from_micros(20);
@@ -42,15 +38,39 @@ enum Due {
 
 /// Returns whether a thread was last seen in the very wait that this slot stands for.
 fn sleeps_in(page: &Page, thread: &Thread, slot: &WaitSlot) -> bool {
+    if slot.thread.load(SeqCst) != thread.id {
+        return false;
+    }
+    let is_latest = page.latest_wait(thread.id).is_some_and(|latest| std::ptr::eq(latest, slot));
     match thread.last_wait {
         Some(KernelWait::TimedFutex(address)) => {
-            slot.thread.load(SeqCst) == thread.id && slot.limit_address.load(SeqCst) == address
+            slot.limit_address.load(SeqCst) == address
+                || (is_latest && is_copy_of_limit(page, thread, address))
         }
-        Some(KernelWait::Poll) => {
-            page.latest_wait(thread.id).is_some_and(|latest| std::ptr::eq(latest, slot))
-        }
+        Some(KernelWait::Poll) => is_latest,
         _ => false,
     }
+}
+
+/// Returns whether the timeout at this address was computed from the limit of a slot. Some functions of
+/// glibc 2.28 give the kernel the time that is left, and compute it again after a signal.
+fn is_copy_of_limit(page: &Page, thread: &Thread, address: u64) -> bool {
+    page.waits.iter().all(|slot| slot.limit_address.load(SeqCst) != address)
+        && thread.seconds_at(address).is_some_and(|seconds| (FAR_FUTURE / 2..=FAR_FUTURE).contains(&seconds))
+}
+
+/// Returns what the library has reported as an error.
+fn check_reports(page: &Page) -> Result<(), Ungoverned> {
+    if page.has_overflowed.load(SeqCst) != 0 {
+        return Err(Ungoverned::Overflow);
+    }
+    let Some(obstacle) = page.obstacle() else { return Ok(()) };
+    let program = ProgramName::read(&page.culprit);
+    Err(match obstacle {
+        Obstacle::ForeignTimer => Ungoverned::ForeignTimer(program),
+        Obstacle::StrayProgram => Ungoverned::StrayProgram(program),
+        Obstacle::MissingFunction => Ungoverned::MissingFunction(program),
+    })
 }
 
 /// The queues could be read when the library was installed, so a failure means that descriptors have run out.
@@ -74,7 +94,7 @@ pub(crate) struct ClockKeeper<'a> {
 impl<'a> ClockKeeper<'a> {
     pub(crate) fn new(state: &'a ClockState, leader: Option<u32>) -> Self {
         if let Some(leader) = leader {
-            state.processes().apply(leader, ProcessEvent::Spawned);
+            state.processes().apply(leader, ProcessEvent::Spawned, ProgramName::of_process(leader));
         }
         ClockKeeper {
             state,
@@ -92,11 +112,11 @@ impl<'a> ClockKeeper<'a> {
         let mut progress_at_last_poll = None;
         loop {
             let states = self.wait_for_rest().await?;
-            if self.has_leader_ended(&states) {
+            if self.leader.is_some_and(|leader| self.has_ended(leader, &states)) {
                 return std::future::pending().await;
             }
-            if self.has_missed_wake_up(&states) {
-                return Err(Ungoverned::MissedWakeUp);
+            if let Some(thread) = self.find_missed_wake_up(&states) {
+                return Err(Ungoverned::MissedWakeUp(thread.name()));
             }
 
             // Before a jump, give the terminals and our waiting tasks a chance to make progress at the current time.
@@ -131,22 +151,21 @@ impl<'a> ClockKeeper<'a> {
         }
     }
 
-    fn has_leader_ended(&self, states: &ThreadStates) -> bool {
-        let Some(leader) = self.leader else { return false };
-        let mut leader_threads = self.threads.values().filter(|thread| thread.process == leader);
-        leader_threads.all(|thread| states.get(&thread.id) == Some(&ThreadState::Ended))
+    fn has_ended(&self, process: u32, states: &ThreadStates) -> bool {
+        let mut threads = self.threads.values().filter(|thread| thread.process == process);
+        threads.all(|thread| states.get(&thread.id) == Some(&ThreadState::Ended))
     }
 
-    /// Returns whether a thread is at rest in a wait that has expired. Nothing would end that wait, so it would look like a hang.
+    /// Returns a thread that is at rest in a wait that has expired. Nothing would end that wait, so it would look like a hang.
     ///
     /// The signal is lost if the program ignores it, or if something from outside has woken the thread just before it was sent.
-    fn has_missed_wake_up(&self, states: &ThreadStates) -> bool {
+    fn find_missed_wake_up(&self, states: &ThreadStates) -> Option<&Thread> {
         let page = &self.state.page;
-        page.waits.iter().filter(|slot| slot.is_expired.load(SeqCst) != 0).any(|slot| {
-            let Some(thread) = self.threads.get(&slot.thread.load(SeqCst)) else { return false };
+        page.waits.iter().filter(|slot| slot.is_expired.load(SeqCst) != 0).find_map(|slot| {
+            let thread = self.threads.get(&slot.thread.load(SeqCst))?;
             // A thread that was killed keeps its slot until it is reaped, and a stopped one takes the signal when it is continued.
             let is_asleep = matches!(states.get(&thread.id), Some(ThreadState::Asleep { .. }));
-            is_asleep && sleeps_in(page, thread, slot) && !thread.is_stopped()
+            (is_asleep && sleeps_in(page, thread, slot) && !thread.is_stopped()).then_some(thread)
         })
     }
 
@@ -156,38 +175,73 @@ impl<'a> ClockKeeper<'a> {
         let (real_start, virtual_start) = (Instant::now(), page.now.load(SeqCst));
         loop {
             let rest = self.look_for_rest().await;
-            // The flags come first, because what they report may be the cause of an unknown wait.
-            if page.has_overflowed.load(SeqCst) != 0 {
-                return Err(Ungoverned::Overflow);
-            }
-            if page.has_foreign_timer.load(SeqCst) != 0 {
-                return Err(Ungoverned::ForeignTimer);
-            }
-            if page.has_stray_program.load(SeqCst) != 0 {
-                return Err(Ungoverned::IgnoresClock);
-            }
+            // The reports come first, because they may be the cause of an unknown wait.
+            check_reports(page)?;
             if let Some(states) = rest? {
-                let have_joined = self.state.processes().has_joined.values().all(|has_joined| *has_joined);
-                return if have_joined { Ok(states) } else { Err(Ungoverned::IgnoresClock) };
-            }
-            if real_start.elapsed() > COMPUTING_LIMIT {
-                let processor_time: Duration = self
-                    .state
-                    .processes()
-                    .living
-                    .iter()
-                    .map(|process| threads::processor_time(*process))
-                    .sum();
-                if processor_time > COMPUTING_LIMIT || real_start.elapsed() > STUCK_LIMIT {
-                    return Err(Ungoverned::NeverWaits);
+                if self.state.processes().outsiders.is_empty() {
+                    return Ok(states);
                 }
+                self.dismiss_outsiders();
+                continue;
             }
+
+            self.check_real_sleeps()?;
+            self.check_computing(real_start.elapsed())?;
             // Only a program that sends requests without a pause moves the clock while it is busy.
             if page.now.load(SeqCst) != virtual_start {
                 self.fire_overdue();
             }
             self.pause().await;
         }
+    }
+
+    /// Checks, when all is at rest, that each program without the library was static and has ended. No time
+    /// has passed since its start then, so it has only computed.
+    fn check_outsiders(&self, states: &ThreadStates) -> Result<(), Ungoverned> {
+        for (process, outsider) in &self.state.processes().outsiders {
+            if !outsider.is_static || !self.has_ended(*process, states) {
+                return Err(Ungoverned::IgnoresClock(outsider.name.clone()));
+            }
+        }
+        Ok(())
+    }
+
+    /// Replaces the static programs that have ended with the processes that they have left running. They do
+    /// not report their forks, so only the inherited variables lead to those.
+    fn dismiss_outsiders(&self) {
+        let mut known = self.state.processes();
+        known.outsiders.clear();
+        for process in threads::process_ids() {
+            if !self.threads.contains_key(&process) && self.state.page.is_given_to(process) {
+                known.apply(process, ProcessEvent::SpawnedStatic, ProgramName::of_process(process));
+            }
+        }
+    }
+
+    /// Notices a static program that sleeps while others are busy. It may have ended by the time they rest.
+    fn check_real_sleeps(&self) -> Result<(), Ungoverned> {
+        let mut known = self.state.processes();
+        known.read_events(&self.state.page, false);
+        for (process, outsider) in &known.outsiders {
+            if outsider.is_static && threads::sleeps_in_real_time(*process) {
+                return Err(Ungoverned::IgnoresClock(outsider.name.clone()));
+            }
+        }
+        Ok(())
+    }
+
+    /// Gives up on programs that do not come to rest. Their processor time counts, which load does not add to.
+    fn check_computing(&self, waited: Duration) -> Result<(), Ungoverned> {
+        if waited <= COMPUTING_LIMIT {
+            return Ok(());
+        }
+        let used: Duration = self.state.processes().living.iter().copied().map(threads::processor_time).sum();
+        if used <= COMPUTING_LIMIT && waited <= STUCK_LIMIT {
+            return Ok(());
+        }
+
+        let busy = self.last_busy.and_then(|id| self.threads.get(&id));
+        Err(Ungoverned::NeverWaits(busy.map(Thread::name).unwrap_or_default()))
     }
 
     /// Waits a moment before the next look. The bell or a new waiting task ends a long pause early.
@@ -250,6 +304,7 @@ impl<'a> ClockKeeper<'a> {
             return Ok(None);
         }
         self.state.processes().terminals.confirm();
+        self.check_outsiders(&states)?;
         wait_check.map(|_| Some(states))
     }
 
@@ -424,13 +479,7 @@ impl<'a> ClockKeeper<'a> {
         match due {
             Due::OwnTimer => self.state.fire_timer(),
             Due::Alarm { process, slot } => {
-                let AlarmSlot { deadline, interval, .. } = &page.alarms[slot];
-                let interval = interval.load(SeqCst);
-                let next_deadline =
-                    if interval == 0 { 0 } else { page.now.load(SeqCst).saturating_add(interval) };
-                deadline.store(next_deadline, SeqCst);
-                // It fails for a process that has just ended.
-                let _ = kill(Pid::from_raw(process.cast_signed()), Signal::SIGALRM);
+                alarms::expire(&page.alarms[slot], process, page.now.load(SeqCst))
             }
             Due::Wait { thread, slot } => {
                 page.waits[slot].limit[0].store(0, SeqCst);

@@ -4,9 +4,12 @@
 //! time from a shared page, and notes each deadline there. [`Clock::govern`] watches the programs in `/proc`, and moves the time.
 //! What it cannot account for is an [`Ungoverned`] error, and never a guess.
 
+mod alarms;
 mod clock;
 mod files;
+mod install;
 mod keeper;
+mod name;
 mod page;
 mod processes;
 mod starts;
@@ -16,6 +19,7 @@ mod threads;
 
 pub use clock::{Clock, VirtualTime};
 pub use files::ClockLibrary;
+pub use name::ProgramName;
 pub use starts::start_program;
 
 /// The variable that tells a program which clock to follow.
@@ -30,27 +34,33 @@ pub enum Ungoverned {
     /// This machine or this build has no virtual clock.
     #[error("this machine has no virtual clock: {0}")]
     Unavailable(String),
-    /// A program has not loaded the library.
-    #[error("a program ignores the virtual clock, as static and set-user-ID programs do")]
-    IgnoresClock,
+    /// A program has not loaded the library, and either waits or is not known to be static.
+    #[error("{0} ignores the virtual clock, as static and set-user-ID programs do")]
+    IgnoresClock(ProgramName),
+    /// A program starts another one without the clock's variables, or with other process ids.
+    #[error("{0} starts a program that cannot follow the virtual clock")]
+    StrayProgram(ProgramName),
+    /// A program has found a function in the preloaded library whose original does not exist.
+    #[error("{0} calls a function that the virtual clock cannot find in this C library")]
+    MissingFunction(ProgramName),
     /// A thread waits in the kernel, perhaps with a timeout of its own.
-    #[error("`{program}` waits in a way that the virtual clock does not know (system call {call})")]
+    #[error("{program} waits in a way that the virtual clock does not know (system call {call})")]
     UnknownWait {
         /// The name of the program.
-        program: String,
+        program: ProgramName,
         /// The number of the system call.
         call: String,
     },
     /// A program has set a timer of the kernel.
-    #[error("a program sets a timer that the virtual clock does not have, such as the timeout of a socket")]
-    ForeignTimer,
+    #[error("{0} sets a timer that the virtual clock does not have, such as the timeout of a socket")]
+    ForeignTimer(ProgramName),
     /// A thread is still asleep, although the clock has ended its wait.
-    #[error("a program has missed the signal with which the virtual clock ends a wait")]
-    MissedWakeUp,
+    #[error("{0} has missed the signal with which the virtual clock ends a wait")]
+    MissedWakeUp(ProgramName),
     /// The programs have more threads, timers, variables or children than the page can hold.
     #[error("the programs are too many or too large for the virtual clock")]
     Overflow,
     /// A program keeps a processor busy.
-    #[error("a program computes for a long time without waiting")]
-    NeverWaits,
+    #[error("{0} computes for a long time without waiting")]
+    NeverWaits(ProgramName),
 }

@@ -14,7 +14,7 @@
 #![allow(dead_code)]
 
 use core::sync::atomic::Ordering::SeqCst;
-use core::sync::atomic::{AtomicI64, AtomicU8, AtomicU32, AtomicU64};
+use core::sync::atomic::{AtomicI32, AtomicI64, AtomicU8, AtomicU32, AtomicU64};
 
 /// The signal with which the keeper ends a wait. Programs that use real-time signals count them from the other end.
 pub(crate) const WAKE_SIGNAL: i32 = 62;
@@ -24,6 +24,8 @@ pub(crate) const PAGE_VARIABLE: &core::ffi::CStr = c"FENCELAB_CLOCK";
 pub(crate) const NEVER: u64 = u64::MAX;
 /// The nanoseconds that are added to each wait, because a program may rely on the clock being past its deadline afterwards.
 pub(crate) const LATENESS: u64 = 50_000;
+/// Seconds that no clock reaches, and that the kernel can still count in nanoseconds.
+pub(crate) const FAR_FUTURE: i64 = 1 << 33;
 
 /// The units of work that programs may do between two jumps without any time passing.
 ///
@@ -53,6 +55,26 @@ pub(crate) enum Work {
 /// A path as a C string, padded with zeros.
 pub(crate) type SharedText = [AtomicU8; 512];
 
+/// The name of a program, cut to this size or padded with zeros.
+pub(crate) type SharedName = [AtomicU8; 32];
+
+fn store_name(shared: &SharedName, name: &[u8]) {
+    for (index, cell) in shared.iter().enumerate() {
+        cell.store(name.get(index).copied().unwrap_or_default(), SeqCst);
+    }
+}
+
+/// Something that a program does, and that the clock cannot govern.
+#[derive(Clone, Copy, Debug)]
+pub(crate) enum Obstacle {
+    /// It asks for a timer that this clock does not have.
+    ForeignTimer = 1,
+    /// It starts another program that cannot follow this clock.
+    StrayProgram,
+    /// It calls a function that the preloaded library has, but this C library does not.
+    MissingFunction,
+}
+
 /// The state of one clock.
 #[repr(C)]
 pub(crate) struct Page {
@@ -68,10 +90,12 @@ pub(crate) struct Page {
     pub(crate) progress: AtomicU64,
     /// The number of entries of `events` that have been reserved, including those that did not fit.
     pub(crate) event_count: AtomicU32,
-    /// Set if a program has asked for a timer that this clock does not have.
-    pub(crate) has_foreign_timer: AtomicU32,
-    /// Set if a program starts another one that cannot follow this clock.
-    pub(crate) has_stray_program: AtomicU32,
+    /// The first [`Obstacle`], or 0.
+    obstacle: AtomicU32,
+    /// Set once that obstacle has been reported with its `culprit`.
+    has_obstacle: AtomicU32,
+    /// The program that has caused it.
+    pub(crate) culprit: SharedName,
     /// Set if a table, such as `waits`, `alarms` or `events`, was too small.
     pub(crate) has_overflowed: AtomicU32,
     /// The path of this page. The library adds it to the environment of each program that is started.
@@ -86,6 +110,8 @@ pub(crate) struct Page {
     pub(crate) alarms: [AlarmSlot; 64],
     /// A log of encoded [`ProcessEvent`]s, which programs append to and the keeper reads.
     pub(crate) events: [AtomicU64; 1 << 16],
+    /// A ring with the names of the programs that the latest events have started.
+    names: [SharedName; 1024],
 }
 
 /// A thread that waits. It sleeps in the kernel without a timeout, until the keeper sends it [`WAKE_SIGNAL`].
@@ -111,13 +137,21 @@ pub(crate) struct WaitSlot {
     pub(crate) limit: [AtomicI64; 2],
 }
 
-/// A timer that sends SIGALRM to a process.
+/// A timer that sends a signal.
 #[repr(C)]
 pub(crate) struct AlarmSlot {
     /// The id of the process, or 0 if the slot is free.
     pub(crate) process: AtomicU32,
     /// Whether it comes from timer_create(2). Such a timer ends with an exec, while that of alarm(2) goes on.
     pub(crate) is_created: AtomicU32,
+    /// The clock to which its absolute times refer.
+    pub(crate) clock: AtomicI32,
+    /// The signal that it sends, or 0 for none.
+    pub(crate) signal: AtomicI32,
+    /// The thread that gets the signal, or 0 for the whole process.
+    pub(crate) thread: AtomicU32,
+    /// The `sigval` that comes with the signal.
+    pub(crate) value: AtomicU64,
     /// The time at which the timer expires, or 0 while it is not set.
     pub(crate) deadline: AtomicU64,
     /// The period of the timer, or 0 if it does not repeat.
@@ -137,6 +171,10 @@ pub(crate) enum ProcessEvent {
     Forked,
     /// It has opened a pseudo-terminal.
     OpenedTerminal,
+    /// Like `Executes`, for a static program, which cannot join.
+    ExecutesStatic,
+    /// Like `Spawned`, for a static program.
+    SpawnedStatic,
 }
 
 impl ProcessEvent {
@@ -152,6 +190,8 @@ impl ProcessEvent {
             3 => ProcessEvent::Spawned,
             4 => ProcessEvent::Forked,
             5 => ProcessEvent::OpenedTerminal,
+            6 => ProcessEvent::ExecutesStatic,
+            7 => ProcessEvent::SpawnedStatic,
             _ => return None,
         };
         Some((word as u32, event))
@@ -188,9 +228,40 @@ impl Page {
         slots.max_by_key(|slot| slot.serial.load(SeqCst))
     }
 
+    /// Reports an obstacle. Only the first one is kept.
+    pub(crate) fn report(&self, obstacle: Obstacle, program: &[u8]) {
+        if self.obstacle.compare_exchange(0, obstacle as u32, SeqCst, SeqCst).is_ok() {
+            store_name(&self.culprit, program);
+        }
+        self.has_obstacle.store(1, SeqCst);
+    }
+
+    pub(crate) fn obstacle(&self) -> Option<Obstacle> {
+        if self.has_obstacle.load(SeqCst) == 0 {
+            return None;
+        }
+        Some(match self.obstacle.load(SeqCst) {
+            1 => Obstacle::ForeignTimer,
+            2 => Obstacle::StrayProgram,
+            _ => Obstacle::MissingFunction,
+        })
+    }
+
+    /// Returns the name that belongs to an event, unless a later one has taken its place.
+    pub(crate) fn name_of_event(&self, index: usize) -> Option<&SharedName> {
+        let is_recent = self.event_count.load(SeqCst) as usize <= index + self.names.len();
+        is_recent.then(|| &self.names[index % self.names.len()])
+    }
+
     /// Appends an event to the log.
     pub(crate) fn record(&self, process: u32, event: ProcessEvent) {
+        self.record_named(process, event, b"");
+    }
+
+    /// Appends an event to the log, with the name of the program that it starts.
+    pub(crate) fn record_named(&self, process: u32, event: ProcessEvent, program: &[u8]) {
         let index = self.event_count.fetch_add(1, SeqCst) as usize;
+        store_name(&self.names[index % self.names.len()], program);
         match self.events.get(index) {
             Some(entry) => entry.store(event.encode(process), SeqCst),
             None => self.has_overflowed.store(1, SeqCst),

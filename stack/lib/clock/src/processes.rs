@@ -3,31 +3,49 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::Ordering::SeqCst;
 
+use crate::ProgramName;
 use crate::page::{Page, ProcessEvent};
 use crate::terminals::Terminals;
+
+/// A program that has not joined the clock.
+#[derive(Clone, Debug)]
+pub(crate) struct Outsider {
+    pub(crate) name: ProgramName,
+    /// Whether it is known to be static, so that the library cannot have disturbed it.
+    pub(crate) is_static: bool,
+}
 
 /// What the events of a page have said about the processes.
 #[derive(Debug, Default)]
 pub(crate) struct KnownProcesses {
     /// The number of events that have been read.
     events_read: usize,
-    /// Whether each process has joined the clock since its last exec.
-    pub(crate) has_joined: BTreeMap<u32, bool>,
+    /// The processes that have ever joined the clock.
+    joined: BTreeSet<u32>,
+    /// The processes that have not joined the clock since their last exec.
+    pub(crate) outsiders: BTreeMap<u32, Outsider>,
     /// The processes that may still exist.
     pub(crate) living: BTreeSet<u32>,
     pub(crate) terminals: Terminals,
 }
 
 impl KnownProcesses {
-    pub(crate) fn apply(&mut self, process: u32, event: ProcessEvent) {
+    pub(crate) fn apply(&mut self, process: u32, event: ProcessEvent, name: ProgramName) {
         self.living.insert(process);
         self.terminals.note(event);
+
+        let is_static = matches!(event, ProcessEvent::ExecutesStatic | ProcessEvent::SpawnedStatic);
         match event {
-            ProcessEvent::Joined | ProcessEvent::Executes => {
-                self.has_joined.insert(process, event == ProcessEvent::Joined);
+            ProcessEvent::Joined => {
+                self.joined.insert(process);
+                self.outsiders.remove(&process);
             }
-            ProcessEvent::Spawned => {
-                self.has_joined.entry(process).or_insert(false);
+            ProcessEvent::Spawned | ProcessEvent::SpawnedStatic if self.joined.contains(&process) => {}
+            ProcessEvent::Spawned
+            | ProcessEvent::SpawnedStatic
+            | ProcessEvent::Executes
+            | ProcessEvent::ExecutesStatic => {
+                self.outsiders.insert(process, Outsider { name, is_static });
             }
             ProcessEvent::Forked | ProcessEvent::OpenedTerminal => {}
         }
@@ -41,7 +59,10 @@ impl KnownProcesses {
         let before = self.events_read;
         for entry in page.events.iter().take(page.event_count.load(SeqCst) as usize).skip(before) {
             match ProcessEvent::decode(entry.load(SeqCst)) {
-                Some((process, event)) => self.apply(process, event),
+                Some((process, event)) => {
+                    let name = page.name_of_event(self.events_read).map(ProgramName::read);
+                    self.apply(process, event, name.unwrap_or_default());
+                }
                 None if is_at_rest => {}
                 None => break,
             }

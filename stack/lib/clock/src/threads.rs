@@ -7,6 +7,8 @@ use std::time::Duration;
 
 use nix::libc;
 
+use crate::ProgramName;
+
 /// A thread, with its files in `/proc` kept open, because they are read at every jump.
 #[derive(Debug)]
 pub(crate) struct Thread {
@@ -61,7 +63,22 @@ fn read(file: &File) -> Option<String> {
 
 /// Returns the ids of the threads of a process.
 pub(crate) fn thread_ids(process: u32) -> Vec<u32> {
-    let entries = fs::read_dir(format!("/proc/{process}/task")).into_iter().flatten().flatten();
+    ids_in(&format!("/proc/{process}/task"))
+}
+
+/// Returns the ids of all processes of the machine.
+pub(crate) fn process_ids() -> Vec<u32> {
+    ids_in("/proc")
+}
+
+/// Returns whether the main thread of a process is in a sleep of the kernel.
+pub(crate) fn sleeps_in_real_time(process: u32) -> bool {
+    let line = fs::read_to_string(format!("/proc/{process}/syscall")).unwrap_or_default();
+    matches!(classify(&line), KernelWait::Unknown(Some(libc::SYS_nanosleep | libc::SYS_clock_nanosleep)))
+}
+
+fn ids_in(folder: &str) -> Vec<u32> {
+    let entries = fs::read_dir(folder).into_iter().flatten().flatten();
     entries.filter_map(|entry| entry.file_name().to_str()?.parse().ok()).collect()
 }
 
@@ -134,12 +151,15 @@ impl Thread {
         self.last_wait
     }
 
-    pub(crate) fn name(&self) -> String {
-        fs::read_to_string(format!("/proc/{}/comm", self.process))
-            .unwrap_or_default()
-            .trim()
-            .escape_debug()
-            .collect()
+    pub(crate) fn name(&self) -> ProgramName {
+        ProgramName::of_process(self.process)
+    }
+
+    /// Returns the seconds of the `timespec` at this address of its process.
+    pub(crate) fn seconds_at(&self, address: u64) -> Option<i64> {
+        let mut bytes = [0; 8];
+        File::open(self.path("mem")).ok()?.read_exact_at(&mut bytes, address).ok()?;
+        Some(i64::from_ne_bytes(bytes))
     }
 
     pub(crate) fn signal(&self, signal: i32) {

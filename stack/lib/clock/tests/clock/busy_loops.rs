@@ -5,11 +5,11 @@ use std::time::Duration;
 use fencelab_clock::Ungoverned;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
-use crate::run::{Program, assert_scenes_take, run, scene, with_clock};
+use crate::run::{Program, SCENES, assert_scenes_take, scene, with_clock};
 
 #[test]
 fn a_loop_that_reads_the_clock_ends() {
-    assert_eq!(run(&["perl", "-e", "1 while time < $^T + 5"]).unwrap().success(), ("", 5));
+    assert_scenes_take(5, &["watch"]);
 }
 
 #[test]
@@ -30,11 +30,9 @@ fn a_loop_does_not_carry_the_clock_past_an_unknown_wait() {
 
 #[test]
 fn a_loop_of_requests_lets_an_alarm_and_a_sleep_end() {
-    let script = "$SIG{ALRM} = sub { exit }; fork or do { sleep 1; kill ALRM => getppid; exit }; \
-                  syswrite STDOUT, 'x' and sysread STDIN, $_, 1 while 1";
-    for script in [script, &script.replace("fork or", "alarm 1; 1 or")] {
+    for end in ["sleep", "alarm"] {
         with_clock(async |clock| {
-            let mut program = Program::start(clock, &["perl", "-e", script]);
+            let mut program = Program::start(clock, &[&SCENES, "requests", end]);
             let child = &mut program.child;
             let (mut answers, mut requests) = (child.stdin.take().unwrap(), child.stdout.take().unwrap());
             let own = clock.clone();

@@ -7,7 +7,7 @@ use fencelab_clock::start_program;
 use tokio::io::{AsyncBufReadExt, AsyncReadExt, AsyncWriteExt, BufReader};
 use tokio::net::TcpListener;
 
-use crate::run::{BOUND, Program, let_the_keeper_look, scene, shell, with_clock};
+use crate::run::{BOUND, Program, SCENES, let_the_keeper_look, run, scene, shell, with_clock};
 
 #[test]
 fn processes_wake_in_the_order_of_their_deadlines() {
@@ -18,8 +18,8 @@ fn processes_wake_in_the_order_of_their_deadlines() {
 #[test]
 fn a_sleep_of_no_time_lets_the_others_go_first() {
     let script =
-        "(sleep 0; echo second) & i=0; while [ $i -lt 50000 ]; do i=$((i + 1)); done; echo first; wait";
-    assert_eq!(shell(script).unwrap().success(), ("first\nsecond\n", 0));
+        r#"("$0" yield; echo second) & i=0; while [ $i -lt 50000 ]; do i=$((i + 1)); done; echo first; wait"#;
+    assert_eq!(run(&["sh", "-c", script, &SCENES]).unwrap().success(), ("first\nsecond\n", 0));
 }
 
 #[test]

@@ -1,6 +1,6 @@
 //! Programs follow the clock, however they are started.
 
-use crate::run::{assert_scenes_take, run, shell};
+use crate::run::{SCENES, assert_scenes_take, run, shell};
 
 #[test]
 fn a_program_with_an_empty_environment_follows_the_clock() {
@@ -16,13 +16,6 @@ fn each_function_that_starts_a_program_passes_the_clock_on() {
     assert_scenes_take(1000, &[&lists[..], &arrays].concat());
 }
 
-/// Perl starts the shell with execl(3).
-#[test]
-fn the_shell_of_a_perl_script_without_variables_shows_the_virtual_date() {
-    let run = run(&["perl", "-e", "%ENV = (); sleep 5000; print `/bin/date +%s;` - $^T"]).unwrap();
-    assert_eq!(run.success(), ("5000", 5000));
-}
-
 #[test]
 fn system_and_popen_follow_the_clock() {
     assert_scenes_take(2000, &["shells"]);
@@ -36,7 +29,7 @@ fn a_process_whose_parent_has_ended_follows_the_clock() {
 
 #[test]
 fn an_alarm_goes_on_in_the_next_program() {
-    let run = shell("perl -e 'alarm 500; exec qw(sleep 9000)' 2>/dev/null; echo $?").unwrap();
+    let run = run(&["sh", "-c", r#""$0" inherited-alarm 2>/dev/null; echo $?"#, &SCENES]).unwrap();
     assert_eq!(run.success(), ("142\n", 500));
 }
 

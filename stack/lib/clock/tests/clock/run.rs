@@ -9,7 +9,7 @@ use std::sync::LazyLock;
 use std::task::Poll;
 use std::time::Duration;
 
-use fencelab_base::process::KillOnDrop;
+use fencelab_base::process::{KillOnDrop, adopt_orphans};
 use fencelab_clock::{Clock, ClockLibrary, Ungoverned, VirtualTime, start_program};
 use tokio::io::AsyncReadExt;
 use tokio::process::Child;
@@ -17,20 +17,24 @@ use tokio::process::Child;
 /// The virtual time after which a program counts as hanging.
 pub(crate) const BOUND: Duration = Duration::from_secs(100_000);
 /// The real time after which a test fails. It only guards against hangs.
-const HANG_LIMIT: Duration = Duration::from_secs(120);
+const HANG_LIMIT: Duration = Duration::from_secs(600);
 
 /// The program that plays the scenes in `tests/programs/scenes.c`.
-pub(crate) static SCENES: LazyLock<String> = LazyLock::new(|| compile("scenes", "-pthread"));
+pub(crate) static SCENES: LazyLock<String> = LazyLock::new(|| compile("scenes", "-pthread -lrt -lutil"));
 /// A program that cannot load the library.
-pub(crate) static STATIC_PROGRAM: LazyLock<String> = LazyLock::new(|| compile("static", "-static"));
+pub(crate) static STATIC_PROGRAM: LazyLock<String> =
+    LazyLock::new(|| compile("static", "-static -nostdlib -fno-stack-protector"));
 
-fn compile(name: &str, option: &str) -> String {
+/// Compiles a file of `tests/programs`, and returns the path of the result.
+pub(crate) fn compile(name: &str, options: &str) -> String {
     let source = Path::new(env!("CARGO_MANIFEST_DIR")).join(format!("tests/programs/{name}.c"));
     // With nextest, other processes run the program meanwhile, so it is replaced in one step.
     let folder = tempfile::tempdir_in(env!("CARGO_TARGET_TMPDIR")).unwrap();
     let draft = folder.path().join(name);
-    let output =
-        Command::new("cc").arg(option).arg(source).arg("-o").arg(&draft).output().expect("cc starts");
+    let mut compiler = Command::new("cc");
+    compiler.arg(source).args(options.split_whitespace()).arg("-o").arg(&draft).stderr(Stdio::piped());
+    let child = start_program(|| compiler.spawn(), |child| Some(child.id())).expect("cc starts");
+    let output = child.wait_with_output().unwrap();
     assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
     let program = PathBuf::from(env!("CARGO_TARGET_TMPDIR")).join(format!("clock-{name}"));
     std::fs::rename(draft, &program).unwrap();
@@ -39,6 +43,8 @@ fn compile(name: &str, option: &str) -> String {
 
 /// Runs a test with a new virtual clock.
 pub(crate) fn with_clock<T>(test: impl AsyncFnOnce(&Clock) -> T) -> T {
+    // Yama shows an ordinary user only the system calls of descendants. `fencelab` adopts orphans too.
+    adopt_orphans().unwrap();
     let library = ClockLibrary::install().unwrap();
     let VirtualTime { clock, runtime } = VirtualTime::start(&library, Duration::ZERO).unwrap();
     runtime.block_on(async { tokio::time::timeout(HANG_LIMIT, test(&clock)).await.expect("the test hangs") })

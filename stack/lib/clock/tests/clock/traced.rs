@@ -6,6 +6,7 @@ use std::path::Path;
 use std::time::Duration;
 
 use fencelab_base::process::trace;
+use fencelab_clock::start_program;
 use nix::sys::ptrace;
 use nix::sys::wait::waitpid;
 use nix::unistd::Pid;
@@ -20,7 +21,11 @@ fn traced(script: &str) -> (String, u64) {
         let mut command = trace::command(Path::new("/bin/sh"));
         command.args(["-c", script, &SCENES]).env_clear().envs(variables(clock));
         let (sender, ended) = oneshot::channel();
-        let process = trace::spawn(command, move |trace| drop(sender.send(trace))).unwrap();
+        let process = start_program(
+            || trace::spawn(command, move |trace| drop(sender.send(trace))),
+            |process| Some(process.id),
+        )
+        .unwrap();
         let trace = clock.govern(Some(process.id), clock.timeout(BOUND, ended)).await.unwrap();
         let trace = trace.expect("the clock has jumped to the bound").unwrap().unwrap();
         clock.settle().await.unwrap();

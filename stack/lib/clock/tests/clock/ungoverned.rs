@@ -4,7 +4,10 @@ use std::time::Duration;
 
 use fencelab_clock::Ungoverned;
 
-use crate::run::{Program, SCENES, STATIC_PROGRAM, run, scene, shell, with_clock};
+use crate::run::{Program, SCENES, scene, with_clock};
+
+/// The name of the program that plays the scenes.
+const NAME: &str = "clock-scenes";
 
 /// Checks that each of these scenes fails in this way, and that the clock has not moved.
 #[track_caller]
@@ -19,45 +22,34 @@ fn assert_noticed(names: &[&str], is_expected: fn(&Ungoverned) -> bool) {
 }
 
 #[test]
-fn a_static_program_is_noticed_whether_it_waits_or_not() {
-    let program = STATIC_PROGRAM.as_str();
-    assert_eq!(run(&[program]).unwrap_err(), Ungoverned::IgnoresClock);
-    assert_eq!(run(&[program, "wait"]).unwrap_err(), Ungoverned::IgnoresClock);
-    assert_eq!(shell(&format!("'{program}'; true")).unwrap_err(), Ungoverned::IgnoresClock);
-}
-
-#[test]
-fn an_alarm_that_a_static_program_leaves_to_another_is_noticed() {
-    let error = run(&[&STATIC_PROGRAM, "/bin/sleep", "5"]).unwrap_err();
-    assert_eq!(error, Ungoverned::ForeignTimer);
-}
-
-#[test]
-fn a_static_program_is_noticed_when_execl_starts_it() {
-    assert_eq!(scene(&format!("become {}", *STATIC_PROGRAM)).unwrap_err(), Ungoverned::IgnoresClock);
-}
-
-#[test]
 fn a_shell_that_the_c_library_starts_without_the_clock_is_noticed() {
-    assert_noticed(&["system", "popen"], |error| *error == Ungoverned::IgnoresClock);
+    assert_noticed(&["system", "popen"], |error| *error == Ungoverned::StrayProgram(NAME.into()));
 }
 
 /// The attempt counts, so this test needs no right to make one.
 #[test]
 fn a_namespace_with_other_process_ids_is_noticed() {
-    assert_noticed(&["namespace"], |error| *error == Ungoverned::IgnoresClock);
+    assert_noticed(&["namespace"], |error| *error == Ungoverned::StrayProgram(NAME.into()));
 }
 
 #[test]
 fn timers_of_the_kernel_are_noticed() {
-    let names = ["timerfd", "receive-timeout", "send-timeout", "timer-with-signal", "cork"];
-    assert_noticed(&names, |error| *error == Ungoverned::ForeignTimer);
+    let names = [
+        "timerfd",
+        "receive-timeout",
+        "send-timeout",
+        "timer-with-thread",
+        "queued-signals",
+        "overrun",
+        "cork",
+    ];
+    assert_noticed(&names, |error| *error == Ungoverned::ForeignTimer(NAME.into()));
 }
 
 #[test]
 fn timers_that_are_set_with_raw_system_calls_are_noticed() {
     let names = ["raw-timerfd", "raw-itimer", "raw-timer", "raw-receive-timeout"];
-    assert_noticed(&names, |error| *error == Ungoverned::ForeignTimer);
+    assert_noticed(&names, |error| *error == Ungoverned::ForeignTimer(NAME.into()));
 }
 
 #[test]
@@ -65,7 +57,7 @@ fn unknown_waits_are_noticed_with_the_name_of_their_program() {
     let names = ["raw-sleep", "raw-poll", "c11-lock"];
     assert_noticed(
         &names,
-        |it| matches!(it, Ungoverned::UnknownWait { program, .. } if program == "clock-scenes"),
+        |it| matches!(it, Ungoverned::UnknownWait { program, .. } if *program == NAME.into()),
     );
 }
 
@@ -83,7 +75,7 @@ fn a_wait_that_was_left_with_a_long_jump_does_not_hide_an_unknown_one() {
 
 #[test]
 fn a_lost_wake_up_is_noticed_and_does_not_look_like_a_hang() {
-    assert_eq!(scene("deaf").unwrap_err(), Ungoverned::MissedWakeUp);
+    assert_eq!(scene("deaf").unwrap_err(), Ungoverned::MissedWakeUp(NAME.into()));
 }
 
 #[test]

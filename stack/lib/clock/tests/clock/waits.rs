@@ -1,6 +1,6 @@
 //! Each known wait takes the virtual time that it asks for, and has the result that its manual page promises.
 
-use crate::run::{BOUND, assert_scenes_take, run, scene, shell};
+use crate::run::{BOUND, SCENES, assert_scenes_take, run, scene, shell};
 
 #[test]
 fn date_shows_the_jump_of_a_sleep() {
@@ -30,6 +30,11 @@ fn timed_waits_of_threads_time_out() {
     assert_scenes_take(1000, &names);
 }
 
+#[test]
+fn a_condition_with_a_steady_clock_of_its_own_times_out() {
+    assert_scenes_take(1000, &["thread condition-with-clock"]);
+}
+
 /// The kernel would compare their deadlines with the real clock, which may be past them already.
 #[test]
 fn timed_locks_and_joins_time_out() {
@@ -49,16 +54,27 @@ fn select_ends_when_data_comes_and_tells_the_time_that_is_left() {
 }
 
 #[test]
-fn perl_and_bash_wait_in_virtual_time() {
-    let script =
-        "$SIG{ALRM} = sub { print time - $^T; exit }; select undef, undef, undef, 500; alarm 200; <STDIN>";
-    assert_eq!(run(&["perl", "-e", script]).unwrap().success(), ("700", 700));
+fn bash_waits_in_virtual_time() {
     assert_eq!(run(&["bash", "-c", "read -t 900; echo $? $SECONDS"]).unwrap().success(), ("142 900\n", 900));
 }
 
 #[test]
 fn an_alarm_interrupts_a_sleep_and_a_timer_repeats() {
     assert_scenes_take(300, &["interrupted", "repeating"]);
+}
+
+#[test]
+fn a_timer_sends_the_signal_of_its_event() {
+    assert_scenes_take(1000, &["timer sigwait", "timer sigwaitinfo", "timer signalfd"]);
+    assert_scenes_take(
+        1000,
+        &["timer other-signal", "timer real-time-signal", "timer thread", "timer silent"],
+    );
+}
+
+#[test]
+fn a_timer_expires_at_an_absolute_time() {
+    assert_scenes_take(1000, &["timer absolute", "timer past"]);
 }
 
 #[test]
@@ -74,8 +90,7 @@ fn timeout_ends_only_a_program_that_is_too_slow() {
 
 #[test]
 fn a_wait_without_a_deadline_reaches_the_bound_in_one_jump() {
-    for words in [&["cat"][..], &["perl", "-e", "select undef, undef, undef, undef"], &["sh", "-c", "cat; :"]]
-    {
+    for words in [&["cat"][..], &[&SCENES, "endless"], &["sh", "-c", "cat; :"]] {
         let run = run(words).unwrap();
         assert_eq!((run.code, run.at), (None, BOUND), "{words:?}");
     }

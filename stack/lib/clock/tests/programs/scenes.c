@@ -18,6 +18,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/epoll.h>
+#include <sys/signalfd.h>
 #include <sys/syscall.h>
 #include <sys/time.h>
 #include <sys/timerfd.h>
@@ -25,6 +26,21 @@
 #include <threads.h>
 #include <unistd.h>
 #include <utmp.h>
+
+/* Where the C library lacks a function, its scene uses what programs use there. */
+#if !__GLIBC_PREREQ(2, 30)
+#define sem_clockwait(semaphore, clock, end) sem_timedwait(semaphore, &date)
+#define pthread_cond_clockwait(condition, mutex, clock, end) pthread_cond_timedwait(condition, mutex, &date)
+#define pthread_mutex_clocklock(lock, clock, end) pthread_mutex_timedlock(lock, &date)
+#define pthread_rwlock_clockrdlock(lock, clock, end) pthread_rwlock_timedrdlock(lock, &date)
+#define pthread_rwlock_clockwrlock(lock, clock, end) pthread_rwlock_timedwrlock(lock, &date)
+#endif
+#if !__GLIBC_PREREQ(2, 31)
+#define pthread_clockjoin_np(thread, result, clock, end) pthread_timedjoin_np(thread, result, &date)
+#endif
+#if !__GLIBC_PREREQ(2, 34)
+#define execveat(...) syscall(SYS_execveat, __VA_ARGS__)
+#endif
 
 static const char *variant = "";
 static const struct timespec long_time = {1000, 0};
@@ -114,6 +130,13 @@ static void *time_out(void *unused) {
     if (is("futex") && syscall(SYS_futex, &word, FUTEX_WAIT_PRIVATE, 0, &long_time)) error = errno;
     if (is("condition")) error = pthread_cond_timedwait(&condition, &mutex, &date);
     if (is("steady-condition")) error = pthread_cond_clockwait(&condition, &mutex, clock, &steady);
+    if (is("condition-with-clock")) {
+        pthread_condattr_t settings;
+        pthread_condattr_init(&settings);
+        pthread_condattr_setclock(&settings, clock);
+        pthread_cond_init(&condition, &settings);
+        error = pthread_cond_timedwait(&condition, &mutex, &steady);
+    }
     if (is("mutex")) error = pthread_mutex_timedlock(&held_mutex, &date);
     if (is("steady-mutex")) error = pthread_mutex_clocklock(&held_mutex, clock, &steady);
     if (is("reader")) error = pthread_rwlock_timedrdlock(&held_lock, &date);
@@ -167,6 +190,67 @@ static void repeating(void) {
     on_alarm(count_event);
     setitimer(ITIMER_REAL, &(struct itimerval){{50}, {100}}, NULL);
     while (events < 5) pause();
+}
+
+/* The ways in which programs like timeout(1) set a timer and wait for it. */
+static void timer(void) {
+    int number = is("other-signal") ? SIGUSR1 : is("real-time-signal") ? SIGRTMIN : SIGALRM, got;
+    struct sigevent event = {.sigev_notify = SIGEV_SIGNAL, .sigev_signo = number, .sigev_value = {42}};
+    if (is("silent")) event.sigev_notify = SIGEV_NONE;
+    if (is("thread")) {
+        /* This thread does not block the signal, so one for the whole process could be fatal. */
+        start_thread(wait_for_ever);
+        event.sigev_notify = SIGEV_THREAD_ID;
+        event._sigev_un._tid = getpid();
+    }
+    sigset_t set;
+    sigemptyset(&set);
+    sigaddset(&set, number);
+    pthread_sigmask(SIG_BLOCK, &set, NULL);
+
+    timer_t id;
+    struct itimerspec setting = {{0}, long_time};
+    int flags = is("absolute") || is("past") ? TIMER_ABSTIME : 0;
+    if (flags) setting.it_value = after(CLOCK_MONOTONIC, is("past") ? 500 : 1000);
+    if (is("past")) sleep(1000);
+    assert(timer_create(CLOCK_MONOTONIC, &event, &id) == 0);
+    assert(timer_settime(id, 0, &(struct itimerspec){{0}, {0, -1}}, NULL) == -1 && errno == EINVAL);
+    assert(timer_settime(id, flags, &setting, NULL) == 0);
+
+    siginfo_t info;
+    struct signalfd_siginfo record;
+    if (is("sigwait")) assert(sigwait(&set, &got) == 0 && got == number);
+    else if (is("signalfd")) assert(read(signalfd(-1, &set, 0), &record, sizeof record) > 0 && record.ssi_int == 42);
+    else if (is("silent")) assert(sigtimedwait(&set, NULL, &(struct timespec){1000, 5000000}) == -1);
+    else assert(sigwaitinfo(&set, &info) == number && info.si_code == SI_TIMER && info.si_int == 42);
+    assert(timer_gettime(id, &setting) == 0 && setting.it_value.tv_sec == 0 && setting.it_value.tv_nsec == 0);
+    assert(timer_getoverrun(id) == 0 && timer_delete(id) == 0);
+}
+
+static void inherited_alarm(void) {
+    alarm(500);
+    execlp("sleep", "sleep", "9000", NULL);
+}
+
+static void yield(void) { usleep(0); }
+
+static void endless(void) { select(0, NULL, NULL, NULL, NULL); }
+
+static void watch(void) {
+    for (time_t end = time(NULL) + 5; time(NULL) < end;) {}
+}
+
+static void succeed(int signal) { _exit(0); }
+
+/* Sends requests without a pause, until an alarm or a child ends it after a second. */
+static void requests(void) {
+    on_alarm(succeed);
+    if (is("alarm")) alarm(1);
+    else if (fork() == 0) {
+        sleep(1);
+        _exit(kill(getppid(), SIGALRM));
+    }
+    for (;;) assert(write(1, "x", 1) == 1 && read(0, &byte, 1) == 1);
 }
 
 static unsigned left_of_ten_seconds(int micros) {
@@ -244,7 +328,16 @@ static void start(void) {
     reap();
 }
 
-static void become(void) { assert(execl(variant, variant, NULL) == 0); }
+static void become(void) { assert(execl(variant, variant, "wait", NULL) == 0); }
+
+static void spawn(void) {
+    assert(posix_spawnp(NULL, variant, NULL, NULL, (char *[]){"program", NULL}, environ) == 0);
+    reap();
+}
+
+static void missing(void) {
+    assert(posix_spawn(NULL, "/bin/true", NULL, NULL, (char *[]){"true", NULL}, environ) == ENOSYS);
+}
 
 static void shells(void) { assert(system("sleep 1000") == 0 && pclose(popen("sleep 1000", "r")) == 0); }
 
@@ -361,11 +454,14 @@ static void impatient(void) {
     }
 }
 
+static void ignore_timer(union sigval value) {}
+
 /* Each variant does something that the clock cannot govern. Most then wait for it in a call without a timeout. */
 static void foreign(void) {
-    struct itimerspec setting = {{0}, {1000}};
+    struct itimerspec setting = {{1000}, {1000}};
     struct timeval limit = {1000};
-    struct sigevent event = {.sigev_notify = SIGEV_SIGNAL, .sigev_signo = SIGUSR1};
+    struct sigevent event = {.sigev_notify = SIGEV_SIGNAL, .sigev_signo = SIGRTMIN};
+    struct sigevent call = {.sigev_notify = SIGEV_THREAD, .sigev_notify_function = ignore_timer};
     int tcp = socket(AF_INET, SOCK_STREAM, 0), timer = timerfd_create(CLOCK_MONOTONIC, 0), master, slave, raw_id;
     timer_t id;
     if (is("timerfd")) timerfd_settime(timer, 0, &setting, NULL);
@@ -374,7 +470,10 @@ static void foreign(void) {
     if (is("send-timeout")) setsockopt(tcp, SOL_SOCKET, SO_SNDTIMEO, &limit, sizeof limit);
     if (is("raw-receive-timeout")) syscall(SYS_setsockopt, tcp, SOL_SOCKET, SO_RCVTIMEO, &limit, sizeof limit);
     if (is("cork")) setsockopt(tcp, IPPROTO_TCP, TCP_CORK, &(int){1}, sizeof(int));
-    if (is("timer-with-signal") && timer_create(CLOCK_MONOTONIC, &event, &id) == 0) timer_settime(id, 0, &setting, NULL);
+    if (is("timer-with-thread") && timer_create(CLOCK_MONOTONIC, &call, &id) == 0) timer_settime(id, 0, &setting, NULL);
+    if (is("overrun") && timer_create(CLOCK_MONOTONIC, NULL, &id) == 0 && timer_settime(id, 0, &setting, NULL) == 0)
+        timer_getoverrun(id);
+    if (is("queued-signals") && timer_create(CLOCK_MONOTONIC, &event, &id) == 0) timer_settime(id, 0, &setting, NULL);
     if (is("raw-timer") && syscall(SYS_timer_create, CLOCK_MONOTONIC, NULL, &raw_id) == 0)
         syscall(SYS_timer_settime, raw_id, 0, &setting, NULL);
     if (is("raw-itimer")) syscall(SYS_setitimer, ITIMER_REAL, &(struct itimerval){{0}, {1000}}, NULL);
@@ -386,10 +485,13 @@ static void foreign(void) {
     if (is("popen") && clearenv() == 0) pclose(popen(":", "r"));
     for (int count = 0; is("crowd") && count < 300; count++) start_thread(sleep_in_thread);
     open_terminal(&master, &slave, 0, 255);
-    if (is("timed-terminal")) read(slave, &byte, 1);
+    /* These reads time out in real time, so they are repeated until the keeper has looked. */
+    while (is("timed-terminal")) read(slave, &byte, 1);
     if (is("timed-own-terminal") && fork() == 0) {
         close(master);
-        _exit(login_tty(slave) + read(open("/dev/tty", O_RDWR), &byte, 1));
+        login_tty(slave);
+        while (read(open("/dev/tty", O_RDWR), &byte, 1) == 0) {}
+        _exit(0);
     }
     if (is("master")) read(master, &byte, 1);
     if (is("duplicated-master")) read(dup(master), &byte, 1);
@@ -425,7 +527,9 @@ int main(int count, char **words) {
         {"repeating", repeating}, {"rounding", rounding}, {"shells", shells},       {"spin", spin},
         {"start", start},         {"stopped", stopped},   {"thread", thread},       {"wait", wait_once},
         {"woken", woken},         {"cancelled", cancelled}, {"impatient", impatient}, {"deaf", deaf},
-        {"unreaped", unreaped},
+        {"unreaped", unreaped},   {"timer", timer},       {"endless", endless},     {"watch", watch},
+        {"requests", requests},   {"spawn", spawn},       {"missing", missing},     {"inherited-alarm", inherited_alarm},
+        {"yield", yield},
     };
     if (count > 2) variant = words[2];
     for (size_t at = 0; at < sizeof scenes / sizeof *scenes; at++) {
