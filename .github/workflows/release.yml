@@ -45,16 +45,23 @@ jobs:
         image: ["almalinux:8", "almalinux:10", "debian:12", "fedora:latest", "opensuse/leap:15.6", "ubuntu:22.04"]
     runs-on: ${{ matrix.runner }}
     timeout-minutes: 10
+    env:
+      IMAGE: ${{ matrix.image }}
     steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
       - uses: actions/download-artifact@v7
         with:
           name: release-${{ matrix.runner }}
       - name: Run the demo
-        env:
-          IMAGE: ${{ matrix.image }}
         run: |
           tar -xzf fencelab-*-linux.tar.gz
           docker run --rm --network none --volume "$PWD/bin:/opt/bin:ro" "$IMAGE" /opt/bin/fencelab demo
+      - name: Check the virtual clock, as an ordinary user
+        run: |
+          docker run --rm --network none --user 65534:65534 --env HOME=/tmp --workdir /tmp \
+            --volume "$PWD:/source:ro" "$IMAGE" /source/packaging/check-clock.sh /source/bin/fencelab
 
   publish:
     needs: try

@@ -38,6 +38,7 @@ mod sessions;
 mod show;
 mod snmp;
 mod stack;
+mod static_tools;
 #[path = "../support/mod.rs"]
 #[allow(dead_code, reason = "each test program uses a part of it")]
 mod support;
