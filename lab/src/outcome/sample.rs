@@ -37,6 +37,7 @@ pub(crate) fn finding(plugs: usize) -> Finding {
         TranscriptHeader::new(DeviceIdentity::new("ACME", "PDU"), LinkInfo::new("snmp", "udp", Some(161)));
     Finding {
         confirmed: None,
+        spoilt_confirmation: None,
         basis: None,
         place: None,
         repetition: None,

@@ -116,6 +116,10 @@ fn case(finding: &Finding) -> String {
 
 /// Says how a finding was confirmed, or how often it showed if its case has had several runs.
 pub(crate) fn describe_repetition(finding: &Finding) -> Option<String> {
+    if let Some(spoilt) = finding.spoilt_confirmation {
+        return Some(format!("not confirmed, because {spoilt}"));
+    }
+
     let (shown, runs) = finding.rate;
     match finding.confirmed {
         Some(Confirmation::RealTime) => Some("confirmed in real time".to_owned()),

@@ -17,7 +17,7 @@ use crate::{input, output};
 
 /// The version of the format. The first number changes when a field changes its meaning or is removed, the
 /// second when one is added.
-const FORMAT: &str = "1.8";
+const FORMAT: &str = "1.9";
 
 /// The top level of a JSON report. Unknown fields are ignored, and those that older reports lack have a
 /// default. `holds`, `cases` and `in_common` follow from the other fields, and are only for other programs.

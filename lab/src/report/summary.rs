@@ -75,10 +75,26 @@ pub(crate) fn render(
     let coverage = outcome.coverage().map(|sentence| wrap_text(&sentence, 0, width) + "\n");
     let share = source_share::sentences(&outcome.report)
         .map(|sentence| wrap_text(&harmless(&sentence), 0, width) + "\n");
-    let end = [share, search_end(&outcome.report), coverage, Some(table::totals_line(outcome, pen))];
+    let spoilt = spoilt_confirmations(&all).map(|sentence| wrap_text(&harmless(&sentence), 0, width) + "\n");
+    let end = [spoilt, share, search_end(&outcome.report), coverage, Some(table::totals_line(outcome, pen))];
     parts.push(table::notes(outcome, width, pen) + &end.into_iter().flatten().collect::<String>());
     parts.retain(|part| !part.is_empty());
     parts.join("\n")
+}
+
+/// Names the findings whose confirmation was spoilt by load, because most findings are not shown in full.
+fn spoilt_confirmations(findings: &[&Finding]) -> Option<String> {
+    let spoilt = findings.iter().filter(|finding| finding.spoilt_confirmation.is_some());
+    let ids: Vec<&str> = spoilt.map(|finding| finding.id.as_str()).collect();
+    if ids.is_empty() {
+        return None;
+    }
+
+    Some(format!(
+        "The machine was too busy to confirm {} in real time. What virtual time has shown still counts. \
+         To confirm it, run again on an idle machine.",
+        ids.join(", ")
+    ))
 }
 
 /// Returns a line that says what ended a search that was limited by cases, or a comparison that ended early.

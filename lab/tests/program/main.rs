@@ -4,6 +4,7 @@
 mod alone;
 mod baseline;
 mod bench;
+mod busy_machine;
 mod captures;
 mod changed_text;
 mod check;

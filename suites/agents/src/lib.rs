@@ -29,7 +29,7 @@ pub use model::coverage::{CaseCoverage, ClockCounts, SearchEnd, SetPart};
 pub use model::environment::AgentVariables;
 pub use model::expected::{ExpectedError, FixedFinding, KnownFindings};
 pub use model::fault_run::FaultRun;
-pub use model::finding::{Confirmation, Finding, ReportedState};
+pub use model::finding::{Confirmation, Finding, ReportedState, SpoiltConfirmation};
 pub use model::origin::{LoadedLibrary, OmittedAgents};
 pub use model::property::Property;
 pub use model::protocol::is_login_option;

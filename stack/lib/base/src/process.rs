@@ -7,9 +7,11 @@
 //! - [`tree`] keeps a command and all its descendants, in a process of its own.
 //! - [`foreground`] does the same for a command that shares the terminal and the input of this program.
 //! - [`trace`] notes the arguments of every program that a process starts.
+//! - [`hold_up`] measures the time that processes lose to a busy machine.
 
 pub mod foreground;
 mod group;
+pub mod hold_up;
 pub mod leftovers;
 pub mod orphans;
 mod procfs;

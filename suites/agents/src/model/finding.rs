@@ -139,6 +139,9 @@ pub struct Finding {
     /// How an ordinary start has confirmed it, if one has.
     #[serde(default)]
     pub confirmed: Option<Confirmation>,
+    /// Why it is not confirmed, if the machine was too busy for that.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub spoilt_confirmation: Option<SpoiltConfirmation>,
     /// How to confirm it, for an external agent on an emulated device.
     #[serde(skip)]
     pub repetition: Option<Repetition>,
@@ -152,6 +155,30 @@ pub enum Confirmation {
     RealTime,
     /// Another finding of its cause did.
     SameCause,
+}
+
+/// A repetition in real time that did not show a finding, but was held up for too long to refute it.
+#[derive(Clone, Copy, Debug, Deserialize, Eq, PartialEq, Serialize)]
+#[serde(rename_all = "kebab-case")]
+pub struct SpoiltConfirmation {
+    /// The time that the agent, its tools and the emulated device lost to the machine.
+    #[serde(with = "seconds")]
+    pub held_up: Duration,
+    /// The hold-up that is enough to hide the finding.
+    #[serde(with = "seconds")]
+    pub margin: Duration,
+}
+
+impl std::fmt::Display for SpoiltConfirmation {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        write!(
+            f,
+            "the machine was too busy: its load held up the repetition in real time for {:.2} s, \
+             and {:.2} s can hide this finding",
+            self.held_up.as_secs_f64(),
+            self.margin.as_secs_f64()
+        )
+    }
 }
 
 /// A case to play again, with the test of whether its finding shows.

@@ -1,15 +1,18 @@
 //! Confirms the findings of external agents by an ordinary start: as a new process, in real time, and after all other cases have
 //! ended. One finding of each cause is enough.
 
-use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex, PoisonError};
+mod margin;
 
+use std::collections::BTreeMap;
+use std::sync::{Arc, Mutex, PoisonError, RwLock};
+
+use fencelab_base::process::hold_up::HoldUpMeter;
 use fencelab_base::sync::lock;
 
 use crate::exec::loopback::ProcessEnvironment;
 use crate::exec::parallel::run_queues;
 use crate::model::cell::totals;
-use crate::model::finding::{Confirmation, Finding};
+use crate::model::finding::{Confirmation, Finding, SpoiltConfirmation};
 use crate::model::property::Property;
 use crate::model::suite::Suite;
 use crate::model::verdict::BreachClass;
@@ -23,12 +26,18 @@ type FindingPlace = (usize, usize);
 
 /// What an ordinary start has shown of a finding.
 enum Outcome {
-    Confirmed(Confirmation),
+    /// It showed in the last of this number of repetitions.
+    Shown(u32),
+    /// It was not repeated, because another finding of its cause has shown.
+    SameCause,
+    /// It did not show, but the load of the machine can explain that.
+    Spoilt(SpoiltConfirmation),
     /// It did not show. The text says how the agent ended.
     Absent(String),
 }
 
-/// Confirms the failures of these agents that are neither expected nor in the baseline. One that does not show is replaced by a trouble, so that the run cannot pass.
+/// Confirms the failures of these agents that are neither expected nor in the baseline. One that does not
+/// show is replaced by a trouble, so that the run cannot pass, unless load has spoilt its repetition.
 pub(super) fn run(
     work: &mut ReportBuilder<'_>,
     plan: &Plan,
@@ -48,39 +57,30 @@ pub(super) fn run(
         }
     }
 
-    // The quickest finding of a cause is played first, and the next one only if that does not show.
-    let doing = "confirming one finding of each cause in real time".to_owned();
-    let outcomes = Mutex::new(BTreeMap::new());
-    let confirm = |mut findings: Vec<(FindingPlace, &Finding)>| {
-        findings.sort_by_key(|(_, finding)| {
-            finding.repetition.as_ref().map(|repetition| repetition.took.as_secs())
-        });
-        let mut is_confirmed = false;
-        for (place, finding) in findings {
-            let outcome = if is_confirmed {
-                Some(Outcome::Confirmed(Confirmation::SameCause))
-            } else {
-                repeat(finding, plan, pairs, processes)
-            };
-            is_confirmed |= matches!(outcome, Some(Outcome::Confirmed(_)));
-            if let Some(outcome) = outcome {
-                lock(&outcomes).insert(place, outcome);
-            }
-        }
-    };
-    if !causes.is_empty() {
-        let (cases, findings) = totals(&report.cells);
+    if causes.is_empty() {
+        return;
+    }
+
+    let (cases, findings) = totals(&report.cells);
+    let outcomes = HoldUpMeter::run(|meter| {
+        let confirmer = Confirmer {
+            plan,
+            pairs,
+            processes,
+            meter,
+            machine: RwLock::default(),
+            outcomes: Mutex::default(),
+        };
         run_queues(
             Vec::new(),
             causes.into_values().collect(),
             plan.concurrency,
             &plan.stop,
-            &confirm,
+            &|findings| confirmer.confirm_cause(findings),
             &mut |done| {
-                let doing = doing.clone();
                 on_progress(&RunProgress {
                     suite: Suite::Properties,
-                    doing,
+                    doing: "confirming one finding of each cause in real time".to_owned(),
                     cases,
                     planned: None,
                     findings,
@@ -89,66 +89,135 @@ pub(super) fn run(
                 });
             },
         );
-    }
+        confirmer.outcomes.into_inner().unwrap_or_else(PoisonError::into_inner)
+    });
+
     // From the end, so that a removal does not move the findings that are still to come.
-    for ((cell_index, index), outcome) in
-        outcomes.into_inner().unwrap_or_else(PoisonError::into_inner).into_iter().rev()
-    {
-        let findings = &mut work.cells[cell_index].findings;
+    for (place @ (cell_index, index), outcome) in outcomes.into_iter().rev() {
+        let reported = &report.cells[cell_index].findings[index];
+        let finding = &mut work.cells[cell_index].findings[index];
         match outcome {
-            Outcome::Confirmed(how) => {
-                findings[index].confirmed = Some(how);
-                if how == Confirmation::RealTime {
-                    // The case has now broken the property in two of two runs.
-                    findings[index].rate = (2, 2);
-                }
+            Outcome::Shown(repetitions) => {
+                finding.confirmed = Some(Confirmation::RealTime);
+                // The run that found it counts, too.
+                finding.rate = (2, 1 + repetitions);
             }
-            Outcome::Absent(exit) => {
-                findings.remove(index);
-                let finding = &report.cells[cell_index].findings[index];
-                for coverage in &mut work.coverage {
-                    if coverage.agent == finding.agent && coverage.device == finding.device {
-                        for key in &finding.cases {
-                            coverage.forget(*key);
-                        }
-                    }
-                }
-                work.troubles.push(describe_disagreement(finding, &exit));
+            Outcome::SameCause => finding.confirmed = Some(Confirmation::SameCause),
+            Outcome::Spoilt(spoilt) if was_virtual(reported) => finding.spoilt_confirmation = Some(spoilt),
+            // The same load may have caused a finding that was made in real time.
+            Outcome::Spoilt(spoilt) => withdraw(work, place, reported, describe_undecided(reported, spoilt)),
+            Outcome::Absent(exit) => withdraw(work, place, reported, describe_disagreement(reported, &exit)),
+        }
+    }
+}
+
+/// Replaces a finding by a trouble. Its cases no longer count as played.
+fn withdraw(
+    work: &mut ReportBuilder<'_>,
+    (cell_index, index): FindingPlace,
+    finding: &Finding,
+    trouble: String,
+) {
+    work.cells[cell_index].findings.remove(index);
+    work.troubles.push(trouble);
+
+    for coverage in &mut work.coverage {
+        if coverage.agent == finding.agent && coverage.device == finding.device {
+            for key in &finding.cases {
+                coverage.forget(*key);
             }
         }
     }
 }
 
-/// Returns `None` if the run was interrupted, or the case cannot be started. The finding then stays, unconfirmed.
-fn repeat(
-    finding: &Finding,
-    plan: &Plan,
-    pairs: &[TestPair],
-    processes: &ProcessEnvironment,
-) -> Option<Outcome> {
-    let repetition = finding.repetition.as_ref()?;
-    let pair = pairs
-        .iter()
-        .find(|pair| pair.spec.id == finding.device && pair.subject.agent.to_string() == finding.agent)?;
-    let executor = executors::for_agent(
-        Some(processes),
-        Arc::clone(&repetition.spec),
-        Arc::new(pair.subject.unfollowed()),
-        &plan.stop,
-    )?;
-    let is_hang = finding.class == BreachClass::Hang && finding.is_of(Property::Bounded);
-    let played = executor.play_ordinarily(&repetition.case, repetition.needs, is_hang)?;
-    Some(if (repetition.shows)(&played) {
-        Outcome::Confirmed(Confirmation::RealTime)
-    } else {
-        Outcome::Absent(format!("{} after {:.1} s", played.run.exit, played.run.took().as_secs_f64()))
-    })
+/// What the repetitions of a run share.
+struct Confirmer<'a> {
+    plan: &'a Plan,
+    pairs: &'a [TestPair],
+    processes: &'a ProcessEnvironment,
+    meter: &'a HoldUpMeter,
+    /// Each repetition holds this lock. One that must run alone holds it for writing.
+    machine: RwLock<()>,
+    outcomes: Mutex<BTreeMap<FindingPlace, Outcome>>,
+}
+
+impl Confirmer<'_> {
+    /// Plays the quickest finding of a cause first, and the next one only if that does not show.
+    fn confirm_cause(&self, mut findings: Vec<(FindingPlace, &Finding)>) {
+        findings.sort_by_key(|(_, finding)| {
+            finding.repetition.as_ref().map(|repetition| repetition.took.as_secs())
+        });
+
+        let mut has_shown = false;
+        for (place, finding) in findings {
+            let outcome = if has_shown { Some(Outcome::SameCause) } else { self.confirm(finding) };
+            if let Some(outcome) = outcome {
+                has_shown |= matches!(outcome, Outcome::Shown(_));
+                lock(&self.outcomes).insert(place, outcome);
+            }
+        }
+    }
+
+    fn confirm(&self, finding: &Finding) -> Option<Outcome> {
+        let beside_others = self.machine.read().unwrap_or_else(PoisonError::into_inner);
+        let first = self.repeat(finding, 1)?;
+        drop(beside_others);
+        if !matches!(first, Outcome::Spoilt(_)) {
+            return Some(first);
+        }
+
+        // The load may have been that of the other repetitions, and the meter has counted their waits, too.
+        let _alone = self.machine.write().unwrap_or_else(PoisonError::into_inner);
+        Some(self.repeat(finding, 2).unwrap_or(first))
+    }
+
+    /// Returns `None` if the run was interrupted, or the case cannot be started. The finding then stays,
+    /// unconfirmed.
+    fn repeat(&self, finding: &Finding, attempt: u32) -> Option<Outcome> {
+        let repetition = finding.repetition.as_ref()?;
+        let pair = self
+            .pairs
+            .iter()
+            .find(|pair| pair.spec.id == finding.device && pair.subject.agent.to_string() == finding.agent)?;
+        let executor = executors::for_agent(
+            Some(self.processes),
+            Arc::clone(&repetition.spec),
+            Arc::new(pair.subject.unfollowed()),
+            &self.plan.stop,
+        )?;
+
+        let is_hang = finding.class == BreachClass::Hang && finding.is_of(Property::Bounded);
+        let (played, held_up) =
+            self.meter.measure(|| executor.play_ordinarily(&repetition.case, repetition.needs, is_hang));
+        let played = played?;
+        if (repetition.shows)(&played) {
+            return Some(Outcome::Shown(attempt));
+        }
+
+        Some(match margin::of(finding, repetition, &played) {
+            Some(margin) if held_up >= margin => Outcome::Spoilt(SpoiltConfirmation { held_up, margin }),
+            _ => {
+                Outcome::Absent(format!("{} after {:.1} s", played.run.exit, played.run.took().as_secs_f64()))
+            }
+        })
+    }
+}
+
+fn was_virtual(finding: &Finding) -> bool {
+    finding.repetition.as_ref().is_some_and(|repetition| repetition.was_virtual)
+}
+
+fn describe_undecided(finding: &Finding, spoilt: SpoiltConfirmation) -> String {
+    let Finding { check, class, action, agent, device, evidence, replay, .. } = finding;
+    format!(
+        "{check} ({class}) in {action} by {agent} on {device} is undecided: in real time, {evidence}; \
+         that did not show again, but {spoilt}; to decide, run on an idle machine: {replay}"
+    )
 }
 
 fn describe_disagreement(finding: &Finding, exit: &str) -> String {
     let Finding { check, class, action, agent, device, evidence, replay, .. } = finding;
-    let was_virtual = finding.repetition.as_ref().is_some_and(|repetition| repetition.was_virtual);
-    let (what, first) = if was_virtual {
+    let (what, first) = if was_virtual(finding) {
         ("the two clocks disagree", "in virtual time")
     } else {
         ("two runs disagree", "beside other cases")

@@ -160,6 +160,7 @@ impl FindingFacts<'_> {
             transcript,
             expected: (!self.breach.class.is_failure()).then(|| NOT_WORSE.to_owned()),
             confirmed: None,
+            spoilt_confirmation: None,
             repetition: None,
         }
     }

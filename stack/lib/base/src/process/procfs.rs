@@ -2,6 +2,7 @@
 
 use std::fs;
 use std::path::PathBuf;
+use std::time::Duration;
 
 /// Returns the ids of all processes in ascending order; `None` without `/proc`.
 pub(crate) fn pids() -> Option<Vec<u32>> {
@@ -53,6 +54,16 @@ pub(crate) fn words(pid: u32, file: &str) -> Option<Vec<Vec<u8>>> {
 
 pub(crate) fn working_directory(pid: u32) -> Option<PathBuf> {
     fs::read_link(format!("/proc/{pid}/cwd")).ok()
+}
+
+/// Returns the id of each thread of a process, and how long it has waited for a processor.
+pub(crate) fn processor_waits(pid: u32) -> impl Iterator<Item = (u32, Duration)> {
+    let threads = fs::read_dir(format!("/proc/{pid}/task")).into_iter().flatten().flatten();
+    threads.filter_map(|thread| {
+        let id = thread.file_name().to_str()?.parse().ok()?;
+        let schedstat = fs::read_to_string(thread.path().join("schedstat")).ok()?;
+        Some((id, Duration::from_nanos(schedstat.split_whitespace().nth(1)?.parse().ok()?)))
+    })
 }
 
 #[cfg(test)]
