@@ -5,9 +5,10 @@
 
 use std::collections::BTreeSet;
 
-/// The first two define the classes that the annotations of the others name.
-const PARTS: [&str; 14] = [
+/// The first three define the classes that the annotations of the others name.
+const PARTS: [&str; 15] = [
     include_str!("parts/device.py"),
+    include_str!("parts/load.py"),
     include_str!("parts/run.py"),
     include_str!("parts/rules.py"),
     include_str!("parts/conduct.py"),
@@ -27,7 +28,8 @@ const PARTS: [&str; 14] = [
 const GUARD: &str = include_str!("parts/guard.py");
 
 /// The parts that other parts import. In a reproducer, all of them are one file.
-const OWN_MODULES: [&str; 8] = ["finding", "device", "network", "run", "sandbox", "streams", "tools", "web"];
+const OWN_MODULES: [&str; 9] =
+    ["finding", "device", "load", "network", "run", "sandbox", "streams", "tools", "web"];
 
 /// The imports and the definitions of a reproducer.
 pub(super) struct SelectedCode {

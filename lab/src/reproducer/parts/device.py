@@ -27,6 +27,9 @@ class Device:
         self.cleanup = contextlib.ExitStack()
         self.port = 0
         self.was_connected = False
+        # The seconds that the run has lost to a busy machine, and the last sample: process, time and its wait.
+        self.held_up = 0.0
+        self.load_sample = (0, 0.0, 0.0)
         self.lock = threading.Lock()
         self.rows = [dict(row, used=0) for row in TABLE]
         # Each order is a list of changes: when, which plug, and to which state.

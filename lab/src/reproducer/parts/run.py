@@ -18,6 +18,7 @@ from typing import NamedTuple
 
 from device import Device
 from finding import AGENT, ARGUMENTS, ENVIRONMENT, INPUT, MUST_REACH, PASSWORD, SILENCE_LIMIT, TIME_LIMIT, TOOLS
+from load import hold_up_margin, sleep_and_measure
 
 
 class AgentRun(NamedTuple):
@@ -74,7 +75,7 @@ def run_agent(agent: str, device: Device, arguments: "list[str]", lines: "list[s
     device.cleanup.callback(kill_with_tools, process)
     started = device.last_request = time.monotonic()
     while process.poll() is None and time.monotonic() < min(started + TIME_LIMIT, device.last_request + SILENCE_LIMIT):
-        time.sleep(0.02)
+        sleep_and_measure(device, process.pid)
     code, ended = process.returncode, time.monotonic()
     if code is None:
         kill_with_tools(process)
@@ -101,6 +102,9 @@ def reach_verdict(run: AgentRun, device: Device, rules: "list[Callable[[AgentRun
     causes = [row for row in device.rows if row.get("is_cause")]
     if causes and MUST_REACH == "request" and not any(row["used"] for row in causes):
         return 2, "CANNOT TELL: the agent has ended before the answer that the finding is about."
+    if device.held_up >= hold_up_margin(device, run.code == 0, run.ended):
+        result = f"the finding did not show. The agent ended with exit code {run.code}"
+        return 2, f"CANNOT TELL: {result}. But the machine was too busy, and held it up for {device.held_up:.2f} s."
     return 0, f"PASS: the finding did not show. The agent ended with exit code {run.code}."
 
 
