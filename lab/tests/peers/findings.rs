@@ -1,40 +1,26 @@
 //! Every command in `docs/findings` shows its finding in ClusterLabs' agents, and so does the reproducer of each finding.
 
 mod cloud;
+mod documented;
+mod pages;
 
 use std::path::Path;
-use std::process::Command;
+use std::process::{Command, Output};
 use std::sync::Mutex;
 
-use crate::process::{all_output, fencelab, run, workspace};
+use crate::process::{all_output, fencelab, run};
 
-/// Returns the commands of a page, which stand on lines of their own or in backticks.
-fn commands(page: &str) -> impl Iterator<Item = String> {
-    let parts =
-        page.lines().flat_map(|line| line.split('`')).map(|part| part.trim().trim_start_matches("$ "));
-    parts.filter(|part| part.starts_with("fencelab test ")).map(str::to_owned)
-}
-
-/// Returns the commands of all pages in a folder.
-fn commands_in(folder: &str) -> Vec<String> {
-    let mut all = Vec::new();
-    for entry in std::fs::read_dir(workspace().join(folder)).unwrap() {
-        let path = entry.unwrap().path();
-        if path.extension().is_some_and(|extension| extension == "md") {
-            let page = std::fs::read_to_string(&path).unwrap();
-            let found: Vec<String> = commands(&page).collect();
-            assert_eq!(found.len(), page.matches("fencelab test ").count(), "{}", path.display());
-            all.extend(found);
-        }
-    }
-    all
-}
-
-/// Runs a command of the documentation in a folder, and returns the ids of its findings.
-fn find(line: &str, folder: &Path) -> Result<Vec<String>, String> {
+/// Runs a command of the documentation in a folder.
+fn run_line(line: &str, folder: &Path) -> Output {
     let script = line.replacen("fencelab", "\"$0\"", 1);
-    let output =
-        run(Command::new("sh").args(["-c", &script, env!("CARGO_BIN_EXE_fencelab")]).current_dir(folder));
+    let mut shell = Command::new("sh");
+    shell.args(["-c", &script, env!("CARGO_BIN_EXE_fencelab")]);
+    run(shell.env("XDG_STATE_HOME", folder).current_dir(folder))
+}
+
+/// Runs a command that must fail for its findings, and returns their ids.
+fn find(line: &str, folder: &Path) -> Result<Vec<String>, String> {
+    let output = run_line(line, folder);
     if output.status.code() != Some(1) || !all_output(&output).contains("agent should") {
         return Err(all_output(&output));
     }
@@ -45,7 +31,11 @@ fn find(line: &str, folder: &Path) -> Result<Vec<String>, String> {
 
 /// Writes the reproducer of a finding that is saved in `folder`, as `bug.py`.
 fn write_reproducer(folder: &Path, id: &str, options: &[&str]) -> Result<(), String> {
-    let arguments = ["reproduce", "fencelab-findings", id, "-o", "bug.py", "--force"];
+    write_reproducer_from("fencelab-findings", folder, id, options)
+}
+
+fn write_reproducer_from(source: &str, folder: &Path, id: &str, options: &[&str]) -> Result<(), String> {
+    let arguments = ["reproduce", source, id, "-o", "bug.py", "--force"];
     let output = run(fencelab().args(arguments).args(options).current_dir(folder));
     if output.status.success() && output.stderr.is_empty() { Ok(()) } else { Err(all_output(&output)) }
 }
@@ -87,28 +77,6 @@ fn check_all<T: Send + std::fmt::Debug>(
 /// `cargo xtask campaign agents` puts the newest agents on the path, and sets this variable.
 fn is_newest() -> bool {
     std::env::var_os("FENCELAB_NEWEST_AGENTS").is_some()
-}
-
-#[test]
-fn every_command_and_every_reproducer_shows_its_finding() {
-    // Agents mostly wait, except while they load an SDK.
-    let (pages, least, jobs) =
-        if is_newest() { ("docs/findings/newest", 20, 2) } else { ("docs/findings", 60, 6) };
-    let all = commands_in(pages);
-    assert!(all.len() > least, "{all:?}");
-    check_all(all, jobs, |line, folder| {
-        let ids = find(line, folder)?;
-        if ids.is_empty() {
-            return Err(String::from("no finding was saved"));
-        }
-        ids.iter().try_for_each(|id| match write_reproducer(folder, id, &["--no-check"]) {
-            // This agent has no other action that could show the healthy device.
-            Err(error) if !(line.contains("vmware/vmrun") && error.trim().starts_with("warning: ")) => {
-                Err(error)
-            }
-            _ => expect_verdict(folder, &[], 1, "BUG: "),
-        })
-    });
 }
 
 /// A finding, and Python that fixes its agent when it runs before the agent's `main`.
@@ -257,9 +225,34 @@ fn a_reproducer_passes_after_a_fix() {
         let ids = find(&format!("fencelab test {case} --agent {agent}"), folder)?;
         write_reproducer(folder, &ids[0], &["--no-check"])?;
         write_changed_agent(folder, agent, code);
-        let verdict = format!("PASS: the finding did not show. The agent ended with exit code {exit}.");
-        expect_verdict(folder, &[&format!("./{agent}")], 0, &verdict)
+        let result = format!("the finding did not show. The agent ended with exit code {exit}.");
+        match expect_verdict(folder, &[&format!("./{agent}")], 0, &format!("PASS: {result}")) {
+            // Load can explain a failure. The file says so only of a run that has passed all other checks.
+            Err(error) if *exit != 0 && error.contains(&format!("{result} {TOO_BUSY}")) => Ok(()),
+            verdict => verdict,
+        }
     });
+}
+
+const TOO_BUSY: &str = "But the machine was too busy";
+
+#[test]
+fn a_reproducer_does_not_pass_a_run_that_was_held_up() {
+    let temporary = tempfile::tempdir().unwrap();
+    let folder = temporary.path();
+    let case = "hpe/ilo-mp --agent fence_ilo_mp --action status --power on --fault 'split-word(before)'";
+    let ids = find(&format!("fencelab test {case}"), folder).unwrap();
+    write_reproducer(folder, &ids[0], &["--no-check"]).unwrap();
+
+    // The agent gets the state right, but meanwhile the file stands still for longer than the answer pauses.
+    let held_up = "import os\nold = get_power_status\ndef get_power_status(*given):\n old(*given)\n \
+                   os.system(f'kill -STOP {os.getppid()}; sleep 1; kill -CONT {os.getppid()}; sleep 1')\n \
+                   return 'on'";
+    write_changed_agent(folder, "fence_ilo_mp", held_up);
+
+    let verdict =
+        format!("CANNOT TELL: the finding did not show. The agent ended with exit code 0. {TOO_BUSY}");
+    expect_verdict(folder, &["./fence_ilo_mp"], 2, &verdict).unwrap();
 }
 
 #[test]

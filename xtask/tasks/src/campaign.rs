@@ -53,7 +53,7 @@ enum Campaign {
     Hunts,
     /// Each fuzz target of our parsers, for five minutes.
     Fuzz,
-    /// Thousands of drawn cases of ClusterLabs' agents, each in virtual time and in real time.
+    /// Drawn cases of ClusterLabs' agents and the documented findings, in virtual and in real time.
     Clocks,
     /// Agents of five protocols on Debian 11, 12 and unstable, and with Python 3.6. It needs root and micromamba.
     Platforms,
@@ -240,7 +240,12 @@ fn matrix_with_peers() -> anyhow::Result<()> {
     let build = matrix();
     build.compile("matrix: build")?;
     build.list_tests("matrix: list")?;
-    run("matrix: tests", SharedBuild::nextest()?.arg("--profile=campaign").env("FENCELAB_CAMPAIGN", "1"))
+    run(
+        "matrix: tests",
+        SharedBuild::nextest()?
+            .args(["--profile=campaign", "--run-ignored=all"])
+            .env("FENCELAB_CAMPAIGN", "1"),
+    )
 }
 
 /// Runs the tests of the guests that CI leaves out, one at a time, because guests take every processor that they get.
@@ -299,7 +304,9 @@ fn hunts() -> anyhow::Result<()> {
 fn both_clocks() -> anyhow::Result<()> {
     let mut test = cargo_test("peers");
     test.args(["--", "--nocapture", "under_both_clocks"]);
-    run("clocks", test.env("FENCELAB_CAMPAIGN", "1"))
+    let mut findings = cargo_test("peers");
+    findings.args(["--", "--ignored", "shows_its_finding_in_real_time"]);
+    all_of([run("clocks", test.env("FENCELAB_CAMPAIGN", "1")), run("clocks: findings", &mut findings)])
 }
 
 fn published_recordings() -> anyhow::Result<()> {

@@ -116,7 +116,9 @@ fn test_with_newest(name: &str) -> anyhow::Result<Command> {
 
 /// Repeats the findings of docs/findings/newest.
 pub(crate) fn findings() -> anyhow::Result<()> {
-    run("newest findings", test_with_newest("peers")?.arg("findings::").env("FENCELAB_NEWEST_AGENTS", "1"))
+    let mut test = test_with_newest("peers")?;
+    test.args(["--", "findings::", "--include-ignored", "--skip=documented::debian::", "--test-threads=1"]);
+    run("newest findings", test.env("FENCELAB_NEWEST_AGENTS", "1"))
 }
 
 /// Records each device with its agent, and passes the recordings through all tools.

@@ -3,7 +3,7 @@
 
 use fencelab_fabric::bench::FabricReport;
 use fencelab_guest::{Lab, Options, Process};
-use fencelab_peers::{Sshd, is_campaign};
+use fencelab_peers::Sshd;
 use nix::sys::signal::Signal;
 
 use super::{LONG, MTU, NODES, stripped};
@@ -25,10 +25,8 @@ printf 'HostKey /etc/ssh/host\nAuthorizedKeysFile /etc/ssh/key.pub\nStrictModes 
 const ENDLESS: &str = "--transport rc --network 10.77.0.0/24 --parts locks --seconds 0.1 --repeat 10000";
 
 #[test]
+#[ignore = "takes too long for CI: cargo xtask campaign matrix"]
 fn one_command_measures_all_rows_and_leaves_nothing() {
-    if !is_campaign() {
-        return;
-    }
     let folder = tempfile::tempdir().unwrap();
     let keys = Sshd::start("");
     let mut options = Options { mtu: MTU, ..Options::default() }
