@@ -140,7 +140,9 @@ pub(crate) fn logs_campaign() -> anyhow::Result<()> {
         let mut script = as_root(workspace_root().join("suites/cluster/pacemaker/logs.sh"));
         run(&format!("logs: {release}"), script.arg(programs()).arg(&folder).arg(release))?;
     }
-    run("logs: causes", cargo_test("check").arg("logs::real").env("FENCELAB_LOGS", folder.join("logs")))
+    let mut test = cargo_test("check");
+    test.args(["--", "logs::real", "--include-ignored"]);
+    run("logs: causes", test.env("FENCELAB_LOGS", folder.join("logs")))
 }
 
 /// Applies the commands that `fencelab check` prints.

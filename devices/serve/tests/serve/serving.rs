@@ -129,8 +129,29 @@ fn late_answers_come_by_themselves() {
     let served = BoundEndpoint::start(device, 0, SocketAddr::from((LOOPBACK, 0))).unwrap();
     let begin = Instant::now();
     assert_eq!(status(served.address), 1);
-    assert!(begin.elapsed() >= Duration::from_millis(40 * 5));
-    // Removing a fault releases the datagrams that it held back.
+    // A session has at least five exchanges, and each is delayed in both directions.
+    assert!(begin.elapsed() >= 5 * 2 * Duration::from_millis(20));
+}
+
+#[test]
+fn clearing_the_faults_releases_a_held_answer() {
+    let mut device = Device::new(spec(""), &Credentials::default(), 1);
+    device.set_faults(fencelab_devices::Fault::parse_all("reorder@from-device").unwrap());
+    device.handle(ms(0), 0, peer(), &dialogue()[0]);
+    assert_eq!(device.take_output(ms(100)).len(), 0);
+
+    device.clear_faults();
+    assert_eq!(device.take_output(ms(100)).len(), 1);
+}
+
+#[test]
+fn a_served_device_can_be_changed() {
+    let runtime = runtime();
+    let _guard = runtime.enter();
+    let mut device = Device::new(spec(""), &Credentials::default(), 1);
+    device.set_faults(fencelab_devices::Fault::parse_all("drop").unwrap());
+    let served = BoundEndpoint::start(device, 0, SocketAddr::from((LOOPBACK, 0))).unwrap();
+
     served.with(|device, _| device.clear_faults());
     served.with(|device, now| device.plant_mut().set(now, "system", Power::Off));
     assert_eq!(status(served.address), 0);

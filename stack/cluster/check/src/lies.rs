@@ -145,7 +145,9 @@ mod tests {
         let is_about_nodes = |row: &&str| !row.contains("(monitor-without-rights.md)");
         // The table is about 4.12.1, and the pages in `newest` are not.
         let rows = index.lines().filter(|row| row.contains("| lie") && !row.contains("](newest/"));
-        for row in rows.filter(is_about_nodes) {
+        let rows: Vec<&str> = rows.filter(is_about_nodes).collect();
+        assert!(!rows.is_empty(), "the table of findings has no lies");
+        for row in rows {
             assert!(LIES.iter().any(|lie| row.contains(&format!("({}.md)", lie.page))), "{row}");
         }
     }

@@ -196,7 +196,9 @@ fn strangers_are_ignored() {
 #[test]
 fn what_has_no_device_says_so() {
     for kind in [TransportKind::Rc, TransportKind::Ud] {
-        let Err(error) = kind.open(&place(2, WaitMode::Events)) else { continue };
+        // A machine may have an RDMA device, but none of this name.
+        let options = EndpointOptions { device: Some("missing0".to_owned()), ..place(2, WaitMode::Events) };
+        let error = kind.open(&options).err().expect("there is no such device");
         assert!(matches!(error, Error::NoDevice(_)), "{error}");
         assert!(error.to_string().starts_with("no RDMA device: "), "{error}");
     }

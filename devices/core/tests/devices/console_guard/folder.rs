@@ -40,6 +40,7 @@ impl ConsoleFolder {
     pub(super) fn all() -> Vec<Self> {
         let inside = |path: PathBuf| path.read_dir().into_iter().flatten().map(|entry| entry.unwrap().path());
         let mut all: Vec<_> = inside(CORPUS.into()).flat_map(inside).filter_map(Self::read).collect();
+        assert!(!all.is_empty(), "{CORPUS} has no console");
         all.sort_by(|one, other| one.path.cmp(&other.path));
         all
     }

@@ -167,7 +167,10 @@ mod tests {
 
     #[test]
     fn the_corpus_gets_through_a_key_exchange() {
-        for (name, bytes) in synthesised().iter().filter(|(name, _)| name.starts_with("server-")) {
+        let inputs: Vec<_> =
+            synthesised().into_iter().filter(|(name, _)| name.starts_with("server-")).collect();
+        assert!(!inputs.is_empty());
+        for (name, bytes) in &inputs {
             let mut server = SshTransport::new(SshRole::Server);
             let _ = deliver(&mut server, &plain_dialogue(&bytes[1..]), &mut Vec::new());
             assert!(server.is_established(), "{name}");

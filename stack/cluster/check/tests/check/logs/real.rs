@@ -58,6 +58,7 @@ const LESS_PRECISE: &[(&str, &str)] = &[
 
 fn entries(folder: &Path) -> Vec<PathBuf> {
     let mut paths: Vec<_> = folder.read_dir().unwrap().map(|entry| entry.unwrap().path()).collect();
+    assert!(!paths.is_empty(), "{} is empty", folder.display());
     paths.sort();
     paths
 }
@@ -129,8 +130,9 @@ fn a_paste_of_commands_and_a_log_gives_the_cause_with_its_fix() {
 }
 
 #[test]
+#[ignore = "needs whole logs of Pacemaker: cargo xtask campaign logs"]
 fn whole_logs_give_the_same_in_each_form() {
-    let Some(folder) = std::env::var_os("FENCELAB_LOGS") else { return };
+    let folder = std::env::var_os("FENCELAB_LOGS").expect("FENCELAB_LOGS names the folder of the logs");
     let forms: [&[&str]; 5] = [
         &["pacemaker.log", "corosync.log"],
         &["short.log"],
