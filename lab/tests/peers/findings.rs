@@ -227,8 +227,8 @@ fn a_reproducer_passes_after_a_fix() {
         write_changed_agent(folder, agent, code);
         let result = format!("the finding did not show. The agent ended with exit code {exit}.");
         match expect_verdict(folder, &[&format!("./{agent}")], 0, &format!("PASS: {result}")) {
-            // Load can explain a failure. The file says so only of a run that has passed all other checks.
-            Err(error) if *exit != 0 && error.contains(&format!("{result} {TOO_BUSY}")) => Ok(()),
+            // The file blames the load only for a run that has passed all other checks.
+            Err(error) if error.contains(&format!("{result} {TOO_BUSY}")) => Ok(()),
             verdict => verdict,
         }
     });

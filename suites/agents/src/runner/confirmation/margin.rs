@@ -20,13 +20,13 @@ const SHORTEST_PAUSE: Duration = Duration::from_millis(20);
 pub(super) fn of(finding: &Finding, repetition: &Repetition, played: &PlayedCase) -> Option<Duration> {
     let events = finding.transcript.as_ref().map_or(&[][..], |transcript| &transcript.events);
     let changes = finding.truth.changes.iter().map(|change| change.at);
-    // The dialogue need not show the pause inside an answer, for example if the agent has left before its end.
+    // The dialogue need not show the pause inside an answer, so the shortest one is assumed.
     let splits = repetition
         .case
         .faults
         .iter()
         .any(|fault| matches!(fault.kind, FaultKind::Split(_) | FaultKind::SplitWord(_)));
-    let pause = shortest_pause(events, changes).or(splits.then_some(SHORTEST_PAUSE));
+    let pause = if splits { Some(SHORTEST_PAUSE) } else { shortest_pause(events, changes) };
 
     let is_one_run = repetition.needs == RequiredRuns::Once && played.earlier.is_none();
     let had_nothing_to_miss = pause.is_none() && repetition.took < SHORTEST_PAUSE;
