@@ -6,30 +6,22 @@ use fencelab_suites::{Finding, Property};
 use serde_json::{Value, json};
 
 use super::pages::commands_in;
-use super::{check_all, expect_verdict, find, is_newest, run_line, write_reproducer, write_reproducer_from};
+use super::{
+    TOO_BUSY, check_all, expect_verdict, find, is_newest, run_line, write_reproducer, write_reproducer_from,
+};
 use crate::process::all_output;
 
-/// Defines the tests for the pages in `FOLDER`. With `+ reproducer`, a finding has a second test, which runs
-/// its reproducer.
+/// Defines a test for each command in `FOLDER`. With `+ reproducer`, the test also runs the reproducers.
 macro_rules! findings {
     (#[$condition:meta] $($page:ident { $($name:ident $(+ $reproducer:ident)?)+ })+) => {
         $(mod $page {
-            $(mod $name {
-                use super::super::FOLDER;
-                use crate::findings::documented;
+            use crate::findings::documented;
 
-                const NAME: &str = concat!(stringify!($page), "::", stringify!($name));
-
-                #[test]
-                #[$condition]
-                fn in_virtual_time() {
-                    documented::find_in_virtual_time(FOLDER, NAME, tempfile::tempdir().unwrap().path());
-                }
-
-                $(#[test]
-                fn $reproducer() {
-                    documented::run_reproducers(FOLDER, NAME);
-                })?
+            $(#[test]
+            #[$condition]
+            fn $name() {
+                let name = concat!(stringify!($page), "::", stringify!($name));
+                documented::check(super::FOLDER, name, &[$(documented::$reproducer)?]);
             })+
         })+
 
@@ -63,7 +55,8 @@ fn find_in_virtual_time(pages: &str, name: &str, folder: &Path) -> Vec<String> {
     let report = std::fs::read(folder.join("report.json")).expect(&text);
     let report: Value = serde_json::from_slice(&report).unwrap();
 
-    assert!(output.status.success(), "{text}");
+    // The code is 8 if the bug keeps the agent from contacting the device.
+    assert!(matches!(output.status.code(), Some(0 | 8)), "{text}");
     assert_eq!(report["coverage"][0]["clock"]["real-time"], json!({}), "{text}");
 
     let findings: Vec<Finding> = serde_json::from_value(report["findings"].clone()).unwrap();
@@ -78,13 +71,21 @@ fn expect_any_finding(check: &str) -> String {
     )
 }
 
-fn run_reproducers(pages: &str, name: &str) {
-    let temporary = tempfile::tempdir().unwrap();
-    let folder = temporary.path();
+/// Finds the findings of a command, and gives the folder and the id of each to the further checks.
+fn check(pages: &str, name: &str, further_checks: &[fn(&Path, &str)]) {
+    let folder = tempfile::tempdir().unwrap();
+    for id in find_in_virtual_time(pages, name, folder.path()) {
+        for further_check in further_checks {
+            further_check(folder.path(), &id);
+        }
+    }
+}
 
-    for id in find_in_virtual_time(pages, name, folder) {
-        write_reproducer_from("report.json", folder, &id, &["--no-check"]).unwrap();
-        expect_verdict(folder, &[], 1, "BUG: ").unwrap();
+/// Checks that the reproducer shows the bug, unless it has measured that load has spoilt its run.
+fn reproducer(folder: &Path, id: &str) {
+    write_reproducer_from("report.json", folder, id, &["--no-check"]).unwrap();
+    if let Err(error) = expect_verdict(folder, &[], 1, "BUG: ") {
+        assert!(error.contains(TOO_BUSY), "{error}");
     }
 }
 
