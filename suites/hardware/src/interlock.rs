@@ -112,12 +112,15 @@ impl NodeInterlock {
         }
     }
 
-    /// Notes an observation in the journal of an outlet. If that settles an order, the disk and the supervisor learn of it.
+    /// Notes an observation in the journal of an outlet. If that settles an order or gives it more time,
+    /// the disk and the supervisor learn of it.
     pub(crate) fn observe(&mut self, outlet: usize, note: impl FnOnce(&mut Journal, &NodeLimits)) {
         let journal = &mut self.journals[outlet];
         let before: Vec<_> = journal.orders.outstanding().collect();
-        note(journal, &self.node.limits);
-        if !journal.orders.outstanding().eq(before) {
+        let limits = &self.node.limits;
+        let last_expiry = journal.orders.last_expiry(limits);
+        note(journal, limits);
+        if !journal.orders.outstanding().eq(before) || journal.orders.last_expiry(limits) > last_expiry {
             // If this fails, the next run treats the order as outstanding, which is safe.
             let _ = self.publish();
         }
@@ -129,6 +132,13 @@ impl NodeInterlock {
         for outlet in 0..self.journals.len() {
             self.observe(outlet, |journal, limits| journal.orders.note_beat(boot, at, limits));
         }
+    }
+
+    /// Returns whether any open order would undo the restored state.
+    pub(crate) fn has_opposing_order(&self) -> bool {
+        let mut outlets = self.journals.iter().zip(&self.found);
+        outlets
+            .any(|(journal, found)| found.is_some_and(|power| journal.orders.open_against(power).is_some()))
     }
 
     /// Describes the outstanding orders that would undo the restored state, and returns when the last of them passed.

@@ -35,10 +35,8 @@ pub(crate) struct Journal {
 /// The reason for an order, which decides what checks it must pass.
 #[derive(Clone, Copy, Eq, PartialEq)]
 pub(crate) enum OrderPurpose {
-    /// The agent under test gives it. It passes only if it can be undone later.
+    /// The agent under test gives it, or the lab before a case. It passes only if it can be undone later.
     Testing,
-    /// The lab gives it before a case. It is checked like an order of the agent.
-    Preparing,
     /// The order passes without the disk, the supervisor and the coordinator, and is not limited by the number of cycles.
     Restoring,
 }
@@ -185,7 +183,7 @@ impl Journal {
         } else {
             None
         };
-        self.orders.add(command, now, purpose == OrderPurpose::Testing, &limits);
+        self.orders.add(command, now);
         let time_to_come_back =
             if command == PowerCommand::Cycle { timing.cycle + timing.on } else { std::time::Duration::ZERO };
         self.quiet_at =

@@ -3,6 +3,9 @@
 //! A device may carry an order out after any delay, so time alone never settles an order that has to change the outlet. Only seeing that
 //! change does, or cancelling the order. An order that would change nothing cannot be seen, and expires instead.
 //!
+//! Orders may overtake each other, and a cancellation may overtake an order. So each order stays open for at
+//! least `off-within`, unless a change was seen that no other order can have caused.
+//!
 //! An order whose change has yet to be seen is called visible or outstanding. It has no `expires`.
 
 #[cfg(test)]
@@ -31,9 +34,9 @@ pub(crate) struct OpenOrders {
     first_seen: Option<f64>,
     /// Whether the node has kept its boot beyond that time. A later restart then says nothing about an "off".
     has_outlived: bool,
-    /// How long the orders of the agent under test have taken.
-    #[serde(skip)]
-    agent_delays: Vec<(PowerCommand, f64)>,
+    /// The commands of the orders that have expired since the last cancellation. A slow device may still
+    /// hold them.
+    expired: Vec<PowerCommand>,
     #[serde(skip)]
     next_cancel: f64,
 }
@@ -44,12 +47,10 @@ pub(crate) struct OpenOrders {
 struct OpenOrder {
     command: PowerCommand,
     at: f64,
-    /// When it counts as done, if its effect cannot be seen.
+    /// When it counts as done, if its effect cannot be seen. See also [`Self::open_until`].
     expires: Option<f64>,
     /// Whether it is a cycle, or the "on" that is left of one.
     is_cycle: bool,
-    #[serde(skip)]
-    is_from_agent: bool,
 }
 
 /// What has to happen before an outlet can be left in a state.
@@ -67,7 +68,7 @@ pub(crate) enum OrderStep {
 
 impl OpenOrder {
     fn new(command: PowerCommand, at: f64) -> Self {
-        Self { command, at, expires: None, is_cycle: command == PowerCommand::Cycle, is_from_agent: false }
+        Self { command, at, expires: None, is_cycle: command == PowerCommand::Cycle }
     }
 
     /// Returns the state into which it brings the outlet first. A reset changes none.
@@ -81,6 +82,26 @@ impl OpenOrder {
 
     fn would_undo(&self, power: Power) -> bool {
         self.command == PowerCommand::Cycle || self.first_state() != Some(power)
+    }
+
+    fn could_lead_to(&self, power: Power) -> bool {
+        self.command == PowerCommand::Cycle || self.first_state() == Some(power)
+    }
+
+    /// Returns whether it may still be on its way to the device.
+    fn has_time(&self, now: f64, limits: &NodeLimits) -> bool {
+        now < self.at + limits.off_within
+    }
+
+    /// Stops waiting to see its effect. It still gets its time.
+    fn let_expire(&mut self) {
+        self.expires.get_or_insert(self.at);
+    }
+
+    /// Returns when it expires, which is never before each of its changes has had `off-within`.
+    fn open_until(&self, limits: &NodeLimits) -> Option<f64> {
+        let changes = if self.command == PowerCommand::Cycle { 2.0 } else { 1.0 };
+        Some(self.expires?.max(self.at + changes * limits.off_within))
     }
 }
 
@@ -121,13 +142,23 @@ impl OpenOrders {
         self.visible().filter(|order| order.would_undo(power)).last().map(|order| (order.command, order.at))
     }
 
+    /// Returns the newest open order that would undo a state, whether or not it can be seen.
+    pub(crate) fn open_against(&self, power: Power) -> Option<PowerCommand> {
+        self.list.iter().rfind(|order| order.would_undo(power)).map(|order| order.command)
+    }
+
+    /// Returns when the last of the orders that cannot be seen expires, or 0 if there is none.
+    pub(crate) fn last_expiry(&self, limits: &NodeLimits) -> f64 {
+        self.list.iter().filter_map(|order| order.open_until(limits)).fold(0.0, f64::max)
+    }
+
     /// Notes an order that passes. The orders of one request have the same time.
-    pub(crate) fn add(&mut self, command: PowerCommand, at: f64, is_from_agent: bool, limits: &NodeLimits) {
+    pub(crate) fn add(&mut self, command: PowerCommand, at: f64) {
         // An interrupt has no effect on power, and nobody has checked that the device takes a cancellation.
         if matches!(command, PowerCommand::Nmi | PowerCommand::Cancel) {
             return;
         }
-        let mut order = OpenOrder { is_from_agent, ..OpenOrder::new(command, at) };
+        let mut order = OpenOrder::new(command, at);
         // A reset can be seen if the boot id is known. Any other order can be seen unless the outlet has its
         // state already, and no earlier outstanding order takes it out of that state.
         let is_visible = match order.first_state() {
@@ -139,11 +170,7 @@ impl OpenOrders {
             }
         };
         if !is_visible {
-            // An order of the agent expires after the longest time that its earlier ones of this kind have
-            // taken. Without such a time, and for the lab's own orders, that is `off_within`.
-            let delays = self.agent_delays.iter().filter(|(other, _)| is_from_agent && *other == command);
-            let slowest = delays.map(|(_, delay)| *delay).reduce(f64::max);
-            order.expires = Some(at + slowest.unwrap_or(limits.off_within));
+            order.let_expire();
         }
         self.list.push(order);
         (self.first_seen, self.has_outlived) = (None, false);
@@ -151,10 +178,8 @@ impl OpenOrders {
 
     /// Notes that the orders since a time are not expected to act, for example because the device has refused them. They still get
     /// their time, since some devices report an error and switch nevertheless.
-    pub(crate) fn note_refusal(&mut self, since: f64, limits: &NodeLimits) {
-        for order in self.list.iter_mut().filter(|order| order.at >= since) {
-            order.expires.get_or_insert(order.at + limits.off_within);
-        }
+    pub(crate) fn note_refusal(&mut self, since: f64) {
+        self.list.iter_mut().filter(|order| order.at >= since).for_each(OpenOrder::let_expire);
     }
 
     /// Notes the state that the outlet had at a time. Returns false if a later change is known already.
@@ -169,17 +194,35 @@ impl OpenOrders {
             (self.state, self.changed_at, self.boot) = (Some(power), at, None);
             self.explain_change(power, at, limits);
         }
-        self.list.retain(|order| order.expires.is_none_or(|expires| expires > at));
+        self.remove_expired(at, limits);
         true
     }
 
-    /// Settles the order that has caused a change, and lets its repetitions expire.
+    fn remove_expired(&mut self, now: f64, limits: &NodeLimits) {
+        for order in self.list.extract_if(.., |order| order.open_until(limits).is_some_and(|end| end <= now))
+        {
+            if !self.expired.contains(&order.command) {
+                self.expired.push(order.command);
+            }
+        }
+    }
+
+    fn resets(&mut self) -> impl Iterator<Item = &mut OpenOrder> {
+        self.list.iter_mut().filter(|order| order.command == PowerCommand::Reset)
+    }
+
+    /// Settles the order that has caused a change. If several may have done so, they expire instead.
     ///
-    /// The cause is the oldest order that fits the change, with cycles preferred. Further orders that fit are
-    /// its repetitions. The outlet has their state now, so they can no longer be seen done.
+    /// The likely cause is the oldest order that fits the change, with cycles preferred. Further orders that
+    /// fit are its repetitions. The outlet has their state now, so they can no longer be seen done.
     fn explain_change(&mut self, power: Power, at: f64, limits: &NodeLimits) {
-        // A machine without power is not reset.
-        self.list.retain(|order| power == Power::On || order.command != PowerCommand::Reset);
+        // A machine without power is not reset, but a late reset may find it running again.
+        if power == Power::Off {
+            self.resets().for_each(OpenOrder::let_expire);
+        }
+
+        let is_cause_known =
+            self.list.iter().filter(|order| order.at <= at && order.could_lead_to(power)).count() == 1;
         let could_cause = |order: &OpenOrder| order.at <= at && order.first_state() == Some(power);
         let Some(start) = self.list.iter().position(could_cause) else { return };
         let orders_opposite =
@@ -206,23 +249,31 @@ impl OpenOrders {
         );
 
         for index in &causes[1..] {
-            // A repetition is taken to be as slow as the first order.
+            // A device that took longer than `off-within` for the first order may do so again.
             let order = &mut self.list[*index];
             let pause = if order.command == PowerCommand::Cycle { limits.off_within } else { 0.0 };
             let expires = at + (order.at - first_cause.at).min(limits.order_patience()) + pause;
             order.expires = Some(order.expires.map_or(expires, |earlier| earlier.max(expires)));
-        }
-        if first_cause.is_from_agent {
-            self.agent_delays.push((first_cause.command, (at - first_cause.at).min(limits.off_within)));
         }
         // The "off" of a cycle is done now, and its "on" is still to come.
         if first_cause.command == PowerCommand::Cycle {
             let remaining_on = OpenOrder { is_cycle: true, ..OpenOrder::new(PowerCommand::On, at) };
             self.list.insert(causes[0] + 1, remaining_on);
         }
-        // An order that expires keeps its time, because another one may have caused the change.
-        if first_cause.expires.is_none() {
+        // An order that expires keeps its time, because something else may have caused the change.
+        if is_cause_known && first_cause.expires.is_none() {
             self.list.remove(causes[0]);
+        } else {
+            self.list[causes[0]].let_expire();
+        }
+    }
+
+    /// Settles the reset that has restarted the node. If other orders may have done so, it expires instead.
+    fn explain_reset(&mut self) {
+        if self.list.iter().filter(|order| order.would_undo(Power::On)).count() == 1 {
+            self.list.retain(|order| order.command != PowerCommand::Reset);
+        } else {
+            self.resets().for_each(OpenOrder::let_expire);
         }
     }
 
@@ -241,7 +292,7 @@ impl OpenOrders {
             let may_have_missed_outage =
                 !self.has_outlived || after_leading_ons.clone().next() == Some(&PowerCommand::Cycle);
             if commands.contains(&PowerCommand::Reset) {
-                self.list.retain(|order| order.command != PowerCommand::Reset);
+                self.explain_reset();
             } else if may_have_missed_outage
                 && after_leading_ons.any(|command| matches!(command, PowerCommand::Cycle | PowerCommand::On))
             {
@@ -255,18 +306,23 @@ impl OpenOrders {
         self.boot = Some(boot);
     }
 
-    /// Notes the result of an attempt to cancel all orders.
-    pub(crate) fn note_cancellation(&mut self, is_accepted: bool, at: f64) {
-        if is_accepted {
-            self.list.clear();
-        } else {
+    /// Notes the result of an attempt to cancel all orders, which began at this time.
+    pub(crate) fn note_cancellation(&mut self, is_accepted: bool, at: f64, limits: &NodeLimits) {
+        if !is_accepted {
             self.next_cancel = at + CANCEL_PAUSE;
+            return;
         }
+
+        // The device cannot cancel an order that has not reached it yet.
+        self.list.retain(|order| order.has_time(at, limits));
+        self.list.iter_mut().for_each(OpenOrder::let_expire);
+        self.expired.clear();
     }
 
     /// Stops waiting for the orders that have to be seen. The others expire by themselves.
     pub(crate) fn forget_outstanding(&mut self) {
         self.list.retain(|order| order.expires.is_some());
+        self.expired.clear();
     }
 
     /// Returns what has to happen before the outlet can be left in a state. The outlet must just have been read.
@@ -278,13 +334,17 @@ impl OpenOrders {
         limits: &NodeLimits,
     ) -> OrderStep {
         let opposing_orders = || self.list.iter().filter(|order| order.would_undo(wanted));
-        let has_time =
-            opposing_orders().any(|order| order.expires.is_none() && now < order.at + limits.off_within);
-        if opposing_orders().next().is_none() {
-            OrderStep::Proceed
-        } else if can_cancel && !has_time && now >= self.next_cancel {
+        if opposing_orders().any(|order| order.has_time(now, limits)) {
+            return OrderStep::Watch;
+        }
+
+        let is_opposed = self.open_against(wanted).is_some();
+        let was_opposed = self.expired.iter().any(|command| OpenOrder::new(*command, now).would_undo(wanted));
+        if can_cancel && now >= self.next_cancel && (is_opposed || was_opposed) {
             OrderStep::Cancel
-        } else if has_time || opposing_orders().any(|order| order.expires.is_some()) {
+        } else if !is_opposed {
+            OrderStep::Proceed
+        } else if opposing_orders().any(|order| order.expires.is_some()) {
             OrderStep::Watch
         } else {
             OrderStep::Overdue

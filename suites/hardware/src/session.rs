@@ -71,7 +71,7 @@ impl<'a> NodeSession<'a> {
             Some(SupervisorProcess::start(supervisor, node, store)?)
         };
         interlock.supervisor = supervisor.as_ref().map(|supervisor| supervisor.link.clone());
-        interlock.hold_place(OrderPurpose::Preparing)?;
+        interlock.hold_place(OrderPurpose::Testing)?;
         let mut session = Self::new(interlock, node, access, store, watch, Some(wanted), notify);
         session.supervisor = supervisor;
         Ok(session)

@@ -1,5 +1,7 @@
 //! Plays agents, devices with any delay and the restoring of the lab in virtual time.
 
+mod overtaking;
+
 use PowerCommand::{Cycle, Off, On, Reset, SoftOff};
 use sha2::{Digest, Sha512};
 
@@ -62,9 +64,9 @@ impl SlowOutlet {
         self.listen();
     }
 
-    fn order(&mut self, command: PowerCommand, is_from_agent: bool, arrives: bool) {
+    fn order(&mut self, command: PowerCommand, arrives: bool) {
         self.listen();
-        self.orders.add(command, self.now, is_from_agent, &LIMITS);
+        self.orders.add(command, self.now);
         if arrives {
             self.pending.retain(|_| !self.newest_wins);
             self.pending
@@ -85,10 +87,10 @@ impl SlowOutlet {
                 OrderStep::Watch => {}
                 OrderStep::Cancel => {
                     self.pending.clear();
-                    self.orders.note_cancellation(true, self.now);
+                    self.orders.note_cancellation(true, self.now, &LIMITS);
                 }
                 _ if self.power != wanted && !is_ordered => {
-                    self.order(if wanted == Power::On { On } else { Off }, false, true);
+                    self.order(if wanted == Power::On { On } else { Off }, true);
                 }
                 OrderStep::Proceed if self.power == wanted => return true,
                 // Readings before the next change would show nothing new.
@@ -124,12 +126,12 @@ fn no_change_of_a_plug_is_left_when_restoring_has_ended() {
             let (command, arrives) = ([On, Off, SoftOff, Cycle][below(4)], below(8) > 0);
             // The limit that the manual names: an order without a visible effect must not be slower than `off-within`.
             let mut trial = outlet.orders.clone();
-            trial.add(command, outlet.now, true, &LIMITS);
+            trial.add(command, outlet.now);
             let is_hidden = trial.list.last().unwrap().expires.is_some();
             if is_hidden && !outlet.newest_wins && delays.0.max(delays.1) > LIMITS.off_within {
                 continue;
             }
-            outlet.order(command, true, arrives);
+            outlet.order(command, arrives);
             let (pause, reads) = ([0.1, 1.0, 12.0, 45.0][below(4)], below(2) == 0);
             outlet.wait(pause);
             if reads {
@@ -155,7 +157,7 @@ fn restoring_ends_after_one_order_of_any_delay() {
             // The lab may look at once, or only after a whole cycle.
             for pause in [0.0, delay + 2.0 * CYCLE_PAUSE] {
                 let mut outlet = SlowOutlet::new(found, (delay, delay), false);
-                outlet.order(command, true, true);
+                outlet.order(command, true);
                 outlet.wait(pause);
                 assert!(outlet.restore(found, false), "{outlet:#?}");
                 assert!(outlet.pending.is_empty() && outlet.power == found, "{outlet:#?}");
@@ -167,11 +169,11 @@ fn restoring_ends_after_one_order_of_any_delay() {
 #[test]
 fn a_lost_order_stays_outstanding_and_a_refused_one_expires() {
     let mut outlet = SlowOutlet::new(Power::On, (0.0, 0.0), true);
-    outlet.order(Off, true, false);
+    outlet.order(Off, false);
     assert!(!outlet.restore(Power::On, false));
     outlet.boot += 1;
     assert!(!outlet.restore(Power::On, false), "a restart does not explain an order to stay off");
-    outlet.orders.note_refusal(0.0, &LIMITS);
+    outlet.orders.note_refusal(0.0);
     assert!(outlet.restore(Power::On, false));
 }
 
@@ -179,7 +181,7 @@ fn a_lost_order_stays_outstanding_and_a_refused_one_expires() {
 fn a_repetition_that_passes_before_the_lab_learns_of_the_change_is_not_outstanding() {
     let mut outlet = SlowOutlet::new(Power::On, (0.0, 0.0), true);
     for _ in 0..2 {
-        outlet.order(Off, true, true);
+        outlet.order(Off, true);
         outlet.wait(1.0);
     }
     outlet.orders.note_state(Power::Off, 0.5, &LIMITS);
@@ -190,7 +192,7 @@ fn a_repetition_that_passes_before_the_lab_learns_of_the_change_is_not_outstandi
 fn a_restart_by_itself_does_not_settle_an_off_that_comes_after_its_on() {
     let mut outlet = SlowOutlet::new(Power::On, (0.0, 25.0), false);
     for command in [Off, On] {
-        outlet.order(command, true, true);
+        outlet.order(command, true);
         outlet.wait(0.1);
     }
     outlet.read();
@@ -203,7 +205,7 @@ fn a_restart_by_itself_does_not_settle_an_off_that_comes_after_its_on() {
 #[test]
 fn a_reset_is_done_at_the_next_boot() {
     let mut outlet = SlowOutlet::new(Power::On, (0.0, 0.0), true);
-    outlet.order(Reset, true, false);
+    outlet.order(Reset, false);
     assert!(!outlet.restore(Power::On, false));
     outlet.boot += 1;
     assert!(outlet.restore(Power::On, false));
@@ -214,7 +216,7 @@ fn a_press_of_the_power_button_is_done_at_one_change() {
     for (found, command) in [(Power::On, SoftOff), (Power::Off, On)] {
         let mut outlet = SlowOutlet::new(found, (3.0, 3.0), true);
         for possible in [On, SoftOff] {
-            outlet.order(possible, true, possible == command);
+            outlet.order(possible, possible == command);
         }
         assert!(outlet.restore(found, false), "{outlet:#?}");
     }

@@ -148,7 +148,11 @@ impl NodeCaseRunner<'_> {
         let session = self.session;
         let stop = self.stop;
         let wanted = self.wanted_states(case.power);
-        session.switch_all(&wanted, OrderPurpose::Preparing, stop)?;
+        session.switch_all(&wanted, OrderPurpose::Testing, stop)?;
+        for outlet in &self.test.outlets {
+            session.wait_for_unseen_orders(*outlet, stop)?;
+        }
+
         let (power, since) = session.confirm_outlets(&wanted, stop)?;
         if power != case.power {
             return Err(Error::Refused(format!(

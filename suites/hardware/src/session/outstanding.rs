@@ -6,8 +6,9 @@ use fencelab_suites::StopHandle;
 
 use super::NodeSession;
 use crate::access::GuardedCall;
+use crate::inventory::NodeOutlet;
 use crate::journal::OrderPurpose;
-use crate::orders::OrderStep;
+use crate::orders::{OpenOrders, OrderStep};
 use crate::witness::RUN_POLL_SECONDS;
 use crate::{Error, clock, protocol};
 
@@ -18,7 +19,7 @@ impl NodeSession<'_> {
         for index in outlets {
             let outlet = &self.node.outlets[*index];
             if call.is_refused {
-                interlock.observe(*index, |journal, limits| journal.orders.note_refusal(call.origin, limits));
+                interlock.observe(*index, |journal, _| journal.orders.note_refusal(call.origin));
             }
             // A repeated answer may be older than it seems.
             let claims = outlet.device.spec.claims(&call.traffic.dialogue);
@@ -66,8 +67,8 @@ impl NodeSession<'_> {
             match orders.next_step(wanted, clock::now(), can_cancel, &self.node.limits) {
                 OrderStep::Cancel => self.cancel(index, purpose, stop)?,
                 OrderStep::Watch => {
-                    if !is_announced && let Some((command, _)) = orders.outstanding_against(wanted) {
-                        (self.notify)(&format!("Waiting, because {}.", outlet.describe_outstanding(command)));
+                    if !is_announced && let Some(why) = describe_wait(outlet, &orders, wanted) {
+                        (self.notify)(&format!("Waiting, because {why}."));
                         is_announced = true;
                     }
                     self.wait_until(clock::now() + RUN_POLL_SECONDS, "", stop)?;
@@ -84,6 +85,13 @@ impl NodeSession<'_> {
         }
     }
 
+    /// Waits until the orders that cannot be seen have expired. One that arrived during a case would undo the
+    /// agent's work, and the agent would be blamed.
+    pub(super) fn wait_for_unseen_orders(&self, index: usize, stop: &StopHandle) -> Result<(), Error> {
+        let time = lock(&self.interlock).journals[index].orders.last_expiry(&self.node.limits);
+        self.wait_until(time, "for an order that may still arrive", stop)
+    }
+
     /// Asks a device to cancel the orders for an outlet. If it does not, they stay open.
     fn cancel(&self, index: usize, purpose: OrderPurpose, stop: &StopHandle) -> Result<(), Error> {
         let outlet = &self.node.outlets[index];
@@ -91,13 +99,25 @@ impl NodeSession<'_> {
         lock(&self.interlock)
             .permit(&[(index, PowerCommand::Cancel)], purpose)
             .map_err(|why| Error::Refused(why.to_string()))?;
+        let asked_at = clock::now();
         let result = protocol::for_device(&outlet.device).cancel(outlet);
-        lock(&self.interlock)
-            .observe(index, |journal, _| journal.orders.note_cancellation(result.is_ok(), clock::now()));
+        lock(&self.interlock).observe(index, |journal, limits| {
+            journal.orders.note_cancellation(result.is_ok(), asked_at, limits)
+        });
         (self.notify)(&match result {
             Ok(()) => format!("The orders for {outlet} that were not seen done are cancelled."),
             Err(why) => format!("The orders for {outlet} cannot be cancelled: {why}."),
         });
         self.wait_for_devices(stop)
     }
+}
+
+/// Returns why an outlet cannot be left in a state yet.
+fn describe_wait(outlet: &NodeOutlet, orders: &OpenOrders, wanted: Power) -> Option<String> {
+    if let Some((command, _)) = orders.outstanding_against(wanted) {
+        return Some(outlet.describe_outstanding(command));
+    }
+
+    let command = orders.open_against(wanted)?;
+    Some(format!("an order \"{command}\" for {outlet} may still take effect"))
 }

@@ -80,7 +80,12 @@ impl NodeSession<'_> {
         let mut announced = String::new();
         loop {
             self.retry(retry_seconds, &|| self.switch_all(&found, OrderPurpose::Restoring, &stop))?;
-            let Some((what, since)) = lock(&self.interlock).outstanding() else { break };
+            if !lock(&self.interlock).has_opposing_order() {
+                break;
+            }
+
+            // The next round waits for the orders that cannot be seen.
+            let Some((what, since)) = lock(&self.interlock).outstanding() else { continue };
             let until = since + self.node.limits.order_patience();
             if gives_up(clock::now() >= until) {
                 return Err(Error::Refused(what));
