@@ -20,10 +20,8 @@ use std::{
     time::{Duration, Instant},
 };
 
-use rustix::{
-    event::{PollFd, PollFlags, Timespec, poll},
-    io::Errno,
-};
+use nix::poll::{PollFd, PollFlags, ppoll};
+use rustix::io::Errno;
 
 use crate::{
     AddressFamily, DatagramLink, LinkError, LinkTarget, LogLevel, StreamLink, StreamTransport, World,
@@ -200,14 +198,14 @@ fn unsupported(target: &LinkTarget, why: &str) -> LinkError {
 /// it checks once.
 ///
 /// Socket timeouts are not used because they count whole ticks of the system's clock, 4 to 10 ms each.
+/// The virtual clock cannot govern them either, nor the poll of rustix, which bypasses the C library.
 fn is_ready(descriptor: &impl AsFd, events: PollFlags, until: Instant) -> Result<bool, Errno> {
     loop {
         let left = until.saturating_duration_since(Instant::now());
-        let limit = Timespec::try_from(left).ok();
-        match poll(&mut [PollFd::new(descriptor, events)], limit.as_ref()) {
+        match ppoll(&mut [PollFd::new(descriptor.as_fd(), events)], Some(left.into()), None) {
             Ok(ready) => return Ok(ready > 0),
-            Err(Errno::INTR) => {}
-            Err(errno) => return Err(errno),
+            Err(nix::Error::EINTR) => {}
+            Err(errno) => return Err(Errno::from_raw_os_error(errno as i32)),
         }
     }
 }

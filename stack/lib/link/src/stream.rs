@@ -1,6 +1,6 @@
 //! Links that carry a stream of bytes: TCP, TLS, telnet, SSH, a serial line.
 
-use std::{path::PathBuf, time::Duration};
+use std::{os::fd::BorrowedFd, path::PathBuf, time::Duration};
 
 use fencelab_wire::{Secret, serial::Line};
 
@@ -84,6 +84,12 @@ pub trait StreamLink {
     /// # Errors
     /// The link fails for another reason than being closed.
     fn receive(&mut self, until: Duration) -> Result<ReadResult, LinkError>;
+
+    /// Returns a descriptor that becomes readable when a silence ends, if the link has one. With it, a caller
+    /// can wait for the link and for something else at once.
+    fn descriptor(&self) -> Option<BorrowedFd<'_>> {
+        None
+    }
 }
 
 impl StreamLink for Box<dyn StreamLink> {
@@ -97,6 +103,10 @@ impl StreamLink for Box<dyn StreamLink> {
 
     fn receive(&mut self, until: Duration) -> Result<ReadResult, LinkError> {
         (**self).receive(until)
+    }
+
+    fn descriptor(&self) -> Option<BorrowedFd<'_>> {
+        (**self).descriptor()
     }
 }
 

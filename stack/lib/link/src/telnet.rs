@@ -1,5 +1,6 @@
 //! Telnet over a stream. The link's user sees only the data that the codec of RFC 854 has decoded.
 
+use std::os::fd::BorrowedFd;
 use std::time::Duration;
 
 use fencelab_wire::telnet::{Config, ReceivedData, Telnet, TelnetOption};
@@ -67,6 +68,10 @@ impl<S: StreamLink> TelnetStream<S> {
 impl<S: StreamLink> StreamLink for TelnetStream<S> {
     fn now(&self) -> Duration {
         self.inner.now()
+    }
+
+    fn descriptor(&self) -> Option<BorrowedFd<'_>> {
+        self.inner.descriptor()
     }
 
     fn send(&mut self, bytes: &[u8]) -> Result<(), LinkError> {

@@ -1,6 +1,7 @@
 //! The traits through which an agent reaches everything outside itself.
 
 use std::net::{Ipv4Addr, SocketAddrV4};
+use std::os::fd::BorrowedFd;
 use std::time::Duration;
 
 use crate::{LinkError, LinkTarget, StreamLink, StreamTransport};
@@ -132,4 +133,10 @@ pub trait DatagramLink {
     /// # Errors
     /// [`LinkError::Refused`] if the host reports that nothing listens, or another error of the socket.
     fn receive(&mut self, until: Duration) -> Result<Option<Vec<u8>>, LinkError>;
+
+    /// Returns a descriptor that becomes readable when a silence ends, if the link has one. With it, a caller
+    /// can wait for the link and for something else at once.
+    fn descriptor(&self) -> Option<BorrowedFd<'_>> {
+        None
+    }
 }

@@ -6,7 +6,7 @@ use std::{
     time::{Duration, Instant},
 };
 
-use rustix::event::PollFlags;
+use nix::poll::PollFlags;
 
 use super::{addresses, from_io, is_ready};
 use crate::{AddressFamily, LinkError, LinkTarget};
@@ -34,7 +34,7 @@ pub(super) fn wait(
             let _ =
                 send(local_address, &destinations, &request(SocketAddrV4::new(local_address, group.port)));
         }
-        if is_ready(&listener, PollFlags::IN, until.min(Instant::now() + period))
+        if is_ready(&listener, PollFlags::POLLIN, until.min(Instant::now() + period))
             .map_err(|errno| failed(errno.into()))?
         {
             return listener.accept().map(|(stream, _)| stream).map_err(failed);

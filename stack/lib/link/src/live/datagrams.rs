@@ -3,14 +3,20 @@
 use std::{
     io,
     net::{Ipv4Addr, Ipv6Addr, SocketAddr, UdpSocket},
+    os::fd::{AsFd, BorrowedFd},
     time::{Duration, Instant},
 };
 
-use super::{addresses, from_io, is_no_data_yet};
+use nix::poll::PollFlags;
+use rustix::net::{RecvFlags, recv};
+
+use super::{addresses, from_io, is_no_data_yet, is_ready};
 use crate::{DatagramLink, LinkError, LinkTarget};
 
 /// The largest UDP payload.
 const DATAGRAM_MAX: usize = 65_535;
+/// The longest single wait. A much later deadline could overflow an `Instant`.
+const WAIT_MAX: Duration = Duration::from_secs(3600);
 
 /// A connected UDP socket.
 pub(super) struct LiveDatagrams {
@@ -47,6 +53,10 @@ impl DatagramLink for LiveDatagrams {
         self.origin.elapsed()
     }
 
+    fn descriptor(&self) -> Option<BorrowedFd<'_>> {
+        Some(self.socket.as_fd())
+    }
+
     fn send(&mut self, bytes: &[u8]) -> Result<(), LinkError> {
         match self.socket.send(bytes) {
             Ok(_) => Ok(()),
@@ -59,11 +69,10 @@ impl DatagramLink for LiveDatagrams {
             let Some(wait) = until.checked_sub(self.now()).filter(|wait| !wait.is_zero()) else {
                 return Ok(None);
             };
-            // The system rounds a timeout up, so it never becomes zero.
-            let wait = wait.max(Duration::from_micros(1));
-            self.socket.set_read_timeout(Some(wait)).map_err(|error| from_io(&self.target, &error))?;
-            match self.socket.recv(&mut self.buffer) {
-                Ok(length) => return Ok(Some(self.buffer.get(..length).unwrap_or_default().to_vec())),
+            let received = is_ready(&self.socket, PollFlags::POLLIN, Instant::now() + wait.min(WAIT_MAX))
+                .and_then(|_| recv(&self.socket, &mut self.buffer[..], RecvFlags::DONTWAIT));
+            match received.map_err(io::Error::from) {
+                Ok((length, _)) => return Ok(Some(self.buffer.get(..length).unwrap_or_default().to_vec())),
                 Err(error) if is_no_data_yet(error.kind()) => {}
                 Err(error) => return Err(from_io(&self.target, &error)),
             }

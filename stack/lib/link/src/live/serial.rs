@@ -7,8 +7,8 @@ use std::{
 };
 
 use fencelab_wire::serial::{FlowControl, Line, Parity};
+use nix::poll::PollFlags;
 use rustix::{
-    event::PollFlags,
     fs::{FlockOperation, Mode, OFlags, flock},
     io::Errno,
     termios::{
@@ -150,7 +150,7 @@ impl StreamLink for SerialStream {
                 Ok(length) => rest = rest.get(length..).unwrap_or_default(),
                 Err(Errno::INTR) => {}
                 Err(Errno::AGAIN) => {
-                    if !self.wait(PollFlags::OUT, Instant::now() + SEND_LIMIT)? {
+                    if !self.wait(PollFlags::POLLOUT, Instant::now() + SEND_LIMIT)? {
                         let why = "the line takes no more bytes; does flow control hold it up?".to_owned();
                         return Err(LinkError::Io { target: self.port.target.clone(), why });
                     }
@@ -166,7 +166,7 @@ impl StreamLink for SerialStream {
     fn receive(&mut self, until: Duration) -> Result<ReadResult, LinkError> {
         let until = self.origin.checked_add(until).unwrap_or_else(|| Instant::now() + SEND_LIMIT);
         loop {
-            let is_ready = self.wait(PollFlags::IN, until)?;
+            let is_ready = self.wait(PollFlags::POLLIN, until)?;
             match rustix::io::read(&self.port, self.buffer.as_mut_slice()) {
                 // The adapter was unplugged, or the other end of a pseudo-terminal was closed.
                 Ok(0) | Err(Errno::IO | Errno::NXIO | Errno::NODEV) => return Ok(ReadResult::End),

@@ -69,7 +69,6 @@ impl SshLink {
         let key = auth::key(login)?;
         let socket = TcpLink::open(target, origin, until)?.into_socket();
         let io_error = |why: String| LinkError::Io { target: target.clone(), why };
-        socket.set_nonblocking(true).map_err(|error| io_error(error.to_string()))?;
         let runtime = Builder::new_current_thread()
             .enable_all()
             .build()

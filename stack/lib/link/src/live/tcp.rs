@@ -1,12 +1,13 @@
 //! Streams over TCP.
 
 use std::{
-    io::{ErrorKind, Read, Write},
+    io::{self, ErrorKind, Read, Write},
     net::TcpStream,
+    os::fd::{AsFd, BorrowedFd},
     time::{Duration, Instant},
 };
 
-use rustix::event::PollFlags;
+use nix::poll::PollFlags;
 
 use super::{addresses, from_io, is_no_data_yet, is_ready};
 use crate::{LinkError, LinkTarget, ReadResult, StreamLink};
@@ -49,20 +50,31 @@ impl TcpLink {
     }
 
     /// Wraps a connected socket.
-    pub(super) fn from_socket(
-        socket: TcpStream,
-        target: &LinkTarget,
-        origin: Instant,
-    ) -> std::io::Result<Self> {
+    pub(super) fn from_socket(socket: TcpStream, target: &LinkTarget, origin: Instant) -> io::Result<Self> {
         // Commands are short, and each waits for its answer.
         socket.set_nodelay(true)?;
         // A byte that telnet marks as urgent must stay in the stream.
         rustix::net::sockopt::set_socket_oobinline(&socket, true)?;
-        socket.set_write_timeout(Some(SEND_LIMIT))?;
+        socket.set_nonblocking(true)?;
         Ok(Self { socket, target: target.clone(), origin, buffer: vec![0; READ_BYTES] })
     }
 
-    /// Returns the socket, for a protocol that does its own I/O.
+    fn write_all(&mut self, mut bytes: &[u8]) -> io::Result<()> {
+        while !bytes.is_empty() {
+            match self.socket.write(bytes) {
+                Ok(length) => bytes = bytes.get(length..).unwrap_or_default(),
+                Err(error) if error.kind() == ErrorKind::WouldBlock => {
+                    if !is_ready(&self.socket, PollFlags::POLLOUT, Instant::now() + SEND_LIMIT)? {
+                        return Err(error);
+                    }
+                }
+                Err(error) => return Err(error),
+            }
+        }
+        Ok(())
+    }
+
+    /// Returns the non-blocking socket, for a protocol that does its own I/O.
     #[cfg(feature = "ssh")]
     pub(super) fn into_socket(self) -> TcpStream {
         self.socket
@@ -74,8 +86,12 @@ impl StreamLink for TcpLink {
         self.origin.elapsed()
     }
 
+    fn descriptor(&self) -> Option<BorrowedFd<'_>> {
+        Some(self.socket.as_fd())
+    }
+
     fn send(&mut self, bytes: &[u8]) -> Result<(), LinkError> {
-        match self.socket.write_all(bytes) {
+        match self.write_all(bytes) {
             Ok(()) => Ok(()),
             Err(error) if is_end(error.kind()) => Ok(()),
             Err(error) => Err(from_io(&self.target, &error)),
@@ -85,7 +101,7 @@ impl StreamLink for TcpLink {
     fn receive(&mut self, until: Duration) -> Result<ReadResult, LinkError> {
         let until = self.origin.checked_add(until).unwrap_or_else(|| Instant::now() + SEND_LIMIT);
         loop {
-            let ready = is_ready(&self.socket, PollFlags::IN, until);
+            let ready = is_ready(&self.socket, PollFlags::POLLIN, until);
             if !ready.map_err(|errno| from_io(&self.target, &errno.into()))? {
                 return Ok(ReadResult::Silence);
             }
@@ -139,6 +155,19 @@ mod tests {
         assert_eq!(link.receive(until), Ok(ReadResult::End));
         assert_eq!(link.receive(until), Ok(ReadResult::End), "it stays the end");
         assert_eq!(link.send(b"?"), Ok(()), "the end shows at the next receive");
+    }
+
+    #[test]
+    fn a_send_that_exceeds_the_buffers_arrives_whole() {
+        let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+        let mut link = open(&mut LiveWorld::quiet(), listener.local_addr().unwrap().port()).unwrap();
+        let reader = std::thread::spawn(move || io::read_to_string(listener.accept().unwrap().0).unwrap());
+        let text = "0123456".repeat(2 << 20);
+
+        link.send(text.as_bytes()).unwrap();
+        drop(link);
+
+        assert!(reader.join().unwrap() == text);
     }
 
     #[test]

@@ -3,6 +3,7 @@
 use std::{
     io,
     net::{IpAddr, Ipv4Addr},
+    os::fd::BorrowedFd,
     time::{Duration, Instant},
 };
 
@@ -99,6 +100,10 @@ impl TlsLink {
 impl StreamLink for TlsLink {
     fn now(&self) -> Duration {
         self.tcp.now()
+    }
+
+    fn descriptor(&self) -> Option<BorrowedFd<'_>> {
+        self.tcp.descriptor()
     }
 
     fn send(&mut self, bytes: &[u8]) -> Result<(), LinkError> {
