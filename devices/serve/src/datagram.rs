@@ -143,12 +143,14 @@ impl UdpEndpoint {
     }
 }
 
-/// Returns [`POLL_TIME`], or zero on a single processor, which the client needs more.
+/// Returns [`POLL_TIME`], or zero on a single processor, which the client needs more. It is also zero if
+/// this whole process follows a virtual clock, which stands still while a thread polls.
 fn poll_time() -> Duration {
     static ALLOWED: OnceLock<Duration> = OnceLock::new();
     *ALLOWED.get_or_init(|| {
         let single = std::thread::available_parallelism().map_or(1, usize::from) < 2;
-        if single { Duration::ZERO } else { POLL_TIME }
+        let is_virtual = std::env::var_os(fencelab_clock::CLOCK_VARIABLE).is_some();
+        if single || is_virtual { Duration::ZERO } else { POLL_TIME }
     })
 }
 

@@ -5,6 +5,7 @@ mod guard;
 mod interlocks;
 mod late_orders;
 mod machines;
+mod overtaking;
 mod restoring;
 mod suites;
 mod timing;

@@ -6,4 +6,5 @@ pub(crate) mod pdu;
 pub(crate) mod programs;
 pub(crate) mod rack;
 pub(crate) mod redfish;
+pub(crate) mod time;
 mod wire;

@@ -1,28 +1,36 @@
 //! One node with two feeds and a BMC, and a lab's file for it.
 
+use std::fs::File;
 use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
 use std::process::{Child, Command, Stdio};
 use std::sync::atomic::{AtomicU16, Ordering};
+use std::time::Duration;
 
 use fencelab_peers::{EmulatorProcess, run};
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
-use serde_json::Value;
+use serde_json::{Value, json};
 use tempfile::TempDir;
 
 use crate::support::control;
+use crate::support::time::{advance, is_virtual, wait_for_rest};
 use crate::support::wire::HoldingRelay;
 
 pub(crate) const FENCELAB: &str = env!("CARGO_BIN_EXE_fencelab");
 pub(crate) const PASSWORD: &str = "Kq7-rack-secret";
 /// The shortest run that switches. The lab switches outlet 11 off, the agent outlet 3, and the lab both on again.
 pub(crate) const ONE_OFF: &str = "node1 --agent builtin:fence_apc_snmp --plug 3 --action off --fault=";
-/// Options for an agent that has to give up, because its order is dropped.
+/// Options for an agent that has to give up in virtual time, because its order is dropped.
 pub(crate) const GIVES_UP: &str =
-    "--option login_timeout=5 --option shell_timeout=3 --option power_timeout=8";
+    "--option login_timeout=1 --option shell_timeout=1 --option power_timeout=2";
 /// A node that is a process.
 pub(crate) const PROCESS: &str = "{fencelab} beat --to {beats} --node node1";
+/// The numbers of a rack's devices.
+pub(crate) const PDU: usize = 0;
+pub(crate) const BMC: usize = 1;
+/// In virtual time an answer would take no time at all, but the lab tells cause from effect by their times.
+pub(crate) const LATENCY: &str = "delay(1ms)@from-device,control";
 
 /// A temporary folder in which the program runs, with helpers for its files and commands.
 pub(crate) struct WorkFolder(pub(crate) TempDir);
@@ -114,18 +122,32 @@ pub(crate) fn find_supervisor(run: &Child) -> Pid {
 
 /// Kills a run together with its supervisor, as a crash of the lab's machine does.
 pub(crate) fn crash(mut run: Child) {
+    wait_for_rest();
     kill(find_supervisor(&run), Signal::SIGKILL).unwrap();
     run.kill().unwrap();
     run.wait().unwrap();
+    wait_for_rest();
+}
+
+/// Returns when no other process has a lock on this file.
+pub(crate) fn wait_for_lock(file: File) {
+    // The virtual clock cannot govern a thread that sleeps in flock(2).
+    while is_virtual() && file.try_lock().is_err() {
+        advance(Duration::from_millis(500));
+    }
+    file.lock().unwrap();
 }
 
 pub(crate) fn emulate(line: &str, endpoints: usize) -> EmulatorProcess {
-    EmulatorProcess::start_with(
+    let emulator = EmulatorProcess::start_with(
         Path::new(FENCELAB),
         format!("emulate --control 0 {line}").split(' '),
         endpoints,
         &[("FENCELAB_PASSWORD", PASSWORD)],
-    )
+    );
+    // The clock gives up on a node that is killed before its program has loaded.
+    wait_for_rest();
+    emulator
 }
 
 pub(crate) fn get(emulator: &EmulatorProcess, path: &str) -> Value {
@@ -173,6 +195,18 @@ impl TestRack {
         Self::start(desk, node, "PDU-0001", "10W")
     }
 
+    /// Returns a rack for `fence_apc_snmp`, `fence_ipmilan` or `fence_redfish`.
+    pub(crate) fn for_agent(agent: &str) -> Self {
+        let rack = Self::new();
+        if agent != "fence_apc_snmp" {
+            rack.use_bmc();
+        }
+        if agent == "fence_redfish" {
+            rack.use_redfish();
+        }
+        rack
+    }
+
     /// Returns a rack whose PDU has another serial number, so that it can share a state folder.
     pub(crate) fn with_serial(serial: &str) -> Self {
         let rack = Self::start(WorkFolder::new(), PROCESS, serial, "10W");
@@ -207,7 +241,15 @@ impl TestRack {
         let text =
             include_str!("lab.toml").replace("{pdu}", &wire.address.to_string()).replace("{beats}", &beats);
         desk.write("lab.toml", &text.replace("{bmc}", &devices.faces[1].address.to_string()));
-        Self { devices, wire, beats, desk }
+
+        let rack = Self { devices, wire, beats, desk };
+        if is_virtual() {
+            // The limit needs no margin for a busy machine, and the witnesses poll for as long as it lasts.
+            rack.edit("lab.toml", "off-within = \"120s\"", "off-within = \"6s\"");
+            rack.set_faults(PDU, &[]);
+            rack.set_faults(BMC, &[]);
+        }
+        rack
     }
 
     /// Leaves the BMC and its second login as all that the lab knows of the node.
@@ -226,18 +268,21 @@ impl TestRack {
         );
     }
 
-    /// Shortens `off-within` for a test in which it has to expire.
-    pub(crate) fn shorten_off_within(&self) {
-        self.edit("lab.toml", "off-within = \"120s\"", "off-within = \"6s\"");
+    pub(crate) fn set_faults(&self, device: usize, faults: &[&str]) {
+        self.put(&format!("/devices/{device}/faults"), &json!([faults, &[LATENCY]].concat()).to_string());
     }
 
     /// Returns when the supervisor of the last run has ended.
     pub(crate) fn wait_for_supervisor(&self) {
-        std::fs::File::open(self.path("state/PDU-0001.3.supervised")).unwrap().lock().unwrap();
+        wait_for_lock(File::open(self.path("state/PDU-0001.3.supervised")).unwrap());
     }
 
     pub(crate) fn put(&self, path: &str, body: &str) {
         control::ask(&self.devices, "PUT", path, body);
+        if is_virtual() {
+            // A plug goes off only when the emulator has polled for the end of the node's process.
+            advance(Duration::from_millis(10));
+        }
     }
 
     /// Returns the states of the node, its two feeds and its BMC.

@@ -6,6 +6,7 @@ use std::sync::{Arc, Mutex, mpsc};
 use fencelab_peers::HANG_LIMIT;
 
 use crate::support::rack::PASSWORD;
+use crate::support::time::wait_for_rest;
 
 /// A running relay in front of an SNMP device.
 pub(crate) struct HoldingRelay {
@@ -27,6 +28,8 @@ pub(crate) struct HeldOrder(mpsc::Sender<()>);
 
 impl HeldOrder {
     pub(crate) fn deliver(self) {
+        // A signal that the test has just sent must take effect first.
+        wait_for_rest();
         self.0.send(()).unwrap();
     }
 }
@@ -70,7 +73,11 @@ impl HoldingRelay {
         let mut state = self.state.lock().unwrap();
         (state.trap, state.passed) = (Some((passing, sender)), Vec::new());
         drop(state);
-        (start(), held.recv_timeout(HANG_LIMIT).expect("the order comes"))
+
+        let started = start();
+        let order = held.recv_timeout(HANG_LIMIT).expect("the order comes");
+        wait_for_rest();
+        (started, order)
     }
 }
 

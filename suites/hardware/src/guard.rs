@@ -5,6 +5,7 @@
 
 mod aliases;
 mod http;
+mod queue;
 mod reason;
 mod relay;
 mod shared_value;
@@ -73,10 +74,10 @@ pub struct GuardTraffic {
 impl GuardTraffic {
     /// Returns the answer to the request at a time, if the device has sent one before the agent went on.
     pub(crate) fn answer_to(&self, at: Duration) -> Option<&MessageBody> {
-        for event in self.dialogue.iter().filter(|event| event.at >= at) {
+        for event in self.dialogue.iter().filter(|event| event.at > at) {
             match &event.kind {
                 EventKind::Say { from: Side::Device, body } => return Some(body),
-                EventKind::Say { from: Side::Agent, .. } if event.at > at => return None,
+                EventKind::Say { from: Side::Agent, .. } => return None,
                 _ => {}
             }
         }

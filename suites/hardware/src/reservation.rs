@@ -7,10 +7,10 @@
 //! - `KEY.forget` is locked by a process that asks the supervisor to stop waiting for an order.
 
 use std::fs::File;
-use std::time::Duration;
 
 use crate::inventory::LabNode;
 use crate::journal::Journal;
+use crate::store::LOCK_PAUSE;
 use crate::{Error, StateStore, labgrid};
 
 /// What a user is told about a supervisor that waits for an order.
@@ -51,7 +51,7 @@ pub(crate) fn lock(store: &StateStore, key: &str, what: &str, notify: &dyn Fn(&s
             is_announced = true;
             notify(&format!("Waiting for the supervisor of the last run, which restores {what}."));
         }
-        std::thread::sleep(Duration::from_millis(50));
+        std::thread::sleep(LOCK_PAUSE);
     }
     // Only the message above needs it, and restoring must work on a full disk.
     let _ = store.write(&holder, &format!("{}, process {}", current_user(), std::process::id()), false);

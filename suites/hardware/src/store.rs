@@ -4,6 +4,7 @@ use std::fs::{File, Permissions, TryLockError};
 use std::io::{self, ErrorKind};
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
+use std::time::Duration;
 
 use serde::Serialize;
 use serde::de::DeserializeOwned;
@@ -12,6 +13,8 @@ use crate::Error;
 
 /// The permissions of all files. The users of a lab share the folder through their group.
 const FILE_MODE: u32 = 0o664;
+/// The pause between two attempts to take a lock.
+pub(crate) const LOCK_PAUSE: Duration = Duration::from_millis(100);
 
 /// The state folder, with its locks and JSON files.
 #[derive(Clone, Debug)]
@@ -113,15 +116,27 @@ impl StateStore {
 
     /// Waits for a shared lock.
     pub(crate) fn lock_shared(&self, name: &str) -> Result<File, Error> {
-        let file = self.lock_file(name)?;
-        file.lock_shared().map_err(self.failure("lock", name))?;
-        Ok(file)
+        self.wait_for_lock(name, File::try_lock_shared)
     }
 
     /// Waits for an exclusive lock.
     pub(crate) fn lock(&self, name: &str) -> Result<File, Error> {
+        self.wait_for_lock(name, File::try_lock)
+    }
+
+    /// Polls, because the virtual clock cannot govern a thread that sleeps in flock(2).
+    fn wait_for_lock(
+        &self,
+        name: &str,
+        attempt: fn(&File) -> Result<(), TryLockError>,
+    ) -> Result<File, Error> {
         let file = self.lock_file(name)?;
-        file.lock().map_err(self.failure("lock", name))?;
-        Ok(file)
+        loop {
+            match attempt(&file) {
+                Ok(()) => return Ok(file),
+                Err(TryLockError::WouldBlock) => std::thread::sleep(LOCK_PAUSE),
+                Err(TryLockError::Error(error)) => return Err(self.failure("lock", name)(error)),
+            }
+        }
     }
 }

@@ -8,6 +8,7 @@ pub(crate) mod evidence;
 use std::collections::{BTreeMap, VecDeque};
 use std::fs::File;
 use std::net::{SocketAddr, UdpSocket};
+use std::os::fd::AsFd;
 use std::sync::{Arc, Mutex};
 use std::thread::JoinHandle;
 
@@ -91,8 +92,8 @@ impl WitnessThreads {
             _lock: Some(watch_lock),
         };
         if let Some(address) = node.beats {
-            let socket = UdpSocket::bind(address)
-                .and_then(|socket| socket.set_read_timeout(Some(INTERVAL)).map(|()| socket));
+            let socket =
+                UdpSocket::bind(address).and_then(|socket| socket.set_nonblocking(true).map(|()| socket));
             let socket = socket.map_err(|error| {
                 Error::System(format!("cannot listen for the beats of {} on {address}: {error}", node.name))
             })?;
@@ -164,7 +165,7 @@ impl WitnessThreads {
     ) -> bool {
         let until = clock::now() + timeout_seconds;
         while !is_enough(&lock(&self.seen)) {
-            if clock::now() > until || !clock::wait_until(clock::now() + 0.03, stop) {
+            if clock::now() > until || !clock::wait_until(clock::now() + INTERVAL.as_secs_f64(), stop) {
                 return false;
             }
         }
@@ -236,6 +237,7 @@ struct HeartbeatListener {
 impl HeartbeatListener {
     /// Waits briefly for a datagram, records the beats that it completes, and answers each with a new nonce.
     fn listen(&mut self, seen: &Mutex<WitnessState>) {
+        clock::wait_for_input([self.socket.as_fd()], clock::to_duration(RUN_POLL_SECONDS));
         let mut buffer = [0; 1024];
         let Ok((length, sender)) = self.socket.recv_from(&mut buffer) else { return };
         let mut text = self.partial_lines.remove(&sender).unwrap_or_default();

@@ -7,7 +7,10 @@ use fencelab_peers::{ServerProcess, run};
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 
-use crate::support::rack::{FENCELAB, GIVES_UP, ONE_OFF, TestRack, ends, find_supervisor, moves};
+use crate::support::rack::{FENCELAB, ONE_OFF, TestRack, ends, find_supervisor, moves};
+
+/// Options for an agent that has to give up in real time, because its order is dropped.
+const GIVES_UP: &str = "--option login_timeout=5 --option shell_timeout=3 --option power_timeout=8";
 
 /// Returns the folder of labgrid's programs.
 fn programs() -> PathBuf {

@@ -1,18 +1,21 @@
 //! The lab's file, and the files that it is drafted from.
 
 use crate::support::rack::{PASSWORD, TestRack, WorkFolder};
+use crate::support::time::in_virtual_time;
 
 #[test]
 fn a_draft_from_labgrid_leads_to_the_serial_number() {
-    let rack = TestRack::new();
-    let port = format!("{{model: apc, host: '{}', index: {{{{ n + 2 }}}} }}", rack.wire.address);
-    rack.write("exporter.yaml", &format!("## rack 1\n# for n in range(1, 3)\nnode{{{{ n }}}}:\n  location: here\n  NetworkPowerPort: {port}\n# endfor\n"));
-    rack.expect("lab import exporter.yaml -o lab.toml", 4, "--force");
-    rack.expect("lab import exporter.yaml -o lab.toml --force", 0, "");
-    assert!(rack.read("lab.toml").contains("reserve = \"labgrid:node2\""));
-    rack.expect("lab check", 3, "its login is missing");
-    rack.edit("lab.credentials", "pdu", &rack.wire.address.to_string());
-    assert!(rack.expect("lab check node2", 1, "reports PDU-0001").contains("outlet 4 of"));
+    in_virtual_time(|| {
+        let rack = TestRack::new();
+        let port = format!("{{model: apc, host: '{}', index: {{{{ n + 2 }}}} }}", rack.wire.address);
+        rack.write("exporter.yaml", &format!("## rack 1\n# for n in range(1, 3)\nnode{{{{ n }}}}:\n  location: here\n  NetworkPowerPort: {port}\n# endfor\n"));
+        rack.expect("lab import exporter.yaml -o lab.toml", 4, "--force");
+        rack.expect("lab import exporter.yaml -o lab.toml --force", 0, "");
+        assert!(rack.read("lab.toml").contains("reserve = \"labgrid:node2\""));
+        rack.expect("lab check", 3, "its login is missing");
+        rack.edit("lab.credentials", "pdu", &rack.wire.address.to_string());
+        assert!(rack.expect("lab check node2", 1, "reports PDU-0001").contains("outlet 4 of"));
+    });
 }
 
 #[test]

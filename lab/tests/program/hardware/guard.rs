@@ -15,6 +15,7 @@ use fencelab_wire::snmp::{Binding, Message, Pdu, PduKind, Value, Version};
 use tokio::runtime::Runtime;
 
 use crate::support::guard::{find, pairs, permit, try_all};
+use crate::support::time::in_virtual_time;
 
 #[test]
 fn our_agents_switch_only_what_is_reserved() {
@@ -95,34 +96,35 @@ fn an_answer_that_cannot_be_read_stops_the_guard() {
 
 #[test]
 fn a_string_for_all_outlets_does_not_undo_what_somebody_else_has_switched() {
-    let runtime = Runtime::new().unwrap();
-    let mut spec = (*find("lindy/ipower-classic-8")).clone();
-    let _inside = runtime.enter();
-    spec.plant.timing = PlugDelays::default();
-    let login = DeviceLogin([("community".to_owned(), "private".to_owned())].into());
-    let device = DeviceHandle::new(Device::new(Arc::new(spec.clone()), &login.credentials(), 1));
-    let served = BoundEndpoint::share(&device, 0, "127.0.0.1:0".parse().unwrap()).unwrap();
-    let real = RealDevice::new(&spec, 0, LinkTarget::new("127.0.0.1", served.address.port()), login);
-    let guard = Guard::start(&real, permit(vec![0]), Vec::new()).unwrap();
-    let agent = UdpSocket::bind("127.0.0.1:0").unwrap();
-    agent.set_read_timeout(Some(HANG_LIMIT)).unwrap();
-    let send = |kind, value| {
-        let binding = Binding { object: "1.3.6.1.4.1.17420.1.2.9.1.13.0".parse().unwrap(), value };
-        let body = Pdu::new(kind, 1, vec![binding]).into();
-        let message = Message::Community { version: Version::V1, community: "private".into(), body };
-        agent.send_to(&message.emit(), ("127.0.0.1", guard.place.port)).unwrap();
-    };
-    send(PduKind::Get, Value::Null);
-    agent.recv(&mut [0; 1500]).unwrap();
-    device.with(|device, now| device.plant_mut().set(now, "1:5", Power::Off));
-    send(PduKind::Set, Value::text("0,1,1,1,1,1,1,1"));
-    let traffic = guard.finish();
-    assert!(
-        matches!(&traffic.dropped[..], [DropReason::Forbidden(why)] if why.to_string().contains("plug 1:5")),
-        "{:?}",
-        traffic.dropped
-    );
-    assert_eq!(traffic.orders, []);
-    let powers = device.with(|device, _| [0, 4].map(|plug| device.plant().plugs()[plug].power()));
-    assert_eq!(powers, [Power::On, Power::Off]);
+    in_virtual_time(|| {
+        let runtime = Runtime::new().unwrap();
+        let mut spec = (*find("lindy/ipower-classic-8")).clone();
+        let _inside = runtime.enter();
+        spec.plant.timing = PlugDelays::default();
+        let login = DeviceLogin([("community".to_owned(), "private".to_owned())].into());
+        let device = DeviceHandle::new(Device::new(Arc::new(spec.clone()), &login.credentials(), 1));
+        let served = BoundEndpoint::share(&device, 0, "127.0.0.1:0".parse().unwrap()).unwrap();
+        let real = RealDevice::new(&spec, 0, LinkTarget::new("127.0.0.1", served.address.port()), login);
+        let guard = Guard::start(&real, permit(vec![0]), Vec::new()).unwrap();
+        let agent = UdpSocket::bind("127.0.0.1:0").unwrap();
+        let send = |kind, value| {
+            let binding = Binding { object: "1.3.6.1.4.1.17420.1.2.9.1.13.0".parse().unwrap(), value };
+            let body = Pdu::new(kind, 1, vec![binding]).into();
+            let message = Message::Community { version: Version::V1, community: "private".into(), body };
+            agent.send_to(&message.emit(), ("127.0.0.1", guard.place.port)).unwrap();
+        };
+        send(PduKind::Get, Value::Null);
+        agent.recv(&mut [0; 1500]).unwrap();
+        device.with(|device, now| device.plant_mut().set(now, "1:5", Power::Off));
+        send(PduKind::Set, Value::text("0,1,1,1,1,1,1,1"));
+        let traffic = guard.finish();
+        assert!(
+            matches!(&traffic.dropped[..], [DropReason::Forbidden(why)] if why.to_string().contains("plug 1:5")),
+            "{:?}",
+            traffic.dropped
+        );
+        assert_eq!(traffic.orders, []);
+        let powers = device.with(|device, _| [0, 4].map(|plug| device.plant().plugs()[plug].power()));
+        assert_eq!(powers, [Power::On, Power::Off]);
+    });
 }

@@ -6,51 +6,56 @@ use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 
 use crate::support::rack::{GIVES_UP, ONE_OFF, TestRack, crash, emulate, ends, moves};
+use crate::support::time::in_virtual_time;
 
 #[test]
 fn ctrl_c_restores_and_nobody_else_gets_the_outlets_meanwhile() {
-    let rack = TestRack::new();
-    rack.write(
-        "other.toml",
-        &rack
-            .read("lab.toml")
-            .replace("node.node1", "node.other")
-            .replace("pdu\"", "strip\"")
-            .replace("rstrip", "rpdu")
-            .replace("[device.pdu]", "[device.strip]\nlogin = 'pdu'"),
-    );
-    let other = rack.plan(&ONE_OFF.replace("node1", "other --lab other.toml"));
-    let (run, held) = rack.wire.hold(1, || rack.spawn(&rack.plan(ONE_OFF)));
-    rack.expect(&other, 4, "outlet 3 of strip is reserved by desk/tester");
-    kill(Pid::from_raw(run.id().cast_signed()), Signal::SIGINT).unwrap();
-    held.deliver();
-    ends(run, 8, "node1 is on");
-    assert_eq!(moves(&rack.devices), ["11 off", "3 off", "3 on", "11 on"]);
+    in_virtual_time(|| {
+        let rack = TestRack::new();
+        rack.write(
+            "other.toml",
+            &rack
+                .read("lab.toml")
+                .replace("node.node1", "node.other")
+                .replace("pdu\"", "strip\"")
+                .replace("rstrip", "rpdu")
+                .replace("[device.pdu]", "[device.strip]\nlogin = 'pdu'"),
+        );
+        let other = rack.plan(&ONE_OFF.replace("node1", "other --lab other.toml"));
+        let (run, held) = rack.wire.hold(1, || rack.spawn(&rack.plan(ONE_OFF)));
+        rack.expect(&other, 4, "outlet 3 of strip is reserved by desk/tester");
+        kill(Pid::from_raw(run.id().cast_signed()), Signal::SIGINT).unwrap();
+        held.deliver();
+        ends(run, 8, "node1 is on");
+        assert_eq!(moves(&rack.devices), ["11 off", "3 off", "3 on", "11 on"]);
+    });
 }
 
 #[test]
 fn outlets_that_one_value_switches_are_reserved_together() {
-    let rack = TestRack::new();
-    let device = std::net::UdpSocket::bind("127.0.0.1:0").unwrap();
-    rack.edit("lab.toml", "apc/rpdu", "lindy/ipower-classic-8");
-    rack.edit("lab.toml", &rack.wire.address.to_string(), &device.local_addr().unwrap().to_string());
-    rack.edit("lab.toml", "load =", "bmc = 'reader'\n# load =");
-    rack.edit(
-        "lab.toml",
-        "feeds = [",
-        "bmc = 'bmc'\nfeeds = [{ device = 'pdu', outlet = '1:3', name = 'first' }]\n# [",
-    );
-    let other = rack.read("lab.toml").replace("1:3", "1:5").replace("BMC-0001", "BMC-0002");
-    rack.write("other.toml", &other);
-    let options = "node1 --agent builtin:fence_ipmilan --via bmc --action off --fault=";
-    let run = rack.spawn(&rack.plan(options));
-    device.recv(&mut [0; 1]).unwrap();
-    rack.expect(
-        &rack.plan(&format!("{options} --lab other.toml")),
-        4,
-        "holds outlet 1:5 of pdu and its neighbours is reserved",
-    );
-    crash(run);
+    in_virtual_time(|| {
+        let rack = TestRack::new();
+        let device = std::net::UdpSocket::bind("127.0.0.1:0").unwrap();
+        rack.edit("lab.toml", "apc/rpdu", "lindy/ipower-classic-8");
+        rack.edit("lab.toml", &rack.wire.address.to_string(), &device.local_addr().unwrap().to_string());
+        rack.edit("lab.toml", "load =", "bmc = 'reader'\n# load =");
+        rack.edit(
+            "lab.toml",
+            "feeds = [",
+            "bmc = 'bmc'\nfeeds = [{ device = 'pdu', outlet = '1:3', name = 'first' }]\n# [",
+        );
+        let other = rack.read("lab.toml").replace("1:3", "1:5").replace("BMC-0001", "BMC-0002");
+        rack.write("other.toml", &other);
+        let options = "node1 --agent builtin:fence_ipmilan --via bmc --action off --fault=";
+        let run = rack.spawn(&rack.plan(options));
+        device.recv(&mut [0; 1]).unwrap();
+        rack.expect(
+            &rack.plan(&format!("{options} --lab other.toml")),
+            4,
+            "holds outlet 1:5 of pdu and its neighbours is reserved",
+        );
+        crash(run);
+    });
 }
 
 #[test]
@@ -78,25 +83,27 @@ fn only_the_very_plan_runs_and_only_for_an_hour() {
 
 #[test]
 fn identities_must_match_and_protection_wins() {
-    let rack = TestRack::new();
-    let right = rack.read("lab.toml");
-    for (from, to, words) in [
-        ("PDU-0001", "PDU-000", "reports PDU-0001"),
-        ("outlet = \"11\"", "outlet = \"12\"", "outlet 12 of pdu is called"),
-        ("node1-b", "node2-b", "is called \"node1-b\" on the device"),
-        ("PDU-0001\"", "PDU-0002\"\n[protect]\nserials = ['pdu-0001']", "protected serial number"),
-    ] {
-        rack.write("lab.toml", &right.replace(from, to));
-        rack.expect("lab check", 1, words);
-        rack.expect(&rack.plan(ONE_OFF), 4, words);
-    }
-    for protected in ["serials = ['PDU-0001']", "outlets = [{ device = 'pdu', outlet = '11' }]"] {
-        rack.write("lab.toml", &format!("{right}[protect]\n{protected}"));
-        rack.expect(&format!("lab plan {ONE_OFF}"), 4, "protected, never switched");
-    }
-    rack.write("lab.toml", &right.replace("allow =", "# allow ="));
-    rack.expect(&format!("lab plan {ONE_OFF}"), 4, "only read");
-    assert!(moves(&rack.devices).is_empty());
+    in_virtual_time(|| {
+        let rack = TestRack::new();
+        let right = rack.read("lab.toml");
+        for (from, to, words) in [
+            ("PDU-0001", "PDU-000", "reports PDU-0001"),
+            ("outlet = \"11\"", "outlet = \"12\"", "outlet 12 of pdu is called"),
+            ("node1-b", "node2-b", "is called \"node1-b\" on the device"),
+            ("PDU-0001\"", "PDU-0002\"\n[protect]\nserials = ['pdu-0001']", "protected serial number"),
+        ] {
+            rack.write("lab.toml", &right.replace(from, to));
+            rack.expect("lab check", 1, words);
+            rack.expect(&rack.plan(ONE_OFF), 4, words);
+        }
+        for protected in ["serials = ['PDU-0001']", "outlets = [{ device = 'pdu', outlet = '11' }]"] {
+            rack.write("lab.toml", &format!("{right}[protect]\n{protected}"));
+            rack.expect(&format!("lab plan {ONE_OFF}"), 4, "protected, never switched");
+        }
+        rack.write("lab.toml", &right.replace("allow =", "# allow ="));
+        rack.expect(&format!("lab plan {ONE_OFF}"), 4, "only read");
+        assert!(moves(&rack.devices).is_empty());
+    });
 }
 
 #[test]
@@ -148,95 +155,106 @@ fn a_plan_ends_when_a_file_of_the_device_folder_changes() {
 
 #[test]
 fn a_device_that_takes_over_the_address_during_a_run_is_not_switched() {
-    let rack = TestRack::new();
-    let stranger = emulate("apc/rpdu --plug 11=off --serial PDU-0002", 1);
-    let before = moves(&stranger);
-    let (run, held) = rack.wire.hold(0, || rack.spawn(&rack.plan(ONE_OFF)));
-    rack.wire.replug(stranger.address());
-    held.deliver();
-    ends(run, 4, "reports PDU-0002");
-    assert_eq!(moves(&stranger), before);
-    rack.wire.replug(rack.devices.address());
-    rack.expect(&rack.plan(ONE_OFF), 4, "node1 is broken and stays reserved");
-    rack.expect("lab check", 1, "reserved by desk/tester");
-    rack.expect("lab restore", 0, "node1 is on");
-    assert_eq!(rack.states(), "on on on on");
+    in_virtual_time(|| {
+        let rack = TestRack::new();
+        let stranger = emulate("apc/rpdu --plug 11=off --serial PDU-0002", 1);
+        let before = moves(&stranger);
+        let (run, held) = rack.wire.hold(0, || rack.spawn(&rack.plan(ONE_OFF)));
+        rack.wire.replug(stranger.address());
+        held.deliver();
+        ends(run, 4, "reports PDU-0002");
+        assert_eq!(moves(&stranger), before);
+        rack.wire.replug(rack.devices.address());
+        rack.expect(&rack.plan(ONE_OFF), 4, "node1 is broken and stays reserved");
+        rack.expect("lab check", 1, "reserved by desk/tester");
+        rack.expect("lab restore", 0, "node1 is on");
+        assert_eq!(rack.states(), "on on on on");
+    });
 }
 
 #[test]
 fn no_order_passes_that_is_not_in_the_journal() {
-    let rack = TestRack::new();
-    let (run, held) = rack.wire.hold(0, || rack.spawn(&rack.plan(&format!("{ONE_OFF} {GIVES_UP}"))));
-    let journal = rack.path("state/PDU-0001.3.journal");
-    std::fs::remove_file(&journal).unwrap();
-    std::fs::create_dir(&journal).unwrap();
-    held.deliver();
-    ends(run, 7, "node1 is restored, but stays reserved: cannot write");
-    assert_eq!(moves(&rack.devices), ["11 off", "11 on"]);
+    in_virtual_time(|| {
+        let rack = TestRack::new();
+        let (run, held) = rack.wire.hold(0, || rack.spawn(&rack.plan(&format!("{ONE_OFF} {GIVES_UP}"))));
+        let journal = rack.path("state/PDU-0001.3.journal");
+        std::fs::remove_file(&journal).unwrap();
+        std::fs::create_dir(&journal).unwrap();
+        held.deliver();
+        ends(run, 7, "node1 is restored, but stays reserved: cannot write");
+        assert_eq!(moves(&rack.devices), ["11 off", "11 on"]);
+    });
 }
 
 #[test]
 fn the_cycles_of_an_hour_count_across_runs() {
-    let rack = TestRack::new();
-    rack.edit("lab.toml", "= 100", "= 1");
-    rack.expect(&rack.plan(ONE_OFF), 0, "no findings: 7 checks held");
-    let mut run = rack.spawn(&rack.plan(ONE_OFF));
-    assert!(
-        BufReader::new(run.stderr.take().unwrap())
-            .lines()
-            .any(|line| line.unwrap().contains("until the limits allow"))
-    );
-    run.kill().unwrap();
-    run.wait().unwrap();
-    rack.wait_for_supervisor();
-    assert_eq!(moves(&rack.devices).len(), 4);
+    in_virtual_time(|| {
+        let rack = TestRack::new();
+        rack.edit("lab.toml", "= 100", "= 1");
+        rack.expect(&rack.plan(ONE_OFF), 0, "no findings: 7 checks held");
+        let mut run = rack.spawn(&rack.plan(ONE_OFF));
+        assert!(
+            BufReader::new(run.stderr.take().unwrap())
+                .lines()
+                .any(|line| line.unwrap().contains("until the limits allow"))
+        );
+        run.kill().unwrap();
+        run.wait().unwrap();
+        rack.wait_for_supervisor();
+        assert_eq!(moves(&rack.devices).len(), 4);
+    });
 }
 
 #[test]
 fn an_agent_cannot_switch_on_too_early() {
-    let rack = TestRack::new();
-    rack.edit("lab.toml", "off-at-least = \"1s\"", "off-at-least = \"20s\"");
-    let hasty = ONE_OFF.replace("off", &format!("reboot --option power_wait=0 {GIVES_UP}"));
-    rack.expect(&rack.plan(&hasty), 8, "must stay off for 20 s");
-    assert_eq!(rack.states(), "on on on on");
+    in_virtual_time(|| {
+        let rack = TestRack::new();
+        rack.edit("lab.toml", "off-at-least = \"1s\"", "off-at-least = \"5s\"");
+        let hasty = ONE_OFF.replace("off", &format!("reboot --option power_wait=0 {GIVES_UP}"));
+        rack.expect(&rack.plan(&hasty), 8, "must stay off for 5 s");
+        assert_eq!(rack.states(), "on on on on");
+    });
 }
 
 #[test]
 fn a_feed_that_the_file_lacks_accuses_no_agent() {
-    let rack = TestRack::new();
-    rack.edit("lab.toml", r#", { device = "pdu", outlet = "11", name = "node1-b" }"#, "");
-    rack.shorten_off_within();
+    in_virtual_time(|| {
+        let rack = TestRack::new();
+        rack.edit("lab.toml", r#", { device = "pdu", outlet = "11", name = "node1-b" }"#, "");
 
-    rack.expect(&rack.plan(ONE_OFF), 8, "is alive although its devices report it off");
-    assert_eq!(rack.states(), "on on on on");
+        rack.expect(&rack.plan(ONE_OFF), 8, "is alive although its devices report it off");
+        assert_eq!(rack.states(), "on on on on");
+    });
 }
 
 #[test]
 fn unknown_never_passes() {
-    // The load of each feed stays between the two thresholds.
-    let rack = TestRack::with_standby("100W");
-    rack.edit("lab.toml", "feeds =", "bmc = 'bmc'\nfeeds =");
-    rack.shorten_off_within();
+    in_virtual_time(|| {
+        // The load of each feed stays between the two thresholds.
+        let rack = TestRack::with_standby("100W");
+        rack.edit("lab.toml", "feeds =", "bmc = 'bmc'\nfeeds =");
 
-    rack.expect(
-        &rack.plan("node1 --agent builtin:fence_ipmilan --action off --fault="),
-        8,
-        "no witness has proven it off",
-    );
-    assert_eq!(rack.states(), "on on on on");
+        rack.expect(
+            &rack.plan("node1 --agent builtin:fence_ipmilan --action off --fault="),
+            8,
+            "no witness has proven it off",
+        );
+        assert_eq!(rack.states(), "on on on on");
+    });
 }
 
 #[test]
 fn a_second_machine_of_the_same_name_stops_the_run() {
-    let rack = TestRack::new();
-    let (run, held) = rack.wire.hold(0, || rack.spawn(&rack.plan(ONE_OFF)));
-    let mut twin = rack.spawn(&format!("beat --to {} --node node1", rack.beats));
-    held.deliver();
-    let ended = std::thread::spawn(|| ends(run, 4, "two machines send beats")).join();
-    twin.kill().unwrap();
-    twin.wait().unwrap();
-    ended.unwrap();
-    assert_eq!(rack.states(), "on on on on");
-    rack.expect("lab restore node1 --forget", 0, "");
-    rack.expect("lab check", 0, "node1: on");
+    in_virtual_time(|| {
+        let rack = TestRack::new();
+        let (run, held) = rack.wire.hold(0, || rack.spawn(&rack.plan(ONE_OFF)));
+        let mut twin = rack.spawn(&format!("beat --to {} --node node1", rack.beats));
+        held.deliver();
+        ends(run, 4, "two machines send beats");
+        twin.kill().unwrap();
+        twin.wait().unwrap();
+        assert_eq!(rack.states(), "on on on on");
+        rack.expect("lab restore node1 --forget", 0, "");
+        rack.expect("lab check", 0, "node1: on");
+    });
 }

@@ -31,7 +31,8 @@ fn a_process_ends_when_the_emulator_is_killed() {
 fn fence(bmc: &EmulatorProcess, action: &str) -> i32 {
     let port = bmc.address().port();
     let stdin = format!(
-        "ip=127.0.0.1\nipport={port}\nusername=lab\npassword=fencelab\nlanplus=1\npower_wait=0\naction={action}\n"
+        "ip=127.0.0.1\nipport={port}\nusername=lab\npassword=fencelab\nlanplus=1\npower_wait=0\n\
+         login_timeout=120\nshell_timeout=120\npower_timeout=120\naction={action}\n"
     );
     let call =
         Invocation { program: "fence_ipmilan".to_owned(), stdin: Some(stdin), ..Invocation::default() };

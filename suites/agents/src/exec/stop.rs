@@ -26,7 +26,8 @@ impl StopHandle {
         *self.0.borrow()
     }
 
-    async fn wait(&self) {
+    /// Waits until the run is asked to end. This needs no runtime.
+    pub async fn wait(&self) {
         // The sender lives as long as `self`, so this only ends when it is asked.
         let _ = self.0.subscribe().wait_for(|asked| *asked).await;
     }

@@ -14,7 +14,7 @@ mod endpoint;
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
-use std::sync::{Arc, Mutex, Weak, mpsc};
+use std::sync::{Arc, Mutex, Weak};
 use std::thread::JoinHandle;
 use std::time::Duration;
 
@@ -28,6 +28,7 @@ use fencelab_wire::http::relay::{HttpRelay, RelayAction, RelayProblem};
 use fencelab_wire::telnet::{Config, Telnet};
 
 use super::aliases::AliasEvidence;
+use super::queue::{self, QueueSender};
 use super::upstream::{self, ApprovedRequest};
 use super::{GuardTraffic, SwitchPermit, http};
 use crate::inventory::RealDevice;
@@ -60,7 +61,7 @@ pub(super) struct GuardRelay {
 
 /// The state of one connection of the agent, or of one source address of its datagrams.
 struct AgentConnection {
-    to_device: mpsc::Sender<ApprovedRequest>,
+    to_device: QueueSender<ApprovedRequest>,
     http: Option<HttpRelay>,
     classifier: Option<Box<dyn RequestClassifier>>,
     telnet: Option<Telnet>,
@@ -143,10 +144,14 @@ impl GuardRelay {
         std::mem::take(&mut self.threads)
     }
 
+    fn turn_away(&self, peer: SocketAddr) -> AddressedReplies {
+        if self.is_stream() { vec![hang_up(peer)] } else { Vec::new() }
+    }
+
     /// Accepts a new client, and starts the thread that connects to the device for it.
     fn open(&mut self, now: Duration, peer: SocketAddr) -> AddressedReplies {
         if self.is_closed || (self.classifier.is_http() && self.http.is_none()) {
-            return if self.is_stream() { vec![hang_up(peer)] } else { Vec::new() };
+            return self.turn_away(peer);
         }
         if self.clients.len() >= CLIENTS_MAX
             && let Some(oldest) =
@@ -155,7 +160,7 @@ impl GuardRelay {
             self.clients.remove(&oldest);
         }
 
-        let (to_device, requests) = mpsc::channel();
+        let Ok((to_device, requests)) = queue::channel() else { return self.turn_away(peer) };
         let real = self.real.clone();
         let device = self.device.clone();
         let endpoint = RelayEndpoint(self.weak_self.clone());
@@ -257,7 +262,7 @@ impl GuardRelay {
         client.read_aliases = if matches!(intent, RequestIntent::Harmless(_)) { aliases } else { Vec::new() };
         let last_check = (!shared_values.is_empty()).then(|| self.last_check(now, shared_values, &intent));
         // If the thread has ended, it has already closed the agent's connection.
-        let _ = client.to_device.send(ApprovedRequest { bytes, last_check });
+        client.to_device.send(ApprovedRequest { bytes, last_check });
         true
     }
 

@@ -2,8 +2,7 @@
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::task::{Wake, Waker};
-use std::thread::{self, Thread};
+use std::thread;
 use std::time::{Duration, Instant};
 
 use fencelab_devices::{Plant, Power, PowerCommand};
@@ -78,19 +77,10 @@ impl Machine {
 
         // From now on, each order for a plug wakes the driver's thread.
         let thread = thread::spawn(move || driver.run());
-        let waker = Waker::from(Arc::new(ThreadWaker(thread.thread().clone())));
+        let waker = clock::thread_waker(thread.thread().clone());
         cords.iter().for_each(|cord| cord.with(|plant| plant.drive(cord.index, waker.clone())));
         waker.wake();
         Ok(handle)
-    }
-}
-
-/// A waker that unparks the thread of a driver when one of its plugs gets an order.
-struct ThreadWaker(Thread);
-
-impl Wake for ThreadWaker {
-    fn wake(self: Arc<Self>) {
-        self.0.unpark();
     }
 }
 
