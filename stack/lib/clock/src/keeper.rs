@@ -337,6 +337,8 @@ impl<'a> ClockKeeper<'a> {
                 states.insert(id, state);
                 unvisited.extend(thread.children()?);
             }
+            // A thread may have started another one, and fallen asleep, since they were listed.
+            let thread_count = if thread_count > 1 { self.thread(process, process)?.state()?.1 } else { 1 };
             let is_of_process =
                 |id: &&u32| self.threads.get(id).is_some_and(|thread| thread.process == process);
             if states.keys().filter(is_of_process).count() != thread_count {
