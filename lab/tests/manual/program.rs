@@ -1,5 +1,5 @@
 //! The manual works as printed: every `console` block of a page is typed into one shell, in order, and prints what the page
-//! shows. These are the pages that need no foreign program and no fixed port; `peers.rs` has the others.
+//! shows. `searches.rs` has the pages with searches, and `peers.rs` those that need a foreign program.
 
 pub(crate) mod page;
 pub(crate) mod shell;
@@ -29,11 +29,6 @@ fn verifying() {
 }
 
 #[test]
-fn ci() {
-    shell().in_demo_folder().follow("docs/ci.md");
-}
-
-#[test]
 fn demo() {
     shell().follow("docs/demo.md");
 }
@@ -44,17 +39,6 @@ fn fabric_captures() {
 }
 
 #[test]
-fn hunting() {
-    shell().in_demo_folder().follow("docs/hunting.md");
-}
-
-#[test]
-fn check() {
-    shell().follow("docs/check.md");
-    shell().follow("docs/check-input.md");
-}
-
-#[test]
 fn install() {
     shell().follow("docs/install.md");
 }
@@ -62,11 +46,6 @@ fn install() {
 #[test]
 fn quorum() {
     shell().follow("docs/stack/quorum.md");
-}
-
-#[test]
-fn report() {
-    shell().in_demo_folder().follow("docs/report.md");
 }
 
 /// Returns the paths of the pages in a folder of the workspace, and in all folders below it.
@@ -86,7 +65,7 @@ fn pages_below(folder: &str) -> Vec<String> {
 /// A page whose commands no test runs would go out of date unnoticed.
 #[test]
 fn every_page_with_commands_is_followed() {
-    let tests = [include_str!("program.rs"), include_str!("peers.rs")].concat();
+    let tests = [include_str!("program.rs"), include_str!("searches.rs"), include_str!("peers.rs")].concat();
     for page in [pages_below("docs"), vec!["README.md".to_owned()]].concat() {
         let text = std::fs::read_to_string(workspace().join(&page)).unwrap();
         let followed = tests.contains(&format!(".follow(\"{page}\")"));

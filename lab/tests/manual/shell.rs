@@ -75,6 +75,7 @@ impl PageShell {
     }
 
     /// Runs the demo, and changes into the folder that it leaves.
+    #[allow(dead_code, reason = "the pages of the quick tests do not need it")]
     pub(crate) fn in_demo_folder(mut self) -> Self {
         self.succeed("fencelab demo --keep demo && cd demo");
         self

@@ -1,6 +1,9 @@
 //! The program on a machine that has nothing else of fencelab.
 
-use crate::process::{fencelab, succeed, workspace};
+use insta::assert_snapshot;
+
+use crate::fixture::Fixture;
+use crate::process::workspace;
 
 /// Searches overlapping pieces as text. Without optimization, that is far faster than comparing at each byte.
 fn contains(bytes: &[u8], text: &str) -> bool {
@@ -18,11 +21,15 @@ fn the_corpus_is_inside_the_program() {
         assert!(!contains(&program, folder), "the program looks for devices in {folder}");
     }
     assert!(contains(&program, "FENCELAB_CORPUS"), "the search misses a text that is there");
-    // The regression suite reads device.toml, the recorded transcripts, and expected.toml.
-    let empty = tempfile::tempdir().unwrap();
-    let mut test = fencelab();
-    test.args(["test", "openipmi/ipmi_sim", "--agent", "builtin", "--suite", "regression"]);
-    let text = succeed(test.current_dir(empty.path()));
-    assert!(text.contains("all holds"), "{text}");
-    assert_eq!(std::fs::read_dir(empty.path()).unwrap().count(), 0, "it unpacks nothing");
+}
+
+/// The regression suite reads device.toml, the recorded transcripts, and expected.toml.
+#[test]
+fn the_embedded_corpus_is_used_without_unpacking() {
+    let fixture = Fixture::new();
+
+    let run = fixture.run("test openipmi/ipmi_sim --agent builtin --suite regression");
+
+    assert_snapshot!(run.assert_success());
+    assert_eq!(fixture.list("."), [""; 0]);
 }

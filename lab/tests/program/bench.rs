@@ -1,141 +1,35 @@
 //! `fencelab bench fabric` from end to end, on loopback.
 //!
-//! A busy machine changes every figure, so these tests check counts, sums and lower limits. The unit tests of `fencelab-fabric` check
-//! rates and timeouts in virtual time.
+//! These tests hold even if the nodes get no processor time while they measure. Those that need samples are
+//! in the target `searches`. The unit tests of `fencelab-fabric` check rates and timeouts in virtual time.
 
 use std::io::{BufRead, BufReader, Write};
 use std::net::{Shutdown, SocketAddr, TcpListener, TcpStream};
-use std::path::{Path, PathBuf};
-use std::process::{Command, Output, Stdio};
+use std::process::{Output, Stdio};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 
-use fencelab_fabric::bench::{
-    BenchObserver, BenchParts, BenchPlan, BenchSettings, FabricReport, LoadKind, MeasuredCase, NodeFailure,
-};
+use fencelab_fabric::bench::{BenchObserver, BenchParts, BenchPlan, BenchSettings, FabricReport};
 use fencelab_fabric::load::OfferedLoad;
 use fencelab_fabric::transport::{TransportKind, WaitMode};
 use fencelab_fabric::{BenchStop, NodePlacement};
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 
+use crate::fixture::fabric::bench;
+use crate::fixture::recordings::cluster;
 use crate::process::{ServingProgram, all_output, fencelab, run};
-
-fn bench(folder: &Path, more: &[&str]) -> (Output, Option<FabricReport>) {
-    let json = folder.join("report.json");
-    let mut command: Command = fencelab();
-    command.args([
-        "bench",
-        "fabric",
-        "--nodes",
-        "3",
-        "--seconds",
-        "0.2",
-        "--iterations",
-        "200",
-        "--warm-up",
-        "20",
-    ]);
-    command.args(["--sizes", "64,4096", "--json"]).arg(&json).args(more);
-    let output = run(&mut command);
-    let report = std::fs::read(&json).ok().map(|bytes| serde_json::from_slice(&bytes).unwrap());
-    (output, report)
-}
-
-/// Returns the number of samples of a distribution in the first run. It is 0 if the nodes got no processor time during the run.
-fn samples(case: &MeasuredCase, name: &str) -> u64 {
-    case.runs[0].quantiles.get(name).map_or(0, |quantiles| quantiles.count)
-}
-
-#[test]
-fn a_bench_measures_pairs_and_rings_over_every_transport_of_the_machine() {
-    let folder = tempfile::tempdir().unwrap();
-    let page = folder.path().join("report.html");
-    let more =
-        ["--repeat", "1", "--parts", "pairs,rings", "--waiting", "events", "--html", page.to_str().unwrap()];
-    let (output, report) = bench(folder.path(), &more);
-    let text = all_output(&output);
-    assert_eq!(output.status.code(), Some(0), "{text}");
-    assert!(text.contains("EMULATED") && text.contains("loopback"), "{text}");
-    assert!(text.contains("Skipped: rc, ud, ipoib-ud, ipoib-rc."), "{text}");
-    let report = report.unwrap();
-    let measured = |kind: &str| report.transports.iter().find(|tested| tested.kind.name() == kind).unwrap();
-    for kind in ["udp", "multicast", "tcp"] {
-        let tested = measured(kind);
-        assert_eq!(tested.unavailable, None);
-        let of = |load: LoadKind| tested.cases.iter().filter(move |case| case.load == load);
-        assert_eq!(of(LoadKind::PingPong).count(), 2);
-        assert_eq!(of(LoadKind::Stream).count(), 2);
-        // Idle once, a rate and a flood of both sizes.
-        assert_eq!(of(LoadKind::Ring).count(), 5);
-        for case in of(LoadKind::PingPong) {
-            assert!(case.median("latency_p50_us").unwrap() > 0.5, "{kind}: {case:?}");
-            // Each round trip is measured or lost. The 20 of the warm-up count only if they are lost.
-            let answered = samples(case, "latency");
-            let lost = case.median("lost").unwrap() as u64;
-            assert!(answered <= 200 && (200..=220).contains(&(answered + lost)), "{kind}: {case:?}");
-            assert!(answered > lost, "{kind}: {case:?}");
-        }
-        for case in of(LoadKind::Ring) {
-            if let Some(rotation) = case.runs[0].quantiles.get("rotation") {
-                assert!(rotation.p50 <= rotation.p99 && rotation.p99 <= rotation.max, "{kind}: {case:?}");
-                assert!((0.0..1.0).contains(&case.median("wire_share").unwrap()), "{kind}: {case:?}");
-            }
-            // Each delivery on each of the three nodes is timed, as a node's own message or as another's.
-            let delivered = (case.median("received").unwrap() * 3.0).round() as u64;
-            assert_eq!(samples(case, "rtt") + samples(case, "delivery"), delivered, "{kind}: {case:?}");
-        }
-        assert!(of(LoadKind::Ring).any(|case| samples(case, "rotation") > 0), "{kind}: {tested:?}");
-        for (offer, has_messages) in [("idle", false), ("100/s", true), ("flood", true)] {
-            let cases = of(LoadKind::Ring).filter(|case| case.offer.as_deref() == Some(offer));
-            let delivered: u64 = cases.map(|case| samples(case, "delivery")).sum();
-            assert_eq!(delivered > 0, has_messages, "{kind}, {offer}: {tested:?}");
-        }
-    }
-    for kind in ["rc", "ud"] {
-        let why = measured(kind).unavailable.clone().unwrap();
-        assert!(text.contains(&why), "{text}");
-    }
-    let page = std::fs::read_to_string(page).unwrap();
-    assert!(page.contains("<svg") && page.contains("Token rotation") && page.contains("emulated"), "{page}");
-}
-
-#[test]
-fn locks_are_measured_with_and_without_contention() {
-    let folder = tempfile::tempdir().unwrap();
-    let more = ["--repeat", "1", "--parts", "locks", "--waiting", "events", "--transport", "udp,tcp"];
-    let (output, report) = bench(folder.path(), &more);
-    assert_eq!(output.status.code(), Some(0), "{}", all_output(&output));
-    assert!(all_output(&output).contains("A lock manager"), "{}", all_output(&output));
-    for tested in &report.unwrap().transports {
-        let variants: Vec<_> =
-            tested.cases.iter().map(|case| (case.load, case.offer.as_deref().unwrap())).collect();
-        assert_eq!(variants, [(LoadKind::Locks, "uncontended"), (LoadKind::Locks, "contended")]);
-        assert!(tested.cases.iter().any(|case| samples(case, "lock") > 0), "{tested:?}");
-    }
-}
-
-/// Writes the transcript of a cluster from the time, the node and the size of each message.
-fn cluster(folder: &Path, messages: &[(f64, u32, usize)]) -> PathBuf {
-    let recording = folder.join("tuesday.jsonl");
-    let mut lines = vec![String::from(
-        r#"{"transcript":"1.0","device":{"vendor":"corosync","model":"cluster"},"link":{"protocol":"corosync","transport":"udp"}}"#,
-    )];
-    for (seq, (seconds, node, bytes)) in messages.iter().enumerate() {
-        lines.push(format!(
-            r#"{{"t":{seconds},"s":1,"from":"agent","totem":{{"type":"mcast","node":{node},"ring":"4.8","seq":{seq},"bytes":{bytes}}}}}"#
-        ));
-    }
-    std::fs::write(&recording, lines.join("\n") + "\n").unwrap();
-    recording
-}
 
 #[test]
 fn a_recorded_clusters_load_is_put_on_another_transport() {
     let folder = tempfile::tempdir().unwrap();
-    let recording =
-        cluster(folder.path(), &[(0.0, 4, 100), (0.1, 9, 3000), (0.15, 4, 64), (0.2, 9, 1), (0.2, 4, 500)]);
+    let recording = folder.path().join("tuesday.jsonl");
+    std::fs::write(
+        &recording,
+        cluster(&[(0.0, 4, 100), (0.1, 9, 3000), (0.15, 4, 64), (0.2, 9, 1), (0.2, 4, 500)]),
+    )
+    .unwrap();
     let load = ["--repeat", "1", "--parts", "rings", "--waiting", "events", "--transport", "tcp", "--load"];
     // With this token timeout no slow node is taken for failed, which would lose messages.
     let load = [&load[..], &[recording.to_str().unwrap(), "--token", "120000"]].concat();
@@ -149,68 +43,10 @@ fn a_recorded_clusters_load_is_put_on_another_transport() {
     assert_eq!(case.runs[0].quantiles["delivery"].count, 2 + 3 + 5);
 
     // The recording has more senders than the benchmark has nodes.
-    cluster(folder.path(), &[(0.0, 1, 1), (0.0, 2, 1), (0.0, 3, 1), (0.0, 4, 1)]);
+    std::fs::write(&recording, cluster(&[(0.0, 1, 1), (0.0, 2, 1), (0.0, 3, 1), (0.0, 4, 1)])).unwrap();
     let (output, _) = bench(folder.path(), &load);
     assert_eq!(output.status.code(), Some(3), "{}", all_output(&output));
     assert!(all_output(&output).contains("4 nodes speak in it"), "{}", all_output(&output));
-}
-
-#[test]
-fn a_recorded_cluster_is_replayed_over_the_transports_that_are_named() {
-    let folder = tempfile::tempdir().unwrap();
-    let recording = cluster(folder.path(), &[(0.0, 1, 100), (0.1, 2, 3000), (0.15, 3, 64), (0.2, 4, 1)]);
-    let json = folder.path().join("report.json");
-    let output =
-        run(fencelab().arg("replay").arg(&recording).args(["--transport", "udp,tcp", "--json"]).arg(&json));
-    assert_eq!(output.status.code(), Some(0), "{}", all_output(&output));
-    let report: FabricReport = serde_json::from_slice(&std::fs::read(&json).unwrap()).unwrap();
-    let kinds: Vec<&str> = report.transports.iter().map(|tested| tested.kind.name()).collect();
-    assert_eq!(kinds, ["udp", "tcp"]);
-    for tested in &report.transports {
-        let [case] = &tested.cases[..] else { panic!("{:?}", tested.cases) };
-        assert_eq!(case.offer.as_deref(), Some("4 recorded messages"));
-        // There are as many nodes as senders, and each receives from the three others.
-        assert_eq!(case.runs[0].quantiles["delivery"].count, 12);
-    }
-
-    // A replay without a transport is refused, and so is a transcript that is not of a cluster.
-    let output = run(fencelab().arg("replay").arg(&recording));
-    assert_eq!(output.status.code(), Some(2), "{}", all_output(&output));
-    assert!(all_output(&output).contains("`--transport udp,rc`"), "{}", all_output(&output));
-    let device = concat!(env!("CARGO_MANIFEST_DIR"), "/../transcripts/corpus/pyghmi/fakebmc/power.jsonl");
-    let output = run(fencelab().args(["replay", device, "--transport", "udp"]));
-    assert_eq!(output.status.code(), Some(3), "{}", all_output(&output));
-    assert!(all_output(&output).contains("no message of a cluster is in it"), "{}", all_output(&output));
-    let output = run(fencelab().arg("replay").arg(&recording).args(["--transport", "udp", "--", "true"]));
-    assert_eq!(output.status.code(), Some(2), "{}", all_output(&output));
-}
-
-#[test]
-fn failures_are_noticed_after_the_token_timeout_and_consensus() {
-    let folder = tempfile::tempdir().unwrap();
-    let more = [
-        "--repeat",
-        "1",
-        "--parts",
-        "detection",
-        "--waiting",
-        "events",
-        "--transport",
-        "udp,tcp",
-        "--detection-token",
-        "1000",
-    ];
-    let (output, report) = bench(folder.path(), &more);
-    assert_eq!(output.status.code(), Some(0), "{}", all_output(&output));
-    for tested in &report.unwrap().transports {
-        assert_eq!(tested.detection.iter().map(|found| found.how).collect::<Vec<_>>(), NodeFailure::ALL);
-        for found in &tested.detection {
-            assert_eq!((found.token_ms, found.expected_ms.round()), (1000.0, 2250.0));
-            let took = found.runs_ms[0];
-            // The timeouts add up to 2.2 s, less the time that the token had been away when the node failed.
-            assert!(took > 1000.0, "{} {:?} {took} ms", tested.kind, found.how);
-        }
-    }
 }
 
 /// Starts a proxy in front of a node. It forwards everything, except that it answers some orders to run a
@@ -331,38 +167,6 @@ fn what_was_measured_before_a_node_was_gone_is_kept() {
 }
 
 #[test]
-fn a_baseline_is_compared_if_both_have_runs_enough() {
-    let folder = tempfile::tempdir().unwrap();
-    let few =
-        ["--repeat", "1", "--parts", "rings", "--transport", "udp", "--waiting", "events", "--offer", "idle"];
-    let many = [&few[2..], &["--repeat", "5"]].concat();
-    let (output, _) = bench(folder.path(), &few);
-    assert_eq!(output.status.code(), Some(0), "{}", all_output(&output));
-    let baseline = folder.path().join("baseline.json");
-    std::fs::rename(folder.path().join("report.json"), &baseline).unwrap();
-    let compared = [&many[..], &["--baseline", baseline.to_str().unwrap()]].concat();
-    let (output, _) = bench(folder.path(), &compared);
-    assert_eq!(output.status.code(), Some(4), "{}", all_output(&output));
-    assert!(all_output(&output).contains("1 runs are too few to compare"), "{}", all_output(&output));
-    std::fs::rename(folder.path().join("report.json"), &baseline).unwrap();
-    let (output, _) = bench(folder.path(), &compared);
-    let text = all_output(&output);
-    assert_eq!(output.status.code(), Some(0), "{text}");
-    assert!(text.contains("Compared with the baseline") && text.contains("token rotation p50"), "{text}");
-
-    // Emulated and real transports never share a table.
-    let text = std::fs::read_to_string(&baseline).unwrap();
-    let mut report: serde_json::Value = serde_json::from_str(&text).unwrap();
-    for environment in report["environments"].as_array_mut().unwrap() {
-        environment["interface"] = serde_json::json!({"name": "ib0", "kind": 32, "mtu": 2044, "driver": "mlx5_core", "mode": "datagram"});
-    }
-    std::fs::write(&baseline, report.to_string()).unwrap();
-    let (output, _) = bench(folder.path(), &compared);
-    assert_eq!(output.status.code(), Some(4), "{}", all_output(&output));
-    assert!(all_output(&output).contains("no table holds both"), "{}", all_output(&output));
-}
-
-#[test]
 fn the_figures_of_other_tools_stand_beside_ours() {
     let folder = tempfile::tempdir().unwrap();
     let data = |name| format!("{}/../stack/fabric/tests/data/tools/{name}", env!("CARGO_MANIFEST_DIR"));
@@ -400,6 +204,8 @@ fn a_program_without_corosync_says_so_and_goes_on() {
         "events",
         "--transport",
         "corosync-knet,udp",
+        "--offer",
+        "idle",
     ];
     let (output, report) = bench(folder.path(), &more);
     assert_eq!(output.status.code(), Some(8), "{}", all_output(&output));
@@ -408,32 +214,6 @@ fn a_program_without_corosync_says_so_and_goes_on() {
     let kinds: Vec<(&str, bool)> =
         report.transports.iter().map(|tested| (tested.kind.name(), tested.cases.is_empty())).collect();
     assert_eq!(kinds, [("udp", false), ("corosync-knet", true)]);
-}
-
-#[test]
-fn the_first_answer_has_a_verdict() {
-    let folder = tempfile::tempdir().unwrap();
-    let more = ["--quick", "--transport", "udp,rdma", "--waiting", "events"];
-    let (output, report) = bench(folder.path(), &more);
-    let text = all_output(&output);
-    assert_eq!(output.status.code(), Some(8), "{text}");
-    assert!(text.contains("named in --transport, but not measured: rc, ud"), "{text}");
-    let report = report.unwrap();
-    let [udp, rc, ud] = &report.transports[..] else { panic!("{text}") };
-    let timeout = udp.timeout.as_ref().unwrap();
-    assert!(timeout.interval().0 <= timeout.milliseconds && timeout.milliseconds <= timeout.interval().1);
-    assert_eq!((udp.emulated, rc.emulated, ud.emulated), (Some(true), None, None));
-    for words in [
-        "held in 3 runs (0.6 s in all)",
-        "\nAdvice: ",
-        "Whether RDMA is worth it is open",
-        "This takes about",
-    ] {
-        assert!(text.contains(words), "{text}");
-    }
-    for words in ["safe", "medians of", "ping-pong"] {
-        assert!(!text.contains(words), "{text}");
-    }
 }
 
 #[test]

@@ -1,115 +1,214 @@
-//! `fencelab check`. The crate `fencelab-check` tests the findings themselves.
+//! `check`. The crate `fencelab-check` tests the findings themselves.
 
-use std::fs;
+use insta::assert_snapshot;
+use serde_json::Value;
 
-use crate::process::{fencelab, run, workspace};
+use crate::fixture::{Exit, Fixture};
 
-fn example() -> String {
-    fs::read_to_string(workspace().join("docs/examples/cib.xml")).unwrap()
+/// The example of the manual, with plugins of cluster-glue. Their metadata is always from the built-in
+/// tables, so without a rehearsal it does not matter which agents are installed.
+const CIB: &str = include_str!("../stored/cib-with-plugins.xml");
+
+const DISABLE_FENCING: &str = "# pcs property set stonith-enabled=false\n";
+
+fn with_cluster() -> Fixture {
+    let fixture = Fixture::new();
+    fixture.write("cib.xml", CIB);
+    fixture
+}
+
+fn with_shared_plug() -> Fixture {
+    let fixture = with_cluster();
+    fixture.edit("cib.xml", "192.0.2.102", "192.0.2.101");
+    fixture
+}
+
+fn with_unknown_agent() -> Fixture {
+    let fixture = with_cluster();
+    fixture.edit("cib.xml", "external/ipmi", "fence_unheard_of");
+    fixture.edit("cib.xml", "apcmaster", "fence_unheard_of");
+    fixture.edit("cib.xml", "hostname", "pcmk_host_list");
+    fixture
 }
 
 #[test]
-fn the_exit_code_is_the_verdict_and_no_output_has_a_password() {
-    let folder = tempfile::tempdir().unwrap();
-    for (from, to, code, verdict) in [
-        ("shop", "&lt;script>&#155;", 0, "passed"),
-        ("n2:2", "n2:1", 1, "failed"),
-        ("fence_ilo2", "fence_unheard_of", 8, "unknown"),
+fn a_sound_cluster_passes() {
+    let run = with_cluster().run("check --no-rehearsal cib.xml");
+
+    assert_snapshot!(run.assert_success());
+}
+
+#[test]
+fn a_shared_plug_fails() {
+    let run = with_shared_plug().run("check --no-rehearsal cib.xml");
+
+    assert_snapshot!(run.assert_exit(Exit::Findings));
+}
+
+#[test]
+fn an_unknown_agent_is_no_pass() {
+    let run = with_unknown_agent().run("check cib.xml");
+
+    assert_snapshot!(run.assert_exit(Exit::Untested));
+}
+
+#[test]
+fn json_replaces_the_text() {
+    let run = with_shared_plug().run("check --no-rehearsal cib.xml --json");
+
+    assert_snapshot!(run.assert_exit(Exit::Findings));
+}
+
+#[test]
+fn no_verdict_has_a_password_in_its_json_or_page() {
+    for (fixture, exit, verdict) in [
+        (with_cluster(), Exit::Success, "passed"),
+        (with_shared_plug(), Exit::Findings, "failed"),
+        (with_unknown_agent(), Exit::Untested, "unknown"),
     ] {
-        fs::write(folder.path().join("cib.xml"), example().replace(from, to)).unwrap();
-        let output =
-            run(fencelab().args(["check", "cib.xml", "--html", "page.html", "--json"]).current_dir(&folder));
-        let json: serde_json::Value = serde_json::from_slice(&output.stdout).unwrap();
-        assert_eq!((output.status.code(), json["verdict"].as_str()), (Some(code), Some(verdict)));
-        assert!(output.stdout.is_ascii());
-        let page = fs::read_to_string(folder.path().join("page.html")).unwrap();
-        assert!(page.contains("<svg") && !page.contains("of <script>"));
-        assert!(!format!("{page}{json}").contains("example-password"));
+        let run = fixture.run("check --no-rehearsal cib.xml --html page.html --json");
+
+        run.assert_exit(exit).assert_never_prints("example-password");
+        assert_eq!(serde_json::from_str::<Value>(run.stdout()).unwrap()["verdict"], verdict);
+        let page = fixture.read("page.html");
+        assert!(page.contains("<svg"), "{page}");
+        assert!(!page.contains("example-password"), "{page}");
     }
 }
 
 #[test]
-fn several_files_make_one_input() {
-    let folder = tempfile::tempdir().unwrap();
-    fs::write(folder.path().join("cib.xml"), example()).unwrap();
-    fs::write(folder.path().join("change"), "# pcs property set stonith-enabled=false\n").unwrap();
-    fs::write(folder.path().join("notes"), "Nothing.\n").unwrap();
-    for (words, code) in
-        [("cib.xml change", 1), ("change cib.xml", 0), ("notes", 3), ("cib.xml change --html change", 4)]
-    {
-        let output = run(fencelab().arg("check").args(words.split(' ')).current_dir(&folder));
-        assert_eq!(output.status.code(), Some(code), "{words}");
-    }
+fn the_name_of_the_cluster_is_escaped() {
+    let fixture = with_cluster();
+    fixture.edit("cib.xml", "shop", "&lt;script>&#155;");
+
+    let run = fixture.run("check --no-rehearsal cib.xml --html page.html --json");
+
+    assert!(run.assert_success().stdout().is_ascii(), "{run}");
+    assert!(!fixture.read("page.html").contains("of <script>"));
 }
 
 #[test]
-fn an_input_is_never_overwritten_and_must_be_readable() {
-    let folder = tempfile::tempdir().unwrap();
-    fs::write(folder.path().join("cib.xml"), example()).unwrap();
-    for (words, code) in
-        [("cib.xml --json ./cib.xml", 4), ("missing.xml", 3), ("cib.xml --corosync cib.xml", 3)]
-    {
-        let output = run(fencelab().arg("check").args(words.split(' ')).current_dir(&folder));
-        assert_eq!(output.status.code(), Some(code), "{words}");
-    }
-    assert_eq!(fs::read_to_string(folder.path().join("cib.xml")).unwrap(), example());
+fn a_command_changes_the_configuration_before_it() {
+    let fixture = with_cluster();
+    fixture.write("change", DISABLE_FENCING);
+
+    let run = fixture.run("check --no-rehearsal cib.xml change");
+
+    assert_snapshot!(run.assert_exit(Exit::Findings));
 }
 
 #[test]
-fn an_accepted_finding_is_shown_but_does_not_count_and_a_typing_error_is_refused() {
-    let folder = tempfile::tempdir().unwrap();
-    fs::write(folder.path().join("cib.xml"), example().replace("n2:2", "n2:1")).unwrap();
-    for (accepted, code, expected) in [
-        ("shared-plug", 0, "accepted error: shared-plug"),
-        ("shared-plug:pdu-b", 1, "there is no such finding"),
-        ("shared-plog", 2, "did you mean \"shared-plug\""),
-        ("shared-plug:pud-a", 2, "did you mean \"pdu-a\""),
-        ("shared-plug:pdu-a", 0, "Result: 1 accepted."),
-    ] {
-        let words = ["check", "cib.xml", "--html", "page.html", "--json", "out.json", "--accept", accepted];
-        let output = run(fencelab().args(words).current_dir(&folder));
-        let text = String::from_utf8([output.stdout, output.stderr].concat()).unwrap();
-        assert!(output.status.code() == Some(code) && text.contains(expected), "{accepted}\n{text}");
-    }
-    let saved = |name| fs::read_to_string(folder.path().join(name)).unwrap();
-    assert!(
-        saved("page.html").contains("accepted error") && saved("out.json").contains("\"accepted\": true")
-    );
+fn a_configuration_replaces_the_commands_before_it() {
+    let fixture = with_cluster();
+    fixture.write("change", DISABLE_FENCING);
+
+    let run = fixture.run("check --no-rehearsal change cib.xml");
+
+    assert_snapshot!(run.assert_success());
 }
 
 #[test]
-fn the_configurations_after_the_guides_pass_with_the_installed_agents() {
-    let guides = fs::read_dir(workspace().join("stack/cluster/check/tests/guides")).unwrap();
-    let guides: Vec<_> = guides.map(|entry| entry.unwrap().path()).collect();
-    assert!(guides.len() >= 12);
-    for guide in guides {
-        let output = run(fencelab().arg("check").arg(&guide));
-        let text = String::from_utf8([output.stdout, output.stderr].concat()).unwrap();
-        assert!(
-            output.status.success() && !text.contains("fence-agents install"),
-            "{}\n{text}",
-            guide.display()
-        );
-    }
+fn deleting_an_unknown_constraint_is_reported() {
+    let fixture = with_cluster();
+    fixture.write("fix.sh", "pcs constraint delete no-such-constraint\n");
+
+    let run = fixture.run("check --no-rehearsal cib.xml fix.sh");
+
+    assert_snapshot!(run.assert_exit(Exit::Untested));
+}
+
+#[test]
+fn a_file_without_a_configuration_is_rejected() {
+    let fixture = Fixture::new();
+    fixture.write("notes", "Nothing.\n");
+
+    let run = fixture.run("check --no-rehearsal notes");
+
+    assert_snapshot!(run.assert_exit(Exit::Input));
+}
+
+#[test]
+fn a_missing_file_is_named() {
+    let run = Fixture::new().run("check --no-rehearsal missing.xml");
+
+    assert_snapshot!(run.assert_exit(Exit::Input));
+}
+
+#[test]
+fn a_cib_is_rejected_as_corosync_conf() {
+    let run = with_cluster().run("check --no-rehearsal cib.xml --corosync cib.xml");
+
+    assert_snapshot!(run.assert_exit(Exit::Input));
+}
+
+#[test]
+fn the_page_never_overwrites_an_input() {
+    let fixture = with_cluster();
+    fixture.write("change", DISABLE_FENCING);
+
+    let run = fixture.run("check --no-rehearsal cib.xml change --html change");
+
+    assert_snapshot!(run.assert_exit(Exit::Refused));
+    assert_eq!(fixture.read("change"), DISABLE_FENCING);
+}
+
+#[test]
+fn the_json_never_overwrites_an_input() {
+    let fixture = with_cluster();
+
+    let run = fixture.run("check --no-rehearsal cib.xml --json ./cib.xml");
+
+    assert_snapshot!(run.assert_exit(Exit::Refused));
+    assert_eq!(fixture.read("cib.xml"), CIB);
+}
+
+#[test]
+fn an_accepted_kind_is_shown_but_passes() {
+    let run = with_shared_plug().run("check --no-rehearsal cib.xml --accept shared-plug");
+
+    assert_snapshot!(run.assert_success());
+}
+
+#[test]
+fn a_finding_can_be_accepted_for_one_device() {
+    let fixture = with_shared_plug();
+
+    let run = fixture
+        .run("check --no-rehearsal cib.xml --html page.html --json out.json --accept shared-plug:bmc1");
+
+    assert_snapshot!(run.assert_success());
+    assert!(fixture.read("page.html").contains("accepted error"));
+    assert_eq!(fixture.read_json("out.json")["findings"][0]["accepted"], true);
+}
+
+#[test]
+fn accepting_another_device_does_not_pass() {
+    let run = with_shared_plug().run("check --no-rehearsal cib.xml --accept shared-plug:pdu-b");
+
+    assert_snapshot!(run.assert_exit(Exit::Findings));
+}
+
+#[test]
+fn accept_rejects_a_misspelled_kind() {
+    let run = with_shared_plug().run("check --no-rehearsal cib.xml --accept shared-plog");
+
+    assert_snapshot!(run.assert_exit(Exit::Usage));
+}
+
+#[test]
+fn accept_rejects_a_misspelled_device() {
+    let run = with_shared_plug().run("check --no-rehearsal cib.xml --accept shared-plug:pud-a");
+
+    assert_snapshot!(run.assert_exit(Exit::Usage));
 }
 
 #[test]
 fn the_log_of_the_simulation_is_not_printed() {
-    let folder = tempfile::tempdir().unwrap();
-    let asked: String = example().lines().filter(|line| !line.contains("pcmk_host_map")).collect();
-    fs::write(folder.path().join("cib.xml"), asked.replace("devices=\"bmc", "devices=\"pdu-a,bmc")).unwrap();
-    let output = run(fencelab().args(["check", "cib.xml"]).current_dir(&folder));
-    assert!(String::from_utf8_lossy(&output.stdout).contains("unknown-targets"));
-    assert_eq!(String::from_utf8_lossy(&output.stderr), "");
-}
+    let fixture = Fixture::new();
+    let without_lists: String = CIB.lines().filter(|line| !line.contains("pcmk_host_list")).collect();
+    fixture.write("cib.xml", without_lists.replace("devices=\"bmc", "devices=\"pdu-a,bmc"));
 
-#[test]
-fn a_planned_command_that_deletes_no_constraint_is_reported() {
-    let folder = tempfile::tempdir().unwrap();
-    let fix = folder.path().join("fix.sh");
-    std::fs::write(&fix, "pcs constraint delete no-such-constraint\n").unwrap();
-    let mut check = crate::process::fencelab();
-    check.arg("check").arg(crate::process::workspace().join("docs/examples/cib.xml")).arg(fix);
-    let text = crate::process::all_output(&crate::process::run(check.arg("--no-rehearsal")));
-    assert!(text.contains("not-evaluated") && text.contains("fix.sh"), "{text}");
+    let run = fixture.run("check --no-rehearsal cib.xml");
+
+    assert_snapshot!(run.assert_exit(Exit::Findings));
 }

@@ -17,21 +17,16 @@ fn exit_codes_tell_what_kind_of_trouble_it_is() {
         (3, &["emulate", "hpe/ilo4", "--shape", "variant=nowhere"], "nowhere"),
         (2, &["emulate", "hpe/ilo4", "--fault", "dorp"], "did you mean `drop`?"),
         (2, &["emulate", "hpe/ilo4", "hpe/ilo5", "--record", "x.jsonl"], "one device"),
-        (2, &["test", "--property", "no-false-of"], "no-false-off"),
         (2, &["hunt", "--shard", "3/2"], "K/N"),
         (2, &["hunt", "--property", "no-false-of"], "no-false-off"),
         (2, &["hunt", "--option", "password=x"], "gives passwords"),
-        (2, &["test", "hpe/ilo4", "--login", "unknown-user"], "--fault"),
-        (2, &["test", "hpe/ilo4", "--fault", "", "--login", "nobody"], "wrong-password"),
         (2, &["compare", "one.json"], "NEW.json"),
         (3, &["compare", "/no/such/old.json", "/no/such/new.json"], "/no/such/old.json"),
         (3, &["hunt", "no-such-agent"], "there is no program `no-such-agent`"),
-        (3, &["test", "ilo44"], "is neither an agent nor a device"),
         (2, &["hunt", "--no-expected", "--expected", "known.toml"], "cannot be used with"),
         (3, &["hunt", "./no-such-agent", "--device", "hpe/ilo4"], "there is no file /"),
         (3, &["hunt", "builtin", "--device", "hpe/ilo44"], "did you mean `hpe/ilo4`?"),
         (3, &["hunt", "builtin", "--expected", "/no/such/known.toml"], "/no/such/known.toml"),
-        (3, &["test", "hpe/ilo4", "--impostor", "hpe/ilo55"], "hpe/ilo5"),
         (7, &["hunt", "builtin", "--json", "/no/such/folder/x.json"], "/no/such/folder"),
         (3, &["emulate", "hpe/ilo44"], "did you mean `hpe/ilo4`?"),
         (3, &["emulate", "apc"], "apc/rpdu"),
@@ -40,15 +35,12 @@ fn exit_codes_tell_what_kind_of_trouble_it_is() {
         (3, &["list", "no-such-word"], "`no-such-word`"),
         (3, &["list", "faults", "apc/rpdu"], "no fault has `apc/rpdu`"),
         (3, &["emulate", "hpe/ilo4", "--corpus", "/nowhere"], "/nowhere"),
-        (3, &["test", "hpe/ilo4", "--agent", "./no-such-agent"], "there is no file /"),
-        (3, &["show", "/no/such/file.jsonl"], "/no/such/file.jsonl"),
         (3, &["export", "--to", "pcapng", "/no/such/file.jsonl"], "/no/such/file.jsonl"),
         (3, &["import", "--from", "pcap", "/no/such/file.pcap"], "/no/such/file.pcap"),
         (4, &["emulate", "hpe/ilo4", "--listen", "0.0.0.0"], "--expose"),
         (4, &["emulate", "hpe/ilo4", "--control", "0.0.0.0:0"], "--expose"),
         (4, &["record", "--link", "ipmi", "--device", "127.0.0.1:9", "-o", "Cargo.toml"], "--force"),
         (5, &["emulate", "hpe/ilo4", "--listen", "192.0.2.1", "--expose"], "192.0.2.1"),
-        (7, &["test", "hpe/ilo4", "--html", "/no/such/folder/x.html"], "/no/such/folder"),
     ] {
         let (exit, text) = refused(words);
         assert_eq!(exit, Some(code), "{words:?}: {text}");
@@ -74,17 +66,6 @@ fn the_corpus_is_listed_with_its_provenance() {
     let text = succeed(list.args(["list", "ILO", "ssh"]).env("COLUMNS", "80"));
     assert!(text.contains("hpe/ilo-smash") && !text.contains("hpe/ilo4 ") && !text.contains("apc"), "{text}");
     assert!(text.lines().all(|line| line.chars().count() <= 80), "{text}");
-}
-
-#[test]
-fn one_part_of_the_list_can_be_asked_for() {
-    let parts = [("devices", "known from"), ("agents", "on this machine"), ("faults", "what goes wrong")];
-    for (asked, _) in parts {
-        let text = succeed(fencelab().args(["list", asked]).env_remove("COLUMNS"));
-        for (part, title) in parts {
-            assert_eq!(text.contains(title), part == asked, "list {asked}: {text}");
-        }
-    }
 }
 
 #[test]

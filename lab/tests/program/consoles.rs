@@ -1,4 +1,6 @@
 //! Consoles from end to end: recorded with our agent over each carrier, replayed, and learnt.
+//!
+//! There are no snapshots here, because the times and line numbers of a live recording depend on the load.
 
 use std::net::SocketAddr;
 use std::path::Path;
@@ -6,119 +8,120 @@ use std::path::Path;
 use fencelab_recorder::ListenLocation;
 use nix::sys::signal::Signal;
 
-use crate::process::{ServingProgram, all_output, fencelab, run, succeed, workspace};
-use crate::support::programs::{LONG_TIMEOUTS, our_agent, script};
+use crate::fixture::{Exit, Fixture, Run};
+use crate::process::{ServingProgram, all_output, fencelab, run, workspace};
+use crate::support::programs::{LONG_TIMEOUTS, our_agent};
 
 /// A password that cannot appear by chance, so that any leak of it is found.
 const PASSWORD: &str = "s3cr3t-Zebra";
 
+const CARRIERS: [&str; 3] = ["telnet", "ssh", "serial"];
+
 /// Returns the command line of our agent for a plug of a WTI, with placeholders for the address.
-fn wti(
-    program: &Path,
-    over: &str,
-    plug: &str,
-    action: &str,
-    script: &Path,
-    timeouts: &[&str],
-) -> Vec<String> {
-    let place: &[&str] = match over {
-        "serial" => &["--ip={path},9600"],
-        "ssh" => &["--ip={host}", "--ipport={port}", "--ssh"],
-        _ => &["--ip={host}", "--ipport={port}"],
+fn wti(over: &str, plug: u8, action: &str, timeouts: &[&str]) -> String {
+    let place = match over {
+        "serial" => "--ip={path},9600",
+        "ssh" => "--ip={host} --ipport={port} --ssh",
+        _ => "--ip={host} --ipport={port}",
     };
-    let more = [
-        program.display().to_string(),
-        "--username=lab".to_owned(),
-        "--power-wait=0".to_owned(),
-        format!("--password-script={}", script.display()),
-        format!("--plug={plug}"),
-        format!("--action={action}"),
-    ];
-    more.into_iter().chain(place.iter().chain(timeouts).map(|word| (*word).to_owned())).collect()
+    let login = "--username=lab --password-script=./password";
+    format!(
+        "./fence_wti {place} {login} --power-wait=0 --plug={plug} --action={action} {}",
+        timeouts.join(" ")
+    )
 }
 
-fn recorded_replayed_and_learnt(over: &str) {
-    let folder = tempfile::tempdir().unwrap();
-    let agent = our_agent(folder.path(), "fence_wti");
-    let real = script(folder.path(), PASSWORD);
-    let mut emulate = fencelab();
-    emulate.args(["emulate", "wti/nps", "--corpus"]).arg(workspace().join("transcripts/corpus"));
-    let mut emulation = ServingProgram::start(emulate.env("FENCELAB_PASSWORD", PASSWORD));
-    let faces = [(); 4].map(|()| emulation.ready());
+/// Records each plug and action as `0.jsonl`, `1.jsonl` and so on. The agent must end with the given code.
+fn with_recordings(over: &str, calls: &[(u8, &str, i32)]) -> Fixture {
+    let fixture = Fixture::new();
+    our_agent(&fixture.path(""), "fence_wti");
+    fixture.write_program("password", &format!("#!/bin/sh\necho {PASSWORD}\n"));
+
+    let mut emulator =
+        ServingProgram::start(fixture.command("emulate wti/nps").env("FENCELAB_PASSWORD", PASSWORD));
+    let faces = [(); 4].map(|()| emulator.ready());
     let face = faces.iter().find(|face| face["face"] == over).unwrap();
     let device = match face["path"].as_str() {
         Some(path) => format!("{path},9600"),
         None => format!("127.0.0.1:{}", face["port"]),
     };
-    let asked = [
-        ("2", "status", 0),
-        ("2", "off", 0),
-        ("2", "status", 2),
-        ("2", "on", 0),
-        ("3", "status", 0),
-        ("1", "list", 0),
-    ];
-    let mut recordings = Vec::new();
-    for (number, (plug, action, exit)) in asked.into_iter().enumerate() {
-        let recording = folder.path().join(format!("{number}-{action}.jsonl"));
-        let mut record = fencelab();
-        record.args(["record", "--link", over, "--device", &device, "-o"]).arg(&recording);
-        record.args(["--vendor", "WTI", "--model", "NPS", "--licence", "CC0-1.0"]);
-        let ran = run(record.arg("--").args(wti(&agent, over, plug, action, &real, &LONG_TIMEOUTS)));
-        let text = std::fs::read_to_string(&recording).unwrap();
-        assert_eq!(ran.status.code(), Some(0), "{}\n{text}", all_output(&ran));
-        assert!(text.contains(&format!(r#""exit":{exit}"#)) && !text.contains(PASSWORD), "{text}");
-        succeed(fencelab().args(["lint", "--strict"]).arg(&recording));
-        recordings.push(recording);
-    }
-    assert_eq!(emulation.end(Signal::SIGTERM), Some(0));
 
-    let lab = script(folder.path(), "fencelab");
-    let replay = |action: &str, timeouts: &[&str]| {
-        let words = wti(&agent, over, "2", action, &lab, timeouts);
-        run(fencelab().arg("replay").arg(&recordings[1]).arg("--").args(words))
-    };
-    let same = replay("off", &LONG_TIMEOUTS);
-    assert_eq!(same.status.code(), Some(0), "{}", all_output(&same));
-    // The replay does not answer another order, so the agent has to give up.
-    let other = replay("on", &[LONG_TIMEOUTS[0]]);
-    assert_eq!(other.status.code(), Some(1), "{}", all_output(&other));
-    assert!(all_output(&other).contains("1-off.jsonl:"), "{}", all_output(&other));
+    let record = format!("record --link {over} --device {device} --vendor WTI --model NPS --licence CC0-1.0");
+    for (number, (plug, action, exit)) in calls.iter().enumerate() {
+        let name = format!("{number}.jsonl");
+        let agent = wti(over, *plug, action, &LONG_TIMEOUTS);
+        fixture.run(&format!("{record} -o {name} -- {agent}")).assert_success();
 
-    let learnt = folder.path().join("learnt");
-    let proof = all_output(&run(fencelab().arg("learn").args(&recordings).arg("-o").arg(&learnt)));
-    assert!(proof.contains("proof: "), "{proof}");
-    succeed(fencelab().arg("lint").arg(&learnt));
-    // A serial line has no greeting, so its login is not learnt.
-    if over == "serial" {
-        return;
+        let text = fixture.read(&name);
+        assert!(text.contains(&format!(r#""exit":{exit}"#)), "{text}");
+        assert!(!text.contains(PASSWORD), "{text}");
+        fixture.run(&format!("lint --strict {name}")).assert_success();
     }
-    // A plug that was never recorded is switched.
-    let mut emulation = ServingProgram::start(fencelab().arg("emulate").arg(&learnt));
-    let face = emulation.ready();
-    let port = face["port"].as_u64().unwrap() as u16;
+    assert_eq!(emulator.end(Signal::SIGTERM), Some(0));
+
+    // A replay and a learnt device take the default password.
+    fixture.write_program("password", "#!/bin/sh\necho fencelab\n");
+    fixture
+}
+
+fn replay_off(over: &str, action: &str, timeouts: &[&str]) -> Run {
+    with_recordings(over, &[(2, "off", 0)])
+        .run(&format!("replay 0.jsonl -- {}", wti(over, 2, action, timeouts)))
+}
+
+fn with_learnt_console(over: &str) -> Fixture {
+    let calls =
+        [(2, "status", 0), (2, "off", 0), (2, "status", 2), (2, "on", 0), (3, "status", 0), (1, "list", 0)];
+    let fixture = with_recordings(over, &calls);
+
+    fixture.run("learn 0.jsonl 1.jsonl 2.jsonl 3.jsonl 4.jsonl 5.jsonl -o learnt").assert_prints("proof: ");
+    fixture.run("lint learnt").assert_success();
+    fixture
+}
+
+fn assert_switches_unrecorded_plug(over: &str) {
+    let fixture = with_learnt_console(over);
+    let mut emulator = ServingProgram::start(&mut fixture.command("emulate ./learnt"));
+    let port = emulator.ready()["port"].as_u64().unwrap() as u16;
     let place = ListenLocation::Address(SocketAddr::from(([127, 0, 0, 1], port)));
+
     for (action, exit) in [("status", 0), ("off", 0), ("status", 2)] {
-        let words = place.substitute(&wti(&agent, over, "4", action, &lab, &LONG_TIMEOUTS));
-        let ran = run(std::process::Command::new(&words[0]).args(&words[1..]));
-        assert_eq!(ran.status.code(), Some(exit), "{action}: {}\n{proof}", all_output(&ran));
+        let line = place.substitute(&[wti(over, 4, action, &LONG_TIMEOUTS)]).concat();
+        let agent = run(&mut fixture.shell(&line));
+        assert_eq!(agent.status.code(), Some(exit), "{action}: {}", all_output(&agent));
     }
-    assert_eq!(emulation.end(Signal::SIGTERM), Some(0));
+    assert_eq!(emulator.end(Signal::SIGTERM), Some(0));
 }
 
 #[test]
-fn a_console_over_telnet_is_recorded_replayed_and_learnt() {
-    recorded_replayed_and_learnt("telnet");
+fn a_replay_accepts_the_recorded_action() {
+    for over in CARRIERS {
+        replay_off(over, "off", &LONG_TIMEOUTS).assert_success();
+    }
 }
 
 #[test]
-fn a_console_over_ssh_is_recorded_replayed_and_learnt() {
-    recorded_replayed_and_learnt("ssh");
+fn a_replay_rejects_another_action() {
+    for over in CARRIERS {
+        // The agent gets no answer and has to give up. If load makes it give up earlier, that differs too.
+        replay_off(over, "on", &LONG_TIMEOUTS[..1]).assert_exit(Exit::Findings).assert_prints("0.jsonl:");
+    }
 }
 
 #[test]
-fn a_console_at_a_serial_line_is_recorded_replayed_and_learnt() {
-    recorded_replayed_and_learnt("serial");
+fn a_console_learnt_over_telnet_switches_an_unrecorded_plug() {
+    assert_switches_unrecorded_plug("telnet");
+}
+
+#[test]
+fn a_console_learnt_over_ssh_switches_an_unrecorded_plug() {
+    assert_switches_unrecorded_plug("ssh");
+}
+
+/// A serial line has no greeting, so its login is not learnt, and no agent can use the result.
+#[test]
+fn a_serial_console_is_learnt() {
+    with_learnt_console("serial");
 }
 
 #[test]
@@ -141,26 +144,4 @@ fn a_stored_folder_without_harmless_passes_lint_with_warnings() {
         let (code, text) = lint(folder.path(), &[]);
         assert!(code == Some(expected) && text.contains("a rule gives it `moves`"), "{code:?}: {text}");
     }
-}
-
-#[test]
-fn a_replay_names_the_gap_in_the_log_of_an_agent() {
-    let desk = crate::support::rack::WorkFolder::new();
-    let records = [
-        "Received: pdu>",
-        "Sent: help\r\n",
-        "Received: help\r\nmain#",
-        "Sent: menu\r\n",
-        "Sent: 1\r\n",
-        "Received: menu\r\n1\r\nmain#",
-        "Sent: exit\r\n",
-    ];
-    let lines = records.map(|record| format!("2026-11-27 18:55:28,798 DEBUG: {record}\n")).concat();
-    desk.write("agent.log", &format!("2026-11-27 18:55:28,798 INFO: Running command: telnet\n{lines}"));
-    desk.expect("import agent.log -o log.jsonl", 0, "");
-    desk.write(
-        "client",
-        "exec 3<>/dev/tcp/$1/$2\nprintf 'help\\r\\nmenu\\r\\nother\\r\\n' >&3\ncat <&3 >/dev/null\nexit 1\n",
-    );
-    desk.expect("replay log.jsonl -- bash client {host} {port}", 1, "log.jsonl:7:1: the agent did not log");
 }

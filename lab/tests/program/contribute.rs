@@ -1,27 +1,17 @@
 //! `contribute` makes folders that can be published, and `lint` and `fmt` see to the header.
 
+mod calls;
 mod planted_words;
-
-use std::path::Path;
-use std::process::{Command, Output};
 
 use fencelab_peers::HANG_LIMIT;
 use serde_json::json;
 
-use crate::process::{all_output, fencelab, run, succeed};
+use self::calls::{FACTS, command, contribute, published};
+use crate::process::{all_output, run, succeed};
 
-const FACTS: [&str; 10] = [
-    "--vendor",
-    "ACME",
-    "--model",
-    "P 3",
-    "--firmware",
-    "2.1",
-    "--licence",
-    "CC0-1.0",
-    "--contributor",
-    "Ana Ruiz",
-];
+/// The number of seeds for planted words. The target `searches` tries more.
+const SEEDS: u64 = 1;
+
 const PRIVATE: [&str; 7] =
     ["fra-pdu7", "10.77.0.5", "3cecef123456", "KQ71ZP0042", "payroll", "Hall B12", "customer"];
 
@@ -38,32 +28,6 @@ fn folder_with_walk() -> tempfile::TempDir {
     let lines: String = walk.lines().map(|line| format!("1.3.6.1.{line}\n")).collect();
     std::fs::write(folder.path().join("customer.snmprec"), lines).unwrap();
     folder
-}
-
-fn command(folder: &Path, words: &[&str]) -> Command {
-    let mut command = fencelab();
-    command.current_dir(folder).args(words);
-    command
-}
-
-fn contribute_with_any_exit(folder: &Path, words: &[&str]) -> (Option<i32>, String) {
-    let output: Output = run(command(folder, &["contribute"]).args(words).args(FACTS));
-    (output.status.code(), all_output(&output))
-}
-
-fn contribute(folder: &Path, words: &[&str], exit: i32) -> String {
-    let (code, said) = contribute_with_any_exit(folder, words);
-    assert_eq!(code, Some(exit), "{said}");
-    said
-}
-
-/// Returns the names and the contents of all files below a path.
-fn published(path: &Path) -> String {
-    let name = path.file_name().unwrap().to_string_lossy().into_owned();
-    match std::fs::read_dir(path) {
-        Ok(entries) => entries.fold(name, |text, entry| text + &published(&entry.unwrap().path())),
-        Err(_) => name + &std::fs::read_to_string(path).unwrap(),
-    }
 }
 
 fn assert_clean(text: &str) {

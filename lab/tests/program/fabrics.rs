@@ -1,4 +1,4 @@
-//! Tests of `import` and `show --statistics` with the traffic of a cluster.
+//! Tests of `import` with the traffic of a cluster.
 
 use std::io::{BufRead, BufReader};
 use std::process::{Command, Stdio};
@@ -34,10 +34,6 @@ fn a_capture_of_a_ring_becomes_a_transcript_with_its_statistics() {
         assert!(summary.contains(line), "{line}: {summary}");
     }
     assert_eq!(succeed(fencelab().args(["lint", "--strict"]).arg(&transcript)), "");
-    let shown = succeed(fencelab().args(["show", "--statistics"]).arg(&transcript));
-    for line in lines {
-        assert!(shown.contains(line), "{line}: {shown}");
-    }
     let dialogue = succeed(fencelab().arg("show").arg(&transcript));
     assert!(dialogue.contains(r#"totem {"type":"token","node":1,"to":2,"ring":"1."#), "{dialogue}");
 }
@@ -53,21 +49,6 @@ fn a_capture_of_infiniband_is_summarized_by_connections() {
     let other = run(fencelab().args(["import", "--link", "corosync"]).arg(captures::own(FABRIC)));
     assert_eq!(other.status.code(), Some(3), "{}", all_output(&other));
     assert!(all_output(&other).contains("contains no corosync ("), "{}", all_output(&other));
-}
-
-#[test]
-fn what_is_no_cluster_has_no_statistics() {
-    let folder = tempfile::tempdir().unwrap();
-    let transcript = folder.path().join("bmc.jsonl");
-    let bmc = captures::own("ipmi/ipmisim-ipmitool-lan15-md5.pcap");
-    succeed(fencelab().arg("import").arg(bmc).arg("-o").arg(&transcript));
-    let output = run(fencelab().args(["show", "--statistics"]).arg(&transcript));
-    assert_eq!(output.status.code(), Some(2), "{}", all_output(&output));
-    assert!(
-        all_output(&output).contains("is a transcript of ipmi; --statistics needs"),
-        "{}",
-        all_output(&output)
-    );
 }
 
 #[test]

@@ -1,10 +1,9 @@
 //! Files that are marked afterwards, and learnt.
 
-use std::path::Path;
-
+use insta::assert_snapshot;
 use serde_json::json;
 
-use crate::process::{all_output, fencelab, run};
+use crate::fixture::{Exit, Fixture};
 
 /// Returns the archive of a browser that logs in to a strip, switches outlet 2 off, and switches it on again.
 fn archive() -> String {
@@ -28,33 +27,77 @@ fn archive() -> String {
     json!({"log": {"entries": Vec::from_iter(entries)}}).to_string()
 }
 
-fn assert_run(folder: &Path, line: &str, code: i32, wanted: &str) {
-    let output = run(fencelab().current_dir(folder).args(line.split(' ')));
-    let text = all_output(&output);
-    assert!(
-        output.status.code() == Some(code) && text.contains(wanted),
-        "{line}: {:?}\n{text}",
-        output.status
-    );
+fn with_archive() -> Fixture {
+    let fixture = Fixture::new();
+    fixture.write("pdu.har", archive());
+    fixture
+}
+
+/// Creates a fixture with `both.jsonl`, which is the archive marked wrongly at first, and then as a reboot.
+fn with_marked_archive() -> Fixture {
+    let fixture = with_archive();
+    fixture
+        .run("import pdu.har --action status --plug 1 -o wrong.jsonl")
+        .assert_success()
+        .assert_prints("without a result");
+    fixture
+        .run("import wrong.jsonl --action reboot --plug 2 -o both.jsonl")
+        .assert_success()
+        .assert_prints("2 marks that it had");
+    fixture
+}
+
+#[test]
+fn learn_says_how_to_import_an_archive() {
+    let run = with_archive().run("learn pdu.har -o strip");
+
+    assert_snapshot!(run.assert_exit(Exit::Input));
+}
+
+#[test]
+fn learn_says_how_to_add_marks() {
+    let fixture = with_archive();
+    fixture.run("import pdu.har -o plain.jsonl").assert_success().assert_prints("events of pdu");
+
+    let run = fixture.run("learn plain.jsonl -o strip");
+
+    assert_snapshot!(run.assert_exit(Exit::Input));
+}
+
+#[test]
+fn import_rejects_a_state_for_an_off() {
+    let fixture = with_archive();
+
+    let run = fixture.run("import pdu.har --action off --state on -o x.jsonl");
+
+    assert_snapshot!(run.assert_exit(Exit::Usage));
+    assert_eq!(fixture.list("."), ["pdu.har"]);
+}
+
+#[test]
+fn import_rejects_fewer_actions_than_sessions() {
+    let fixture = with_archive();
+
+    let run = fixture.run("import pdu.har --action off,on -o x.jsonl");
+
+    assert_snapshot!(run.assert_exit(Exit::Usage));
+    assert_eq!(fixture.list("."), ["pdu.har"]);
+}
+
+#[test]
+fn learn_rejects_a_plug_that_the_answers_lack() {
+    let run = with_marked_archive().run("learn both.jsonl --plugs 1-4 -o strip");
+
+    assert_snapshot!(run.assert_exit(Exit::Input));
 }
 
 #[test]
 fn an_archive_with_marks_becomes_a_device() {
-    let folder = tempfile::tempdir().unwrap();
-    let folder = folder.path();
-    std::fs::write(folder.join("pdu.har"), archive()).unwrap();
-    assert_run(folder, "learn pdu.har -o strip", 3, "fencelab import pdu.har --action off");
-    assert_run(folder, "import pdu.har -o plain.jsonl", 0, "events of pdu");
-    assert_run(folder, "learn plain.jsonl -o strip", 3, "fencelab import FILE --action off");
-    assert_run(folder, "import pdu.har --action off --state on -o x.jsonl", 2, "--state needs");
-    assert_run(folder, "import pdu.har --action off,on -o x.jsonl", 2, "it has 7 sessions");
-    assert!(!folder.join("x.jsonl").exists());
-    assert_run(folder, "import pdu.har --action status --plug 1 -o wrong.jsonl", 0, "without a result");
-    assert_run(folder, "import wrong.jsonl --action reboot --plug 2 -o both.jsonl", 0, "2 marks that it had");
-    assert_run(folder, "learn both.jsonl --plugs 1-4 -o strip", 3, "plug 4");
-    assert_run(folder, "learn both.jsonl -o strip", 0, "hold for all 3 plugs");
-    let toml = std::fs::read_to_string(folder.join("strip/device.toml")).unwrap();
-    let off = "form = { \"outlet\" = '(?<plug>\\d+)', \"state\" = '0' }\nname = \"off\"\norders = \"off\"";
-    assert!(toml.contains(off), "{toml}");
-    assert_run(folder, "lint strip", 0, "");
+    let fixture = with_marked_archive();
+
+    let run = fixture.run("learn both.jsonl -o strip");
+
+    assert_snapshot!(run.assert_success());
+    assert_snapshot!("device_of_an_archive", fixture.read("strip/device.toml"));
+    fixture.run("lint strip").assert_success();
 }

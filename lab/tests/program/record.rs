@@ -1,11 +1,11 @@
 //! What `record` refuses, and why.
 
+use crate::fixture::{Exit, Fixture};
 use crate::process::{all_output, fencelab, run};
 
 #[test]
 fn without_a_word_of_the_device_the_reason_is_printed_and_no_file_is_written() {
-    let folder = tempfile::tempdir().unwrap();
-    let recording = folder.path().join("x.jsonl");
+    let fixture = Fixture::new();
     let silent = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
     // A socket that is bound but does not listen refuses connections, and keeps other tests away from its port.
     let closed = tokio::net::TcpSocket::new_v4().unwrap();
@@ -14,27 +14,23 @@ fn without_a_word_of_the_device_the_reason_is_printed_and_no_file_is_written() {
     let closed = closed.local_addr().unwrap().to_string();
     let listen = "read -t 0.1 line </dev/tcp/{host}/{port}";
     for (device, command, exit, reason) in [
-        (&silent, &["/no/such/program"][..], 6, "cannot run /no/such/program"),
-        (&silent, &["true"], 5, "write {host} and {port} in its arguments"),
-        (&silent, &["false", "{host}:{port}"], 5, "ended with exit code 1 before it connected"),
+        (&silent, &["/no/such/program"][..], Exit::Command, "cannot run /no/such/program"),
+        (&silent, &["true"], Exit::Network, "write {host} and {port} in its arguments"),
+        (&silent, &["false", "{host}:{port}"], Exit::Network, "ended with exit code 1 before it connected"),
         (
             &closed,
             &["bash", "-c", "read line </dev/tcp/{host}/{port}"],
-            5,
+            Exit::Network,
             "cannot be reached: Connection refused",
         ),
-        (&silent, &["bash", "-c", listen], 5, "never answered"),
+        (&silent, &["bash", "-c", listen], Exit::Network, "never answered"),
     ] {
-        let mut record = fencelab();
-        record.args(["record", "--link", "telnet", "--device", device, "-o"]).arg(&recording);
-        let output = run(record.arg("--").args(command));
-        assert_eq!(output.status.code(), Some(exit), "{command:?}: {}", all_output(&output));
-        assert!(all_output(&output).contains(reason), "{command:?}: {}", all_output(&output));
-        assert!(
-            !all_output(&output).contains('\x1b') && !recording.exists(),
-            "{command:?}: {}",
-            all_output(&output)
-        );
+        let mut record = fixture.command(&format!("record --link telnet --device {device} -o x.jsonl --"));
+
+        let run = fixture.run_command(record.args(command));
+
+        run.assert_exit(exit).assert_prints(reason).assert_never_prints("\x1b");
+        assert!(!fixture.path("x.jsonl").exists(), "{run}");
     }
 }
 

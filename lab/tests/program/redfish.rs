@@ -4,8 +4,10 @@ use std::path::Path;
 use std::process::Command;
 
 use fencelab_peers::{EmulatorProcess, run};
+use insta::assert_snapshot;
 
-use crate::process::{all_output, fencelab, succeed};
+use crate::fixture::{Exit, Fixture, Run};
+use crate::process::{fencelab, succeed};
 use crate::support::pdu::{EmulatedPdu, PASSWORD};
 use crate::support::programs::{LONG_TIMEOUTS, our_agent};
 use crate::support::redfish::{agent, every_action};
@@ -80,40 +82,38 @@ fn a_crawl_switches_nothing_and_becomes_a_device() {
     assert_eq!((ran.code, imported.changes("1").as_str()), (Some(0), "0"), "{ran:?}");
 }
 
-#[test]
-fn a_replay_blames_the_password_only_if_it_is_wrong() {
-    let folder = tempfile::tempdir().unwrap();
-    let program = our_agent(folder.path(), "fence_redfish");
-    let status = |command: &mut Command, password: &str, more: &[&str]| {
-        command.arg("--").arg(&program).args([
-            "--ip={host}",
-            "--ipport={port}",
-            "--ssl-insecure",
-            "--username=lab",
-            "--action=status",
-        ]);
-        command
-            .args(LONG_TIMEOUTS)
-            .arg(format!("--password-script=printf %s {password}"))
-            .args(more)
-            .current_dir(&folder);
-        all_output(&crate::process::run(command))
-    };
+/// Records the status of system 1, and replays it to an agent with this password and system.
+fn replay_status(password: &str, system: u8) -> Run {
+    let fixture = Fixture::new();
+    our_agent(&fixture.path(""), "fence_redfish");
+    let status = format!(
+        "./fence_redfish --ip={{host}} --ipport={{port}} --ssl-insecure --username=lab --action=status {} \
+         --password-script=./password --systems-uri=/redfish/v1/Systems",
+        LONG_TIMEOUTS.join(" ")
+    );
+
     let service = EmulatedPdu::start("generic/redfish");
-    let direct = ["--systems-uri=/redfish/v1/Systems/1"];
-    status(record(&service, folder.path()).args(["-o", "a.jsonl"]), PASSWORD, &direct);
-    let replay =
-        |password: &str, more: &[&str]| status(fencelab().args(["replay", "a.jsonl"]), password, more);
-    let other = replay("fencelab", &["--systems-uri=/redfish/v1/Systems/2"]);
-    assert!(other.contains("the client said `GET") && !other.contains("a replay expects"), "{other}");
-    let wrong = replay("Walnut-77", &direct);
-    assert!(wrong.contains("a replay expects `fencelab`"), "{wrong}");
+    fixture.write_program("password", &format!("#!/bin/sh\necho {PASSWORD}\n"));
+    succeed(record(&service, &fixture.path("")).args(format!("-o a.jsonl -- {status}/1").split(' ')));
+
+    fixture.write_program("password", &format!("#!/bin/sh\necho {password}\n"));
+    fixture.run(&format!("replay a.jsonl -- {status}/{system}"))
+}
+
+#[test]
+fn a_replay_does_not_blame_the_password_for_another_request() {
+    assert_snapshot!(replay_status("fencelab", 2).assert_exit(Exit::Findings));
+}
+
+#[test]
+fn a_replay_blames_a_wrong_password() {
+    assert_snapshot!(replay_status("Walnut-77", 1).assert_exit(Exit::Findings));
 }
 
 #[test]
 fn import_names_the_system_that_the_agent_must_be_told() {
-    let desk = crate::support::rack::WorkFolder::new();
-    desk.write(
+    let fixture = Fixture::new();
+    fixture.write(
         "crawl.json",
         r##"{
 "/redfish/v1": {"@odata.id": "/redfish/v1", "Systems": {"@odata.id": "/redfish/v1/Systems"}},
@@ -126,5 +126,5 @@ fn import_names_the_system_that_the_agent_must_be_told() {
     );
     let words =
         "board, which cannot be switched; choose the system with --systems-uri=/redfish/v1/Systems/host";
-    desk.expect("import crawl.json --folder bmc", 0, words);
+    fixture.run("import crawl.json --folder bmc").assert_success().assert_prints(words);
 }

@@ -1,8 +1,8 @@
 //! The regression suite on a learnt device, whose agent is missing or has been fixed since it was recorded.
 
-use serde_json::json;
+use insta::assert_snapshot;
 
-use crate::support::rack::WorkFolder;
+use crate::fixture::{Exit, Fixture};
 
 /// An agent that waits until its plug is off.
 const FIXED_AGENT: &str = r#"#!/bin/bash
@@ -24,39 +24,35 @@ ask "POST /$plug/off"
 until [[ $answer = *OFF ]]; do ask "GET /$plug"; done
 "#;
 
-fn recording(action: &str, exchanges: &[(&str, &str)]) -> String {
-    let mut events = vec![
-        json!({"transcript": "1.0", "device": {"vendor": "Acme", "model": "Strip"}, "speaker": {"name": "fence_strip"},
-               "link": {"protocol": "http", "transport": "tcp", "port": 80}}),
-        json!({"t": 0, "s": 0, "mark": "begin", "action": action, "plug": "3"}),
-    ];
-    for (session, (request, answer)) in (1..).zip(exchanges) {
-        let answer = format!("HTTP/1.1 200 OK\r\nContent-Length: {}\r\n\r\n{answer}", answer.len());
-        events.extend([
-            json!({"t": 0, "s": session, "open": {}}),
-            json!({"t": 0, "s": session, "from": "agent", "text": format!("{request} HTTP/1.1\r\nHost: strip\r\n\r\n")}),
-            json!({"t": 0, "s": session, "from": "device", "text": answer}),
-        ]);
-    }
-    events.push(json!({"t": 0, "s": 0, "mark": "end", "action": action, "plug": "3", "exit": 0}));
-    events.iter().map(|event| format!("{event}\n")).collect()
+fn with_learnt_strip() -> Fixture {
+    let fixture = Fixture::with_strip_recordings();
+    fixture.run("learn off.jsonl on.jsonl --plugs 1-4 -o strip").assert_success();
+    fixture
 }
 
 #[test]
-fn an_agent_may_be_missing_or_ask_for_more_than_was_recorded() {
-    let folder = WorkFolder::new();
-    folder.write(
-        "off.jsonl",
-        &recording("off", &[("GET /3", "ON"), ("POST /3/off", "ok"), ("GET /3", "BUSY")]),
-    );
-    folder.write("on.jsonl", &recording("on", &[("GET /3", "OFF"), ("POST /3/on", "ok"), ("GET /3", "ON")]));
-    let text = folder.expect("learn off.jsonl on.jsonl --plugs 1-4 -o strip", 0, "the status is `BUSY`");
-    assert!(text.contains("work for plug 4, which was not recorded: off, on, status"), "{text}");
-    folder.expect("test ./strip --suite regression", 0, "all holds");
-    let test = "test ./strip --suite regression --action off --agent ./fence_strip";
-    folder.write("fence_strip", FIXED_AGENT);
-    folder.expect(test, 8, "record again");
-    // An agent that no longer does what was recorded still fails against the described device.
-    folder.write("fence_strip", &FIXED_AGENT.replace("/off", "/of"));
-    folder.expect(test, 1, "against the described device");
+fn the_recorded_agent_may_be_missing() {
+    let run = with_learnt_strip().run("test ./strip --suite regression");
+
+    assert_snapshot!(run.assert_success());
+}
+
+#[test]
+fn an_agent_that_asks_for_more_needs_a_new_recording() {
+    let fixture = with_learnt_strip();
+    fixture.write_program("fence_strip", FIXED_AGENT);
+
+    let run = fixture.run("test ./strip --suite regression --action off --agent ./fence_strip");
+
+    assert_snapshot!(run.assert_exit(Exit::Untested));
+}
+
+#[test]
+fn an_agent_that_no_longer_switches_fails() {
+    let fixture = with_learnt_strip();
+    fixture.write_program("fence_strip", &FIXED_AGENT.replace("/off", "/of"));
+
+    let run = fixture.run("test ./strip --suite regression --action off --agent ./fence_strip");
+
+    assert_snapshot!(run.assert_exit(Exit::Findings));
 }

@@ -2,6 +2,7 @@
 
 use std::path::Path;
 
+use crate::fixture::Fixture;
 use crate::process::{all_output, fencelab, run};
 
 /// Runs `verify`, and returns its exit code and all output.
@@ -77,9 +78,9 @@ fn of_a_log_of_ribcl_only_the_password_is_masked() {
     let line = |(at, (side, text)): (usize, &(&str, &str))| {
         format!("{at}.0000\t{side}\t0x{}\n", fencelab_base::hex::encode(text.as_bytes()))
     };
-    let folder = crate::support::rack::WorkFolder::new();
-    folder.write("relay.log", &turns.iter().enumerate().map(line).collect::<String>());
-    folder.expect("import relay.log --link ribcl -o t.jsonl", 0, "");
-    let text = folder.read("t.jsonl");
+    let fixture = Fixture::new();
+    fixture.write("relay.log", turns.iter().enumerate().map(line).collect::<String>());
+    fixture.run("import relay.log --link ribcl -o t.jsonl").assert_success();
+    let text = fixture.read("t.jsonl");
     assert!(text.contains("HOLD_PWR_BTN") && !text.contains("Walnut77"), "{text}");
 }

@@ -1,14 +1,27 @@
-//! What `record --walk` refuses.
+//! What `record --walk` rejects.
 
-use crate::process::{all_output, fencelab, run};
+use std::net::UdpSocket;
+
+use insta::assert_snapshot;
+
+use crate::fixture::{Exit, Fixture, Run};
+
+fn record_walk(link: &str) -> Run {
+    let device = UdpSocket::bind("127.0.0.1:0").unwrap();
+    let address = device.local_addr().unwrap();
+    Fixture::new().run(&format!("record --link {link} --device {address} --walk 1.3.6.1"))
+}
 
 #[test]
-fn only_a_link_that_can_be_walked_is_walked() {
-    let refused =
-        run(fencelab().args(["record", "--link", "ipmi", "--device", "127.0.0.1:1", "--walk", "1.3.6.1"]));
-    assert_eq!(refused.status.code(), Some(2), "{}", all_output(&refused));
-    let nobody =
-        run(fencelab().args(["record", "--link", "snmp", "--device", "127.0.0.1:1", "--walk", "1.3.6.1"]));
-    assert_eq!(nobody.status.code(), Some(2), "{}", all_output(&nobody));
-    assert!(all_output(&nobody).contains("FENCELAB_SNMP_COMMUNITY"), "{}", all_output(&nobody));
+fn record_rejects_walk_over_ipmi() {
+    let run = record_walk("ipmi");
+
+    assert_snapshot!(run.assert_exit(Exit::Usage));
+}
+
+#[test]
+fn record_rejects_walk_without_credentials() {
+    let run = record_walk("snmp");
+
+    assert_snapshot!(run.assert_exit(Exit::Usage));
 }

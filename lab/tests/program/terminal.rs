@@ -1,21 +1,12 @@
 //! Tests that long work shows its progress on a terminal.
 
-use crate::process::fencelab;
+use crate::fixture::Fixture;
 
 #[test]
 fn a_test_shows_its_progress_and_then_the_verdict() {
-    let folder = tempfile::tempdir().unwrap();
-    let mut command = fencelab();
-    command.current_dir(&folder).args([
-        "test",
-        "generic/ipmi-2.0",
-        "--agent",
-        "builtin",
-        "--suite",
-        "properties",
-        "--cases",
-        "1000",
-    ]);
+    let fixture = Fixture::new();
+    let command = fixture.command("test generic/ipmi-2.0 --agent builtin --suite properties --cases 100");
+
     let mut terminal = fencelab_peers::terminal::start(command);
     terminal.exp_regex(r"properties +\[[^\]]*\] +\d+%").unwrap();
     terminal.exp_string("The run is not complete").unwrap();

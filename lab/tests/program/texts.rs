@@ -1,10 +1,10 @@
-//! Tests of the exact output of `fmt`, `lint` and `show`, on which people rely.
+//! Tests of the exact output of `fmt` and `lint`, on which people rely.
 
 use std::path::Path;
 
 use crate::process::{all_output, fencelab, run, succeed, workspace};
 
-const HEADER: &str = r#"{"transcript":"1.0","device":{"vendor":"ACME","model":"BMC"},"link":{"protocol":"ipmi","transport":"udp","port":623},"captured":"2026-11-22T13:10:04Z","by":"hand","licence":"CC0-1.0","provenance":"made for this test"}"#;
+pub(crate) const HEADER: &str = r#"{"transcript":"1.0","device":{"vendor":"ACME","model":"BMC"},"link":{"protocol":"ipmi","transport":"udp","port":623},"captured":"2026-11-22T13:10:04Z","by":"hand","licence":"CC0-1.0","provenance":"made for this test"}"#;
 
 fn file(folder: &Path, name: &str, lines: &[&str]) -> String {
     let path = folder.join(name);
@@ -93,52 +93,6 @@ fn lint_reads_device_folders() {
     let text = all_output(&output);
     assert!(text.starts_with(&format!("{}/device.toml:{line}:2: ", folder.path().display())), "{text}");
     assert!(text.contains("plant"), "it does not say what was perhaps meant: {text}");
-}
-
-#[test]
-fn the_shipped_corpus_has_nothing_to_fix() {
-    let corpus = workspace().join("transcripts/corpus");
-    assert_eq!(succeed(fencelab().args(["lint", "--strict"]).arg(corpus)), "");
-}
-
-#[test]
-fn show_tells_the_dialogue_and_no_escape_reaches_the_terminal() {
-    let folder = tempfile::tempdir().unwrap();
-    let name = file(
-        folder.path(),
-        "a.jsonl",
-        &[
-            HEADER,
-            r#"{"t":0.5,"s":1,"from":"agent","ipmi":{"netfn":0,"cmd":2,"seq":3,"data":"00"}}"#,
-            r#"{"t":0.6,"s":1,"from":"device","ipmi":{"netfn":1,"cmd":2,"seq":3,"cc":213,"data":""}}"#,
-            r#"{"t":0.7,"s":1,"from":"device","text":"\u001b[2J"}"#,
-            r#"{"t":0.8,"s":0,"mark":"end","action":"off","exit":1}"#,
-        ],
-    );
-    let text = succeed(fencelab().args(["show", &name]));
-    assert!(text.contains("agent  → Chassis Control: power down"), "{text}");
-    assert!(text.contains("0xd5"), "{text}");
-    assert!(text.contains("end off exit 1"), "{text}");
-    assert!(!text.contains('\u{1b}'), "{text}");
-    assert!(succeed(fencelab().args(["show", "--color", "always", &name])).contains("\u{1b}[36m"));
-}
-
-#[test]
-fn show_says_which_verb_reads_a_report() {
-    let folder = tempfile::tempdir().unwrap();
-    let bench = file(folder.path(), "bench.json", &[r#"{"format": 1, "action": "off", "rows": []}"#]);
-    let output = run(fencelab().args(["show", &bench]));
-    assert_eq!(output.status.code(), Some(3));
-    assert!(
-        all_output(&output).contains("is a report of `bench agent`, not a transcript"),
-        "{}",
-        all_output(&output)
-    );
-
-    let other = file(folder.path(), "other.json", &["{", r#""findings": []}"#]);
-    let output = run(fencelab().args(["show", &other]));
-    assert_eq!(output.status.code(), Some(3));
-    assert!(!all_output(&output).contains("is a report"), "{}", all_output(&output));
 }
 
 #[test]

@@ -1,53 +1,29 @@
 //! `verify`, and the evidence of a folder, with small devices and recordings that are written here.
 
+use insta::assert_snapshot;
 use serde_json::{Value, json};
-use tempfile::TempDir;
 
+use crate::fixture::{Exit, Fixture, Run};
 use crate::process::{all_output, fencelab, run, succeed, workspace};
 
-/// A folder with the device `acme/unit` in `corpus`, and with recordings.
-pub(crate) struct VerifyBench(TempDir);
+/// Creates a fixture with the device `acme/unit`. `rest` continues its table `[device]`.
+pub(crate) fn with_unit(rest: &str) -> Fixture {
+    let head = "format = \"1.0\"\n[device]\nvendor = \"ACME\"\nmodel = \"Unit\"\n\
+                provenance = { kind = \"described\", from = [\"a test\"] }\n";
+    let fixture = Fixture::new();
+    fixture.write("transcripts/corpus/acme/unit/device.toml", format!("{head}{rest}"));
+    fixture
+}
 
-impl VerifyBench {
-    /// `rest` continues the table `[device]`.
-    pub(crate) fn new(rest: &str) -> Self {
-        let bench = Self(tempfile::tempdir().unwrap());
-        bench.describe(rest);
-        bench
-    }
+/// Compares a device with a recording, which stays in the file `recording`.
+pub(crate) fn verify_device(fixture: &Fixture, device: &str, recording: &str) -> Run {
+    fixture.write("recording", recording);
+    fixture.run(&format!("verify {device} recording"))
+}
 
-    fn describe(&self, rest: &str) {
-        let head = "format = \"1.0\"\n[device]\nvendor = \"ACME\"\nmodel = \"Unit\"\n\
-                    provenance = { kind = \"described\", from = [\"a test\"] }\n";
-        self.write("corpus/acme/unit/device.toml", &format!("{head}{rest}"));
-    }
-
-    fn write(&self, name: &str, text: &str) {
-        let path = self.0.path().join(name);
-        std::fs::create_dir_all(path.parent().unwrap()).unwrap();
-        std::fs::write(path, text).unwrap();
-    }
-
-    fn run(&self, line: &str) -> (i32, String) {
-        let mut command = fencelab();
-        let output = run(command.args(line.split(' ')).env("FENCELAB_CORPUS", "corpus").current_dir(&self.0));
-        (output.status.code().unwrap(), all_output(&output))
-    }
-
-    #[track_caller]
-    fn expect(&self, line: &str, exit: i32, words: &str) {
-        let (code, text) = self.run(line);
-        assert!(
-            code == exit && text.contains(words),
-            "{line}: expected {exit} and `{words}`, got {code}:\n{text}"
-        );
-    }
-
-    #[track_caller]
-    pub(crate) fn verify(&self, recording: &str, exit: i32, words: &str) {
-        self.write("recording", recording);
-        self.expect("verify acme/unit recording", exit, words);
-    }
+/// Compares `acme/unit` with a recording.
+pub(crate) fn verify(fixture: &Fixture, recording: &str) -> Run {
+    verify_device(fixture, "acme/unit", recording)
 }
 
 const PDU: &str = r#"
@@ -83,44 +59,64 @@ const FOUR: [&str; 4] = ["1", "2", "3", "4"];
 
 #[test]
 fn a_walk_fits_with_other_powers_loads_and_numbers_of_outlets() {
-    let bench = VerifyBench::new(PDU);
-    bench.verify(&walk(&FOUR), 0, "fits: nothing differs");
-    bench.expect("verify acme/unit recording --strict", 0, "8 facts of switching, 1 of identity");
-    bench.verify(&walk(&["1", "2", "3", "4", "5", "6"]).replace("P4", "P6"), 0, "(plugs=6,variant=two)");
-    bench.verify(&walk(&FOUR), 0, "acme/unit and");
-    bench.expect("verify acme/unit recording --variant two", 0, "model: recorded \"P4\", emulated \"P6\"");
-    bench.expect("verify acme/unit recording --variant two --strict", 1, "another model or firmware");
-    bench.expect("verify acme/unit recording --variant three", 3, "three");
+    let fixture = with_unit(PDU);
+    verify(&fixture, &walk(&FOUR)).assert_success().assert_prints("fits: nothing differs");
+    fixture
+        .run("verify acme/unit recording --strict")
+        .assert_success()
+        .assert_prints("8 facts of switching, 1 of identity");
+    verify(&fixture, &walk(&["1", "2", "3", "4", "5", "6"]).replace("P4", "P6"))
+        .assert_success()
+        .assert_prints("(plugs=6,variant=two)");
+    verify(&fixture, &walk(&FOUR)).assert_success().assert_prints("acme/unit and");
+    fixture
+        .run("verify acme/unit recording --variant two")
+        .assert_success()
+        .assert_prints("model: recorded \"P4\", emulated \"P6\"");
+    fixture
+        .run("verify acme/unit recording --variant two --strict")
+        .assert_exit(Exit::Findings)
+        .assert_prints("another model or firmware");
+    fixture.run("verify acme/unit recording --variant three").assert_exit(Exit::Input).assert_prints("three");
 }
 
 #[test]
 fn a_walk_with_another_index_code_type_or_vendor_differs() {
-    let bench = VerifyBench::new(PDU);
+    let fixture = with_unit(PDU);
     for indexes in [&["0", "1", "2", "3"][..], &["2", "3"], &["1", "3"], &["1.1", "1.2"], &["101", "102"]] {
-        bench.verify(&walk(indexes), 1, "the indexes of state");
+        verify(&fixture, &walk(indexes)).assert_exit(Exit::Findings).assert_prints("the indexes of state");
     }
-    bench.verify(&walk(&FOUR).replace(".4.2|2|2", ".4.2|2|0"), 1, ".4.2 = 0, emulated 1");
-    bench.verify(&walk(&FOUR).replace(".5.1|2|", ".5.1|66|"), 1, "the type of order");
-    bench.verify(&walk(&FOUR).replace("32473.1\n", "32473.9\n"), 1, "differs in identity");
-    bench.verify(&walk(&FOUR).replace("32473", "99"), 1, "another vendor");
+    verify(&fixture, &walk(&FOUR).replace(".4.2|2|2", ".4.2|2|0"))
+        .assert_exit(Exit::Findings)
+        .assert_prints(".4.2 = 0, emulated 1");
+    verify(&fixture, &walk(&FOUR).replace(".5.1|2|", ".5.1|66|"))
+        .assert_exit(Exit::Findings)
+        .assert_prints("the type of order");
+    verify(&fixture, &walk(&FOUR).replace("32473.1\n", "32473.9\n"))
+        .assert_exit(Exit::Findings)
+        .assert_prints("differs in identity");
+    verify(&fixture, &walk(&FOUR).replace("32473", "99"))
+        .assert_exit(Exit::Findings)
+        .assert_prints("another vendor");
 }
 
 #[test]
 fn a_plug_may_change_during_a_walk_but_codes_may_not_be_swapped() {
-    let bench = VerifyBench::new(&PDU.replace("value = 0,", "shows = { on = 1, off = 2 },"));
+    let fixture = with_unit(&PDU.replace("value = 0,", "shows = { on = 1, off = 2 },"));
     let with_orders = |codes: [u8; 4]| {
         FOUR.iter().zip(codes).fold(walk(&FOUR), |text, (index, code)| {
             text.replace(&format!(".5.{index}|2|0"), &format!(".5.{index}|2|{code}"))
         })
     };
-    bench.verify(&with_orders([1, 2, 2, 1]), 0, "contradicts itself");
-    bench.verify(&with_orders([2, 1, 2, 2]), 1, "differs on the way to switching");
+    verify(&fixture, &with_orders([1, 2, 2, 1])).assert_success().assert_prints("contradicts itself");
+    verify(&fixture, &with_orders([2, 1, 2, 2]))
+        .assert_exit(Exit::Findings)
+        .assert_prints("differs on the way to switching");
 }
 
 #[test]
 fn every_code_of_a_family_for_on_and_off_is_known() {
-    let bench =
-        VerifyBench::new("[plant]\nplugs = { count = 4 }\n[face.snmp]\nfamily = \"servertech-sentry3\"\n");
+    let fixture = with_unit("[plant]\nplugs = { count = 4 }\n[face.snmp]\nfamily = \"servertech-sentry3\"\n");
     let walk = |reasons: [u8; 4]| {
         let mut text = String::from("1.3.6.1.2.1.1.2.0|6|1.3.6.1.4.1.1718.3\n");
         for (column, codes) in [(5, [1, 1, 0, 0]), (10, reasons), (11, [0; 4])] {
@@ -130,14 +126,16 @@ fn every_code_of_a_family_for_on_and_off_is_known() {
         }
         text
     };
-    bench.verify(&walk([1, 3, 0, 2]), 0, "fits: nothing differs");
-    bench.verify(&walk([0, 2, 1, 3]), 1, "outletControlState");
-    bench.verify(&walk([0, 2, 1, 2]), 0, "contradicts the other states of most outlets");
+    verify(&fixture, &walk([1, 3, 0, 2])).assert_success().assert_prints("fits: nothing differs");
+    verify(&fixture, &walk([0, 2, 1, 3])).assert_exit(Exit::Findings).assert_prints("outletControlState");
+    verify(&fixture, &walk([0, 2, 1, 2]))
+        .assert_success()
+        .assert_prints("contradicts the other states of most outlets");
 }
 
 #[test]
 fn a_walk_that_speaks_against_switching_fits_only_in_part() {
-    let bench = VerifyBench::new("[plant]\nplugs = { count = 4 }\n[face.snmp]\nfamily = \"eaton-epdu\"\n");
+    let fixture = with_unit("[plant]\nplugs = { count = 4 }\n[face.snmp]\nfamily = \"eaton-epdu\"\n");
     let mut walk = String::from("1.3.6.1.2.1.1.2.0|6|1.3.6.1.4.1.534.6.6.7\n");
     for (column, value) in [
         ("1.1.3", "4|A"),
@@ -149,7 +147,7 @@ fn a_walk_that_speaks_against_switching_fits_only_in_part() {
     ] {
         walk.extend((1..=4).map(|outlet| format!("1.3.6.1.4.1.534.6.6.7.6.{column}.0.{outlet}|{value}\n")));
     }
-    bench.verify(&walk, 0, "fits: nothing differs");
+    verify(&fixture, &walk).assert_success().assert_prints("fits: nothing differs");
     for (from, to, words) in [
         ("6.1.2.0.N|2|1", "6.1.2.0.N|2|2", "as on or off"),
         ("6.1.2.0.N|2|1", "6.1.2.0.N|2|0", "draw power"),
@@ -159,62 +157,85 @@ fn a_walk_that_speaks_against_switching_fits_only_in_part() {
     ] {
         let change =
             |text: String, outlet: &&str| text.replace(&from.replace('N', outlet), &to.replace('N', outlet));
-        bench.write("recording", &FOUR.iter().fold(walk.clone(), change));
-        bench.expect("verify acme/unit recording --strict", 8, words);
+        fixture.write("recording", FOUR.iter().fold(walk.clone(), change));
+        fixture.run("verify acme/unit recording --strict").assert_exit(Exit::Untested).assert_prints(words);
     }
 }
 
 #[test]
 fn a_walk_without_outlets_is_no_evidence_for_switching() {
-    let bench = VerifyBench::new(PDU);
-    bench.verify(&walk(&[]), 0, "switching was not compared");
-    bench.expect("verify acme/unit recording --strict", 8, "fits in part");
+    let fixture = with_unit(PDU);
+    verify(&fixture, &walk(&[])).assert_success().assert_prints("switching was not compared");
+    fixture
+        .run("verify acme/unit recording --strict")
+        .assert_exit(Exit::Untested)
+        .assert_prints("fits in part");
     let metered: String =
         walk(&FOUR).split_inclusive('\n').filter(|line| !line.contains("32473.5.")).collect();
-    bench.verify(&metered, 0, "no object that takes orders");
-    bench.verify("1.3.6.1.2.1.1.1.0|4|Some PDU\n", 8, "not compared: the recording has nothing");
+    verify(&fixture, &metered).assert_success().assert_prints("no object that takes orders");
+    verify(&fixture, "1.3.6.1.2.1.1.1.0|4|Some PDU\n")
+        .assert_exit(Exit::Untested)
+        .assert_prints("not compared: the recording has nothing");
 }
 
 #[test]
-fn the_evidence_of_a_folder_is_compared_in_the_same_way() {
-    let bench =
-        VerifyBench::new(&format!("agents = [\"fence_apc_snmp\"]\nevidence = [\"walk.jsonl\"]\n{PDU}"));
-    for (text, exit, words) in [
-        (walk(&["1", "2", "3", "4", "5"]), 0, ""),
-        (walk(&FOUR).replace("32473", "99"), 1, "sysObjectID"),
-        (walk(&["0", "1", "2", "3"]), 1, "indexes"),
-        (walk(&FOUR).replace("|2|241", "|66|241"), 1, "Gauge32"),
-        (walk(&[]), 8, "switching"),
+fn the_regression_suite_verifies_the_evidence_of_a_folder() {
+    let fixture = with_unit(&format!("agents = [\"fence_apc_snmp\"]\nevidence = [\"walk.jsonl\"]\n{PDU}"));
+    for (name, text, exit) in [
+        ("evidence_with_more_outlets", walk(&["1", "2", "3", "4", "5"]), Exit::Success),
+        ("evidence_of_another_vendor", walk(&FOUR).replace("32473", "99"), Exit::Findings),
+        ("evidence_with_other_indexes", walk(&["0", "1", "2", "3"]), Exit::Findings),
+        ("evidence_with_another_type", walk(&FOUR).replace("|2|241", "|66|241"), Exit::Findings),
+        ("evidence_without_outlets", walk(&[]), Exit::Untested),
     ] {
-        bench.write("walk", &text);
-        bench.expect("import walk --force -o corpus/acme/unit/walk.jsonl", 0, "");
-        bench.expect("test acme/unit --suite regression --agent builtin", exit, words);
+        fixture.write("walk", text);
+        fixture.run("import walk --force -o transcripts/corpus/acme/unit/walk.jsonl").assert_success();
+
+        let run = fixture.run("test acme/unit --suite regression --agent builtin");
+
+        assert_snapshot!(name, run.assert_exit(exit));
     }
+}
+
+#[test]
+fn a_variable_can_name_the_corpus() {
+    let fixture = with_unit(PDU);
+    std::fs::rename(fixture.path("transcripts/corpus"), fixture.path("mine")).unwrap();
+    fixture.write("walk", walk(&FOUR));
+
+    let run = fixture.run_command(fixture.command("verify acme/unit walk").env("FENCELAB_CORPUS", "mine"));
+
+    run.assert_success().assert_prints("fits: nothing differs");
 }
 
 #[test]
 fn the_first_argument_is_a_device_or_a_recording() {
-    let bench = VerifyBench::new(PDU);
+    let fixture = with_unit(PDU);
     for name in ["unit", "acme/unit/walk"] {
-        bench.write(name, &walk(&FOUR));
+        fixture.write(name, walk(&FOUR));
     }
-    for device in ["acme/unit", "corpus/acme/unit", "corpus/acme/unit/device.toml"] {
-        bench.expect(&format!("verify {device} acme/unit/walk"), 0, "fits: nothing differs");
+    for device in ["acme/unit", "transcripts/corpus/acme/unit", "transcripts/corpus/acme/unit/device.toml"] {
+        fixture
+            .run(&format!("verify {device} acme/unit/walk"))
+            .assert_success()
+            .assert_prints("fits: nothing differs");
     }
-    bench.expect("verify corpus/acme/unit", 2, "name a recording");
-    bench.expect("verify acme/unti unit", 3, "did you mean `acme/unit`");
-    let (exit, text) = bench.run("verify unit --json");
+    fixture
+        .run("verify transcripts/corpus/acme/unit")
+        .assert_exit(Exit::Usage)
+        .assert_prints("name a recording");
+    fixture.run("verify acme/unti unit").assert_exit(Exit::Input).assert_prints("did you mean `acme/unit`");
+    let text = fixture.run("verify unit --json").assert_success().text();
     let ranking: Value = serde_json::from_str(&text).unwrap();
     let devices = ranking["recordings"][0]["devices"].as_array().unwrap();
-    assert_eq!((exit, &devices[0]["id"], &devices[0]["verdict"]), (0, &json!("acme/unit"), &json!("fits")));
+    assert_eq!((&devices[0]["id"], &devices[0]["verdict"]), (&json!("acme/unit"), &json!("fits")));
     assert!(devices.len() > 10 && devices[1..].iter().all(|device| device["accepted"] == false), "{text}");
 }
 
 #[test]
 fn a_crawl_is_compared_by_its_vendor_addresses_and_resets() {
-    let bench = VerifyBench::new(
-        "[plant]\nplugs = [{ name = \"1\" }]\n[face.redfish]\nresets = [\"On\", \"ForceOff\"]\n",
-    );
+    let fixture =
+        with_unit("[plant]\nplugs = [{ name = \"1\" }]\n[face.redfish]\nresets = [\"On\", \"ForceOff\"]\n");
     let link = |path: &str| json!({"@odata.id": format!("/redfish/v1/{path}")});
     let root = json!({
         "@odata.id": "/redfish/v1/", "@odata.type": "#ServiceRoot.v1_5_0.ServiceRoot", "Vendor": "Acme Inc.",
@@ -229,22 +250,22 @@ fn a_crawl_is_compared_by_its_vendor_addresses_and_resets() {
         }},
     });
     for (from, to, exit, words) in [
-        ("db", "web", 0, "HostName"),
-        ("Systems/1", "Systems/X77", 0, "fits: nothing differs"),
-        ("Systems/1", "Systems/Self", 1, "the list of systems"),
-        ("Acme Inc.", "Other", 1, "another vendor"),
-        ("\"Vendor\"", "\"Name\"", 8, "unidentified"),
-        ("\"On\"]", "\"On\",\"Nmi\"]", 1, "recorded ForceOff Nmi On, emulated ForceOff On"),
-        ("ResetType@Redfish.AllowableValues", "Other", 1, "recorded no list"),
-        ("SessionService/Sessions", "Logins", 1, "the login"),
-        ("Actions/ComputerSystem.Reset", "Reset", 1, "target of"),
-        ("ForceOff", "Nmi", 1, "allows no known order"),
-        ("\"target\"", "\"title\"", 1, "has no target"),
+        ("db", "web", Exit::Success, "HostName"),
+        ("Systems/1", "Systems/X77", Exit::Success, "fits: nothing differs"),
+        ("Systems/1", "Systems/Self", Exit::Findings, "the list of systems"),
+        ("Acme Inc.", "Other", Exit::Findings, "another vendor"),
+        ("\"Vendor\"", "\"Name\"", Exit::Untested, "unidentified"),
+        ("\"On\"]", "\"On\",\"Nmi\"]", Exit::Findings, "recorded ForceOff Nmi On, emulated ForceOff On"),
+        ("ResetType@Redfish.AllowableValues", "Other", Exit::Findings, "recorded no list"),
+        ("SessionService/Sessions", "Logins", Exit::Findings, "the login"),
+        ("Actions/ComputerSystem.Reset", "Reset", Exit::Findings, "target of"),
+        ("ForceOff", "Nmi", Exit::Findings, "allows no known order"),
+        ("\"target\"", "\"title\"", Exit::Findings, "has no target"),
     ] {
         for (folder, resource) in [("", &root), ("Systems/", &systems), ("Systems/1/", &system)] {
-            bench.write(&format!("crawl/{folder}index.json"), &resource.to_string().replace(from, to));
+            fixture.write(&format!("crawl/{folder}index.json"), resource.to_string().replace(from, to));
         }
-        bench.expect("verify acme/unit crawl", exit, words);
+        fixture.run("verify acme/unit crawl").assert_exit(exit).assert_prints(words);
     }
 }
 
@@ -293,7 +314,7 @@ pub(crate) fn dialogue(protocol: &str, texts: &[&str]) -> String {
 
 #[test]
 fn a_console_log_needs_no_marks() {
-    let bench = VerifyBench::new(CONSOLE);
+    let fixture = with_unit(CONSOLE);
     let list = |third: &str| format!("list\r\n1 web is OFF\r\n2 db is ON\r\n3 mail is {third}\r\npdu> ");
     let log = dialogue(
         "telnet",
@@ -311,8 +332,11 @@ fn a_console_log_needs_no_marks() {
             &list("OFF"),
         ],
     );
-    bench.verify(&log, 0, "acme/unit (plugs=3)");
-    bench.expect("verify acme/unit recording --strict", 0, "fits: nothing differs");
+    verify(&fixture, &log).assert_success().assert_prints("acme/unit (plugs=3)");
+    fixture
+        .run("verify acme/unit recording --strict")
+        .assert_success()
+        .assert_prints("fits: nothing differs");
     for (from, to, words) in [
         ("pdu> ", "SN# 17> ", "the prompt: recorded `SN# 17>`, emulated `pdu>`"),
         ("user: ", "login: ", "the prompt for the user"),
@@ -321,20 +345,20 @@ fn a_console_log_needs_no_marks() {
         ("off 3", "power off 3", "no such command"),
         (" is ", " = ", "the answer to `list`"),
     ] {
-        bench.verify(&log.replace(from, to), 1, words);
+        verify(&fixture, &log.replace(from, to)).assert_exit(Exit::Findings).assert_prints(words);
     }
     let one_sided = format!("pdu> {}off 3\r\nCommand accepted\r\npdu> {}", list("ON"), list("OFF"));
-    bench.verify(&dialogue("telnet", &[&one_sided]), 0, "fits: nothing differs");
-    bench.verify(
-        &dialogue("telnet", &["user: ", "root\r\n", "password: ", "********\r\n", "pdu> "]),
-        8,
-        "not compared",
-    );
+    verify(&fixture, &dialogue("telnet", &[&one_sided]))
+        .assert_success()
+        .assert_prints("fits: nothing differs");
+    verify(&fixture, &dialogue("telnet", &["user: ", "root\r\n", "password: ", "********\r\n", "pdu> "]))
+        .assert_exit(Exit::Untested)
+        .assert_prints("not compared");
 }
 
 #[test]
 fn an_http_dialogue_is_compared_by_its_powers_and_orders() {
-    let bench = VerifyBench::new(
+    let fixture = with_unit(
         r#"
 [plant]
 plugs = [{ name = "one" }, { name = "two" }]
@@ -354,9 +378,13 @@ request = [
     let start = request("POST /vm/mail/start");
     let log =
         dialogue("http", &["", &read, &state("stopped"), &start, &answer("{}"), &read, &state("running")]);
-    bench.verify(&log, 0, "fits: nothing differs");
-    bench.verify(&log.replace("running", "stopped"), 1, "the power in the answer");
-    bench.verify(&log.replace("/start", "/boot"), 1, "no such command");
+    verify(&fixture, &log).assert_success().assert_prints("fits: nothing differs");
+    verify(&fixture, &log.replace("running", "stopped"))
+        .assert_exit(Exit::Findings)
+        .assert_prints("the power in the answer");
+    verify(&fixture, &log.replace("/start", "/boot"))
+        .assert_exit(Exit::Findings)
+        .assert_prints("no such command");
 }
 
 /// Returns a transcript of HTTP. Each exchange is a request with its content, and the content of the answer.
@@ -372,18 +400,9 @@ fn exchanges(exchanges: &[(&str, &str)]) -> String {
     dialogue("https", &texts.iter().map(String::as_str).collect::<Vec<_>>())
 }
 
-impl VerifyBench {
-    /// Compares a device of the corpus with a recording.
-    #[track_caller]
-    pub(crate) fn verify_with(&self, device: &str, recording: &str, exit: i32, words: &str) {
-        self.write("recording", recording);
-        self.expect(&format!("verify {device} recording"), exit, words);
-    }
-}
-
 #[test]
 fn only_the_member_that_follows_the_power_is_read() {
-    let bench = VerifyBench::new(PDU);
+    let fixture = with_unit(PDU);
     let state = |running: bool| {
         json!({"Config": {"AttachStdout": true, "Tty": false}, "State": {"Paused": false, "Running": running}})
             .to_string()
@@ -395,22 +414,25 @@ fn only_the_member_that_follows_the_power_is_read() {
         let kill = ("POST /v1.11/containers/0f0f0f/kill", "");
         exchanges(&[(read, &state(true)), kill, (read, after), ("GET /v1.11/containers/json?all=1", list)])
     };
-    bench.verify_with("docker/engine", &recording(&state(false), list), 0, "fits: nothing differs");
+    verify_device(&fixture, "docker/engine", &recording(&state(false), list))
+        .assert_success()
+        .assert_prints("fits: nothing differs");
     let words = "recorded `State.Running = true`, emulated `State.Running = false`";
-    bench.verify_with("docker/engine", &recording(&state(true), "[]"), 1, words);
-    bench.verify_with(
-        "docker/engine",
-        &recording(&state(false), &list.replace("Exited", "Up")),
-        1,
-        "Status = Up",
-    );
+    verify_device(&fixture, "docker/engine", &recording(&state(true), "[]"))
+        .assert_exit(Exit::Findings)
+        .assert_prints(words);
+    verify_device(&fixture, "docker/engine", &recording(&state(false), &list.replace("Exited", "Up")))
+        .assert_exit(Exit::Findings)
+        .assert_prints("Status = Up");
     let moved = exchanges(&[(read, r#"{"Running":true}"#)]);
-    bench.verify_with("docker/engine", &moved, 1, "recorded no `State.Running`");
+    verify_device(&fixture, "docker/engine", &moved)
+        .assert_exit(Exit::Findings)
+        .assert_prints("recorded no `State.Running`");
 }
 
 #[test]
 fn the_names_of_a_site_and_the_other_requests_of_a_client_are_no_differences() {
-    let bench = VerifyBench::new(PDU);
+    let fixture = with_unit(PDU);
     let machine = "/api2/json/nodes/rack7/qemu/4711";
     let read = format!("GET {machine}/status/current");
     let recording = |order: &str| {
@@ -425,13 +447,17 @@ fn the_names_of_a_site_and_the_other_requests_of_a_client_are_no_differences() {
             (&read, r#"{"data":{"qmpstatus":"stopped","ha":{"managed":0},"status":"stopped"}}"#),
         ])
     };
-    bench.verify_with("proxmox/ve", &recording("stop"), 0, "fits: nothing differs");
-    bench.verify_with("proxmox/ve", &recording("stopnow"), 1, "no such command");
+    verify_device(&fixture, "proxmox/ve", &recording("stop"))
+        .assert_success()
+        .assert_prints("fits: nothing differs");
+    verify_device(&fixture, "proxmox/ve", &recording("stopnow"))
+        .assert_exit(Exit::Findings)
+        .assert_prints("no such command");
 }
 
 #[test]
 fn a_machine_may_be_read_by_its_name_and_switched_by_its_id_in_xml() {
-    let bench = VerifyBench::new(PDU);
+    let fixture = with_unit(PDU);
     let state = |word: &str| {
         format!(
             "<vms>\n <vm id='77-ab'><status>{word}</status><nic><status>up</status></nic><name>web</name></vm></vms>"
@@ -443,13 +469,17 @@ fn a_machine_may_be_read_by_its_name_and_switched_by_its_id_in_xml() {
         let last = state(last);
         exchanges(&[&[(read, state("up").as_str()), stop][..], &[(read, last.as_str()); 4]].concat())
     };
-    bench.verify_with("ovirt/engine", &recording("down"), 0, "fits: nothing differs");
-    bench.verify_with("ovirt/engine", &recording("up"), 1, "vms.vm.status = up");
+    verify_device(&fixture, "ovirt/engine", &recording("down"))
+        .assert_success()
+        .assert_prints("fits: nothing differs");
+    verify_device(&fixture, "ovirt/engine", &recording("up"))
+        .assert_exit(Exit::Findings)
+        .assert_prints("vms.vm.status = up");
 }
 
 #[test]
 fn a_list_without_names_is_read_by_the_place_of_the_plug() {
-    let bench = VerifyBench::new(
+    let fixture = with_unit(
         r#"
 [plant]
 plugs = { count = 2 }
@@ -465,28 +495,34 @@ request = [
         let before = ("GET /relays", r#"{"r2":true,"ok":true,"r1":true}"#);
         exchanges(&[before, ("POST /relays/2/off", "{}"), ("GET /relays", after)])
     };
-    bench.verify(&recording(r#"{"ok":true,"r2":false,"r1":true}"#), 0, "fits: nothing differs");
-    bench.verify(&recording(r#"{"ok":true,"r1":false,"r2":true}"#), 1, "r2 = true");
+    verify(&fixture, &recording(r#"{"ok":true,"r2":false,"r1":true}"#))
+        .assert_success()
+        .assert_prints("fits: nothing differs");
+    verify(&fixture, &recording(r#"{"ok":true,"r1":false,"r2":true}"#))
+        .assert_exit(Exit::Findings)
+        .assert_prints("r2 = true");
 }
 
 #[test]
 fn a_client_may_type_several_lines_while_the_console_is_still_sending() {
-    let bench = VerifyBench::new(CONSOLE);
+    let fixture = with_unit(CONSOLE);
     let list = "list\r\n1 web is OFF\r\n2 db is ON\r\npdu> ";
     let rest = format!("b is ON\r\npdu> {list}\r\npdu> off 2\r\nCommand accepted\r\npdu> ");
     let texts =
         ["pdu> ", "list\r\n", "list\r\n1 web is OFF\r\n2 d", "list\r\n", "", "\r\n", "", "off 2\r\n", &rest];
-    bench.verify(&dialogue("telnet", &texts), 0, "fits: nothing differs");
+    verify(&fixture, &dialogue("telnet", &texts)).assert_success().assert_prints("fits: nothing differs");
     let cut = [&texts[..], &["list\r\n", "list\r\n1 web is OFF\r\n2 d", "\r\n"]].concat();
-    bench.verify(&dialogue("telnet", &cut), 0, "fits: nothing differs");
+    verify(&fixture, &dialogue("telnet", &cut)).assert_success().assert_prints("fits: nothing differs");
 }
 
 #[test]
 fn a_variant_that_differs_is_not_chosen_for_a_recording_without_switching() {
     let variant = "[[variant]]\nname = \"other\"\nwhat = \"has another prompt\"\nsource = \"a test\"\n\
                    agent = \"succeeds\"\nreplaces = { \"pdu> \" = \"unit# \" }\n";
-    let bench = VerifyBench::new(&format!("{CONSOLE}{variant}"));
-    bench.verify(&dialogue("telnet", &["pdu> ", "\r\n", "\r\npdu> "]), 8, "not compared");
+    let fixture = with_unit(&format!("{CONSOLE}{variant}"));
+    verify(&fixture, &dialogue("telnet", &["pdu> ", "\r\n", "\r\npdu> "]))
+        .assert_exit(Exit::Untested)
+        .assert_prints("not compared");
 }
 
 /// Returns a walk with these values in these subtrees of the enterprises. `N` stands for the number of each outlet.
@@ -502,7 +538,7 @@ fn family_walk(identity: &str, columns: &[(&str, &[i32])]) -> String {
 
 #[test]
 fn a_walk_that_import_can_switch_fits_the_device_of_its_family() {
-    let bench = VerifyBench::new(PDU);
+    let fixture = with_unit(PDU);
     let sensors = family_walk(
         "6|1.3.6.1.4.1.13742.6",
         &[
@@ -534,27 +570,32 @@ fn a_walk_that_import_can_switch_fits_the_device_of_its_family() {
         ("panduit/g5", filled, 2),
         ("dell/rpdu", dell, 2),
     ] {
-        bench.verify_with(device, &walk, 0, "fits: nothing differs");
-        bench.expect("import recording --folder pdu --force", 0, &format!("{outlets} outlets switch"));
-        bench.expect("test ./pdu --agent builtin --action off --power on --fault=", 0, "");
+        verify_device(&fixture, device, &walk).assert_success().assert_prints("fits: nothing differs");
+        fixture
+            .run("import recording --folder pdu --force")
+            .assert_success()
+            .assert_prints(&format!("{outlets} outlets switch"));
+        fixture.run("test ./pdu --agent builtin --action off --power on --fault=").assert_success();
     }
-    bench.expect("verify dell/rpdu recording --strict", 0, "fits");
+    fixture.run("verify dell/rpdu recording --strict").assert_success().assert_prints("fits");
 }
 
 #[test]
 fn a_check_against_a_published_recording_is_listed_and_reported() {
     let checked = |entry: &str| format!("agents = [\"fence_apc_snmp\"]\nchecked = [{{ {entry} }}]\n{PDU}");
-    let bench =
-        VerifyBench::new(&checked(r#"source = "Example's walks", recording = "a/b.xz", variant = "two""#));
-    bench.expect("list acme/unit", 0, "against a published recording (variant two): Example's walks");
-    let list: Value = serde_json::from_str(&bench.run("list acme/unit --json").1).unwrap();
+    let fixture = with_unit(&checked(r#"source = "Example's walks", recording = "a/b.xz", variant = "two""#));
+    fixture
+        .run("list acme/unit")
+        .assert_success()
+        .assert_prints("against a published recording (variant two): Example's walks");
+    let list: Value = serde_json::from_str(fixture.run("list acme/unit --json").stdout()).unwrap();
     let device = &list["devices"][0];
     assert_eq!(
         [&device["provenance"], &device["known"], &device["checked"][0]["recording"]],
         ["described", "checked", "a/b.xz"]
     );
-    bench.run("test acme/unit --suite regression --agent builtin --json report.json");
-    let report = std::fs::read_to_string(bench.0.path().join("report.json")).unwrap();
+    fixture.run("test acme/unit --suite regression --agent builtin --json report.json");
+    let report = fixture.read("report.json");
     assert!(
         report.contains("described, and checked against a published recording: Example's walks"),
         "{report}"
@@ -564,8 +605,7 @@ fn a_check_against_a_published_recording_is_listed_and_reported() {
         (r#"source = "a", recording = "../b""#, "no path below"),
         (r#"source = "a", variant = "tow""#, "no variant `tow`"),
     ] {
-        bench.describe(&checked(entry));
-        bench.expect("list acme/unit", 3, words);
+        with_unit(&checked(entry)).run("list acme/unit").assert_exit(Exit::Input).assert_prints(words);
     }
 }
 

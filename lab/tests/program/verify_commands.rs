@@ -1,10 +1,11 @@
 //! What `verify` makes of power commands over HTTP whose effect or acceptance differs from the recording.
 
-use crate::verify::{VerifyBench, dialogue};
+use crate::fixture::{Exit, Fixture};
+use crate::verify::{dialogue, verify, verify_device, with_unit};
 
-const FITS: (i32, &str) = (0, "fits: nothing differs");
-const IN_PART: (i32, &str) = (0, "fits in part");
-const DIFFERS: (i32, &str) = (1, "differs on the way to switching");
+const FITS: (Exit, &str) = (Exit::Success, "fits: nothing differs");
+const IN_PART: (Exit, &str) = (Exit::Success, "fits in part");
+const DIFFERS: (Exit, &str) = (Exit::Findings, "differs on the way to switching");
 
 /// Returns a transcript in which `exchange` gives the request, the status and the answer of each word. The
 /// requests are two seconds apart.
@@ -38,7 +39,7 @@ fn a_command_without_its_effect_differs_unless_the_recording_shows_a_delay() {
             ("GET /compute/v2.1/os-services?host=c7".to_owned(), 200, answer)
         }
     };
-    let bench = VerifyBench::new("[plant]\nplugs = { count = 1 }\n[face.ipmi]\n");
+    let fixture = Fixture::new();
     for (words, (exit, result)) in [
         ("up off=200 down on=200 up", FITS),
         ("up off=200 up on=200 up", DIFFERS),
@@ -52,13 +53,15 @@ fn a_command_without_its_effect_differs_unless_the_recording_shows_a_delay() {
         ("down on=200 down up off=200 up", IN_PART),
     ] {
         println!("{words}");
-        bench.verify_with("openstack/nova-services", &recording(words, exchange), exit, result);
+        verify_device(&fixture, "openstack/nova-services", &recording(words, exchange))
+            .assert_exit(exit)
+            .assert_prints(result);
     }
 }
 
 /// Returns a service that takes `delay` to switch, and accepts a stop in these states.
-fn machines(delay: &str, stops: &str) -> VerifyBench {
-    VerifyBench::new(&format!(
+fn machines(delay: &str, stops: &str) -> Fixture {
+    with_unit(&format!(
         r#"
 [plant]
 plugs = [{{ name = "one" }}]
@@ -110,7 +113,8 @@ fn a_command_that_only_one_side_accepts_differs_unless_the_speed_explains_it() {
         ("1s", always, "running stop=202 stopped start=409", DIFFERS),
     ] {
         println!("{delay}, {stops}: {words}");
-        machines(delay, stops).verify(&recording(words, machine_exchange), exit, result);
+        let fixture = machines(delay, stops);
+        verify(&fixture, &recording(words, machine_exchange)).assert_exit(exit).assert_prints(result);
     }
 }
 
@@ -121,13 +125,14 @@ fn a_refusal_in_the_content_of_a_success_differs() {
             (request, 202, _) => (request, 202, format!(r#"{{"result":"{result}"}}"#)),
             reading => reading,
         };
-        machines("30s", "running").verify(&recording("running stop=202", exchange), exit, verdict);
+        let fixture = machines("30s", "running");
+        verify(&fixture, &recording("running stop=202", exchange)).assert_exit(exit).assert_prints(verdict);
     }
 }
 
 #[test]
 fn a_refusal_differs_although_its_page_looks_like_that_of_a_success() {
-    let bench = VerifyBench::new(
+    let fixture = with_unit(
         r#"
 [plant]
 plugs = [{ name = "one" }]
@@ -148,7 +153,7 @@ request = [
         )
     };
     for (words, (exit, result)) in [("running stop=202", FITS), ("running stop=409", DIFFERS)] {
-        bench.verify(&recording(words, exchange), exit, result);
+        verify(&fixture, &recording(words, exchange)).assert_exit(exit).assert_prints(result);
     }
 }
 
@@ -166,8 +171,10 @@ fn a_command_counts_for_a_machine_whose_reading_has_its_name_in_a_path() {
         };
         (format!("POST /nuova\n{request}"), 200, answer)
     };
-    let bench = VerifyBench::new("[plant]\nplugs = { count = 1 }\n[face.ipmi]\n");
+    let fixture = Fixture::new();
     for (words, (exit, result)) in [("on stop off off", FITS), ("on stop on on", DIFFERS)] {
-        bench.verify_with("cisco/ucs", &recording(words, exchange), exit, result);
+        verify_device(&fixture, "cisco/ucs", &recording(words, exchange))
+            .assert_exit(exit)
+            .assert_prints(result);
     }
 }

@@ -6,12 +6,12 @@ use chacha20::ChaCha8Rng;
 use chacha20::rand_core::{Rng, SeedableRng};
 use serde_json::{Value, json};
 
-use super::{contribute, contribute_with_any_exit, published};
+use super::SEEDS;
+use super::calls::{contribute, contribute_with_any_exit, published};
 
 /// In the recordings below, each `§` becomes a new word, and each `¶` becomes the same one.
 const NEW: char = '§';
 const SAME: char = '¶';
-const SEEDS: u64 = 3;
 
 /// Makes up words, and remembers them.
 struct WordPlanter {

@@ -5,7 +5,7 @@ use fencelab_cluster_suites::simulation::SeededDice;
 use fencelab_peers::run;
 use serde_json::json;
 
-use crate::support::rack::WorkFolder;
+use crate::fixture::{Exit, Fixture};
 
 /// A password in a command, which neither a result nor a message may have.
 const SECRET: &str = "Kestrel4ward";
@@ -133,10 +133,10 @@ struct ImportOutcome {
 }
 
 /// Runs a command that reads the file `in`. Its result is what it prints, and the folder `dev`.
-fn outcome(desk: &WorkFolder, command: &str, bytes: &[u8]) -> ImportOutcome {
-    std::fs::write(desk.path("in"), bytes).unwrap();
-    let ran = run(&mut desk.command(command));
-    let files = std::fs::read_dir(desk.path("dev")).into_iter().flatten();
+fn outcome(fixture: &Fixture, command: &str, bytes: &[u8]) -> ImportOutcome {
+    std::fs::write(fixture.path("in"), bytes).unwrap();
+    let ran = run(&mut fixture.command(command));
+    let files = std::fs::read_dir(fixture.path("dev")).into_iter().flatten();
     let mut parts: Vec<String> =
         files.map(|file| std::fs::read_to_string(file.unwrap().path()).unwrap()).collect();
     parts.sort();
@@ -151,15 +151,15 @@ fn outcome(desk: &WorkFolder, command: &str, bytes: &[u8]) -> ImportOutcome {
 
 /// Checks a sample in UTF-16, after each change alone, and after random combinations of changes.
 fn check(kind: SampleKind, command: &str, sample: &str) {
-    let desk = WorkFolder::new();
-    desk.write("clean", sample);
-    let clean = outcome(&desk, command, sample.as_bytes());
+    let fixture = Fixture::new();
+    fixture.write("clean", sample);
+    let clean = outcome(&fixture, command, sample.as_bytes());
     assert!(clean.result.as_ref().is_some_and(|result| !result.is_empty()), "{}", clean.messages);
     let units = || "\u{feff}".encode_utf16().chain(sample.encode_utf16());
     let encoded: [Vec<u8>; 2] =
         [units().flat_map(u16::to_le_bytes).collect(), units().flat_map(u16::to_be_bytes).collect()];
     for bytes in encoded {
-        assert_eq!(outcome(&desk, command, &bytes).result, clean.result, "UTF-16");
+        assert_eq!(outcome(&fixture, command, &bytes).result, clean.result, "UTF-16");
     }
     let mut failures = Vec::new();
     let single_changes = CHANGES.into_iter().map(Some);
@@ -171,7 +171,7 @@ fn check(kind: SampleKind, command: &str, sample: &str) {
             None => CHANGES.into_iter().filter(|_| dice.below(3) == 0).collect(),
         };
         let text = changes.iter().fold(sample.to_owned(), |text, change| (change.apply)(&text, &mut dice));
-        let changed = outcome(&desk, command, text.as_bytes());
+        let changed = outcome(&fixture, command, text.as_bytes());
         let is_named = |change: &TextChange| {
             let names_it = |line: &&str| line.contains("in:") && line.contains(change.cause);
             changed.messages.lines().filter(names_it).any(|line| !clean.messages.contains(line))
@@ -266,13 +266,11 @@ fn crawls_archives_and_reports() {
         "response": {"status": 200, "headers": [], "content": {"text": text}},
     });
     check(Json, "import in", &format!("{:#}\n", json!({"log": {"entries": [entry]}})));
-    let desk = WorkFolder::new();
-    desk.expect(
-        "test apc/rpdu --agent builtin:fence_apc_snmp --suite conformance --action off --json report",
-        0,
-        "",
-    );
-    check(Json, "compare in clean", &desk.read("report"));
+    let fixture = Fixture::new();
+    fixture
+        .run("test apc/rpdu --agent builtin:fence_apc_snmp --suite conformance --action off --json report")
+        .assert_success();
+    check(Json, "compare in clean", &fixture.read("report"));
 }
 
 #[test]
@@ -290,7 +288,7 @@ fn recordings_of_consoles() {
 
 #[test]
 fn text_that_has_lost_its_line_breaks_or_its_heading_is_never_misread_silently() {
-    let desk = WorkFolder::new();
+    let fixture = Fixture::new();
     let latency = "tcp_lat:\n    latency = 31.2 us\n";
     let table = "#bytes #iterations BW peak[Gb/sec] BW average[Gb/sec] MsgRate[Mpps]\n4096 5000 92.50 92.50 2.822876\n------\n";
     let run = format!("RDMA_Write BW Test\nNumber of qps : 1\nConnection type : RC\n------\n{table}");
@@ -298,47 +296,53 @@ fn text_that_has_lost_its_line_breaks_or_its_heading_is_never_misread_silently()
         (
             ".1.3.6.1.2.1.1.7.0 = INTEGER: 72\n.1.3.6.1.2.1.2.2.1.7.1 = INTEGER: up(1) .1.3.6.1.2.1.2.2.1.7.2 = INTEGER: down(2)\n"
                 .to_owned(),
-            0,
+            Exit::Success,
             "several objects",
         ),
-        (format!("{latency}\n    latency = 2.1 us\n"), 0, "heading of their test is missing"),
-        ("tcp_bw:\n bw = 1.17 GB/sec tcp_lat:\n latency = 31 us\n".to_owned(), 3, "bw is not a positive number"),
-        (format!("{latency}node2: rc_lat:\nnode2:     latency = 2.1 us\n"), 0, "is left out"),
-        (format!("{run}{table}"), 3, "the lines that name the test"),
-        (format!("{run}{}", prefixed(&run, "node2: ")), 0, "is left out"),
+        (format!("{latency}\n    latency = 2.1 us\n"), Exit::Success, "heading of their test is missing"),
+        ("tcp_bw:\n bw = 1.17 GB/sec tcp_lat:\n latency = 31 us\n".to_owned(), Exit::Input, "bw is not a positive number"),
+        (format!("{latency}node2: rc_lat:\nnode2:     latency = 2.1 us\n"), Exit::Success, "is left out"),
+        (format!("{run}{table}"), Exit::Input, "the lines that name the test"),
+        (format!("{run}{}", prefixed(&run, "node2: ")), Exit::Success, "is left out"),
     ] {
-        desk.write("in", &text);
-        desk.expect("import in", code, words);
+        fixture.write("in", &text);
+        fixture.run("import in").assert_exit(code).assert_prints(words);
     }
     let log = "2026-01-02 03:04:04,000 INFO: Running command: /usr/bin/telnet\n\
                2026-01-02 03:04:05,000 DEBUG: Received: apc>\n2026-01-02 03:04:06,000 DEBUG: Sent: 4\r\n\n";
     let [clean, signed] = [log.to_owned(), format!("{log}\nRegards,\nthe night shift\n")]
-        .map(|text| outcome(&desk, "import in", text.as_bytes()).result.unwrap());
+        .map(|text| outcome(&fixture, "import in", text.as_bytes()).result.unwrap());
     assert_eq!(signed, clean);
 }
 
 #[test]
 fn a_slip_in_a_crawl_is_refused_with_its_line() {
-    let desk = WorkFolder::new();
+    let fixture = Fixture::new();
     let text = crawl(1);
     let line = text.lines().position(|line| line.contains("\"On\"")).unwrap() + 1;
-    desk.write("in", &text.replace("\"On\"", "NaN"));
-    desk.expect("import in --folder dev", 3, &format!("from line {line}: expected value"));
+    fixture.write("in", text.replace("\"On\"", "NaN"));
+    fixture
+        .run("import in --folder dev")
+        .assert_exit(Exit::Input)
+        .assert_prints(&format!("from line {line}: expected value"));
 }
 
 #[test]
 fn a_device_that_emulate_would_refuse_is_not_written() {
-    let desk = WorkFolder::new();
+    let fixture = Fixture::new();
     for text in [snmprec(1025), crawl(1025)] {
-        desk.write("in", &text);
-        desk.expect("import in --folder dev", 3, "`emulate` would refuse it");
-        assert!(!desk.0.path().join("dev").exists());
+        fixture.write("in", &text);
+        fixture
+            .run("import in --folder dev")
+            .assert_exit(Exit::Input)
+            .assert_prints("`emulate` would refuse it");
+        assert!(!fixture.path("dev").exists());
     }
 }
 
 #[test]
 fn of_ribcl_only_the_password_is_masked() {
-    let desk = WorkFolder::new();
+    let fixture = Fixture::new();
     let declaration = "<?xml version=\"1.0\"?>\r\n";
     let turns = [
         ("client", declaration),
@@ -351,7 +355,7 @@ fn of_ribcl_only_the_password_is_masked() {
     let log = turns
         .map(|(side, text)| format!("0.5 {side} 0x{}\n", data_encoding::HEXLOWER.encode(text.as_bytes())));
     for command in ["import in", "import in --link ribcl"] {
-        let result = outcome(&desk, command, log.concat().as_bytes()).result.unwrap();
+        let result = outcome(&fixture, command, log.concat().as_bytes()).result.unwrap();
         assert!(result.contains("HOLD_PWR_BTN") && result.contains("USER_LOGIN"), "{result}");
     }
 }

@@ -14,7 +14,7 @@ use fencelab_suites::Action;
 use fencelab_transcript::EventKind;
 use fencelab_wire::snmp::walk;
 
-use crate::recording::{self, DeviceAgent};
+use super::recording::{self, DeviceAgent};
 
 /// What is recorded, with its place among the files and the power at its start. An agent that cannot switch may have no status.
 const ACTIONS: [(u8, (Action, Power)); 4] = [
