@@ -7,7 +7,7 @@ use crate::fixture::agents::{FIX, PDU, sample_agent};
 use crate::fixture::{Exit, Fixture};
 
 /// With one job, the number of processors does not decide which cases are derived from others.
-const AGAINST: &str = "test ./fence_mine --against ./old --jobs 1";
+const AGAINST: &str = "test ./fence_mine --against ../old --jobs 1";
 const STATUS: &str = "--suite properties --action status --power on";
 
 const CHANGE_IN_LIST: (&str, &str) = ("cannot list the plugs", "cannot list them");

@@ -273,8 +273,8 @@ fn a_recorded_tool_gets_signals_and_ends_as_it_would_without_the_recorder() {
             "tool & read -r _ <fifo; kill $!; wait $!; echo $?",
             "tidy\n3\n",
         ),
-        // As sh, bash does not report SIGTERM.
-        ("kill -USR1 $$", "LC_ALL=C sh -c 'tool; :' 2>&1", "User defined signal 1"),
+        // Not every sh reports the signal that ended its child.
+        ("kill -USR1 $$", "bash -c 'tool; :' 2>&1", "User defined signal 1"),
     ] {
         fixture.write_program("tool", &format!("#!/bin/sh\n{tool}\n"));
         fixture.write_program("agent", &format!("#!/bin/sh\n[ -p fifo ] || mkfifo fifo\n{agent}\n"));

@@ -5,7 +5,7 @@ use crate::fixture::{Exit, Fixture, Run};
 fn compare_with_wait(wait: &str) -> Run {
     let fixture = Fixture::with_changed_agent((r#""$PROMPT" "$shell_timeout""#, wait));
     let status = "--suite properties --action status --power on";
-    fixture.run(&format!("test ./fence_mine apc/rpdu-cli --against ./old {status} --strict"))
+    fixture.run(&format!("test ./fence_mine apc/rpdu-cli --against ../old {status} --strict"))
 }
 
 #[test]
