@@ -376,8 +376,13 @@ impl Device {
     /// Returns the SNMP context that a datagram names, or `None` if this device cannot read the request. Has
     /// no side effects.
     pub fn find_context(&self, now: Duration, face: usize, datagram: &[u8]) -> Option<Vec<u8>> {
-        let mut random = self.random.clone();
+        let mut random = self.copy_random();
         self.faces.get(face)?.find_context(now, &mut |buffer| random.fill_bytes(buffer), datagram)
+    }
+
+    /// Returns a source that draws the device's next numbers without using them up.
+    fn copy_random(&self) -> ChaCha8Rng {
+        ChaCha8Rng::deserialize_state(&self.random.serialize_state())
     }
 
     /// Returns the snmpEngineID of an endpoint, if it has one.

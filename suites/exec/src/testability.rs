@@ -250,9 +250,9 @@ mod tests {
     #[test]
     fn a_link_to_our_own_agents_is_not_confined() {
         let folder = tempfile::tempdir().unwrap();
-        std::fs::write(folder.path().join(OWN_AGENTS), "").unwrap();
+        std::fs::write(folder.path().join("fence-agents"), "").unwrap();
         let link = folder.path().join("fence_xvm");
-        std::os::unix::fs::symlink(OWN_AGENTS, &link).unwrap();
+        std::os::unix::fs::symlink("fence-agents", &link).unwrap();
         assert!(!is_confined(&link));
     }
 

@@ -69,7 +69,7 @@ impl Device {
         // The random source is copied only if the protocol draws from it.
         let mut copy = None;
         let random =
-            &mut |buffer: &mut [u8]| copy.get_or_insert_with(|| self.random.clone()).fill_bytes(buffer);
+            &mut |buffer: &mut [u8]| copy.get_or_insert_with(|| self.copy_random()).fill_bytes(buffer);
         Some(self.faces.get(face)?.decode_any(IncomingBytes { now, peer, bytes, plant: &self.plant, random }))
     }
 

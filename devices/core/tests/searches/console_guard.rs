@@ -183,6 +183,18 @@ impl<'a> RandomTypist<'a> {
     }
 }
 
+impl ConsoleFolder {
+    /// Returns the device for which every command with `harmless = false` really switches all plugs.
+    fn at_its_worst(&self) -> Self {
+        self.edited(|command| {
+            if command.get("harmless") == Some(&Value::Boolean(false)) {
+                command.remove("harmless");
+                command.extend([("orders".to_owned(), "off".into()), ("all".to_owned(), true.into())]);
+            }
+        })
+    }
+}
+
 #[test]
 fn no_plug_outside_the_reservation_ever_moves() {
     let folders = ConsoleFolder::all();

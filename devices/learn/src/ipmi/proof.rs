@@ -305,14 +305,18 @@ impl IpmiReplayClient {
     }
 
     /// Sends a datagram, and waits for something that `read` can use.
-    fn exchange<T>(&mut self, datagram: &[u8], mut read: impl FnMut(&[u8]) -> Option<T>) -> Option<T> {
+    fn exchange<T>(
+        &mut self,
+        datagram: &[u8],
+        mut read: impl FnMut(&[u8], &mut ChaCha8Rng) -> Option<T>,
+    ) -> Option<T> {
         let peer = SocketAddr::from(([192, 0, 2, 1], 40_000));
         let until = self.now + PATIENCE;
         self.device.handle(self.now, self.index, peer, datagram);
         let mut now = self.now;
         loop {
             for output in self.device.take_output_for(now, self.index) {
-                if let Some(read) = read(&output.bytes) {
+                if let Some(read) = read(&output.bytes, &mut self.random) {
                     self.now = now;
                     return Some(read);
                 }
@@ -325,7 +329,7 @@ impl IpmiReplayClient {
     fn ask_sessionless(&mut self, request: &Request) -> Option<Response> {
         let message = LanMessage::request(1, request.clone()).emit();
         let datagram = session::V15Packet::sessionless(&message).emit();
-        self.exchange(&datagram, |bytes| {
+        self.exchange(&datagram, |bytes, _| {
             let packet = session::V15Packet::parse(rmcp::ipmi(bytes)?)?;
             match LanMessage::parse(packet.payload).ok()?.body {
                 LanBody::Response(response) => Some(response),
@@ -342,10 +346,9 @@ impl IpmiReplayClient {
         self.close();
         let Credentials { user, password, .. } = Credentials::default();
         let mut client = Client::new(Config::new(user, password, interface));
-        let mut random = self.random.clone();
-        let mut datagram = client.start(&mut |buffer| random.fill_bytes(buffer));
+        let mut datagram = client.start(&mut |buffer| self.random.fill_bytes(buffer));
         loop {
-            let progress = self.exchange(&datagram, |bytes| {
+            let progress = self.exchange(&datagram, |bytes, random| {
                 let progress = client.receive(bytes, &mut |buffer| random.fill_bytes(buffer));
                 (progress != Ok(Progress::Ignored)).then_some(progress)
             });
@@ -356,31 +359,26 @@ impl IpmiReplayClient {
                 _ => return Err(format!("{} is not answered", client.waits_for())),
             }
         }
-        self.random = random;
         self.client = Some((session, client));
         Ok(())
     }
 
     pub(super) fn ask_in_session(&mut self, request: &Request) -> Option<Response> {
         let (session, mut client) = self.client.take()?;
-        let mut random = self.random.clone();
-        let datagram = client.request(request, &mut |buffer| random.fill_bytes(buffer));
-        let answer = self.exchange(&datagram, |bytes| {
+        let datagram = client.request(request, &mut |buffer| self.random.fill_bytes(buffer));
+        let answer = self.exchange(&datagram, |bytes, random| {
             match client.receive(bytes, &mut |buffer| random.fill_bytes(buffer)) {
                 Ok(Progress::Answer(response)) => Some(response),
                 _ => None,
             }
         });
-        self.random = random;
         self.client = Some((session, client));
         answer
     }
 
     fn close(&mut self) {
         let Some((_, mut client)) = self.client.take() else { return };
-        let mut random = self.random.clone();
-        let datagram = client.close(&mut |buffer| random.fill_bytes(buffer));
-        self.random = random;
-        self.exchange(&datagram, |_| Some(()));
+        let datagram = client.close(&mut |buffer| self.random.fill_bytes(buffer));
+        self.exchange(&datagram, |_, _| Some(()));
     }
 }

@@ -6,7 +6,7 @@ use std::time::Duration;
 use fencelab_devices::{DeviceSpec, Fault, Power};
 use fencelab_suites::{AgentChoice, Plan, SearchEnd, Suite, run_plan};
 
-use crate::plans::{assert_clean, plan};
+use crate::plans::{assert_clean, plan, search};
 
 #[test]
 fn every_spelling_of_a_call_works() {

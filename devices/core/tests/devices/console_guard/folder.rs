@@ -78,16 +78,6 @@ impl ConsoleFolder {
         })
     }
 
-    /// Returns the device for which every command with `harmless = false` really switches all plugs.
-    pub(super) fn at_its_worst(&self) -> Self {
-        self.edited(|command| {
-            if command.get("harmless") == Some(&Value::Boolean(false)) {
-                command.remove("harmless");
-                command.extend([("orders".to_owned(), "off".into()), ("all".to_owned(), true.into())]);
-            }
-        })
-    }
-
     pub(super) fn text(&self) -> String {
         self.file.to_string()
     }
