@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 
 use crate::needs::NEEDS;
 use crate::script::{ModuleTree, ScriptText};
-use crate::shebang::InterpreterKind;
+use crate::shebang::{self, InterpreterKind};
 
 /// The program of our own agents. They keep to the address that they are given, whatever the name of the link to it.
 const OWN_AGENTS: &str = "fence-agents";
@@ -30,6 +30,9 @@ pub(crate) fn is_any_confined(mut files: Vec<PathBuf>, kind_of: &dyn Fn(&Path) -
         let script = ScriptText::read(&real);
         if !script.has_interpreter {
             continue;
+        }
+        if let Some(command) = shebang::command(&real) {
+            files.extend(shebang::files(&command));
         }
         match kind_of(&real) {
             InterpreterKind::Confined => return true,

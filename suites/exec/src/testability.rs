@@ -33,8 +33,14 @@ fn modules_of(script: &ScriptText) -> Vec<&'static ModuleNeed> {
 /// uses. It must start only in a sandbox.
 #[must_use]
 pub fn is_confined(program: &Path) -> bool {
-    observed::imports_of(program).has_cloud_library
-        || confinement::is_any_confined(vec![program.to_owned()], &|script| {
+    if observed::imports_of(program).has_cloud_library {
+        return true;
+    }
+
+    // An unknown interpreter is the worst case. If even that is harmless, none has to be started and asked.
+    let files = vec![program.to_owned()];
+    confinement::is_any_confined(files.clone(), &|_| shebang::InterpreterKind::Other)
+        && confinement::is_any_confined(files, &|script| {
             interpreter::kind(script, &AgentVariables::default())
         })
 }
