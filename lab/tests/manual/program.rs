@@ -34,11 +34,6 @@ fn demo() {
 }
 
 #[test]
-fn fabric_captures() {
-    shell().follow("docs/fabric/captures.md");
-}
-
-#[test]
 fn install() {
     shell().follow("docs/install.md");
 }

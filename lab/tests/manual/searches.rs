@@ -11,6 +11,11 @@ fn ci() {
 }
 
 #[test]
+fn fabric_captures() {
+    PageShell::start(&[]).follow("docs/fabric/captures.md");
+}
+
+#[test]
 fn hunting() {
     PageShell::start(&[]).in_demo_folder().follow("docs/hunting.md");
 }

@@ -8,6 +8,9 @@ mod compare;
 mod consoles;
 mod emulate;
 mod findings;
+#[path = "../program/fixture/mod.rs"]
+#[allow(dead_code, unused_imports, reason = "each test program uses a part of it")]
+mod fixture;
 mod hardware;
 mod hunt;
 mod learn;

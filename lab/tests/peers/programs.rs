@@ -8,13 +8,13 @@ use fencelab_base::process::ProcessGroup;
 use fencelab_peers::HANG_LIMIT;
 
 use crate::clients::power::installed;
-use crate::support::rack::WorkFolder;
+use crate::fixture::Fixture;
 
 #[test]
 fn the_real_powerman_is_recorded_replayed_and_learnt() {
     let root = installed("FENCELAB_POWER_CLIENTS", "power-clients").canonicalize().unwrap();
     let root = root.display();
-    let folder = WorkFolder::new();
+    let folder = Fixture::new();
     // The daemon cannot let the kernel choose a port, so it gets one that was free a moment ago.
     let address = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).unwrap().local_addr().unwrap();
     let configuration = format!(
@@ -23,7 +23,7 @@ fn the_real_powerman_is_recorded_replayed_and_learnt() {
     );
     folder.write("powerman.conf", &configuration);
     let mut daemon = Command::new(format!("{root}/usr/sbin/powermand"));
-    daemon.args(["-f", "-c", &folder.path("powerman.conf")]).stdin(Stdio::null()).stderr(Stdio::null());
+    daemon.args(["-f", "-c", &folder.path_text("powerman.conf")]).stdin(Stdio::null()).stderr(Stdio::null());
     let _daemon = ProcessGroup::spawn(daemon).unwrap();
     let begun = Instant::now();
     while TcpStream::connect(address).is_err() {
@@ -32,7 +32,7 @@ fn the_real_powerman_is_recorded_replayed_and_learnt() {
     }
 
     // The agent takes a plug only on standard input.
-    folder.write(
+    folder.write_program(
         "fence_powerman",
         "#!/bin/sh\nfor word; do echo \"${word#--}\"; done | /usr/sbin/fence_powerman\n",
     );

@@ -320,12 +320,12 @@ fn the_options_of_a_command_have_the_account() {
 
 #[test]
 fn nothing_holds_after_a_call_that_is_not_emulated() {
-    let folder = crate::support::rack::WorkFolder::new();
+    let folder = crate::fixture::Fixture::new();
     let agent = concat!(env!("CARGO_MANIFEST_DIR"), "/../suites/agents/tests/sound/fence_sound_scsi");
     // On a real disk, this CLEAR lets the victim write again.
     let script =
         format!("#!/bin/sh\n{agent} \"$@\" || exit\nsg_persist -v -o -C -K f9660000 /dev/sda >&2\nexit 0\n");
-    folder.write("fence_clears", &script);
+    folder.write_program("fence_clears", &script);
     folder.expect(
         "test scsi/disks --agent ./fence_clears --suite properties --action off --power on --fault=",
         UNTESTED,

@@ -7,6 +7,5 @@ mod late_orders;
 mod machines;
 mod overtaking;
 mod restoring;
-mod suites;
 mod timing;
 mod witnesses;

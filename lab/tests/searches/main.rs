@@ -14,6 +14,7 @@ mod demo;
 #[path = "../program/fixture/mod.rs"]
 #[allow(dead_code, reason = "each test program uses a part of it")]
 mod fixture;
+mod hardware;
 mod journal;
 mod lines;
 #[path = "../manual/searches.rs"]
@@ -21,4 +22,7 @@ mod manual;
 #[path = "../program/process.rs"]
 #[allow(dead_code, reason = "each test program uses a part of it")]
 mod process;
+#[path = "../support/mod.rs"]
+#[allow(dead_code, reason = "each test program uses a part of it")]
+mod support;
 mod verdicts;

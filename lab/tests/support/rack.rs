@@ -1,7 +1,6 @@
 //! One node with two feeds and a BMC, and a lab's file for it.
 
 use std::fs::File;
-use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
 use std::process::{Child, Command, Stdio};
 use std::sync::atomic::{AtomicU16, Ordering};
@@ -11,8 +10,8 @@ use fencelab_peers::{EmulatorProcess, run};
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 use serde_json::{Value, json};
-use tempfile::TempDir;
 
+use crate::fixture::Fixture;
 use crate::support::control;
 use crate::support::time::{advance, is_virtual, wait_for_rest};
 use crate::support::wire::HoldingRelay;
@@ -32,47 +31,18 @@ pub(crate) const BMC: usize = 1;
 /// In virtual time an answer would take no time at all, but the lab tells cause from effect by their times.
 pub(crate) const LATENCY: &str = "delay(1ms)@from-device,control";
 
-/// A temporary folder in which the program runs, with helpers for its files and commands.
-pub(crate) struct WorkFolder(pub(crate) TempDir);
-
-impl WorkFolder {
-    pub(crate) fn new() -> Self {
-        Self(tempfile::tempdir().unwrap())
-    }
-
-    pub(crate) fn path(&self, name: &str) -> String {
-        self.0.path().join(name).display().to_string()
-    }
-
-    pub(crate) fn write(&self, name: &str, text: &str) {
-        std::fs::write(self.path(name), text).unwrap();
-        std::fs::set_permissions(self.path(name), PermissionsExt::from_mode(0o700)).unwrap();
-    }
-
-    pub(crate) fn read(&self, name: &str) -> String {
-        std::fs::read_to_string(self.path(name)).unwrap()
-    }
-
-    pub(crate) fn edit(&self, name: &str, from: &str, to: &str) {
-        assert!(self.read(name).contains(from), "{name} has no {from}");
-        self.write(name, &self.read(name).replace(from, to));
-    }
-
-    pub(crate) fn command(&self, line: &str) -> Command {
-        let mut command = Command::new(FENCELAB);
-        command
-            .args(line.split(' '))
-            .current_dir(&self.0)
-            .env("FENCELAB_STATE", "state")
-            .env("LG_HOSTNAME", "desk")
-            .env("LG_USERNAME", "tester");
+/// The commands of a lab's operator.
+impl Fixture {
+    pub(crate) fn lab_command(&self, line: &str) -> Command {
+        let mut command = self.command(line);
+        command.envs([("FENCELAB_STATE", "state"), ("LG_HOSTNAME", "desk"), ("LG_USERNAME", "tester")]);
         command
     }
 
     /// Runs the program, which must end with this code and say these words.
     #[track_caller]
     pub(crate) fn expect(&self, line: &str, code: i32, words: &str) -> String {
-        let ran = run(&mut self.command(line));
+        let ran = run(&mut self.lab_command(line));
         assert!(
             ran.code == Some(code) && ran.text().contains(words),
             "{line}: wanted {code} and {words:?}, got {:?}:\n{}",
@@ -91,7 +61,12 @@ impl WorkFolder {
     }
 
     pub(crate) fn spawn(&self, line: &str) -> Child {
-        self.command(line).stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap()
+        self.lab_command(line)
+            .stdin(Stdio::null())
+            .stdout(Stdio::piped())
+            .stderr(Stdio::piped())
+            .spawn()
+            .unwrap()
     }
 }
 
@@ -175,23 +150,23 @@ pub(crate) struct TestRack {
     /// The relay between the lab and the PDU.
     pub(crate) wire: HoldingRelay,
     pub(crate) beats: String,
-    desk: WorkFolder,
+    desk: Fixture,
 }
 
 impl std::ops::Deref for TestRack {
-    type Target = WorkFolder;
+    type Target = Fixture;
 
-    fn deref(&self) -> &WorkFolder {
+    fn deref(&self) -> &Fixture {
         &self.desk
     }
 }
 
 impl TestRack {
     pub(crate) fn new() -> Self {
-        Self::with(WorkFolder::new(), PROCESS)
+        Self::with(Fixture::new(), PROCESS)
     }
 
-    pub(crate) fn with(desk: WorkFolder, node: &str) -> Self {
+    pub(crate) fn with(desk: Fixture, node: &str) -> Self {
         Self::start(desk, node, "PDU-0001", "10W")
     }
 
@@ -209,38 +184,41 @@ impl TestRack {
 
     /// Returns a rack whose PDU has another serial number, so that it can share a state folder.
     pub(crate) fn with_serial(serial: &str) -> Self {
-        let rack = Self::start(WorkFolder::new(), PROCESS, serial, "10W");
+        let rack = Self::start(Fixture::new(), PROCESS, serial, "10W");
         rack.edit("lab.toml", "PDU-0001", serial);
         rack
     }
 
     /// Returns a rack whose node has this load while its BMC keeps it off.
     pub(crate) fn with_standby(load: &str) -> Self {
-        Self::start(WorkFolder::new(), PROCESS, "PDU-0001", load)
+        Self::start(Fixture::new(), PROCESS, "PDU-0001", load)
     }
 
-    fn start(desk: WorkFolder, node: &str, serial: &str, standby: &str) -> Self {
+    fn start(desk: Fixture, node: &str, serial: &str, standby: &str) -> Self {
         let beats = unused_address();
         let node = node.replace("{fencelab}", FENCELAB).replace("{beats}", &beats);
         desk.write(
             "nodes.toml",
-            &format!(
+            format!(
                 "[node.node1]\nplugs = [3, 11, 'system@1']\nstandby = '{standby}'\npower = 'run:{node}'\n"
             ),
         );
         let devices = emulate(
-            &format!("apc/rpdu generic/bmc --serial {serial},BMC-0001 --nodes {}", desk.path("nodes.toml")),
+            &format!(
+                "apc/rpdu generic/bmc --serial {serial},BMC-0001 --nodes {}",
+                desk.path_text("nodes.toml")
+            ),
             3,
         );
         let wire = HoldingRelay::start(devices.address());
         let login = format!("user = lab\npassword = {PASSWORD}");
-        desk.write(
+        desk.write_private(
             "lab.credentials",
             &format!("[pdu]\ncommunity = {PASSWORD}\n[bmc]\n{login}\n[reader]\n{login}\n"),
         );
         let text =
             include_str!("lab.toml").replace("{pdu}", &wire.address.to_string()).replace("{beats}", &beats);
-        desk.write("lab.toml", &text.replace("{bmc}", &devices.faces[1].address.to_string()));
+        desk.write("lab.toml", text.replace("{bmc}", &devices.faces[1].address.to_string()));
 
         let rack = Self { devices, wire, beats, desk };
         if is_virtual() {

@@ -83,7 +83,7 @@ fn the_last_of_two_tests_in_one_place_releases_it() {
     let racks = [TestRack::new(), TestRack::with_serial("PDU-0002")];
     let coordinator = LabgridCoordinator::start(&racks[0]);
     coordinator.add(&racks[1]);
-    let options = format!("{ONE_OFF} --state {}", racks[0].path("state"));
+    let options = format!("{ONE_OFF} --state {}", racks[0].path_text("state"));
     let runs = racks.each_ref().map(|rack| rack.wire.hold(0, || rack.spawn(&rack.plan(&options))));
     for ((run, held), holder) in runs.into_iter().zip(["desk/tester", "None"]) {
         held.deliver();

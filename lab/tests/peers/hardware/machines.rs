@@ -5,8 +5,9 @@ use std::process::Command;
 
 use fencelab_peers::{EmulatorProcess, run};
 
+use crate::fixture::Fixture;
 use crate::support::programs::LONG_TIMEOUTS;
-use crate::support::rack::{FENCELAB, PASSWORD, PROCESS, TestRack, WorkFolder, emulate, get};
+use crate::support::rack::{FENCELAB, PASSWORD, PROCESS, TestRack, emulate, get};
 
 // The exit codes of a fence agent.
 const SUCCESS: i32 = 0;
@@ -36,7 +37,7 @@ fn fence(agent: &str, emulator: &EmulatorProcess, endpoint: usize, options: &str
 #[test]
 fn a_node_lives_on_one_feed_and_its_load_follows() {
     let rack =
-        TestRack::with(WorkFolder::new(), &format!("unshare --map-root-user --pid --kill-child {PROCESS}"));
+        TestRack::with(Fixture::new(), &format!("unshare --map-root-user --pid --kill-child {PROCESS}"));
     assert_eq!(fence("apc_snmp", &rack.devices, RACK_SNMP, "-n node1-a -o off"), SUCCESS);
     assert_eq!(rack.states(), "on off on on");
     rack.expect("lab check", 0, "outlet 3 of pdu: off, 0 W\n  outlet 11 of pdu: on, 2");
@@ -49,10 +50,10 @@ fn a_node_lives_on_one_feed_and_its_load_follows() {
 
 #[test]
 fn a_plug_is_off_only_when_its_machine_is() {
-    let desk = WorkFolder::new();
-    let file = desk.path("runs");
-    desk.write("nodes.toml", &format!("[node.a]\nplugs = ['system']\npower = '{{mkdir|rmdir}} {file}'\nstatus = 'test -d {file} || exit 3'\nshutdown = '1s'"));
-    let bmc = emulate(&format!("generic/bmc --nodes {}", desk.path("nodes.toml")), BMC_ENDPOINT_COUNT);
+    let desk = Fixture::new();
+    let file = desk.path_text("runs");
+    desk.write("nodes.toml", format!("[node.a]\nplugs = ['system']\npower = '{{mkdir|rmdir}} {file}'\nstatus = 'test -d {file} || exit 3'\nshutdown = '1s'"));
+    let bmc = emulate(&format!("generic/bmc --nodes {}", desk.path_text("nodes.toml")), BMC_ENDPOINT_COUNT);
     assert_eq!(fence("ipmilan", &bmc, BMC_IPMI, "-P -o status"), STATUS_OFF);
     assert_eq!(fence("ipmilan", &bmc, BMC_IPMI, "-P -o on"), SUCCESS);
     desk.write("runs/busy", "");
@@ -65,7 +66,7 @@ fn a_plug_is_off_only_when_its_machine_is() {
 /// libvirt's test driver starts anew for each call of virsh, so the calls show what was switched.
 #[test]
 fn a_domain_is_found_by_its_name_and_is_on_while_it_has_a_saved_state() {
-    let desk = WorkFolder::new();
+    let desk = Fixture::new();
     let uuid = |number: usize| format!("00000000-0000-4000-8000-00000000000{number}");
     let shut_off = "<test:runstate>5</test:runstate>";
     let saved = format!("{shut_off}<test:hasmanagedsave>yes</test:hasmanagedsave>");
@@ -76,14 +77,14 @@ fn a_domain_is_found_by_its_name_and_is_on_while_it_has_a_saved_state() {
             uuid(number)
         )
     });
-    desk.write("host.xml", &format!("<node>{}</node>", domains.collect::<String>()));
-    let calls = desk.path("calls");
-    let host = desk.path("host.xml");
-    desk.write(
+    desk.write("host.xml", format!("<node>{}</node>", domains.collect::<String>()));
+    let calls = desk.path_text("calls");
+    let host = desk.path_text("host.xml");
+    desk.write_program(
         "virsh",
         &format!("#!/bin/sh\necho \"$*\" >>{calls}\nexec /usr/bin/virsh -c test://{host} \"$@\"\n"),
     );
-    let path = format!("{}:/usr/bin:/bin", desk.path(""));
+    let path = format!("{}:/usr/bin:/bin", desk.path_text(""));
     for (name, status, order, call) in [
         ("1", STATUS_OFF, "on", format!("start --force-boot --domain {}", uuid(2))),
         ("saved", STATUS_ON, "off", "managedsave-remove --domain saved".to_owned()),
@@ -111,12 +112,12 @@ fn set_boot_device(bmc: &EmulatorProcess, words: &str) {
 
 #[test]
 fn a_command_gets_a_one_time_boot_device_once() {
-    let desk = WorkFolder::new();
+    let desk = Fixture::new();
     let script = "#!/bin/sh\n[ $1 = off ] || echo \"$FENCELAB_BOOT_DEVICE,$FENCELAB_BOOT_MODE\" >>$0.log\n";
-    desk.write("power", script);
-    let power = desk.path("power");
-    desk.write("nodes.toml", &format!("[node.a]\nplugs = ['system']\npower = '{power} {{on|off}}'"));
-    let bmc = emulate(&format!("generic/bmc --nodes {}", desk.path("nodes.toml")), BMC_ENDPOINT_COUNT);
+    desk.write_program("power", script);
+    let power = desk.path_text("power");
+    desk.write("nodes.toml", format!("[node.a]\nplugs = ['system']\npower = '{power} {{on|off}}'"));
+    let bmc = emulate(&format!("generic/bmc --nodes {}", desk.path_text("nodes.toml")), BMC_ENDPOINT_COUNT);
     for boot in [Some("pxe options=efiboot"), None, Some("cdrom options=persistent"), None] {
         boot.into_iter().for_each(|words| set_boot_device(&bmc, words));
         assert_eq!(fence("ipmilan", &bmc, BMC_IPMI, "-P -o reboot"), SUCCESS);
@@ -126,7 +127,7 @@ fn a_command_gets_a_one_time_boot_device_once() {
 
 #[test]
 fn a_domain_runs_with_the_boot_device_and_keeps_its_definition() {
-    let desk = WorkFolder::new();
+    let desk = Fixture::new();
     desk.write(
         "host.xml",
         "<node><domain type='test' xmlns:test='http://libvirt.org/schemas/domain/test/1.0'><name>a</name>\
@@ -135,11 +136,14 @@ fn a_domain_runs_with_the_boot_device_and_keeps_its_definition() {
          <test:runstate>5</test:runstate></domain></node>",
     );
     // The test driver forgets the domain after each call, so the call that starts it also asks about it.
-    let real = format!("/usr/bin/virsh -q -c test://{}", desk.path("host.xml"));
+    let real = format!("/usr/bin/virsh -q -c test://{}", desk.path_text("host.xml"));
     let questions = "domstate a; dumpxml a; echo STORED; dumpxml --inactive a";
-    let create_and_ask = format!("{real} \"create $3; {questions}\" >{}", desk.path("seen"));
-    desk.write("virsh", &format!("#!/bin/sh\n[ \"$2\" = create ] || exec {real} \"$@\"\n{create_and_ask}\n"));
-    let path = format!("{}:/usr/bin:/bin", desk.path(""));
+    let create_and_ask = format!("{real} \"create $3; {questions}\" >{}", desk.path_text("seen"));
+    desk.write_program(
+        "virsh",
+        &format!("#!/bin/sh\n[ \"$2\" = create ] || exec {real} \"$@\"\n{create_and_ask}\n"),
+    );
+    let path = format!("{}:/usr/bin:/bin", desk.path_text(""));
     let words = ["emulate", "generic/bmc", "--power", "system=libvirt:a"];
     let variables = [("PATH", &*path), ("FENCELAB_PASSWORD", PASSWORD)];
     let bmc = EmulatorProcess::start_with(Path::new(FENCELAB), words, BMC_ENDPOINT_COUNT, &variables);

@@ -5,7 +5,8 @@ use std::process::Command;
 use fencelab_peers::run;
 use serde_json::Value;
 
-use crate::support::rack::{PASSWORD, TestRack, WorkFolder, moves};
+use crate::fixture::Fixture;
+use crate::support::rack::{PASSWORD, TestRack, moves};
 
 #[test]
 fn the_agent_that_switches_one_of_two_feeds_is_found_in_emulation_and_confirmed_on_the_node() {
@@ -44,16 +45,16 @@ fn the_agent_that_switches_one_of_two_feeds_is_found_in_emulation_and_confirmed_
 
 #[test]
 fn a_guest_whose_init_is_the_static_heartbeat_is_rebooted_by_fence_ipmilan() {
-    let desk = WorkFolder::new();
+    let desk = Fixture::new();
     let kernel = fencelab_guest::GuestImage::ready().unwrap().kernel;
     let made = run(Command::new(concat!(env!("CARGO_MANIFEST_DIR"), "/../suites/hardware/initrd.sh"))
-        .arg(desk.path("beat.cpio")));
+        .arg(desk.path_text("beat.cpio")));
     assert_eq!(made.code, Some(0), "{}", made.text());
     let guest = format!(
         "qemu-system-x86_64 -m 128 -nodefaults -display none -kernel {} -initrd {} -serial udp:{{beats}}@127.0.0.1:0 \
          -append \"console=ttyS0 quiet no_timer_check cryptomgr.notests initcall_blacklist=crypto_kdf108_init -- --to - --node node1\"",
         kernel.display(),
-        desk.path("beat.cpio")
+        desk.path_text("beat.cpio")
     );
     let rack = TestRack::with(desk, &guest);
     rack.use_bmc();

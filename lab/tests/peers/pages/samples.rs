@@ -5,9 +5,10 @@ use std::process::Command;
 
 use serde_json::Value;
 
+use crate::fixture::Fixture;
 use crate::process::{all_output, request, run, workspace};
 use crate::support::control;
-use crate::support::rack::{TestRack, WorkFolder, emulate};
+use crate::support::rack::{TestRack, emulate};
 
 /// Pages with their names.
 pub(super) type NamedPages = Vec<(&'static str, String)>;
@@ -16,25 +17,25 @@ pub(super) type NamedPages = Vec<(&'static str, String)>;
 const LONG_NAME: &str = "i0123456789abcdef0123456789abcdef0123456789abcdef0123456789abcdef";
 
 /// Runs a command that writes the file `page`, and returns that. The exit code depends on what the page reports.
-fn page_of(folder: &WorkFolder, command: &mut Command) -> String {
-    let output = run(command.current_dir(&folder.0));
+fn page_of(folder: &Fixture, command: &mut Command) -> String {
+    let output = run(command.current_dir(folder.path("")));
     let page = std::fs::read_to_string(folder.path("page"));
     let page = page.unwrap_or_else(|error| panic!("{command:?}: {error}\n{}", all_output(&output)));
     std::fs::remove_file(folder.path("page")).unwrap();
     page
 }
 
-fn html(folder: &WorkFolder, line: &str) -> String {
-    page_of(folder, folder.command(line).args(["--html", "page"]))
+fn html(folder: &Fixture, line: &str) -> String {
+    page_of(folder, folder.lab_command(line).args(["--html", "page"]))
 }
 
-fn copy(folder: &WorkFolder, path: &str, name: &str) {
-    folder.write(name, &std::fs::read_to_string(workspace().join(path)).unwrap());
+fn copy(folder: &Fixture, path: &str, name: &str) {
+    folder.write_program(name, &std::fs::read_to_string(workspace().join(path)).unwrap());
 }
 
 /// Returns the reports of `test`, `hunt`, `merge` and `compare`.
 pub(super) fn reports() -> NamedPages {
-    let folder = WorkFolder::new();
+    let folder = Fixture::new();
     for name in ["fence_sound", "fence_mine"] {
         copy(&folder, "suites/agents/tests/liars/fence_on_library", name);
     }
@@ -53,7 +54,7 @@ pub(super) fn reports() -> NamedPages {
         html(&folder, "test builtin:fence_apc --device apc/rpdu-cli --cases 20 --json passing.json");
     let [failing, all] =
         ["small.json", "passing.json"].map(|name| serde_json::from_str(&folder.read(name)).unwrap());
-    folder.write("large.json", &multiplied(&failing, &all).to_string());
+    folder.write("large.json", multiplied(&failing, &all).to_string());
     let large = html(&folder, "merge large.json");
     assert!(large.contains("80 agents on 150 devices") && large.matches("<th class=\"square\"").count() > 20);
     vec![
@@ -93,7 +94,7 @@ fn failing_folder(failing: &Value) -> &str {
 
 /// Returns the pages of `check`, and the picture of `quorum`.
 pub(super) fn clusters() -> NamedPages {
-    let folder = WorkFolder::new();
+    let folder = Fixture::new();
     copy(&folder, "docs/examples/cib.xml", "cib.xml");
     copy(&folder, "docs/examples/corosync.conf", "corosync.conf");
     let device = |n| {
@@ -101,7 +102,7 @@ pub(super) fn clusters() -> NamedPages {
             "pcs stonith create bmc{n}{LONG_NAME} fence_ipmilan ip=192.0.2.{n} pcmk_host_list=node{n}{LONG_NAME}\n"
         )
     };
-    folder.write("commands", &(1..=16).map(device).collect::<String>());
+    folder.write("commands", (1..=16).map(device).collect::<String>());
     copy(&folder, "docs/examples/cib.xml", "large.xml");
     let nodes: String = (2..=16).map(|n| format!("<node id='10{n}' uname='node{n}{LONG_NAME}'/>")).collect();
     folder.edit("large.xml", "<nodes>", &format!("<nodes>{nodes}"));
@@ -111,7 +112,7 @@ pub(super) fn clusters() -> NamedPages {
     }
     let picture = page_of(
         &folder,
-        &mut folder.command("quorum corosync.conf --split 1,2/3 --heal --down 1,2 --svg page"),
+        &mut folder.lab_command("quorum corosync.conf --split 1,2/3 --heal --down 1,2 --svg page"),
     );
     vec![
         ("check", html(&folder, "check --no-rehearsal cib.xml")),
@@ -126,7 +127,7 @@ pub(super) fn clusters() -> NamedPages {
 
 /// Returns the pages of `bench fabric`.
 pub(super) fn benchmarks() -> NamedPages {
-    let folder = WorkFolder::new();
+    let folder = Fixture::new();
     let bench = "bench fabric --nodes 2 --seconds 0.05 --iterations 20 --warm-up 2 --repeat 1 --offer 100 --waiting events";
     let small = html(&folder, &format!("{bench} --transport udp --parts pairs --sizes 64 --json small.json"));
     let more = "--transport ip --parts pairs,rings,locks,detection --sizes 64,4096";
@@ -135,10 +136,10 @@ pub(super) fn benchmarks() -> NamedPages {
 
 /// Returns the pages of `ocf`. Without root, they only say why the agents were not tested.
 pub(super) fn resource_agents() -> NamedPages {
-    let folder = WorkFolder::new();
+    let folder = Fixture::new();
     let agent = "#!/bin/sh\ncase $1 in start) touch /run/up ;; monitor) test -e /run/up || exit 7 ;; esac\necho \"$0: $1 is done\"\n";
     let names = ["never-stops", LONG_NAME];
-    names.iter().for_each(|name| folder.write(name, agent));
+    names.iter().for_each(|name| folder.write_program(name, agent));
     let page = |names: &[&str]| {
         let mut command = Command::new("unshare");
         command.args((!nix::unistd::geteuid().is_root()).then_some("--map-root-user"));
@@ -150,7 +151,10 @@ pub(super) fn resource_agents() -> NamedPages {
             "--steps",
             "start,stop",
         ]);
-        page_of(&folder, command.args(names.iter().map(|name| folder.path(name))).args(["--html", "page"]))
+        page_of(
+            &folder,
+            command.args(names.iter().map(|name| folder.path_text(name))).args(["--html", "page"]),
+        )
     };
     vec![("ocf", page(&names[..1])), ("large ocf", page(&names))]
 }

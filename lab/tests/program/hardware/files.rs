@@ -1,6 +1,7 @@
 //! The lab's file, and the files that it is drafted from.
 
-use crate::support::rack::{PASSWORD, TestRack, WorkFolder};
+use crate::fixture::Fixture;
+use crate::support::rack::{PASSWORD, TestRack};
 use crate::support::time::in_virtual_time;
 
 #[test]
@@ -8,7 +9,7 @@ fn a_draft_from_labgrid_leads_to_the_serial_number() {
     in_virtual_time(|| {
         let rack = TestRack::new();
         let port = format!("{{model: apc, host: '{}', index: {{{{ n + 2 }}}} }}", rack.wire.address);
-        rack.write("exporter.yaml", &format!("## rack 1\n# for n in range(1, 3)\nnode{{{{ n }}}}:\n  location: here\n  NetworkPowerPort: {port}\n# endfor\n"));
+        rack.write("exporter.yaml", format!("## rack 1\n# for n in range(1, 3)\nnode{{{{ n }}}}:\n  location: here\n  NetworkPowerPort: {port}\n# endfor\n"));
         rack.expect("lab import exporter.yaml -o lab.toml", 4, "--force");
         rack.expect("lab import exporter.yaml -o lab.toml --force", 0, "");
         assert!(rack.read("lab.toml").contains("reserve = \"labgrid:node2\""));
@@ -20,7 +21,7 @@ fn a_draft_from_labgrid_leads_to_the_serial_number() {
 
 #[test]
 fn the_links_of_sonic_give_the_same_draft_however_they_were_saved() {
-    let desk = WorkFolder::new();
+    let desk = Fixture::new();
     let links = "StartDevice,StartPort,EndDevice,EndPort,EndFeed\npdu-1,3,sw1,PSU1,A\npdu-2,11,sw1,PSU2,B\n";
     desk.write("links.csv", links);
     let draft = desk.expect(
@@ -30,10 +31,10 @@ fn the_links_of_sonic_give_the_same_draft_however_they_were_saved() {
     );
     desk.write(
         "links.csv",
-        &format!("\u{feff}Rack 1\n{links},,,,\n").to_lowercase().replace(',', ";").replace('\n', "\r\n"),
+        format!("\u{feff}Rack 1\n{links},,,,\n").to_lowercase().replace(',', ";").replace('\n', "\r\n"),
     );
     desk.expect("lab import links.csv", 0, &draft);
-    desk.write("links.csv", &links.replace(",11,", ",,"));
+    desk.write("links.csv", links.replace(",11,", ",,"));
     desk.expect("lab import links.csv", 3, "line 3 has no StartPort");
 }
 
@@ -51,7 +52,7 @@ fn mistakes_in_the_file_are_named() {
         ("PDU-0001", "", "needs a `serial`"),
         ("[device.bmc]", &format!("[device.bmc]\npassword = '{PASSWORD}'"), "unknown field"),
     ] {
-        rack.write("lab.toml", &right.replace(from, to));
+        rack.write("lab.toml", right.replace(from, to));
         rack.expect("lab check", 3, words);
     }
 }

@@ -71,7 +71,7 @@ fn only_the_very_plan_runs_and_only_for_an_hour() {
     let file = format!("state/{}.plan", planned.rsplit(' ').next().unwrap());
     let mut ticket: serde_json::Value = serde_json::from_str(&rack.read(&file)).unwrap();
     ticket["made"] = (ticket["made"].as_f64().unwrap() - 3601.0).into();
-    rack.write(&file, &ticket.to_string());
+    rack.write(&file, ticket.to_string());
     rack.expect(&planned, 4, "older than an hour");
     rack.expect(&format!("lab plan {ONE_OFF}cut(9)@to-device"), 4, "cannot make the fault");
     for option in ["ipport=161", "plug=4,{host}", "ip=127.0.0.1/{host}", "api=http://127.0.0.1/{host}"] {
@@ -92,15 +92,15 @@ fn identities_must_match_and_protection_wins() {
             ("node1-b", "node2-b", "is called \"node1-b\" on the device"),
             ("PDU-0001\"", "PDU-0002\"\n[protect]\nserials = ['pdu-0001']", "protected serial number"),
         ] {
-            rack.write("lab.toml", &right.replace(from, to));
+            rack.write("lab.toml", right.replace(from, to));
             rack.expect("lab check", 1, words);
             rack.expect(&rack.plan(ONE_OFF), 4, words);
         }
         for protected in ["serials = ['PDU-0001']", "outlets = [{ device = 'pdu', outlet = '11' }]"] {
-            rack.write("lab.toml", &format!("{right}[protect]\n{protected}"));
+            rack.write("lab.toml", format!("{right}[protect]\n{protected}"));
             rack.expect(&format!("lab plan {ONE_OFF}"), 4, "protected, never switched");
         }
-        rack.write("lab.toml", &right.replace("allow =", "# allow ="));
+        rack.write("lab.toml", right.replace("allow =", "# allow ="));
         rack.expect(&format!("lab plan {ONE_OFF}"), 4, "only read");
         assert!(moves(&rack.devices).is_empty());
     });
@@ -126,7 +126,7 @@ fn protection_covers_every_entry_of_a_device() {
     ] {
         rack.write(
             "lab.toml",
-            &format!("{right}[device.twin]\nlogin = 'pdu'\n{twin}\n[protect]\n{protected}"),
+            format!("{right}[device.twin]\nlogin = 'pdu'\n{twin}\n[protect]\n{protected}"),
         );
         rack.expect(
             &format!("lab plan {ONE_OFF}"),
@@ -141,7 +141,7 @@ fn a_plan_ends_when_a_file_of_the_device_folder_changes() {
     let rack = TestRack::new();
     std::fs::create_dir(rack.path("own")).unwrap();
     let device = include_str!("../../../../transcripts/corpus/generic/bmc/device.toml");
-    rack.write("own/device.toml", &format!("{device}resources = 'resources.json'\n"));
+    rack.write("own/device.toml", format!("{device}resources = 'resources.json'\n"));
     rack.write("own/resources.json", r#"{"/redfish/v1": {}, "/redfish/v1/Systems/system": {}}"#);
     rack.use_bmc();
     rack.edit("lab.toml", "generic/bmc", "own");
@@ -177,7 +177,7 @@ fn no_order_passes_that_is_not_in_the_journal() {
     in_virtual_time(|| {
         let rack = TestRack::new();
         let (run, held) = rack.wire.hold(0, || rack.spawn(&rack.plan(&format!("{ONE_OFF} {GIVES_UP}"))));
-        let journal = rack.path("state/PDU-0001.3.journal");
+        let journal = rack.path_text("state/PDU-0001.3.journal");
         std::fs::remove_file(&journal).unwrap();
         std::fs::create_dir(&journal).unwrap();
         held.deliver();

@@ -49,7 +49,7 @@ fn a_pdu_cancels_the_orders_that_it_has_not_carried_out() {
     in_virtual_time(|| {
         let rack = TestRack::new();
         rack.set_faults(PDU, &["done-late(60m)@off"]);
-        let text = run(&mut rack.command(&rack.plan(&format!("{BY_PDU} --action off")))).text();
+        let text = run(&mut rack.lab_command(&rack.plan(&format!("{BY_PDU} --action off")))).text();
         assert!(
             text.contains("are cancelled") && text.contains("node1 is on, as its witnesses confirm"),
             "{text}"
@@ -64,7 +64,7 @@ fn the_supervisor_outlives_the_test_and_restores_after_the_order() {
     in_virtual_time(|| {
         let rack = faulty_bmc("done-late(60m)@off");
         let planned = rack.plan(&format!("{BY_BMC} --action off"));
-        let mut command = rack.command(&planned);
+        let mut command = rack.lab_command(&planned);
         // Without this variable, the end of a run takes its children for those of an agent.
         command.env_remove("HOME").stdout(Stdio::piped()).stderr(Stdio::piped());
         let (code, text) = signal_at(command.spawn().unwrap(), "stays reserved, because", Signal::SIGINT);
@@ -104,7 +104,7 @@ fn an_order_that_the_device_has_refused_keeps_no_node() {
                 rack.use_redfish();
             }
             let options = format!("{} --action off", BY_BMC.replace("ipmilan", agent));
-            let text = run(&mut rack.command(&rack.plan(&options))).text();
+            let text = run(&mut rack.lab_command(&rack.plan(&options))).text();
             assert!(text.contains("node1 is on, as") && !text.contains("outstanding"), "{text}");
         }
     });
@@ -122,7 +122,7 @@ fn a_journal_of_an_earlier_release_keeps_its_outstanding_order() {
         let mut unfinished = serde_json::from_str::<Value>(&rack.read(name)).unwrap()["unfinished"].take();
         unfinished.as_object_mut().unwrap().remove("awaits-order").unwrap();
         let old = json!({"unfinished": unfinished, "cycles": [1e9], "off-since": 1e9, "quiet-at": 1e9, "awaited": ["off", 1e9]});
-        rack.write(name, &old.to_string());
+        rack.write(name, old.to_string());
         rack.expect("lab restore", 4, OUTSTANDING);
         rack.put("/devices/1/plugs/system", r#"{"power":"off"}"#);
         rack.expect("lab restore", 0, "node1 is on");

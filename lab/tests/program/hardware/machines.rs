@@ -9,12 +9,13 @@ use fencelab_link::live::LiveWorld;
 use fencelab_peers::{EmulatorProcess, HANG_LIMIT};
 use serde_json::Value;
 
+use crate::fixture::Fixture;
 use crate::process::request;
-use crate::support::rack::{FENCELAB, TestRack, WorkFolder, get};
+use crate::support::rack::{FENCELAB, TestRack, get};
 
 #[test]
 fn a_process_ends_when_the_emulator_is_killed() {
-    let desk = WorkFolder::new();
+    let desk = Fixture::new();
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();
     let power =
         format!("3=run:bash -c 'cat </dev/tcp/127.0.0.1/{}' | cat", listener.local_addr().unwrap().port());
@@ -62,16 +63,16 @@ fn off_ends_every_process_that_the_command_has_started() {
 
 #[test]
 fn a_container_is_off_only_if_it_stays_stopped() {
-    let desk = WorkFolder::new();
-    let state = desk.path("state");
+    let desk = Fixture::new();
+    let state = desk.path_text("state");
     // As with podman, a container between two runs cannot be killed.
     let engine = format!(
         "#!/bin/sh\ncase $2 in\ninspect) cat {state};;\nkill) grep -q running {state} && echo exited >{state};;\nstop) echo exited >{state};;\nesac\n"
     );
-    desk.write("docker", &engine);
-    let path = format!("{}:/usr/bin:/bin", desk.path(""));
+    desk.write_program("docker", &engine);
+    let path = format!("{}:/usr/bin:/bin", desk.path_text(""));
     for (found, status) in [("running", 0), ("restarting", 0), ("paused", 0), ("novel", 0), ("exited", 2)] {
-        desk.write("state", &format!("{found}\n"));
+        desk.write("state", format!("{found}\n"));
         let words = ["emulate", "generic/bmc", "--power", "system=docker:node1"];
         let bmc = EmulatorProcess::start_with(Path::new(FENCELAB), words, 2, &[("PATH", &path)]);
         assert_eq!([fence(&bmc, "status"), fence(&bmc, "off")], [status, 0], "{found}");

@@ -22,7 +22,7 @@ use crate::support::time::in_virtual_time;
 fn is_restored_after(end: impl Fn(&mut Child), check: impl Fn(&TestRack)) {
     for order in 0..4 {
         let rack = TestRack::new();
-        let mut command = rack.command(&rack.plan(ONE_OFF));
+        let mut command = rack.lab_command(&rack.plan(ONE_OFF));
         command.process_group(0).stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped());
         let (mut run, held) = rack.wire.hold(order, || command.spawn().unwrap());
         end(&mut run);
@@ -186,7 +186,7 @@ fn a_journal_of_an_earlier_release_restores_all_its_outlets_or_fails() {
         for name in ["state/PDU-0001.3.journal", "state/PDU-0001.11.journal"] {
             let mut journal: Value = serde_json::from_str(&rack.read(name)).unwrap();
             journal["unfinished"].as_object_mut().unwrap().remove("snapshot").unwrap();
-            rack.write(name, &journal.to_string());
+            rack.write(name, journal.to_string());
         }
         let right = rack.read("lab.toml");
         rack.edit("lab.toml", SECOND_FEED, "");
@@ -220,13 +220,15 @@ fn restoring_switches_nothing_off_that_is_protected_or_belongs_to_another_machin
         let protected = format!("{right}[protect]\noutlets = [{{ device = 'pdu', outlet = 3 }}]\n");
         for text in [protected.clone(), format!("{protected}[device.unfinished]")] {
             rack.write("lab.toml", &text);
-            let ran = run(rack.command("lab restore --state ../state").current_dir(rack.path("elsewhere")));
+            let ran =
+                run(rack.lab_command("lab restore --state ../state").current_dir(rack.path("elsewhere")));
             assert!(ran.code == Some(4) && ran.text().contains("is not switched off"), "{}", ran.text());
         }
         assert_eq!(rack.states(), "on on off on");
         let nodes = "[node.db]\nplugs = [3, 11]\npower = '{true|false}'";
         rack.write("db.toml", nodes);
-        let recabled = emulate(&format!("apc/rpdu --serial PDU-0001 --nodes {}", rack.path("db.toml")), 1);
+        let recabled =
+            emulate(&format!("apc/rpdu --serial PDU-0001 --nodes {}", rack.path_text("db.toml")), 1);
         rack.wire.replug(recabled.address());
         for text in [right.replace("node1", "db"), right.replace("node1-", "db-")] {
             rack.write("lab.toml", &text);
@@ -261,7 +263,7 @@ fn a_reader_that_has_stopped_reading_keeps_no_node_off() {
         full.set_nonblocking(true).unwrap();
         while (&full).write(b"x").is_ok() {}
         full.set_nonblocking(false).unwrap();
-        let mut command = rack.command(&rack.plan(ONE_OFF));
+        let mut command = rack.lab_command(&rack.plan(ONE_OFF));
         command.stdout(Stdio::null()).stderr(OwnedFd::from(full));
         let (mut run, held) = rack.wire.hold(3, || command.spawn().unwrap());
         held.deliver();

@@ -2,13 +2,13 @@
 
 use serde_json::Value;
 
-use crate::support::rack::WorkFolder;
+use crate::fixture::Fixture;
 use crate::support::time::in_virtual_time;
 
 #[test]
 fn counts_are_compared_with_a_baseline() {
     in_virtual_time(|| {
-        let desk = WorkFolder::new();
+        let desk = Fixture::new();
         let bench = "bench agent builtin:fence_ipmilan --device generic/bmc --option power_wait=1 --rounds 1";
         desk.expect(&format!("{bench} --json before.json"), 0, "truly off");
         let sheet: Value = serde_json::from_str(&desk.read("before.json")).unwrap();

@@ -1,8 +1,7 @@
 //! Power moves only if a witness can judge the result.
 
-use crate::support::rack::{
-    FENCELAB, LATENCY, ONE_OFF, PASSWORD, TestRack, WorkFolder, emulate, moves, unused_address,
-};
+use crate::fixture::Fixture;
+use crate::support::rack::{FENCELAB, LATENCY, ONE_OFF, PASSWORD, TestRack, emulate, moves, unused_address};
 use crate::support::time::in_virtual_time;
 
 #[test]
@@ -16,7 +15,7 @@ fn a_plan_that_no_witness_could_judge_is_refused() {
             ("lag = \"100ms\"", "lag = \"2m\"", "longer than the `lag`"),
             ("off-within = \"6s\"", "off-within = \"1s\"", "beats must be silent"),
         ] {
-            rack.write("lab.toml", &right.replace(from, to));
+            rack.write("lab.toml", right.replace(from, to));
             rack.expect(&format!("lab plan {ONE_OFF}"), 4, words);
         }
     });
@@ -83,19 +82,22 @@ fn redfish_gives_the_load_also_when_the_agent_speaks_ipmi() {
 #[test]
 fn a_console_that_takes_one_session_gives_the_load_between_the_calls_of_the_agent() {
     in_virtual_time(|| {
-        let desk = WorkFolder::new();
+        let desk = Fixture::new();
         let beats = unused_address();
         desk.write(
             "nodes.toml",
-            &format!("[node.node1]\nplugs = [3]\npower = 'run:{FENCELAB} beat --to {beats} --node node1'"),
+            format!("[node.node1]\nplugs = [3]\npower = 'run:{FENCELAB} beat --to {beats} --node node1'"),
         );
         let pdu = emulate(
-            &format!("apc/rpdu-cli --fault {LATENCY} --serial PDU-0001 --nodes {}", desk.path("nodes.toml")),
+            &format!(
+                "apc/rpdu-cli --fault {LATENCY} --serial PDU-0001 --nodes {}",
+                desk.path_text("nodes.toml")
+            ),
             2,
         );
-        desk.write("lab.credentials", &format!("[pdu]\nuser = lab\npassword = {PASSWORD}\n"));
+        desk.write_private("lab.credentials", &format!("[pdu]\nuser = lab\npassword = {PASSWORD}\n"));
         let lab = include_str!("console.toml").replace("{pdu}", &pdu.address().to_string());
-        desk.write("lab.toml", &lab.replace("{beats}", &beats));
+        desk.write("lab.toml", lab.replace("{beats}", &beats));
         let options = "node1 --agent builtin:fence_apc --fault= --action";
         desk.expect(&format!("lab plan {options} reboot"), 4, "no witness could judge a reboot");
         desk.expect(&desk.plan(&format!("{options} off")), 0, "checks held");
