@@ -8,5 +8,7 @@ mod folder;
 #[path = "../devices/console_guard/guarded.rs"]
 mod guarded;
 #[allow(dead_code, reason = "the quick tests use the rest")]
-#[path = "../devices/support/mod.rs"]
-mod support;
+#[path = "../devices/support"]
+mod support {
+    pub(crate) mod terminal;
+}

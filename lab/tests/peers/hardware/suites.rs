@@ -38,7 +38,7 @@ fn the_agent_that_switches_one_of_two_feeds_is_found_in_emulation_and_confirmed_
         "did not occur on node1",
     );
     assert_eq!(
-        run(Command::new("grep").args(["-rl", PASSWORD]).current_dir(&rack.0)).stdout,
+        run(Command::new("grep").args(["-rl", PASSWORD]).current_dir(rack.path(""))).stdout,
         "lab.credentials\n"
     );
 }
