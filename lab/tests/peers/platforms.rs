@@ -111,6 +111,50 @@ fn lines_are_followed_whatever_python_is_called() {
 }
 
 #[test]
+fn the_wrapper_of_an_interpreter_decides_the_exit_code() {
+    let account = Account::new();
+    account.write("wrapper", "#!/bin/sh\n/usr/bin/python3 \"$@\" | cat\n");
+    account.begin_agent_with("#!@HERE@/wrapper");
+
+    account.run(
+        "fencelab test ~/agent/fence_clp hpe/ilo-smash --action off --power on --fault not-done \
+         --option power_timeout=1 --property no-false-off --json report.json",
+    );
+
+    assert_eq!(account.report()["findings"][0]["class"], "lie");
+}
+
+#[test]
+fn an_agent_gets_the_variables_of_its_wrapper() {
+    let account = Account::new();
+    account.write("wrapper", "#!/bin/sh\nexport SITE=x\nexec /usr/bin/python3 \"$@\"\n");
+    account.begin_agent_with("#!@HERE@/wrapper\nimport os\nos.environ['SITE']");
+
+    account.succeed(TEST);
+}
+
+#[test]
+fn a_cloud_library_that_a_bundled_package_imports_late_runs_only_in_a_sandbox() {
+    let account = Account::new();
+    account.write("home/bundled/aliyunsdkcore/__init__.py", CLOUD_LIBRARY);
+    account.write("home/bundled/acme/__init__.py", "import aliyunsdkcore\n");
+    let login = "console = fencing";
+    let import = format!("import sys\nsys.path.append('@HERE@/home/bundled')\nimport acme\n{login}");
+    account.write("home/agent/fence_clp", &AGENT.replace(login, &import));
+
+    account.assert_passes_in_sandbox("");
+}
+
+#[test]
+fn a_sandboxed_agent_can_be_named_through_a_hidden_folder() {
+    let account = Account::new();
+    account.write("home/agent/aliyunsdkcore.py", CLOUD_LIBRARY);
+    account.begin_agent_with("#!/usr/bin/python3\nimport aliyunsdkcore");
+
+    account.succeed(&format!("mkdir ~/other; cd ~/other; {}", TEST.replace("~/agent", "../agent")));
+}
+
+#[test]
 fn a_cloud_agent_gets_its_sandbox_whatever_python_is_called() {
     let account = Account::new();
     symlink("/usr/bin/python3", account.at("snake")).unwrap();

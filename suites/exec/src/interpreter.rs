@@ -8,6 +8,8 @@ use fencelab_base::sync::lock;
 use serde::Deserialize;
 
 use crate::environment::AgentVariables;
+use crate::programs::is_program;
+use crate::script::ScriptText;
 use crate::shebang::{self, InterpreterKind};
 use crate::{confinement, process};
 
@@ -67,8 +69,17 @@ pub fn python_command(script: &Path, environment: &AgentVariables) -> Option<Vec
 /// Chooses a locale with UTF-8 for a Python that knows only ASCII in the C locale, as 3.6 does. Otherwise the
 /// agent would be blamed for our choice of the locale.
 pub fn ensure_utf8(script: &Path, environment: &mut AgentVariables) {
-    let Some(interpreter) = of_script(script, environment) else { return };
-    let is_ascii = interpreter.python.as_ref().is_some_and(|python| python.encoding == "ascii");
+    let mut scripts = vec![script.to_owned()];
+    if kind(script, environment) != InterpreterKind::Python {
+        // A shell script may start the agent itself.
+        scripts
+            .extend(ScriptText::read(script).named_programs(script).into_iter().filter(|it| is_program(it)));
+    }
+
+    let is_ascii = scripts
+        .iter()
+        .filter_map(|script| of_script(script, environment))
+        .any(|interpreter| interpreter.python.as_ref().is_some_and(|python| python.encoding == "ascii"));
     if is_ascii && !environment.values().contains_key("LC_ALL") {
         environment.set("LC_ALL", "C.UTF-8");
     }

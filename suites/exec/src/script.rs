@@ -34,8 +34,8 @@ pub(crate) struct ModuleTree {
 }
 
 impl ModuleTree {
-    /// Follows imports to whatever lies beside a file, and to single modules in the added folders. Packages
-    /// there are bundled libraries, which may have thousands of files.
+    /// Follows imports to whatever lies beside a file or in the added folders. It does not enter the bundled
+    /// library of a cloud, which may have thousands of files.
     pub(crate) fn read(script: &Path) -> Self {
         let mut tree = Self { files: BTreeMap::new(), folders: BTreeSet::new() };
         let mut pending = vec![script.to_owned()];
@@ -48,10 +48,12 @@ impl ModuleTree {
             let text = ScriptText::read(&file);
             tree.folders.extend(text.folders.iter().cloned());
             for name in &text.imported {
-                let beside = file.with_file_name(name.trim_start_matches('.').replace('.', "/"));
-                let added = tree.folders.iter().map(|folder| folder.join(format!("{name}.py")));
-                let places = added.chain([beside.with_extension("py"), beside.join("__init__.py")]);
-                pending.extend(places.filter(|place| place.is_file()));
+                let module = name.trim_start_matches('.').replace('.', "/");
+                pending.extend(module_files(file.with_file_name(&module)));
+                for folder in &tree.folders {
+                    let files = module_files(folder.join(&module));
+                    pending.extend(files.filter(|file| !text.names_cloud || file.parent() == Some(folder)));
+                }
             }
             tree.files.insert(file, text);
         }
@@ -121,6 +123,11 @@ impl ScriptText {
         };
         named.into_iter().flat_map(places).collect()
     }
+}
+
+/// Returns the file of the module or the package at this place.
+fn module_files(place: PathBuf) -> impl Iterator<Item = PathBuf> {
+    [place.with_extension("py"), place.join("__init__.py")].into_iter().filter(|file| file.is_file())
 }
 
 fn is_script(path: &Path) -> bool {

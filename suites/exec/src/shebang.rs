@@ -4,7 +4,7 @@
 use std::io::Read;
 use std::path::{Path, PathBuf};
 
-use crate::programs::find_program;
+use crate::programs::{find_program, is_program};
 
 /// The number of bytes that the kernel reads of a first line.
 const LINE_LIMIT: u64 = 256;
@@ -60,6 +60,26 @@ pub(crate) fn name(command: &[String]) -> Option<&str> {
     None
 }
 
+/// Returns whether a command starts its interpreter through a wrapper, which may change the variables, the
+/// output or the exit code. `path` is the `PATH` that `env` searches.
+pub(crate) fn has_wrapper(words: &[String], path: &str) -> bool {
+    let words = Vec::from_iter(words.iter().flat_map(|word| word.split_whitespace()));
+    let words = match &words[..] {
+        [first, "-S", rest @ ..] | [first, rest @ ..] if Path::new(first).ends_with("env") => rest,
+        all => all,
+    };
+    let Some((name, flags)) = words.split_first() else { return true };
+    if !flags.iter().all(|flag| flag.starts_with('-')) {
+        return true;
+    }
+
+    let mut places = std::env::split_paths(path).map(|folder| folder.join(name));
+    let Some(program) = places.find(|place| is_program(place)) else { return true };
+    // The scripts of pyenv and asdf only choose a version, and take longer than a whole run.
+    let is_shim = program.parent().is_some_and(|folder| folder.ends_with("shims"));
+    command(&program).is_some() && !is_shim
+}
+
 /// Returns the files that the words of a command name.
 pub(crate) fn files(command: &[String]) -> Vec<PathBuf> {
     let words = command.iter().flat_map(|part| part.split([' ', '\t', '"', '\'', ';']));
@@ -71,6 +91,20 @@ pub(crate) fn files(command: &[String]) -> Vec<PathBuf> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn only_a_program_with_flags_has_no_wrapper() {
+        for (line, expected) in [
+            ("#!/bin/sh -eu", false),
+            ("#!/usr/bin/env sh", false),
+            ("#!/usr/bin/env -S sh -e -u", false),
+            ("#!/usr/bin/env -S SITE=x sh", true),
+            ("#!/usr/bin/env -S timeout 4 sh", true),
+            ("#!/usr/bin/nice sh", true),
+        ] {
+            assert_eq!(has_wrapper(&parse(line).unwrap(), "/usr/bin:/bin"), expected, "{line}");
+        }
+    }
 
     #[test]
     fn lines_are_split_as_the_kernel_does() {

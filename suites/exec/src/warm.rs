@@ -178,6 +178,11 @@ impl WarmInterpreter {
         }
         let words =
             python_command(path, &AgentVariables::from_values(&env)).ok_or("it is no Python script")?;
+        let search_path = env.get("PATH").cloned().unwrap_or_else(process::usual_path);
+        if crate::shebang::has_wrapper(&words, &search_path) {
+            return Err("a fork would leave out the wrapper of its interpreter".to_owned());
+        }
+
         let (warm, ready) =
             Self::spawn(&words, path, env, folder, sandbox).map_err(|error| error.to_string())?;
         let limit = if sandbox.is_some() { SANDBOXED_IMPORT_TIMEOUT } else { IMPORT_TIMEOUT };

@@ -208,6 +208,14 @@ impl MountPlan {
                 self.add_entry(&link, |path| symlink(target, path))?;
             }
         }
+
+        // A path with `..` works only if the folder before that exists. It may be empty.
+        let steps_up = paths.iter().flat_map(|path| path.ancestors()).filter(|path| path.ends_with(".."));
+        for folder in steps_up.filter_map(|path| path.parent()?.canonicalize().ok()) {
+            if self.in_cover(&folder).is_ok() && !is_shown(&shown, &folder) {
+                self.add_entry(&folder, |path| fs::create_dir_all(path))?;
+            }
+        }
         Ok(())
     }
 }
