@@ -14,8 +14,7 @@ fn ctrl_c_restores_and_nobody_else_gets_the_outlets_meanwhile() {
         let rack = TestRack::new();
         rack.write(
             "other.toml",
-            &rack
-                .read("lab.toml")
+            rack.read("lab.toml")
                 .replace("node.node1", "node.other")
                 .replace("pdu\"", "strip\"")
                 .replace("rstrip", "rpdu")
