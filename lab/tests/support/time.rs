@@ -16,7 +16,7 @@ use fencelab_clock::{CLOCK_VARIABLE, Clock, ClockLibrary, VirtualTime};
 const TEST_LIMIT: Duration = Duration::from_secs(600);
 /// Only the test follows the clock, so that the processes above it can clean up after it has stopped.
 const SCRIPT: &str = r#"LD_PRELOAD=$TEST_PRELOAD FENCELAB_CLOCK=$TEST_CLOCK \
-    "$TEST_PROGRAM" --exact "$TEST_NAME" --nocapture >&2; echo ended"#;
+    "$TEST_PROGRAM" --exact "$TEST_NAME" --nocapture 3>&1 >&2; echo ended"#;
 /// What a test prints at its end. The harness also succeeds if no test has the name.
 const PASSED: &str = "passed in virtual time";
 
@@ -27,6 +27,7 @@ pub(crate) fn is_virtual() -> bool {
 /// Starts the calling test again in a process on a virtual clock, and calls `test` only there.
 pub(crate) fn in_virtual_time(test: impl FnOnce()) {
     if is_virtual() {
+        std::fs::write("/proc/self/fd/3", "joined\n").unwrap();
         std::thread::spawn(end_hung_test);
         test();
         println!("{PASSED}");
@@ -39,6 +40,11 @@ pub(crate) fn in_virtual_time(test: impl FnOnce()) {
     let mut keeper = start_again(&clock, log.reopen().unwrap());
 
     let mut lines = BufReader::new(keeper.stdout.take().unwrap()).lines();
+    // Until the test has joined, the clock knows no process, and takes everything to be at rest. It would
+    // skip the test's first event if that were half written, and then never end a wait of the test.
+    let first_line = lines.next().unwrap().unwrap();
+    assert_eq!(first_line, "joined", "{}", std::fs::read_to_string(&log).unwrap());
+
     let end = runtime.spawn_blocking(move || lines.next());
     let governed = runtime.block_on(clock.govern(None, end));
     // This closes the keeper's input, upon which it kills whatever the test has left.
