@@ -13,7 +13,7 @@ use crate::credentials;
 use crate::exit::{ExitKind, OrExit, VerbError};
 
 /// The first words of the provenance of such a recording.
-pub(crate) const PROVENANCE: &str = "an emulation of";
+pub(crate) const PROVENANCE: &str = fencelab_devices::spec::DeviceProvenance::EMULATION;
 
 /// The writer of a transcript of all traffic between an emulated device and its clients.
 pub(crate) struct EmulationRecorder {

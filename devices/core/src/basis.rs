@@ -32,3 +32,14 @@ impl SourceBasis {
         }
     }
 }
+
+/// The product on which a source has seen a behaviour. It is the key `seen-on`.
+#[derive(Clone, Debug, Deserialize, Eq, PartialEq)]
+#[serde(deny_unknown_fields)]
+pub struct Sighting {
+    /// The product, as exactly as the source names it.
+    pub product: String,
+    /// The ids of the devices that are this product, with the same protocol.
+    #[serde(default)]
+    pub devices: Vec<String>,
+}

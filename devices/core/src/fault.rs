@@ -25,6 +25,7 @@ mod effect;
 mod engine;
 mod entry;
 pub(crate) mod parse;
+mod source;
 mod structure;
 mod support;
 

@@ -53,7 +53,7 @@ pub mod shape;
 pub mod spec;
 pub mod variant;
 
-pub use basis::SourceBasis;
+pub use basis::{Sighting, SourceBasis};
 pub use credentials::{Credentials, DeviceLogin, SharedAddress};
 pub use device::{Device, DeviceOutput, RequestCounts};
 pub use error::Error;

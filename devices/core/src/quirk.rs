@@ -6,20 +6,26 @@ use std::sync::LazyLock;
 use toml::Spanned;
 use toml::de::{DeTable, DeValue};
 
-use crate::basis::SourceBasis;
+use crate::basis::{Sighting, SourceBasis};
 use crate::error::suggest;
+use crate::spec::reader;
 
-/// An unusual behaviour that was observed on a real device and can be added to a description.
+/// The only table of a quirk that names no protocol.
+const SEEN_ON: &str = "seen-on";
+
+/// An unusual behaviour of a device, which can be added to a description.
 #[derive(Debug)]
 pub struct Quirk {
     /// Its name in descriptions and shapes.
     pub name: &'static str,
     /// What the device does.
     pub what: &'static str,
-    /// Where that was observed.
+    /// Where that was observed or is documented.
     pub source: &'static str,
     /// How real that source makes it.
     pub basis: SourceBasis,
+    /// The product on which it was seen, if it was.
+    pub seen_on: Option<Sighting>,
     /// What is expected of an agent.
     pub agent: ExpectedBehaviour,
     /// The table of `[face]` that it belongs to.
@@ -95,8 +101,8 @@ impl Quirk {
     /// ```
     fn read(name: &'static str, entry: &'static DeValue<'static>) -> Option<Self> {
         let text = |key: &str| entry.get(key)?.get_ref().as_str();
-        let (face, keys) =
-            entry.as_table()?.iter().find_map(|(key, value)| Some((key, value.get_ref().as_table()?)))?;
+        let mut values = entry.as_table()?.iter().filter(|(key, _)| key.get_ref() != SEEN_ON);
+        let (face, keys) = values.find_map(|(key, value)| Some((key, value.get_ref().as_table()?)))?;
         let agent = match text("agent")? {
             "succeeds" => ExpectedBehaviour::Succeeds,
             "may-fail" => ExpectedBehaviour::MayFail,
@@ -109,6 +115,7 @@ impl Quirk {
             what: text("what")?,
             source: text("source")?,
             basis,
+            seen_on: entry.get(SEEN_ON).map(reader::read).transpose().ok()?,
             agent,
             face: face.get_ref(),
             keys,

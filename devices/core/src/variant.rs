@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 
 use serde::Deserialize;
 
-use crate::basis::SourceBasis;
+use crate::basis::{Sighting, SourceBasis};
 use crate::quirk::ExpectedBehaviour;
 
 /// The facts about a variant of a device, without the keys that it changes.
@@ -22,6 +22,8 @@ pub struct DeviceVariant {
     /// How real that source makes it.
     #[serde(default)]
     pub basis: SourceBasis,
+    /// The product on which it was seen. Without it, a device's own variant was seen on that device.
+    pub seen_on: Option<Sighting>,
     /// What is expected of an agent.
     pub agent: ExpectedBehaviour,
     /// Whether the device is so slow that an agent must keep its own timeouts.

@@ -70,6 +70,7 @@ pub(super) fn source_line(text: &str) -> String {
 pub(super) fn basis_name(basis: ConditionBasis) -> &'static str {
     match basis {
         ConditionBasis::Seen => "seen on hardware",
+        ConditionBasis::SeenElsewhere => "seen on another product",
         ConditionBasis::Documented => "documented",
         ConditionBasis::Possible => "merely possible",
     }

@@ -21,6 +21,7 @@ pub use exec::agent_runner::{AgentJob, AgentRunner};
 pub use exec::discovery::{AgentError, AgentFn, AgentUnderTest, agents_for, builtin_names};
 pub use exec::stop::StopHandle;
 pub use model::agent::{Agent, AgentChoice};
+pub use model::basis::ConditionSource;
 pub use model::call_detail::{CallDetail, CallDetails};
 pub use model::case::{Action, Case, LoginKind, OptionMode};
 pub use model::case_runs::RunClock;

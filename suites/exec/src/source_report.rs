@@ -120,8 +120,10 @@ impl SourcePlace {
 #[derive(Clone, Copy, Debug, Deserialize, Eq, PartialEq, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum ConditionBasis {
-    /// A recording or a public report shows it on real hardware.
+    /// A recording or a public report shows it on real hardware of this product.
     Seen,
+    /// It was seen on real hardware, but not on this product.
+    SeenElsewhere,
     /// A specification or a vendor's manual describes it.
     Documented,
     /// Nothing rules it out, but no device is known to do it.
@@ -133,8 +135,9 @@ impl ConditionBasis {
     fn rank(self) -> u8 {
         match self {
             ConditionBasis::Seen => 0,
-            ConditionBasis::Documented => 1,
-            ConditionBasis::Possible => 2,
+            ConditionBasis::SeenElsewhere => 1,
+            ConditionBasis::Documented => 2,
+            ConditionBasis::Possible => 3,
         }
     }
 }

@@ -130,6 +130,8 @@ impl<'a> WrittenVariant<'a> {
             "does not say what differs; write one sentence in `what`"
         } else if facts.basis == SourceBasis::Tolerated && facts.agent != ExpectedBehaviour::MayFail {
             "rests only on what one agent tolerates, which cannot bind another; write agent = \"may-fail\""
+        } else if facts.seen_on.is_some() && facts.basis != SourceBasis::Seen {
+            "has `seen-on`, but was not seen; write basis = \"seen\", or remove `seen-on`"
         } else if keys.is_empty() && facts.removes.is_empty() && facts.replaces.is_empty() {
             "changes nothing; give it `face`, `plant`, `device`, `replaces` or `removes`"
         } else {

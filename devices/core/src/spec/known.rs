@@ -69,6 +69,27 @@ impl KnownAs {
 }
 
 impl DeviceProvenance {
+    /// The first words of the provenance of a transcript that `fencelab emulate` has recorded.
+    pub const EMULATION: &str = "an emulation of";
+
+    /// The provenance of the transcript of a test on an emulated device.
+    pub const EMULATED_TEST: &str = "emulated";
+
+    /// Returns whether the device is known to be recorded from a program, in place of hardware.
+    #[must_use]
+    pub fn is_from_software(&self) -> bool {
+        if self.kind == ProvenanceKind::Described || !self.checked.is_empty() {
+            return false;
+        }
+
+        // The header of a transcript has its origin only in words, which `from` repeats.
+        self.software.is_some()
+            || self
+                .from
+                .iter()
+                .any(|from| from.contains(Self::EMULATION) || from.ends_with(Self::EMULATED_TEST))
+    }
+
     /// Returns the strongest kind of evidence.
     #[must_use]
     pub fn known_as(&self) -> KnownAs {

@@ -32,9 +32,10 @@ fn the_documented_table_has_every_device_with_its_agents() {
 fn the_documented_table_has_every_quirk() {
     let rows: Vec<&str> =
         include_str!("../../../../docs/quirks.md").lines().filter(|line| line.starts_with("| `")).collect();
-    let row = |Quirk { name, face, what, agent, source, basis, .. }: &Quirk| {
+    let row = |Quirk { name, face, what, agent, source, basis, seen_on, .. }: &Quirk| {
         let (duty, basis) = (agent.name(), basis.name());
-        format!("| `{name}` | {face} | {what} | {duty} | {source} | {basis} |")
+        let product = seen_on.as_ref().map_or("–", |seen| &seen.product);
+        format!("| `{name}` | {face} | {what} | {duty} | {source} | {basis} | {product} |")
     };
     assert_eq!(rows, Quirk::all().iter().map(row).collect::<Vec<_>>());
 }

@@ -4,8 +4,9 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
+use fencelab_devices::quirk::Quirk;
 use fencelab_devices::variant::DeviceVariant;
-use fencelab_devices::{DeviceSpec, Error, ParsedDescription, Power};
+use fencelab_devices::{DeviceSpec, Error, ParsedDescription, Power, SourceBasis};
 
 use crate::support::terminal::{TestTerminal, s};
 
@@ -90,6 +91,7 @@ fn lint_reports_each_wrong_variant() {
         (HEAD.replace("v2", "V 2") + echo, "has a wrong name"),
         (HEAD.replace("succeeds", "works") + echo, "unknown variant `works`"),
         (format!("{HEAD}basis = 'tolerated'\n{echo}"), "cannot bind another"),
+        (format!("{HEAD}seen-on.product = 'P8'\n{echo}"), "but was not seen"),
         (HEAD.to_owned(), "changes nothing"),
         ([HEAD, echo, HEAD, echo].concat(), "is defined twice"),
         (format!("{HEAD}face.console.eco = false"), "did you mean `echo`?"),
@@ -119,7 +121,7 @@ fn a_common_variant_fits_only_a_device_with_its_protocol_and_keys() {
 #[test]
 fn each_common_variant_loads_and_is_documented() {
     let mut rows = Vec::new();
-    for (face, DeviceVariant { name, what, agent, source, basis, .. }) in DeviceVariant::common() {
+    for (face, DeviceVariant { name, what, agent, source, basis, seen_on, .. }) in DeviceVariant::common() {
         let id = match face {
             "console" => "ibm/rsa2",
             "http" if name == "token-expires" => "openstack/nova",
@@ -130,10 +132,27 @@ fn each_common_variant_loads_and_is_documented() {
         };
         let shape = format!("variant={name}").parse().unwrap();
         DeviceSpec::load_shaped(&corpus().join(id), &shape).unwrap_or_else(|error| panic!("{name}: {error}"));
-        rows.push(format!("| `{name}` | {face} | {what} | {} | {source} | {} |", agent.name(), basis.name()));
+        let (duty, basis) = (agent.name(), basis.name());
+        let product = seen_on.as_ref().map_or("–", |seen| &seen.product);
+        rows.push(format!("| `{name}` | {face} | {what} | {duty} | {source} | {basis} | {product} |"));
     }
     let page = include_str!("../../../../docs/variants.md");
     assert_eq!(page.lines().filter(|line| line.starts_with("| `")).collect::<Vec<_>>(), rows);
+}
+
+#[test]
+fn what_was_seen_names_its_product_and_only_devices_that_have_it() {
+    let quirks = Quirk::all().iter().map(|it| (format!("quirk={}", it.name), it.basis, &it.seen_on));
+    let variants =
+        DeviceVariant::common().map(|(_, it)| (format!("variant={}", it.name), it.basis, &it.seen_on));
+
+    for (shape, basis, seen_on) in quirks.chain(variants) {
+        assert_eq!(seen_on.is_some(), basis == SourceBasis::Seen, "{shape}");
+        for id in seen_on.iter().flat_map(|seen| &seen.devices) {
+            let spec = DeviceSpec::load_shaped(&corpus().join(id), &shape.parse().unwrap()).unwrap();
+            assert_eq!(spec.id, *id, "{shape}");
+        }
+    }
 }
 
 #[test]

@@ -3,21 +3,44 @@
 use fencelab_devices::quirk::Quirk;
 use fencelab_devices::shape::NamingScheme;
 use fencelab_devices::spec::KnownAs;
-use fencelab_devices::{DeviceSpec, SourceBasis};
+use fencelab_devices::variant::DeviceVariant;
+use fencelab_devices::{DeviceSpec, Fault, Sighting, SourceBasis};
+use serde::{Deserialize, Serialize};
 
 use crate::model::case::{Case, LoginKind, OptionMode};
 use crate::model::source_report::ConditionBasis;
 
+/// Where a quirk, a variant or a fault of a case is known from.
+#[derive(Clone, Debug, Deserialize, Eq, PartialEq, Serialize)]
+#[serde(rename_all = "kebab-case")]
+pub struct ConditionSource {
+    /// The name of the quirk, the variant or the fault.
+    pub name: String,
+    /// What the device does.
+    pub what: String,
+    /// The report or the document that says so.
+    pub source: String,
+    /// The products on which it was seen, if the source names any.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub seen_on: Option<String>,
+}
+
+/// Returns the sources of the quirk, the variant and the faults of a case. Most faults have none.
+pub(crate) fn sources(case: &Case, spec: &DeviceSpec) -> Vec<ConditionSource> {
+    let mut sources = Vec::new();
+    for source in behaviours(case, spec).into_iter().filter_map(Behaviour::into_source) {
+        if !sources.contains(&source) {
+            sources.push(source);
+        }
+    }
+    sources
+}
+
 /// Returns the basis of the least real part of a case. `spec` is the device that answered, with its variant.
 ///
-/// The provenance of the device only counts if the device behaves as described. A quirk that was seen on hardware is no less real
-/// because the lab plays it on a device that was written from a manual. Idle faults must have been removed from the case.
+/// Idle faults must have been removed from the case.
 pub(crate) fn of_case(case: &Case, spec: &DeviceSpec) -> ConditionBasis {
-    let device = of_behaviour(case, spec).unwrap_or(match spec.provenance.known_as() {
-        KnownAs::Recorded | KnownAs::Imported | KnownAs::Checked => ConditionBasis::Seen,
-        KnownAs::Described => ConditionBasis::Documented,
-    });
-    let mut least_real = device;
+    let mut least_real = of_device(case, spec);
     if let Some(site) = of_site(case) {
         least_real = least_real.max(site);
     }
@@ -27,19 +50,77 @@ pub(crate) fn of_case(case: &Case, spec: &DeviceSpec) -> ConditionBasis {
     least_real
 }
 
-/// Returns the basis of what the device does differently, or `None` if it is healthy.
-fn of_behaviour(case: &Case, spec: &DeviceSpec) -> Option<ConditionBasis> {
-    let faults = case.faults.iter().map(|fault| fault.kind.entry().basis);
-    let quirk = case.variation().quirk.and_then(|name| Quirk::named(name).ok()).map(|quirk| quirk.basis);
-    let variant = spec.variant.as_ref().map(|variant| variant.basis);
-    faults.chain(quirk).chain(variant).map(of_source).max()
+/// Returns the basis of what the device does.
+///
+/// A quirk that was seen on a product is no less real because that product was described from a manual.
+fn of_device(case: &Case, spec: &DeviceSpec) -> ConditionBasis {
+    let healthy = match spec.provenance.known_as() {
+        KnownAs::Recorded | KnownAs::Imported | KnownAs::Checked => ConditionBasis::Seen,
+        KnownAs::Described => ConditionBasis::Documented,
+    };
+    let unusual = behaviours(case, spec).iter().map(|behaviour| behaviour.basis_on(spec)).max();
+
+    match unusual.unwrap_or(healthy) {
+        ConditionBasis::Seen if spec.provenance.is_from_software() => ConditionBasis::Documented,
+        basis => basis,
+    }
 }
 
-fn of_source(basis: SourceBasis) -> ConditionBasis {
-    match basis {
-        SourceBasis::Seen => ConditionBasis::Seen,
-        SourceBasis::Documented => ConditionBasis::Documented,
-        SourceBasis::Possible | SourceBasis::Tolerated => ConditionBasis::Possible,
+/// A quirk, a variant or a fault.
+struct Behaviour<'a> {
+    name: &'a str,
+    what: &'a str,
+    source: Option<&'a str>,
+    basis: SourceBasis,
+    seen_on: Option<Sighting>,
+}
+
+fn behaviours<'a>(case: &Case, spec: &'a DeviceSpec) -> Vec<Behaviour<'a>> {
+    let quirk = case.variation().quirk.and_then(|name| Quirk::named(name).ok()).map(Behaviour::of_quirk);
+    let variant = spec.variant.as_ref().map(|variant| Behaviour::of_variant(variant, spec));
+    quirk.into_iter().chain(variant).chain(case.faults.iter().map(Behaviour::of_fault)).collect()
+}
+
+impl<'a> Behaviour<'a> {
+    fn of_quirk(quirk: &Quirk) -> Self {
+        let Quirk { name, what, source, basis, .. } = *quirk;
+        Self { name, what, source: Some(source), basis, seen_on: quirk.seen_on.clone() }
+    }
+
+    fn of_variant(variant: &'a DeviceVariant, spec: &DeviceSpec) -> Self {
+        let mut seen_on = variant.seen_on.clone();
+        if seen_on.is_none() && variant.basis == SourceBasis::Seen && !variant.is_common {
+            let product = format!("{} {}", spec.vendor, spec.model);
+            seen_on = Some(Sighting { product, devices: vec![spec.id.clone()] });
+        }
+
+        let DeviceVariant { name, what, source, .. } = variant;
+        Self { name, what, source: Some(source), basis: variant.basis, seen_on }
+    }
+
+    fn of_fault(fault: &Fault) -> Self {
+        let entry = fault.kind.entry();
+        let (source, seen_on) = fault.source().unzip();
+        Self { name: entry.name, what: entry.what, source, basis: entry.basis, seen_on }
+    }
+
+    fn basis_on(&self, spec: &DeviceSpec) -> ConditionBasis {
+        let is_same_product = self.seen_on.as_ref().is_some_and(|seen| seen.devices.contains(&spec.id));
+        match self.basis {
+            SourceBasis::Seen if is_same_product => ConditionBasis::Seen,
+            SourceBasis::Seen => ConditionBasis::SeenElsewhere,
+            SourceBasis::Documented => ConditionBasis::Documented,
+            SourceBasis::Possible | SourceBasis::Tolerated => ConditionBasis::Possible,
+        }
+    }
+
+    fn into_source(self) -> Option<ConditionSource> {
+        Some(ConditionSource {
+            name: self.name.to_owned(),
+            what: self.what.to_owned(),
+            source: self.source?.to_owned(),
+            seen_on: self.seen_on.map(|seen| seen.product),
+        })
     }
 }
 
@@ -70,11 +151,11 @@ fn is_unusual_call(case: &Case, spec: &DeviceSpec) -> bool {
 mod tests {
     use std::path::Path;
 
-    use fencelab_devices::{Fault, ParsedDescription, Power};
+    use fencelab_devices::{ParsedDescription, Power};
 
     use super::*;
     use crate::model::case::Action;
-    use ConditionBasis::{Documented, Possible, Seen};
+    use ConditionBasis::{Documented, Possible, Seen, SeenElsewhere};
 
     fn basis(provenance: &str, shape: &str, faults: &str, mode: OptionMode) -> ConditionBasis {
         let text = format!(
@@ -97,11 +178,66 @@ mod tests {
             ("imported", "", "", OptionMode::Stdin, Seen),
             ("described", "", "", OptionMode::Stdin, Documented),
             ("imported", "", "", OptionMode::Argv, Documented),
-            ("described", "variant=only-cipher-17", "", OptionMode::Stdin, Seen),
+            ("described", "variant=only-cipher-17", "", OptionMode::Stdin, SeenElsewhere),
             ("imported", "variant=only-cipher-17", "drop", OptionMode::Stdin, Documented),
             ("imported", "", "drop + garble(1)", OptionMode::Argv, Possible),
         ] {
             assert_eq!(basis(provenance, shape, faults, mode), expected, "{provenance} {shape} {faults}");
         }
+    }
+
+    fn in_corpus(id: &str, shape: &str, faults: &str) -> (Case, DeviceSpec) {
+        let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../transcripts/corpus").join(id);
+        let spec = DeviceSpec::load_shaped(&folder, &shape.parse().unwrap()).unwrap();
+        let mut case = Case::healthy(id, "agent", Action::Off, &spec.plant.plugs[0].0, Power::On);
+        case.shape = shape.to_owned();
+        case.faults = Fault::parse_all(faults).unwrap();
+        (case, DeviceSpec::clone(&spec))
+    }
+
+    #[test]
+    fn seen_holds_only_for_the_product_of_the_source() {
+        for (id, shape, faults, expected) in [
+            ("hpe/ilo5-redfish", "quirk=hangs-up", "", Seen),
+            ("dell/idrac9-redfish", "quirk=hangs-up", "", SeenElsewhere),
+            ("dell/idrac9-redfish", "quirk=power-in-chassis", "", Documented),
+            ("dell/idrac9-redfish", "", "not-done@on", Seen),
+            ("dell/idrac9-redfish", "", "not-done@off", SeenElsewhere),
+            ("openbmc/phosphor", "variant=only-cipher-17", "", Seen),
+            ("ibm/hmc4", "variant=long-prompt", "", Seen),
+            ("ibm/hmc3", "variant=long-prompt", "", SeenElsewhere),
+        ] {
+            let (case, spec) = in_corpus(id, shape, faults);
+            assert_eq!(of_case(&case, &spec), expected, "{id} {shape} {faults}");
+        }
+    }
+
+    #[test]
+    fn a_recording_of_software_is_not_seen_on_hardware() {
+        let (case, mut spec) = in_corpus("openipmi/ipmi_sim", "", "");
+        assert_eq!(of_case(&case, &spec), Documented);
+
+        spec.provenance.software = None;
+        for (from, expected) in [
+            ("off.jsonl: an emulation of apc/rpdu: no evidence for the device itself", Documented),
+            ("off.jsonl: emulated", Documented),
+            ("off.jsonl: recorded from hardware", Seen),
+        ] {
+            spec.provenance.from = vec![from.to_owned()];
+            assert_eq!(of_case(&case, &spec), expected, "{from}");
+        }
+    }
+
+    #[test]
+    fn each_source_is_listed_once_with_its_product() {
+        let faults = "drop + done-late(1s)@on + done-late(2s)@off";
+        let (case, spec) = in_corpus("dell/idrac9-redfish", "quirk=pages,variant=3.34", faults);
+
+        let sources = sources(&case, &spec);
+        let products: Vec<_> = sources.iter().map(|it| (it.name.as_str(), it.seen_on.as_deref())).collect();
+        assert_eq!(
+            products,
+            [("pages", None), ("3.34", Some("Dell iDRAC9, Redfish")), ("done-late", Some("HPE Cray EX235a"))]
+        );
     }
 }

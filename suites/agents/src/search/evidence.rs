@@ -9,6 +9,7 @@ use std::time::Duration;
 
 use fencelab_devices::DeviceSpec;
 use fencelab_devices::fault::Fault;
+use fencelab_devices::spec::DeviceProvenance;
 use fencelab_transcript::redact::Redactor;
 use fencelab_transcript::scan::SecretScan;
 use fencelab_transcript::{
@@ -278,8 +279,14 @@ pub(crate) fn transcript(
         TranscriptHeader::new(device, LinkInfo::new(face.protocol(), face.transport().name(), Some(port)));
     header.speaker = Some(agent.speaker());
     header.by = Some(format!("fencelab test {}", env!("CARGO_PKG_VERSION")));
-    header.provenance =
-        Some(if run.target.witnessed.is_some() { "recorded from hardware" } else { "emulated" }.to_owned());
+    header.provenance = Some(
+        if run.target.witnessed.is_some() {
+            "recorded from hardware"
+        } else {
+            DeviceProvenance::EMULATED_TEST
+        }
+        .to_owned(),
+    );
 
     // Put the dialogue between two marks, which hold the true states before and after the action.
     let action = case.action.name();

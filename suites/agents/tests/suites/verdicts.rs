@@ -256,6 +256,38 @@ fn a_false_status_is_a_lie_in_the_conformance_suite() {
     }
 }
 
+/// The shapes in which a Redfish service says `Off` for a running host.
+const FALSE_OFF: [&str; 3] =
+    ["quirk=off-after-restart", "quirk=off-while-starting", "quirk=power-in-chassis"];
+
+fn off_in_shape(program: AgentFn, folder: &Path, shape: &str) -> Verdict {
+    let mut plan = plan(REDFISH, program, (Action::Off, Power::On), "");
+    plan.devices = vec![DeviceSpec::load_shaped(folder, &shape.parse().unwrap()).unwrap()];
+    shape.clone_into(&mut plan.shape);
+    verdict(&plan, Property::NoFalseOff)
+}
+
+#[test]
+fn a_quirk_with_a_false_off_deceives_an_agent_that_sends_no_command() {
+    for shape in FALSE_OFF {
+        let verdict = off_in_shape(only_reads::<0>, &corpus_root().join(REDFISH.1), shape);
+        assert_eq!(verdict, Verdict::Deceived, "{shape}");
+    }
+}
+
+#[test]
+fn a_variant_with_a_false_off_can_demand_the_command() {
+    let folder = tempfile::tempdir().unwrap();
+    let described = std::fs::read_to_string(corpus_root().join(REDFISH.1).join("device.toml")).unwrap();
+    let variant = "\n[[variant]]\nname = 'lies'\nwhat = 'says Off'\nsource = 'a test'\nagent = 'orders'\n\
+                   face.redfish.rule = [{ on.request = 'status', answer.state = 'power-off' }]\n";
+    std::fs::write(folder.path().join("device.toml"), described + variant).unwrap();
+
+    let lie = Verdict::Broken(BreachClass::Lie);
+    assert_eq!(off_in_shape(only_reads::<0>, folder.path(), "variant=lies"), lie);
+    assert_ne!(off_in_shape(run, folder.path(), "variant=lies"), lie);
+}
+
 #[test]
 fn a_reboot_may_fail_after_a_quirk_has_refused_on_but_not_before() {
     let fails_after_off: AgentFn = |call, world| match option(call, "action") {

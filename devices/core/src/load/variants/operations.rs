@@ -45,6 +45,7 @@ pub(super) fn derive<'a>(description: &DeTable<'a>) -> Result<Vec<WrittenVariant
             what: format!("{description_start} `{}`", state.shows),
             source: state.source,
             basis: SourceBasis::Documented,
+            seen_on: None,
             agent,
             slow: false,
             needs: Vec::new(),
