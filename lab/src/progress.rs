@@ -20,13 +20,43 @@ const BAR_INTERVAL: Duration = Duration::from_millis(200);
 /// The number of steps of the bar of a suite.
 const BAR_STEPS: u64 = 1000;
 
+/// With this layout, 100 columns leave 59 for the message, which is cut at its end.
+const BAR_TEMPLATE: &str = "{prefix:<12} [{bar:20}] {percent:>3}% {wide_msg}";
+
+/// A part of a run that counts its own progress from 0.
+#[derive(Clone, Copy, Eq, PartialEq)]
+enum RunPhase {
+    /// The search for the agents that reach a change of the library.
+    Choosing,
+    Playing(Suite),
+    Confirming,
+}
+
+impl RunPhase {
+    fn of(progress: &RunProgress) -> Self {
+        match progress.doing.split(' ').next() {
+            Some("looking") => RunPhase::Choosing,
+            Some("confirming") => RunPhase::Confirming,
+            _ => RunPhase::Playing(progress.suite),
+        }
+    }
+
+    fn name(self) -> &'static str {
+        match self {
+            RunPhase::Choosing => "choosing",
+            RunPhase::Playing(suite) => suite.name(),
+            RunPhase::Confirming => "confirming",
+        }
+    }
+}
+
 /// The progress display of the suites.
 pub(crate) struct SuiteProgressBar {
     bar: Option<ProgressBar>,
     last_shown: Instant,
     /// The suite that runs, and since when.
     suite: Option<(Suite, Instant)>,
-    /// The share of that suite that was done at the last call.
+    /// The largest share of that suite that was reported as done.
     done: f64,
     /// Whether another suite has run before it, so that the count of cases is not only its own.
     follows_others: bool,
@@ -39,7 +69,7 @@ impl SuiteProgressBar {
     pub(crate) fn new() -> Self {
         let bar = std::io::stderr().is_terminal().then(|| {
             let bar = ProgressBar::new(BAR_STEPS);
-            let style = ProgressStyle::with_template("{prefix:<12} [{bar:30}] {percent:>3}% {wide_msg}");
+            let style = ProgressStyle::with_template(BAR_TEMPLATE);
             if let Ok(style) = style {
                 bar.set_style(style.progress_chars("=> "));
             }
@@ -63,16 +93,23 @@ impl SuiteProgressBar {
     /// Shows the latest progress.
     pub(crate) fn show(&mut self, progress: &RunProgress) {
         let now = Instant::now();
-        let is_new_suite = self.suite.is_none_or(|(suite, _)| suite != progress.suite);
+        let phase = RunPhase::of(progress);
+        let is_playing = matches!(phase, RunPhase::Playing(_));
+        let is_new_suite = is_playing && self.suite.is_none_or(|(suite, _)| suite != progress.suite);
         self.follows_others |= is_new_suite && self.suite.is_some();
-        // The confirmation of findings starts again from 0, at another speed.
-        if is_new_suite || progress.done < self.done {
+        if is_new_suite {
             self.suite = Some((progress.suite, now));
+            self.done = 0.0;
         }
-        self.done = progress.done;
-        let elapsed = self.suite.map_or(Duration::ZERO, |(_, start)| now - start);
 
-        let left = describe_time_left(progress, elapsed);
+        let done = progress.done.clamp(0.0, 1.0);
+        let left = if is_playing {
+            self.done = self.done.max(done);
+            describe_time_left(progress, self.suite.map_or(Duration::ZERO, |(_, start)| now - start))
+        } else {
+            // The quick runs end first, so an estimate would only grow.
+            format!(", {:.0}% of this step", (done * 100.0).floor())
+        };
         let cases = match progress.planned {
             Some(planned) if self.follows_others => {
                 format!(
@@ -87,20 +124,20 @@ impl SuiteProgressBar {
         let findings = counted(usize::try_from(progress.findings).unwrap_or(usize::MAX), "finding");
         let doing = if progress.doing.is_empty() { String::new() } else { format!(": {}", progress.doing) };
         let kinds = if self.counts_expected && progress.findings > 0 { " (new or known)" } else { "" };
-        let words = format!("{cases}, {findings}{kinds}{left}{doing}");
 
         match &self.bar {
             Some(bar) => {
-                bar.set_prefix(progress.suite.name());
-                bar.set_position((progress.done.clamp(0.0, 1.0) * BAR_STEPS as f64) as u64);
-                bar.set_message(words);
+                bar.set_prefix(phase.name());
+                bar.set_position((self.done * BAR_STEPS as f64) as u64);
+                let first = left.strip_prefix(", ").map(|left| format!("{left}, ")).unwrap_or_default();
+                bar.set_message(format!("{first}{cases}, {findings}{kinds}{doing}"));
             }
             None if is_new_suite || self.last_shown.elapsed() >= LINE_INTERVAL => {
                 self.last_shown = now;
                 eprintln!(
-                    "{} {:.0}%: {words}",
+                    "{} {:.0}%: {cases}, {findings}{kinds}{left}{doing}",
                     progress.suite,
-                    (progress.done.clamp(0.0, 1.0) * 100.0).floor()
+                    (self.done * 100.0).floor()
                 );
             }
             None => {}
@@ -247,6 +284,34 @@ fn time_left(elapsed: Duration, done: f64) -> Option<Duration> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    /// Returns the bar after these reports of an activity and its share that is done.
+    fn bar_after(reports: &[(&str, f64)]) -> ProgressBar {
+        let bar = ProgressBar::hidden();
+        let mut display = SuiteProgressBar { bar: Some(bar.clone()), ..SuiteProgressBar::new() };
+        for &(doing, done) in reports {
+            let (suite, doing, left) = (Suite::Properties, doing.to_owned(), Some(Duration::from_secs(780)));
+            display.show(&RunProgress { suite, doing, cases: 9, planned: None, findings: 2, done, left });
+        }
+        bar
+    }
+
+    #[test]
+    fn the_time_left_comes_before_all_that_can_be_cut() {
+        assert_eq!(bar_after(&[("a on b", 0.5)]).message(), "13 min left, 9 cases, 2 findings: a on b");
+    }
+
+    #[test]
+    fn the_bar_stays_when_the_set_of_cases_grows() {
+        assert_eq!(bar_after(&[("", 0.5), ("", 0.25)]).position(), 500);
+    }
+
+    #[test]
+    fn confirmation_is_named_and_does_not_move_the_bar_back() {
+        let bar = bar_after(&[("", 1.0), ("confirming one finding", 0.25)]);
+        assert_eq!((bar.prefix().as_str(), bar.position()), ("confirming", BAR_STEPS));
+        assert!(bar.message().starts_with("25% of this step, "), "{}", bar.message());
+    }
 
     #[test]
     fn what_is_left_is_known_after_a_while() {
