@@ -11,6 +11,8 @@ mod layout;
 mod placeholders;
 mod prepare;
 mod python;
+mod recipe;
+mod relevance;
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
@@ -22,6 +24,8 @@ pub use self::difference::{CheckoutDiff, CodeDifference};
 use self::git::GitRepository;
 use self::layout::{AgentSelection, SourceKind, TreeLayout};
 use self::placeholders::PlaceholderValues;
+pub use self::recipe::BuildRecipe;
+use self::relevance::ProgramSurroundings;
 use crate::agent::Agent;
 use crate::environment::AgentVariables;
 
@@ -264,6 +268,7 @@ impl Checkout {
 
     /// Returns the agents that differ between the merge base with a revision and the work tree, in their own files, in
     /// a library that they import, or in a value that is filled in. Uncommitted and untracked files count.
+    /// A plain program is touched by each file of its repository that is not known to be harmless.
     ///
     /// # Errors
     /// As for [`at_merge_base`](Self::at_merge_base).
@@ -272,6 +277,7 @@ impl Checkout {
         let base = repository.merge_base(revision)?;
         let old = self.at_commit(&repository, &base)?;
         let files = repository.changed_files(&base, &self.layout.root)?;
+        let all_files = repository.changed_files(&base, repository.top())?;
         let mut touched = TouchedAgents::default();
         for name in self.names() {
             let Some(source) = self.layout.agents.get(&name) else { continue };
@@ -281,7 +287,16 @@ impl Checkout {
                 Some(_) if source.kind == SourceKind::Compiled => false,
                 Some(before) => prepare::checksum(&old, before)? != prepare::checksum(self, source)?,
             };
-            if has_other_code || files.iter().any(|file| self.layout.is_own_file(source, file)) {
+            let has_other_files = if source.kind == SourceKind::Program {
+                let surroundings = ProgramSurroundings::new(self, &self.agent(&name)?);
+                all_files.iter().any(|file| surroundings.may_matter(repository.top(), file))
+            } else {
+                let layout = &self.layout;
+                files
+                    .iter()
+                    .any(|file| layout.is_own_file(source, file) || layout.is_unknown_library_file(file))
+            };
+            if has_other_code || has_other_files {
                 touched.changed.insert(name);
             }
         }

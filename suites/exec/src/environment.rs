@@ -66,8 +66,9 @@ impl AgentVariables {
         secrets.extend(self.options.iter().flat_map(|(name, value)| given::in_value(name, value)));
         for (name, VariableValue { value, is_shown }) in &self.variables {
             secrets.extend(given::in_value(name, value));
-            if !is_shown && given::looks_like_token(value) {
-                secrets.push(value);
+            // Whatever its name, a hidden value counts as a token. A path, a switch or an action is none.
+            if !is_shown && !value.starts_with(['/', '.']) {
+                secrets.extend(given::in_value("token", value));
             }
         }
         secrets.retain(|secret| secret.len() >= SHORTEST && !password.contains(secret));
@@ -129,18 +130,22 @@ mod tests {
         environment.set("MY_TOKEN", "walnut");
         environment.set("MY_PASSWORD", "fencelab");
         environment.set_hidden("UNNAMED", "Zk7mQ9vx");
-        environment.set_hidden("STATE", "running");
+        environment.set_hidden("SITE", "chestnut");
+        environment.set_hidden("MODE", "reboot");
+        environment.set("STATE", "running");
         assert_eq!(environment.hide_option("plug", "3"), "3");
         let mut option = environment.hide_option("api_token", "hazelnut");
         assert_eq!(option, "<api_token>");
         environment.fill_options(&mut option);
         assert_eq!(option, "hazelnut");
-        assert!(environment.arguments().all(|argument| !argument.contains('=')));
+        assert!(
+            environment.arguments().all(|argument| !argument.contains('=') || argument == "STATE=running")
+        );
         assert_eq!(
             environment
                 .secrets(&[], "fencelab")
-                .mask_known("walnut hazelnut Zk7mQ9vx running password=fencelab"),
-            "******** ******** ******** running password=fencelab"
+                .mask_known("walnut hazelnut Zk7mQ9vx chestnut reboot running password=fencelab"),
+            "******** ******** ******** ******** reboot running password=fencelab"
         );
     }
 }

@@ -102,6 +102,7 @@ fn parse_notes(notes: &[u8]) -> (ObservedImports, Vec<PathBuf>) {
                 let need = NEEDS.module.iter().find(|need| value == need.name.as_str());
                 imports.modules.extend(need.map(|need| need.name.clone()));
             }
+            b"file" => _ = imports.files.insert(value.into()),
             b"library" => library.push(value.into()),
             _ => {}
         }

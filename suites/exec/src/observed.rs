@@ -20,6 +20,8 @@ pub(crate) struct ObservedImports {
     pub(crate) folders: BTreeSet<PathBuf>,
     /// The modules that it has loaded, among those of the table of needs.
     pub(crate) modules: BTreeSet<String>,
+    /// The files that it has loaded or read, without those of the standard library.
+    pub(crate) files: BTreeSet<PathBuf>,
 }
 
 pub(crate) fn imports_of(program: &Path) -> ObservedImports {
@@ -33,6 +35,7 @@ pub(crate) fn note(program: &Path, seen: ObservedImports) {
     known.has_cloud_library |= seen.has_cloud_library;
     known.folders.extend(seen.folders);
     known.modules.extend(seen.modules);
+    known.files.extend(seen.files);
 }
 
 /// Returns the folders that an agent adds to `sys.path`: those that were seen, and those that its text names,

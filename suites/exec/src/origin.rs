@@ -25,6 +25,11 @@ pub struct AgentOrigin {
 }
 
 impl AgentOrigin {
+    /// Returns whether the program was made by filling in a template.
+    pub fn is_template(&self) -> bool {
+        self.templates.is_some()
+    }
+
     /// Replaces the temporary paths in a text, such as a traceback, by those of the sources.
     pub fn with_source_paths(&self, text: String) -> String {
         self.shown_paths.iter().fold(text, |text, (temporary, shown)| text.replace(temporary, shown))

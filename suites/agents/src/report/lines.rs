@@ -67,16 +67,32 @@ fn is_compared_in(subject: &AgentUnderTest, path: &str) -> bool {
 fn unreached(subject: &AgentUnderTest) -> BTreeSet<UnreachedLine> {
     let Some(earlier) = &subject.earlier else { return BTreeSet::new() };
     if let Some(change) = subject.followed().and_then(|agent| agent.change.as_ref()) {
-        return change.unreached().cloned().collect();
+        return change.unreached().cloned().chain(changed_unfollowed_files(subject, earlier)).collect();
     }
-    let [new, old] = [subject, earlier].map(|version| {
-        let files = version.agent.program().into_iter().chain(version.library.iter().map(PathBuf::as_path));
-        Vec::from_iter(files.map(|path| std::fs::read(path).ok()))
-    });
-    if new == old {
+    if subject.fingerprint().checksum_without_name() == earlier.fingerprint().checksum_without_name() {
         return BTreeSet::new();
     }
     let Some(program) = subject.agent.program() else { return BTreeSet::new() };
     let path = subject.agent.with_source_paths(program.display().to_string());
     [UnreachedLine { path, line: 1, gap: ReachGap::NotFollowed, text: String::new() }].into()
+}
+
+/// Returns an entry for each changed file whose lines are not followed, such as a package or a helper.
+fn changed_unfollowed_files(subject: &AgentUnderTest, earlier: &AgentUnderTest) -> Vec<UnreachedLine> {
+    let named = earlier.fingerprint().files().map(|(file, sum)| (file.file_name(), sum));
+    let old_files = BTreeSet::from_iter(named);
+    let followed = subject.followed().into_iter().flat_map(|agent| agent.sources.files());
+    let followed = BTreeSet::from_iter(followed.map(|file| real_path(&file.path)));
+
+    let changed =
+        subject.fingerprint().files().filter(|(file, sum)| !old_files.contains(&(file.file_name(), *sum)));
+    changed
+        .map(|(file, _)| subject.agent.with_source_paths(file.display().to_string()))
+        .filter(|path| !followed.contains(&real_path(path)))
+        .map(|path| UnreachedLine { path, line: 1, gap: ReachGap::NotFollowed, text: String::new() })
+        .collect()
+}
+
+fn real_path(path: &str) -> PathBuf {
+    std::fs::canonicalize(path).unwrap_or_else(|_| path.into())
 }

@@ -136,7 +136,8 @@ impl Journal {
         let has_other_properties = contents.devices.iter().any(|(id, stored)| {
             head.devices.get(id).is_some_and(|device| device.properties != stored.properties)
         });
-        if added > 0 || !changed.is_empty() || has_other_properties {
+        let unproved = Vec::from_iter(identity::agents_with_other_files(&contents.devices, &head.devices));
+        if contents.devices != head.devices {
             file::write_line(&mut file, &DevicesChanged { devices: head.devices.clone() })?;
             contents.change_to(head.devices.clone());
         }
@@ -147,6 +148,12 @@ impl Journal {
             notes.push(
                 "this fencelab judges other properties, so the cases that passed do not count".to_owned(),
             );
+        }
+        if !unproved.is_empty() {
+            notes.push(format!(
+                "it cannot vouch for the current files of {}, so the cases that passed do not count",
+                unproved.join(", ")
+            ));
         }
         if !changed.is_empty() {
             let verb = if changed.len() == 1 { "has" } else { "have" };
@@ -222,11 +229,16 @@ impl JournalContents {
         Ok(contents)
     }
 
-    /// Takes over new descriptions of the devices. It forgets the passed cases of each device that has changed, and all cases of
-    /// an agent or a device that is gone.
+    /// Takes over new descriptions of the devices. It forgets the passed cases of each device or agent
+    /// that has changed, and all cases of an agent or a device that is gone.
     fn change_to(&mut self, devices: StoredDevices) {
         self.histories.retain(|(id, agent), history| {
-            if self.devices.get(id) != devices.get(id) {
+            if !self
+                .devices
+                .get(id)
+                .zip(devices.get(id))
+                .is_some_and(|(old, new)| old.is_same_for(agent, new))
+            {
                 history.forget_passed();
             }
             devices.get(id).is_some_and(|device| device.agents.contains_key(agent))
@@ -273,8 +285,11 @@ fn convert(
     head: &JournalHead,
     import: &version1::ImportedCases,
 ) -> Result<Vec<String>, JournalError> {
+    // Version 1 does not say which code was tested.
+    let mut head = head.clone();
+    head.devices.values_mut().for_each(|device| device.fingerprints.clear());
     let copy = file::replace(path, &|file| {
-        file::write_line(file, head)?;
+        file::write_line(file, &head)?;
         import.entries.iter().try_for_each(|entry| file::write_line(file, entry))
     });
     let copy = copy.map_err(JournalError::Conversion)?;

@@ -3,8 +3,11 @@
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
+use super::git::GitRepository;
+use super::relevance::ProgramSurroundings;
 use super::{Checkout, CheckoutError};
 use crate::agent::Agent;
+use crate::fingerprint::AgentFingerprint;
 use crate::lines::SourceStore;
 use crate::source_change::SourceChange;
 use crate::source_report::{ReachGap, UnreachedLine};
@@ -47,10 +50,10 @@ impl<'a> CheckoutDiff<'a> {
 
     /// Compares an agent of the new checkout with one of the old.
     pub fn compare(&self, new: &Agent, old: &Agent) -> CodeDifference {
-        if new.has_same_code(old) {
+        let templates = |agent: &Agent| agent.origin().and_then(|origin| origin.templates.clone());
+        if new.has_same_code(old) && (templates(new).is_some() || self.has_same_other_files(new, old)) {
             return CodeDifference::None;
         }
-        let templates = |agent: &Agent| agent.origin().and_then(|origin| origin.templates.clone());
         let libraries = templates(new).unwrap_or_default();
         let old_libraries = templates(old).unwrap_or_default();
 
@@ -74,7 +77,8 @@ impl<'a> CheckoutDiff<'a> {
         }
         // The files of a template are all known, so nothing else can differ. A plain program may read others.
         let are_both_templates = templates(new).is_some() && templates(old).is_some();
-        if changed.is_empty() && (are_both_templates || self.has_same_other_files(new)) {
+        let is_rest_same = || self.new.environment.is_empty() && self.has_same_other_files(new, old);
+        if changed.is_empty() && (are_both_templates || is_rest_same()) {
             CodeDifference::Harmless
         } else {
             CodeDifference::Lines(changed.concat())
@@ -126,21 +130,33 @@ impl<'a> CheckoutDiff<'a> {
         Some(FileDifference::Lines(change.unreached().cloned().collect()))
     }
 
-    /// Returns whether nothing else differs in the folders of a plain program. It may read any file there.
-    fn has_same_other_files(&self, agent: &Agent) -> bool {
-        // If more than this folder was copied from the repository, the program may also read files outside it.
-        let is_whole = self.old.copied.as_ref().is_none_or(|(original, _)| *original == self.new.layout.root);
-        let other_files = |checkout: &Checkout| {
-            let mut files = BTreeMap::new();
-            read_folder(&checkout.layout.root, Path::new(""), &mut files)?;
-            files.remove(&checkout.layout.agents.get(agent.name())?.file)?;
-            Some(files)
-        };
-        is_whole
-            && self.new.environment.is_empty()
-            && other_files(self.new).is_some_and(|new_files| {
-                other_files(self.old).is_some_and(|old_files| new_files == old_files)
-            })
+    /// Returns whether nothing differs around a plain program that could matter to it.
+    fn has_same_other_files(&self, new: &Agent, old: &Agent) -> bool {
+        let Some((folder, files)) = self.differing_files() else { return false };
+        let surroundings = ProgramSurroundings::new(self.new, new);
+        let mut others = files.iter().filter(|file| Some(folder.join(file).as_path()) != new.program());
+        let [new_files, old_files] =
+            [new, old].map(|agent| AgentFingerprint::of(agent, &self.new.environment));
+
+        // A program may act by its name.
+        new.name() == old.name()
+            && new_files.checksum_without_program() == old_files.checksum_without_program()
+            && !others.any(|file| surroundings.may_matter(&folder, file))
+    }
+
+    /// Returns a folder of the new version, and the files in it that differ. `None` if that cannot be told.
+    fn differing_files(&self) -> Option<(PathBuf, Vec<PathBuf>)> {
+        let root = &self.new.layout.root;
+        if let Some(commit) = self.old.commit() {
+            let repository = GitRepository::containing(root).ok()?;
+            let files = repository.changed_files(commit, repository.top()).ok()?;
+            return Some((repository.top().to_owned(), files));
+        }
+        let (mut new, mut old) = (BTreeMap::new(), BTreeMap::new());
+        read_folder(root, Path::new(""), &mut new)?;
+        read_folder(&self.old.layout.root, Path::new(""), &mut old)?;
+        let files = new.keys().chain(old.keys()).filter(|file| new.get(*file) != old.get(*file));
+        Some((root.clone(), files.cloned().collect()))
     }
 }
 

@@ -1,4 +1,4 @@
-//! Finds the files of a checkout that an agent loads, by reading its text.
+//! Finds the libraries that a template needs, before it is filled in.
 //!
 //! It errs on the side of too many, because a missed library would let a change pass untested.
 
@@ -6,6 +6,7 @@ use std::collections::BTreeSet;
 use std::path::Path;
 
 use super::layout::TreeLayout;
+use crate::fingerprint::mentions::{self, Mentions};
 
 /// Returns the names of the libraries that a file loads, directly or through others.
 pub(super) fn libraries_of<'a>(layout: &'a TreeLayout, file: &'a Path) -> BTreeSet<&'a str> {
@@ -17,7 +18,11 @@ pub(super) fn libraries_of<'a>(layout: &'a TreeLayout, file: &'a Path) -> BTreeS
         if text.contains('\0') {
             continue;
         }
-        for name in mentioned_files(&text) {
+        let mut names = mentioned_files(&text);
+        if mentions::has_computed_import(&text) {
+            names.extend(layout.libraries.keys().cloned());
+        }
+        for name in names {
             if let Some((name, path)) = layout.libraries.get_key_value(&name)
                 && path != file
                 && found.insert(name.as_str())
@@ -31,16 +36,9 @@ pub(super) fn libraries_of<'a>(layout: &'a TreeLayout, file: &'a Path) -> BTreeS
 
 /// Returns each word of the code as a file name, and each word of an import as the file of a module.
 fn mentioned_files(text: &str) -> BTreeSet<String> {
-    let mut names = BTreeSet::new();
-    let is_in_name = |letter: char| letter.is_alphanumeric() || "_-.".contains(letter);
-    for line in text.replace("\\\n", " ").lines().filter(|line| !line.trim_start().starts_with('#')) {
-        let words = || line.split(|letter| !is_in_name(letter)).filter(|word| !word.is_empty());
-        names.extend(words().map(str::to_owned));
-        if line.contains("import") {
-            names.extend(words().flat_map(|word| word.split('.')).map(|module| format!("{module}.py")));
-        }
-    }
-    names
+    let Mentions { paths, modules, .. } = Mentions::of(text);
+    let names = paths.iter().flat_map(|path| path.split('/')).map(str::to_owned);
+    names.chain(modules.iter().map(|module| format!("{module}.py"))).collect()
 }
 
 /// Returns the modules that a Python file imports unconditionally.

@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 use std::time::SystemTime;
 
 use super::aliases::{self, MakefileText};
+use super::relevance::is_inert;
 use crate::programs::is_program;
 
 /// The folder of the agents and that of the library, in today's releases and in those before 4.2.
@@ -248,6 +249,21 @@ impl TreeLayout {
         let is_of_another = || self.agents.values().any(|other| other.file == file);
         file == source.file
             || source.folder.as_ref().is_some_and(|folder| file.starts_with(folder) && !is_of_another())
+    }
+
+    /// Returns the folder of the library of a source tree, relative to the root.
+    pub(super) fn library_folder(&self) -> Option<&'static Path> {
+        folders(&self.root).map(|(_, library)| Path::new(library))
+    }
+
+    /// Returns whether a file is in the library's folder, and is no module, test or makefile. Nothing says
+    /// which agents use it.
+    pub(super) fn is_unknown_library_file(&self, file: &Path) -> bool {
+        let Some(Ok(rest)) = self.library_folder().map(|folder| file.strip_prefix(folder)) else {
+            return false;
+        };
+        let is_module = rest.iter().count() == 1 && file_name(rest).ends_with(".py");
+        !(is_module || rest.starts_with("tests") || file_name(rest).starts_with("Makefile") || is_inert(rest))
     }
 
     /// Returns whether a compiled agent is missing, or is older than a source in its folder.

@@ -11,10 +11,11 @@ use super::imports::libraries_of;
 use super::layout::{AgentSource, MAIN_LIBRARY, SourceKind};
 use super::{Checkout, CheckoutError, python};
 use crate::agent::Agent;
+use crate::fingerprint::AgentFingerprint;
 use crate::origin::{AgentOrigin, OwnLibrary};
 
-const LIBRARY_FOLDER: &str = "FENCEAGENTSLIBDIR";
-const VERSION: &str = "RELEASE_VERSION";
+pub(super) const LIBRARY_FOLDER: &str = "FENCEAGENTSLIBDIR";
+pub(super) const VERSION: &str = "RELEASE_VERSION";
 const PYTHON: &str = "PYTHON";
 
 /// Prepares the agent `name`, which may be an alias.
@@ -95,7 +96,7 @@ fn write_filled(checkout: &Checkout, file: &Path, target: &Path) -> Result<Optio
 }
 
 /// Returns the value of a placeholder of the template `file`, or why it has none.
-fn placeholder_value(checkout: &Checkout, file: &Path, name: &str) -> Result<String, String> {
+pub(super) fn placeholder_value(checkout: &Checkout, file: &Path, name: &str) -> Result<String, String> {
     match name {
         LIBRARY_FOLDER => Ok(checkout.prepared.display().to_string()),
         VERSION => Ok(checkout.placeholders.version.clone()),
@@ -138,6 +139,15 @@ fn choose_library(checkout: &Checkout, origin: &mut AgentOrigin) {
 /// the same for the same code in any folder.
 pub(super) fn checksum(checkout: &Checkout, source: &AgentSource) -> Result<String, CheckoutError> {
     let layout = &checkout.layout;
+    if source.kind == SourceKind::Program {
+        let mut origin = AgentOrigin::default();
+        choose_library(checkout, &mut origin);
+        let program = layout.root.join(&source.file);
+        let files = AgentFingerprint::read(&program, Some(&origin), &checkout.environment, BTreeSet::new());
+        return Ok(files.checksum_without_name());
+    }
+
+    // A template has a checksum even if it cannot be filled in here.
     let libraries = libraries_of(layout, &source.file).into_iter();
     let libraries = libraries.filter_map(|name| Some((name, layout.libraries.get(name)?)));
     let mut sum = Sha256::new();

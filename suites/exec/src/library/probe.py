@@ -1,4 +1,4 @@
-# Runs a script as its interpreter would, and notes where it looks for modules, and which ones it has loaded.
+# Runs a script as its interpreter would, and notes where it looks for modules, and which files it has loaded.
 #
 # A library is a single module from outside the interpreter's own folders, or one whose name begins with "fencing".
 # The arguments are the script, the file for the notes, and the modules that must not be imported outside a sandbox.
@@ -14,6 +14,14 @@ class ImportWatch:
         self.result = result
         self.forbidden = forbidden
         self.folders = set(sys.path)
+        self.files = {result}
+
+    def audit(self, event: str, arguments: "tuple[object, ...]") -> None:
+        if event != "open":
+            return
+        path, _, flags = arguments
+        if isinstance(path, str) and isinstance(flags, int) and not flags & (os.O_WRONLY | os.O_RDWR):
+            self.files.add(os.path.abspath(path))
 
     def note(self, kind: str, *values: str) -> None:
         with open(self.result, "ab") as output:
@@ -38,11 +46,26 @@ def note_modules(watch: ImportWatch, standard: "set[str]") -> None:
     for name, module in sorted(sys.modules.items()):
         # Asking a module for an attribute could run its code.
         file = vars(module).get("__file__") if type(module) is type(sys) else None
-        if not isinstance(file, str) or "." in name or name == "__main__":
+        if not isinstance(file, str) or name == "__main__":
+            continue
+        watch.files.add(os.path.abspath(file))
+        if "." in name:
             continue
         is_single = os.path.basename(file).startswith(name + ".")
         if name.startswith("fencing") or (is_single and os.path.dirname(file) not in standard):
             watch.note("library", os.path.abspath(file))
+
+
+def note_files(watch: ImportWatch, preloaded: "set[object]") -> None:
+    standard = tuple(os.path.dirname(file) + "/" for file in (os.__file__, os.path.realpath(os.__file__)))
+    files = set()
+    for file in watch.files - preloaded - {watch.result}:
+        # Whether Python has read a module or its cache must make no difference.
+        folder, is_cache, name = file.partition("/__pycache__/")
+        source = folder + "/" + name.split(".")[0] + ".py" if is_cache else file
+        if "-packages/" in source or not (source.startswith(standard) or "/lib-dynload/" in source):
+            files.add(source)
+    watch.note("file", *files)
 
 
 def run(script: str, watch: ImportWatch) -> None:
@@ -56,12 +79,17 @@ def run(script: str, watch: ImportWatch) -> None:
     with open(script, "rb") as source:
         code = compile(source.read(), script, "exec")
 
+    preloaded: set[object] = {getattr(module, "__file__", None) for module in list(sys.modules.values())}
+    # Python has this since 3.8.
+    if hasattr(sys, "addaudithook"):
+        sys.addaudithook(watch.audit)
     sys.meta_path.insert(0, watch)
     try:
         exec(code, main)
     finally:
         watch.note_folders()
         note_modules(watch, standard)
+        note_files(watch, preloaded)
 
 
 run(sys.argv[2], ImportWatch(sys.argv[3], sys.argv[4].split()))

@@ -4,8 +4,8 @@ use std::collections::{BTreeMap, HashMap};
 use std::io::{self, BufRead};
 use std::path::{Path, PathBuf};
 
+use crate::fingerprint;
 use crate::source::{AgentSources, Point, Statement};
-use crate::sources;
 use fencelab_base::shell::shell_quote;
 
 /// Lines that only give a script its structure. bash reports none of them.
@@ -17,8 +17,7 @@ const TRACE_LIMIT: u64 = 16 << 20;
 
 /// Returns the files that a script sources.
 pub(super) fn libraries(script: &Path) -> Vec<PathBuf> {
-    let real_script = script.canonicalize().ok();
-    sources::sources(script).into_iter().filter(|file| Some(file) != real_script.as_ref()).collect()
+    fingerprint::sourced_files(script).into_iter().collect()
 }
 
 /// Makes bash set a trap that appends the place of each command to `trace`.

@@ -45,9 +45,21 @@ pub(super) struct StoredDevice {
     pub(super) description: String,
     /// Each agent with a checksum of its program; a built-in one has none.
     pub(super) agents: BTreeMap<String, Option<String>>,
+    /// Each external agent with a checksum of all files that it uses. Without one, no pass of it counts.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub(super) fingerprints: BTreeMap<String, String>,
     /// The properties that the program knew. A case that passed says nothing about any other.
     #[serde(default = "usual_properties", skip_serializing_if = "are_usual_properties")]
     pub(super) properties: BTreeSet<String>,
+}
+
+impl StoredDevice {
+    /// Returns whether a case that an agent has passed here also counts for `other`.
+    pub(super) fn is_same_for(&self, agent: &str, other: &StoredDevice) -> bool {
+        self.description == other.description
+            && self.properties == other.properties
+            && self.fingerprints.get(agent) == other.fingerprints.get(agent)
+    }
 }
 
 /// The properties of a journal that names none. This list is a part of the format, and never changes.

@@ -3,6 +3,8 @@
 //! The content of a device's description is not part of the identity. It may change, and the hunt still
 //! continues.
 
+use std::collections::{BTreeMap, BTreeSet};
+
 use serde_json::{Map, Value, json};
 
 use super::JournalError;
@@ -66,19 +68,27 @@ pub(super) fn head(plan: &Plan, pairs: &[TestPair]) -> Result<JournalHead, Journ
     let absent = [json!(null), json!(false), json!(""), json!([]), json!({})];
     let given = options.into_iter().filter(|(_, value)| !absent.contains(value));
     let mut devices = StoredDevices::new();
+    let mut fingerprints = BTreeMap::new();
     for TestPair { spec, subject, .. } in pairs {
         let device = devices.entry(spec.id.clone()).or_insert_with(|| StoredDevice {
             description: description(&|name| spec.folder.read(name).ok()),
-            agents: std::collections::BTreeMap::new(),
+            agents: BTreeMap::new(),
+            fingerprints: BTreeMap::new(),
             properties: Property::ALL.iter().map(Property::to_string).collect(),
         });
         let program = match &subject.agent {
             Agent::Builtin(_) => None,
-            Agent::Prepared { origin, .. } => Some(origin.checksum.clone()),
-            Agent::External(path) => Some(checksum(
+            Agent::Prepared { origin, .. } if origin.is_template() => Some(origin.checksum.clone()),
+            Agent::External(path) | Agent::Prepared { path, .. } => Some(checksum(
                 &std::fs::read(path).map_err(|error| JournalError::Agent(path.clone(), error))?,
             )),
         };
+        if program.is_some() {
+            let sum = fingerprints
+                .entry(&subject.agent)
+                .or_insert_with(|| subject.fingerprint().checksum_with_dependencies());
+            device.fingerprints.insert(subject.agent.to_string(), sum.clone());
+        }
         device.agents.insert(subject.agent.to_string(), program);
     }
     Ok(JournalHead {
@@ -158,13 +168,14 @@ pub(super) fn changed_devices<'a>(
         let Some(old) = stored.get(id) else { continue };
         let common: Vec<&String> =
             device.agents.keys().filter(|agent| old.agents.contains_key(*agent)).collect();
-        if let Some(agent) = common.iter().find(|agent| old.agents.get(**agent) != device.agents.get(**agent))
-        {
+        // A journal without fingerprints may have other kinds of checksums. Its cases are played again anyway.
+        let mut comparable = common.iter().filter(|agent| old.fingerprints.contains_key(**agent));
+        if let Some(agent) = comparable.find(|agent| old.agents.get(**agent) != device.agents.get(**agent)) {
             return Err(HuntMismatch::ChangedAgent(agent.to_string()));
         }
         let has_changed = old.description != device.description;
         // A description lists the agents of its device, so a change of it may add or remove some.
-        if old.agents != device.agents && (!has_changed || common.is_empty()) {
+        if old.agents.keys().ne(device.agents.keys()) && (!has_changed || common.is_empty()) {
             return Err(HuntMismatch::OtherAgents {
                 agents: old.agents.keys().cloned().collect(),
                 device: id.clone(),
@@ -175,6 +186,20 @@ pub(super) fn changed_devices<'a>(
         }
     }
     Ok(changed)
+}
+
+/// Returns the agents of a journal that use other files now, or whose files it does not know.
+pub(super) fn agents_with_other_files(stored: &StoredDevices, current: &StoredDevices) -> BTreeSet<String> {
+    let mut agents = BTreeSet::new();
+    for (id, device) in current {
+        let Some(old) = stored.get(id) else { continue };
+        for (agent, sum) in &device.fingerprints {
+            if old.agents.contains_key(agent) && old.fingerprints.get(agent) != Some(sum) {
+                agents.insert(agent.clone());
+            }
+        }
+    }
+    agents
 }
 
 #[cfg(test)]
@@ -218,7 +243,12 @@ mod tests {
             let agents = agents.iter().map(|agent| ((*agent).to_owned(), None)).collect();
             StoredDevices::from([(
                 "v/m".to_owned(),
-                StoredDevice { description: description.to_owned(), agents, properties: [].into() },
+                StoredDevice {
+                    description: description.to_owned(),
+                    agents,
+                    fingerprints: [].into(),
+                    properties: [].into(),
+                },
             )])
         };
         let then = devices("1", &["a"]);
