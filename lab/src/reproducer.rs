@@ -10,6 +10,7 @@
 mod call;
 mod certificate;
 mod changing_values;
+mod checkout;
 mod code;
 mod disks;
 mod exchanges;
@@ -31,6 +32,7 @@ use fencelab_suites::model::timeline::{ChangeCause, PlugChange, PlugTimeline};
 use fencelab_suites::{Finding, Property};
 use fencelab_transcript::Transcript;
 
+use self::checkout::CheckoutAgent;
 use self::exchanges::{Dialogue, Link, MASK};
 use self::further_runs::FurtherRun;
 use self::sandbox::Played;
@@ -144,6 +146,8 @@ pub(crate) fn build(
         )
     };
     let sandbox = sandbox.as_ref();
+    let mut agents = [Path::new(&finding.agent)].into_iter().chain(fixed);
+    let recipe = agents.find_map(|agent| CheckoutAgent::open(finding, agent)?.recipe());
     let facts = script::ScriptFacts {
         finding,
         transcript,
@@ -154,6 +158,7 @@ pub(crate) fn build(
         has_contact,
         sandbox,
         logout,
+        recipe,
     };
     Ok(Reproducer { text: script::render(&facts)?, has_further_runs })
 }

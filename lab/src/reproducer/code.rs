@@ -6,10 +6,11 @@
 use std::collections::BTreeSet;
 
 /// The first three define the classes that the annotations of the others name.
-const PARTS: [&str; 15] = [
+const PARTS: [&str; 16] = [
     include_str!("parts/device.py"),
     include_str!("parts/load.py"),
     include_str!("parts/run.py"),
+    include_str!("parts/checkout.py"),
     include_str!("parts/rules.py"),
     include_str!("parts/conduct.py"),
     include_str!("parts/consoles.py"),

@@ -5,12 +5,12 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use fencelab_devices::{DeviceSpec, Power, SiteVariation};
-use fencelab_exec::checkout::Checkout;
 use fencelab_suites::model::timeline::{ChangeCause, PlugChange, PlugTimeline};
 use fencelab_suites::{Action, AgentChoice, FaultRun, Finding, OptionMode, Plan, Property, Suite, run_plan};
 use fencelab_transcript::{EventKind, Transcript};
 
 use super::call::leads_outside;
+use super::checkout::{CheckoutAgent, shown_variable};
 
 /// One call of the agent without a fault.
 #[derive(Clone, PartialEq)]
@@ -104,11 +104,13 @@ pub(super) fn play(
     fixed: Option<&Path>,
 ) -> Vec<FurtherRun> {
     let mut plan = Plan::new(vec![Arc::clone(spec)]);
-    // The label of a checkout's agent is no file, and its program exists only as long as the checkout does.
     let path = fixed.map_or_else(|| PathBuf::from(&finding.agent), Path::to_owned);
-    let checkout =
-        if Checkout::is_needed_for(&path) { Checkout::open(&path, &plan.environment).ok() } else { None };
-    let prepared = checkout.as_ref().and_then(|checkout| checkout.agent(checkout.names().first()?).ok());
+    // As in the file, another agent has a library of its own.
+    let own_library = shown_variable(finding, "PYTHONPATH").filter(|_| fixed.is_none());
+    // A user who has given a program a library has chosen both.
+    let is_chosen = own_library.is_some() && path.is_file();
+    let checkout = if is_chosen { None } else { CheckoutAgent::open(finding, &path) };
+    let prepared = checkout.as_ref().and_then(CheckoutAgent::prepare);
     plan.agents = vec![prepared.map_or(AgentChoice::Path(path), AgentChoice::Exact)];
     plan.suites = vec![Suite::Properties];
     // Every action can be played for this property, and it holds on a healthy device. So no time goes into reducing a finding.
@@ -121,11 +123,7 @@ pub(super) fn play(
     plan.options = options(finding).collect();
     plan.seed = finding.seed;
     plan.warm = false;
-    // As in the file, another agent has a library of its own.
-    let own_library = finding.call.command.iter().find_map(|word| word.strip_prefix("PYTHONPATH="));
-    let library =
-        if fixed.is_some() { std::env::var("PYTHONPATH").ok() } else { own_library.map(str::to_owned) };
-    if let Some(path) = library {
+    if let Some(path) = own_library.map(str::to_owned).or_else(|| std::env::var("PYTHONPATH").ok()) {
         plan.environment.set("PYTHONPATH", &path);
     }
     let trials = cases(finding, shape, fixed.is_none()).into_iter().flat_map(|case| {

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use anyhow::bail;
+use fencelab_exec::checkout::BuildRecipe;
 use fencelab_suites::model::finding::ARGUMENTS_OF;
 use fencelab_suites::{Action, BreachClass, Finding, Property};
 use fencelab_transcript::Transcript;
@@ -45,6 +46,8 @@ pub(super) struct ScriptFacts<'a> {
     pub(super) sandbox: Option<&'a Sandbox>,
     /// The request that closes a session, if the finding is that it is missing.
     pub(super) logout: Option<String>,
+    /// How the agent is built, if it comes from a source tree.
+    pub(super) recipe: Option<BuildRecipe>,
 }
 
 /// Returns the whole file.
@@ -52,7 +55,9 @@ pub(super) fn render(facts: &ScriptFacts<'_>) -> anyhow::Result<String> {
     let (player, tools) = choose_player(facts)?;
     // The file runs any agent that it is given, so each file must keep its agent from the network.
     let enclosure = if facts.sandbox.is_some() { "in_sandbox" } else { "without_network" };
-    let start = format!("sys.exit(main({enclosure}({player}), [{}]))", facts.judgement.rules.join(", "));
+    let finder = if facts.recipe.is_some() { "from_tree" } else { "as_program" };
+    let start =
+        format!("sys.exit(main({finder}, {enclosure}({player}), [{}]))", facts.judgement.rules.join(", "));
     let code = code::needed_by(&start);
     let rows: String = facts.rows.iter().map(render_row).collect();
     let certificate = if code.definitions.contains("TEST_CERTIFICATE") {
@@ -202,8 +207,18 @@ fn render_settings(facts: &ScriptFacts<'_>, tools: &[String]) -> String {
         ("# A run proves nothing unless the agent gets this far.\nMUST_REACH", json!(must_reach)),
         ("\n# The true states at the start, of the plugs that matter.\nPLUGS", plugs.into()),
     ];
-    let settings =
-        settings.iter().chain(&logout).chain(facts.sandbox.iter().flat_map(|sandbox| &sandbox.settings));
+    let recipe = facts.recipe.as_ref().map(|BuildRecipe { source, library, values }| {
+        [
+            ("\n# How the agent is built. AGENT may also be a source tree, or this file in one.\nSOURCE_FILE", json!(source)),
+            ("LIBRARY_FOLDER", json!(library)),
+            ("PLACEHOLDERS", json!(values)),
+        ]
+    });
+    let settings = settings
+        .iter()
+        .chain(&logout)
+        .chain(recipe.iter().flatten())
+        .chain(facts.sandbox.iter().flat_map(|sandbox| &sandbox.settings));
     settings.map(|(name, value)| format!("{name} = {}\n", literal::wrapped(value, ""))).collect()
 }
 

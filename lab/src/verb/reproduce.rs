@@ -2,9 +2,13 @@
 
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
+use std::sync::Arc;
 
 use anyhow::{Context, ensure};
 use clap::Args;
+use fencelab_base::shell::split_words;
+use fencelab_devices::DeviceSpec;
+use fencelab_exec::checkout::Checkout;
 use fencelab_exec::interpreter::python_command;
 use fencelab_exec::programs::find_program;
 use fencelab_suites::{AgentVariables, Finding};
@@ -50,7 +54,7 @@ pub(crate) fn run(args: &ReproduceArgs) -> Result<ExitKind, VerbError> {
     let findings = finding_choice::load(&args.source)?;
     let finding =
         finding_choice::choose(&findings, args.id.as_deref().unwrap_or_default(), args.source.display())?;
-    let spec = args.corpus.device(&finding.device)?;
+    let spec = find_device(finding, &args.corpus)?;
     let refuse = |reason: anyhow::Error| {
         let Finding { id, replay, .. } = finding;
         let words =
@@ -75,11 +79,29 @@ pub(crate) fn run(args: &ReproduceArgs) -> Result<ExitKind, VerbError> {
     Ok(ExitKind::Success)
 }
 
+/// Finds the device as the command of the finding names it. Its id alone may be that of another device.
+fn find_device(finding: &Finding, given: &CorpusArgs) -> Result<Arc<DeviceSpec>, VerbError> {
+    // The command is `fencelab test DEVICE …`.
+    let words = split_words(&finding.replay).unwrap_or_default();
+    let name = words.get(2).filter(|word| !word.starts_with('-')).unwrap_or(&finding.device);
+    let recorded = words.iter().skip_while(|word| *word != "--corpus").nth(1).map(PathBuf::from);
+
+    // With `--corpus`, the user says where a device is that has moved.
+    let is_given = given.corpus.as_ref().is_some_and(|folder| folder.join(&finding.device).is_dir());
+    if is_given && !Path::new(name).is_dir() {
+        return given.device(&finding.device);
+    }
+    CorpusArgs { corpus: recorded.or_else(|| given.corpus.clone()) }.device(name)
+}
+
 fn find_fixed(agent: &Path) -> Result<PathBuf, VerbError> {
-    std::path::absolute(agent).ok().filter(|path| path.is_file()).ok_or_else(|| {
-        let words = format!("--fixed: {} is not a file; give the path of the fixed agent", agent.display());
-        VerbError::new(ExitKind::Input, harmless(&words))
-    })
+    std::path::absolute(agent).ok().filter(|path| path.is_file() || Checkout::is_needed_for(path)).ok_or_else(
+        || {
+            let words =
+                format!("--fixed: {} is not a file; give the path of the fixed agent", agent.display());
+            VerbError::new(ExitKind::Input, harmless(&words))
+        },
+    )
 }
 
 /// Returns the command for `python3`, or else for the agent's own Python, which is the only one on RHEL 8.
@@ -105,6 +127,10 @@ fn check(python: &[String], text: &str, fixed: Option<&Path>) -> anyhow::Result<
         has_run,
         "{} cannot run the file ({verdict}); it needs a complete Python 3.6 or later {HINT}",
         python.join(" ")
+    );
+    ensure!(
+        !verdict.contains("Give the path of the agent"),
+        "its agent cannot be run here ({verdict}) {HINT}"
     );
     ensure!(
         code == Some(1) && verdict.starts_with("BUG: "),

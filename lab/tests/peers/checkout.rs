@@ -248,3 +248,84 @@ fn a_plain_folder_has_a_library_and_a_history_too() {
         .unwrap();
     assert_eq!(loaded.files, [format!("{}/lib/fencing.py", old.label().display())]);
 }
+
+#[test]
+fn a_file_touches_a_plain_program_unless_it_is_known_not_to() {
+    let tree = TinyTree::empty();
+    tree.write("bin/fence_a", "#!/bin/sh\ncat \"${0%/*}/states.md\"\n");
+    tree.write("bin/fence_b", "#!/bin/sh\n");
+    tree.commit_first();
+    for (file, names) in [
+        ("README.md", ""),
+        ("bin/states.md", "fence_a"),
+        ("bin/fence_b", "fence_b"),
+        ("bin/acme/words.py", "fence_a fence_b"),
+        ("share/states.json", "fence_a fence_b"),
+    ] {
+        tree.write(file, "#!/bin/sh\n:\n");
+        let touched = open(&tree.root.join("bin")).touched_since("main").unwrap();
+        assert_eq!(Vec::from_iter(touched.changed).join(" "), names, "{file}");
+        tree.git("checkout -q .");
+        tree.git("clean -qfd");
+    }
+}
+
+#[test]
+fn the_fingerprint_has_a_file_that_only_the_interpreter_knows() {
+    let tree = TinyTree::empty();
+    let (library, program) = plain_agent();
+    tree.write("fence_apc", &program.replace("import fencing", "open(__file__ + '.json')\nimport fencing"));
+    tree.write("fence_apc.json", "{}");
+    tree.write("fencing.py", &library);
+
+    let agent = fencelab_suites::Agent::External(tree.root.join("fence_apc"));
+    let subject = fencelab_suites::AgentUnderTest::load(agent, &AgentVariables::default()).unwrap();
+
+    let files = Vec::from_iter(subject.fingerprint().files().map(|(file, _)| file.to_owned()));
+    assert_eq!(files, ["fence_apc", "fence_apc.json", "fencing.py"].map(|name| tree.root.join(name)));
+}
+
+/// Writes the reproducer of the lie that the agent of a tree tells.
+fn write_reproducer(tree: &TinyTree) {
+    tree.fencelab(&format!("test apc/rpdu-cli . {ONE_CASE}")).ends(1, "");
+    let mut command = crate::process::fencelab();
+    crate::process::succeed(
+        command.args(["reproduce", "report.json", "-o", "bug.py"]).current_dir(tree.beside("")),
+    );
+}
+
+#[track_caller]
+fn assert_reproducer_prints(tree: &TinyTree, agent: &[&str], words: &str) {
+    let text =
+        all_output(&run(Command::new("python3").arg("bug.py").args(agent).current_dir(tree.beside(""))));
+    assert!(text.contains(words), "{text}");
+}
+
+#[test]
+fn a_reproducer_builds_the_current_templates_and_runs_no_other_agent() {
+    let tree = TinyTree::new();
+    tree.write("lib/fencing.py.py", &lying_library());
+    write_reproducer(&tree);
+
+    tree.write("lib/fencing.py.py", LIBRARY);
+    assert_reproducer_prints(&tree, &[], "agent wrote: Status: ON");
+
+    std::fs::rename(&tree.root, tree.beside("moved")).unwrap();
+    assert_reproducer_prints(&tree, &[], "fence_apc is not a program");
+    for agent in ["moved", "moved/agents/apc/fence_apc.py"] {
+        assert_reproducer_prints(&tree, &[agent], "agent wrote: Status: ON");
+    }
+}
+
+#[test]
+fn a_reproducer_needs_the_library_of_a_plain_folder() {
+    let tree = TinyTree::empty();
+    let (library, program) = plain_agent();
+    tree.write("fence_apc", &program);
+    tree.write("lib/fencing.py", &library.replace(": On", ": Up"));
+    write_reproducer(&tree);
+
+    std::fs::remove_dir_all(tree.root.join("lib")).unwrap();
+
+    assert_reproducer_prints(&tree, &[], "CANNOT TELL: the library of the finding is not here");
+}

@@ -1,6 +1,7 @@
 //! The real program, with no other programs than ours, sh, bash, coreutils and util-linux. No sleeps: each test waits for what
 //! it needs.
 
+mod agent_files;
 mod alone;
 mod baseline;
 mod bench;

@@ -3,6 +3,9 @@
 from typing import Any
 
 AGENT: str
+SOURCE_FILE: str
+LIBRARY_FOLDER: str
+PLACEHOLDERS: "dict[str, str]"
 ARGUMENTS: "list[str]"
 INPUT: "list[str]"
 ENVIRONMENT: "dict[str, str]"

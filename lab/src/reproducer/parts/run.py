@@ -50,7 +50,6 @@ def run_agent(agent: str, device: Device, arguments: "list[str]", lines: "list[s
     folder = device.folder
     # Few variables are passed on, so that the agent finds no credentials and no proxy.
     variables = {name: fill_in_call(device, value) for name, value in {"PATH": "{path}", **ENVIRONMENT}.items()}
-    variables.update({name: os.environ[name] for name in ["PYTHONPATH"] if name in os.environ})
     variables.update(PYTHONUSERBASE=site.getuserbase())
     variables.update(HOME=str(folder), TMPDIR=str(folder), LANG="C.UTF-8", PATH=f"{folder}:{variables['PATH']}")
     lines = [fill_in_call(device, line) for line in lines]
@@ -108,34 +107,61 @@ def reach_verdict(run: AgentRun, device: Device, rules: "list[Callable[[AgentRun
     return 0, f"PASS: the finding did not show. The agent ended with exit code {run.code}."
 
 
-def main(play: "Callable[[Device], None]", rules: "list[Callable[[AgentRun, Device], str]]") -> int:
+def as_program(name: str, _folder: Path) -> Path:
+    """Returns the agent of this path or name. Another one of the same name never takes the place of a path."""
+    program = shutil.which(name)
+    if program is None:
+        raise LookupError(f"{name} is not a program")
+    return Path(program).absolute()
+
+
+def choose_library(agent: Path) -> None:
+    """Leads the agent to its own library, so that it does not load the installed one."""
+    recorded, given = ENVIRONMENT.pop("PYTHONPATH", ""), os.environ.get("PYTHONPATH", "")
+    beside = next((str(it) for it in [agent.parent, agent.parent / "lib"] if (it / "fencing.py").is_file()), "")
+    if sys.argv[1:] or not recorded:
+        folders = given or beside
+    else:
+        # The report may hide the value.
+        folders = (beside or given) if recorded == "<PYTHONPATH>" else recorded
+        if not any(map(os.path.exists, folders.split(":"))):
+            raise LookupError("the library of the finding is not here, so set PYTHONPATH")
+        folders += f":{given}" if given else ""
+    if folders:
+        ENVIRONMENT["PYTHONPATH"] = ":".join(map(os.path.abspath, folders.split(":")))
+
+
+def main(
+    find_agent: "Callable[[str, Path], Path]",
+    play: "Callable[[Device], None]",
+    rules: "list[Callable[[AgentRun, Device], str]]",
+) -> int:
     """Plays the device, runs the agent, and prints what happened."""
     sys.stdout = io.TextIOWrapper(sys.stdout.buffer, "utf-8", "backslashreplace", line_buffering=True)
     if len(sys.argv) > 2 or any(argument.startswith("-") for argument in sys.argv[1:]):
         print(__doc__)
         return 2
-    if len(sys.argv) == 2:
-        # Another agent has a library of its own.
-        ENVIRONMENT.pop("PYTHONPATH", None)
-    names = sys.argv[1:] or [AGENT, Path(AGENT).name]
-    agent = next(filter(None, map(shutil.which, names)), None)
-    if agent is None:
-        print(f"CANNOT TELL: {names[0]} is not a program. Give the path of the agent: python3 {sys.argv[0]} AGENT")
-        return 2
+    name = sys.argv[1] if sys.argv[1:] else AGENT
     # Agents put the paths of their tools into command lines without quotes.
     parent = None if re.fullmatch(r"[A-Za-z0-9/._-]+", tempfile.gettempdir()) else "/tmp"
     try:
-        with tempfile.TemporaryDirectory(dir=parent) as folder:
+        with tempfile.TemporaryDirectory(dir=parent) as folder, tempfile.TemporaryDirectory(dir=parent) as build:
+            try:
+                agent = find_agent(name, Path(build))
+                choose_library(agent)
+            except LookupError as error:
+                print(f"CANNOT TELL: {error}. Give the path of the agent: python3 {sys.argv[0]} AGENT")
+                return 2
             device = Device(Path(folder))
             play(device)
             with device.cleanup:
-                run = run_agent(str(Path(agent).absolute()), device, ARGUMENTS, INPUT)
+                run = run_agent(str(agent), device, ARGUMENTS, INPUT)
                 code, reason = reach_verdict(run, device, rules)
     except Exception:
         traceback.print_exc()
         print("CANNOT TELL: the device could not be played, or the agent could not be started.")
         return 2
-    print("agent:      ", agent)
+    print("agent:      ", name if agent.parent == Path(build) else agent)
     for request in device.log:
         print(f"device got:  {request!r:.160}")
     for line in (run.stdout + run.stderr).splitlines():
