@@ -12,7 +12,7 @@ use std::sync::{Arc, LazyLock};
 use data_encoding::BASE64;
 use rcgen::{
     BasicConstraints, CertificateParams, CertifiedIssuer, DistinguishedName, DnType, ExtendedKeyUsagePurpose,
-    IsCa, KeyPair, KeyUsagePurpose,
+    IsCa, KeyPair, KeyUsagePurpose, PKCS_ECDSA_P256_SHA256,
 };
 use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
 use rustls::crypto::{CryptoProvider, ring};
@@ -63,7 +63,15 @@ pub enum ServerCertificate {
 #[must_use]
 pub fn provider() -> Arc<CryptoProvider> {
     #[expect(deprecated, reason = "it knows no post-quantum algorithms, which no fencing device has")]
-    Arc::new(ring::default_provider())
+    let defaults = ring::default_provider();
+    // A client offers a key of the first group, and P-384 costs several times as much as the others.
+    let kx_groups = vec![ring::kx_group::X25519, ring::kx_group::SECP256R1, ring::kx_group::SECP384R1];
+    Arc::new(CryptoProvider { kx_groups, ..defaults })
+}
+
+/// Returns a key on P-256. The library's default is P-384, which makes each handshake much slower.
+fn new_key() -> Result<KeyPair, rcgen::Error> {
+    KeyPair::generate_for(&PKCS_ECDSA_P256_SHA256)
 }
 
 /// A certificate authority with its key.
@@ -77,7 +85,7 @@ fn new_authority(common_name: &str) -> Result<LabAuthority, rcgen::Error> {
     params.distinguished_name = name(common_name);
     params.is_ca = IsCa::Ca(BasicConstraints::Constrained(0));
     params.key_usages = vec![KeyUsagePurpose::KeyCertSign, KeyUsagePurpose::CrlSign];
-    CertifiedIssuer::self_signed(params, KeyPair::generate()?)
+    CertifiedIssuer::self_signed(params, new_key()?)
 }
 
 fn name(text: &str) -> DistinguishedName {
@@ -123,7 +131,7 @@ fn device_params(hosts: &[&str], kind: ServerCertificate) -> Result<CertificateP
 /// No certificate can be created.
 fn server(hosts: &[&str], kind: ServerCertificate) -> io::Result<Arc<ServerConfig>> {
     let params = device_params(hosts, kind).map_err(io::Error::other)?;
-    let key = KeyPair::generate().map_err(io::Error::other)?;
+    let key = new_key().map_err(io::Error::other)?;
     let certificate = if kind == ServerCertificate::Untrusted {
         new_authority("fencelab, unknown authority").and_then(|unknown| params.signed_by(&key, &unknown))
     } else {
@@ -187,5 +195,22 @@ impl ServerCertVerifier for AcceptAnyCertificate {
         let mut schemes = self.0.signature_verification_algorithms.supported_schemes();
         schemes.extend([SignatureScheme::RSA_PKCS1_SHA1, SignatureScheme::ECDSA_SHA1_Legacy]);
         schemes
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use rustls::NamedGroup;
+
+    use super::*;
+
+    #[test]
+    fn the_authority_signs_with_p256() {
+        assert_eq!(authority().unwrap().key().algorithm(), &PKCS_ECDSA_P256_SHA256);
+    }
+
+    #[test]
+    fn p384_is_the_last_choice_for_the_key_exchange() {
+        assert_eq!(provider().kx_groups.last().unwrap().name(), NamedGroup::secp384r1);
     }
 }
