@@ -112,6 +112,7 @@ impl FaceContext<'_> {
         effects: &[RequestEffect],
     ) {
         let answer = answer.unwrap_or_else(|| LoggedAnswer::new(RequestOutcome::Unanswered, "nothing"));
+        self.log.orders.status_requests += u64::from(kind == RequestKind::Status);
         let texts: Vec<String> = effects.iter().map(ToString::to_string).collect();
         self.log.push(RequestLog {
             number: self.log.next_number(),

@@ -122,6 +122,18 @@ impl RequestKind {
         }
     }
 
+    /// Returns what requests that travel together count as: their first power command, or else a status
+    /// query, or else a step of the session. Returns `None` if there are no requests.
+    pub(crate) fn of_batch(kinds: impl IntoIterator<Item = Self>) -> Option<Self> {
+        kinds.into_iter().min_by_key(|kind| match kind {
+            Self::Command(_) => 0,
+            Self::Control => 1,
+            Self::Status => 2,
+            Self::Session => 3,
+            Self::Other => 4,
+        })
+    }
+
     /// Returns whether a scope of `self` includes a request of the kind `asked`.
     #[must_use]
     pub fn covers(self, asked: Self) -> bool {

@@ -86,6 +86,7 @@ impl Device {
         }
 
         let DecodedRequest { request, op, is_complete } = decoded;
+        let looks_before = self.log.orders.status_requests;
         // On a connection that has outlived the reset, the protocol decides how it ends.
         let replies = if !self.is_stream(face) && self.is_restarting(now, face) {
             Vec::new()
@@ -94,7 +95,10 @@ impl Device {
                 .unwrap_or_default()
         };
 
-        self.log.orders.status_requests += u64::from(op == RequestKind::Status);
+        // The log counts each query of a batch. One that the endpoint has ignored is still an attempt to look.
+        if op == RequestKind::Status && self.log.orders.status_requests == looks_before {
+            self.log.orders.status_requests += 1;
+        }
         if is_complete && let Some(counts) = &mut self.request_counts {
             counts.requests += 1;
             counts.unanswered += u32::from(replies.is_empty());

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use super::exchange::RequestProgress;
 use crate::face::{FaceContext, NeighbourCommand, RequestEffect};
 use crate::fault::{FaultEffect, OrderInTransit, PlannedFlap, RequestKind};
 use crate::plant::{Plant, Power, PowerCause, PowerCommand};
@@ -52,26 +53,22 @@ impl OrderHandling {
 /// Notes an order for the plug at this index as accepted, lets rules and faults change it, and passes what is
 /// left of it to the plant.
 ///
-/// `effects` holds what has acted on the request so far, and gets the effects of the order. `op` is what the
-/// order counts as in the scope of faults.
+/// `progress` gets the effects of the order. `op` is what the order counts as in the scope of faults.
 pub(super) fn act(
-    now: Duration,
+    progress: &mut RequestProgress,
     plug: usize,
     command: PowerCommand,
     handling: OrderHandling,
     context: &mut FaceContext<'_>,
-    effects: &mut Vec<RequestEffect>,
     op: RequestKind,
 ) {
-    // The order counts as acknowledged in the usual way only if the request has had no effect so far, because
-    // any rule or fault may have delayed or replaced the answer.
-    let is_acknowledged = effects.is_empty();
+    let now = progress.now;
     let Some(name) = context.plant.plugs().get(plug).map(|plug| plug.name().to_owned()) else { return };
-    context.log.orders.note(now, &name, command, is_acknowledged);
+    context.log.orders.note(now, &name, command, progress.has_usual_answer());
 
     // There is no `..`, so that the compiler points here when a fault adds a field.
     let Some(PlannedOrder { plug, delay, cause, flap }) =
-        plan(now, &name, command, handling, context, effects, op)
+        plan(now, &name, command, handling, context, &mut progress.effects, op)
     else {
         return;
     };

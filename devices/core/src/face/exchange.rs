@@ -36,11 +36,21 @@ pub(crate) struct RequestProgress {
     pub(crate) reset: Option<ResetKind>,
     /// The rules, faults and orders that took part.
     pub(crate) effects: Vec<RequestEffect>,
+    /// How many of the effects come from orders on their way to a plug. Those leave the answer as it is.
+    order_effects: usize,
 }
 
 impl RequestProgress {
     pub(crate) fn new(now: Duration, op: RequestKind) -> Self {
-        Self { now, op, is_answered: true, delay: Duration::ZERO, reset: None, effects: Vec::new() }
+        Self {
+            now,
+            op,
+            is_answered: true,
+            delay: Duration::ZERO,
+            reset: None,
+            effects: Vec::new(),
+            order_effects: 0,
+        }
     }
 
     /// Applies the faults that end sessions or restart the controller, and returns whether the request is carried out.
@@ -168,7 +178,14 @@ impl RequestProgress {
         handling: OrderHandling,
         context: &mut FaceContext<'_>,
     ) {
-        control::act(self.now, plug, command, handling, context, &mut self.effects, op);
+        let before = self.effects.len();
+        control::act(self, plug, command, handling, context, op);
+        self.order_effects += self.effects.len() - before;
+    }
+
+    /// Returns whether no rule or fault has acted so far that may have delayed or replaced the answer.
+    pub(super) fn has_usual_answer(&self) -> bool {
+        self.effects.len() == self.order_effects
     }
 
     /// Writes the request into the log. `answer` is `None` if there was none.

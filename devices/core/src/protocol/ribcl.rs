@@ -170,11 +170,9 @@ impl RawRibclFace {
         })
     }
 
-    /// Returns what some tags are about as a whole, or `None` if there are none. Power counts before the login.
+    /// Returns what some tags are about as a whole, or `None` if there are none.
     fn main_op(&self, tags: impl IntoIterator<Item = impl Borrow<RibclTag>>) -> Option<RequestKind> {
-        let ops = tags.into_iter().map(|tag| self.op(tag.borrow(), Power::On));
-        // An order or a status query ranks highest, then the login, and then anything else.
-        ops.max_by_key(|op| (*op != RequestKind::Other, *op != RequestKind::Session))
+        RequestKind::of_batch(tags.into_iter().map(|tag| self.op(tag.borrow(), Power::On)))
     }
 
     /// Returns what a tag would do at a real iLO. The guard does not know the power, so a toggle counts as

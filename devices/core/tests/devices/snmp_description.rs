@@ -279,3 +279,35 @@ proptest! {
         }
     }
 }
+
+#[test]
+fn rules_and_states_write_the_values_of_a_hex_object_in_hex() {
+    const BITS: &str = "1.3.6.1.4.1.9.1";
+    let tables = r#"
+        [[face.snmp.object]]
+        name = "bits"
+        oid = "1.3.6.1.4.1.9.{plug}"
+        type = "hex"
+        shows = { on = "01", off = "02" }
+        orders = { on = "01", off = "02" }
+        [[face.snmp.state]]
+        name = "odd"
+        means = "neither"
+        seen = [{ object = "bits", value = "ee" }]
+        source = "this test"
+        [[face.snmp.rule]]
+        on = { object = "bits", request = "get", plug = "2" }
+        answer = { value = "00ff" }
+        source = "this test"
+        [[face.snmp.rule]]
+        on = { object = "bits", value = "02" }
+        answer = { error = "gen-err" }
+        source = "this test"
+    "#;
+    let mut bench = SnmpBench::new(pdu("", tables));
+
+    assert_eq!(bench.get("1.3.6.1.4.1.9.2"), Ok(Value::OctetString(vec![0x00, 0xff])));
+    assert_eq!(bench.set(&oid(BITS), Value::OctetString(vec![2])), ErrorStatus::GEN_ERR);
+    bench.fault("state(odd)");
+    assert_eq!(bench.get(BITS), Ok(Value::OctetString(vec![0xee])));
+}

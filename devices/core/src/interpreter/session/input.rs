@@ -103,8 +103,8 @@ impl InterpreterEndpoint {
         let op = match first.as_ref().map(|first| first.op) {
             _ if !session.is_logged_in() => RequestKind::Session,
             None => RequestKind::Other,
-            Some(RequestKind::Other) => self.forecast_op(session.clone(), rest.clone()),
-            Some(op) => op,
+            Some(op) if rest.as_slice().is_empty() => op,
+            Some(op) => self.forecast_op(op, session.clone(), rest.clone()),
         };
         DecodedRequest {
             op,
@@ -113,12 +113,17 @@ impl InterpreterEndpoint {
         }
     }
 
-    /// Returns what the rest of some bytes is about if the mode stays the same. A fault for orders must also hit one that a client
-    /// sends together with an empty line.
-    fn forecast_op(&self, mut session: ConsoleSession, mut rest: std::vec::IntoIter<u8>) -> RequestKind {
+    /// Returns what a first input and the bytes after it are about, if the mode stays the same. A fault for
+    /// orders must also hit one that a client sends together with other lines.
+    fn forecast_op(
+        &self,
+        first: RequestKind,
+        mut session: ConsoleSession,
+        mut rest: std::vec::IntoIter<u8>,
+    ) -> RequestKind {
         let mut echo = ConsoleOutput::new(RequestKind::Other);
         let inputs = std::iter::from_fn(|| self.next_input(&mut session, &mut rest, &mut echo));
-        inputs.map(|input| input.op).find(|op| *op != RequestKind::Other).unwrap_or(RequestKind::Other)
+        RequestKind::of_batch(std::iter::once(first).chain(inputs.map(|input| input.op))).unwrap_or(first)
     }
 
     /// Takes bytes up to the end of a line or a key, and echoes them. Returns `None` if they end before that.

@@ -104,7 +104,7 @@ impl<T: HttpHandler> RequestHandler for HttpEndpoint<T> {
         let mut connection = self.open.get(&input.peer).cloned().unwrap_or_default();
         connection.requests.feed(input.bytes);
         let mut requests = Vec::new();
-        let mut first_op = None;
+        let mut ops = Vec::new();
         while let Some(next) = connection.requests.take().transpose() {
             let request = match next {
                 Ok(request) => request,
@@ -116,14 +116,14 @@ impl<T: HttpHandler> RequestHandler for HttpEndpoint<T> {
             let host = if T::NEEDS_HOST { check_host(&request) } else { Ok(()) };
             let request = with_origin_form(request);
             let (op, call) = self.handler.decode(&request);
-            first_op.get_or_insert(op);
+            ops.push(op);
             requests.push(host.map(|()| (request, call)));
         }
         // Clients may send the content after the head. The head is enough to know the kind of the request.
         let begun_op =
             || Some(self.handler.decode(&with_origin_form(connection.requests.incomplete()?.clone())).0);
         DecodedRequest {
-            op: first_op.or_else(begun_op).unwrap_or(RequestKind::Other),
+            op: RequestKind::of_batch(ops).or_else(begun_op).unwrap_or(RequestKind::Other),
             is_complete: !requests.is_empty(),
             request: HttpInput { connection: (!input.bytes.is_empty()).then_some(connection), requests },
         }

@@ -135,6 +135,8 @@ pub struct SnmpObject {
     pub prefix: Oid,
     /// The type of its value.
     pub kind: ObjectType,
+    /// Whether the description writes its texts in hex.
+    pub is_hex: bool,
     /// The source of its value.
     pub content: ObjectContent,
     /// What a written value does to the plug.

@@ -248,6 +248,7 @@ fn add_constant(
         oid: pattern,
         prefix: Oid::from(prefix),
         kind: columns::type_of(&value),
+        is_hex: false,
         content: ObjectContent::Fixed,
         orders: Vec::new(),
         accepts: Vec::new(),

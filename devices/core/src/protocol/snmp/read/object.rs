@@ -120,7 +120,7 @@ fn object(raw: &raw::RawSnmpObject, place: &SpecSource<'_>) -> Result<SnmpObject
         return Err(place.error(watts, "the watts of one unit must be above 0", None));
     }
     let watts = raw.watts.as_ref().map(|watts| *watts.get_ref());
-    Ok(SnmpObject { watts, name, oid, prefix, kind, content, orders, accepts, writable, source })
+    Ok(SnmpObject { watts, name, oid, prefix, kind, is_hex, content, orders, accepts, writable, source })
 }
 
 /// Returns the object's `type`, or infers it from the other keys.
@@ -329,7 +329,6 @@ fn initial(
     plant: &PlantSpec,
     place: &SpecSource<'_>,
 ) -> Result<Value, Error> {
-    let (_, is_hex) = infer_type(raw, place)?;
     if let Some(at) = &raw.names {
         let names = at.get_ref();
         let position = plug.and_then(|index| chosen.iter().position(|other| *other == index));
@@ -363,7 +362,7 @@ fn initial(
                 },
                 (WordOrNumber::Number(number), _) => WordOrNumber::Number(*number),
             };
-            one_value(&written, object.kind, is_hex).map_err(|what| {
+            one_value(&written, object.kind, object.is_hex).map_err(|what| {
                 let hint = "the value must be of the object's `type`".to_owned();
                 place.error(at, what, Some(hint))
             })

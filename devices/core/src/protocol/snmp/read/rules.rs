@@ -25,9 +25,8 @@ pub(super) fn appearance(
     place: &SpecSource<'_>,
 ) -> Result<SnmpAppearance, Error> {
     let object = by_name(&raw.object, objects, place)?;
-    let kind = objects.get(object).map(|object| object.kind);
-    let shown = match (&raw.value, &raw.error, kind) {
-        (Some(at), None, Some(kind)) => Ok(value(at, kind, false, place)?),
+    let shown = match (&raw.value, &raw.error, objects.get(object)) {
+        (Some(at), None, Some(object)) => Ok(value(at, object.kind, object.is_hex, place)?),
         (None, Some(text), _) => Err(failure(text, place)?),
         _ => {
             let hint = "write one of `value` and `error`".to_owned();
@@ -72,7 +71,7 @@ impl SnmpDialect<'_> {
             return Err(place.error(at, "`value` needs an `object`", Some(hint)));
         };
         let read = |written: &WordOrNumber| {
-            one_value(written, object.kind, false).map_err(|what| place.error(at, what, None))
+            one_value(written, object.kind, object.is_hex).map_err(|what| place.error(at, what, None))
         };
         at.get_ref().0.iter().map(read).collect()
     }
@@ -124,7 +123,7 @@ impl RuleDialect for SnmpDialect<'_> {
         let value = match &answer.value {
             None => None,
             Some(at) => match self.object(condition.object.as_ref()) {
-                Some(object) => Some(value(at, object.kind, false, place)?),
+                Some(object) => Some(value(at, object.kind, object.is_hex, place)?),
                 None => {
                     let hint = "name a described object whose type the value has".to_owned();
                     return Err(place.error(at, "`value` needs `on` to name an `object`", Some(hint)));

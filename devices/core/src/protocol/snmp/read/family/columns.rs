@@ -89,6 +89,7 @@ impl<'a> ColumnSource<'a> {
             oid: self.pattern(family, column)?,
             prefix: column.oid.prefix(),
             kind: recorded_load.map_or(object_type(column.kind), type_of),
+            is_hex: matches!(column.kind, ColumnType::Hex),
             content: content(column),
             orders: if column.list.is_some() { Vec::new() } else { orders(column) },
             accepts: column.accepts.clone(),
