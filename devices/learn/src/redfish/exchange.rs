@@ -76,9 +76,9 @@ impl ParsedExchange {
         let body: Value = serde_json::from_slice(&self.request.body).ok()?;
         let kind = body.get(parameter)?.as_str()?.to_owned();
         let known = RESETS.iter().find(|reset| reset.name == kind).and_then(|reset| reset.command);
-        // Outlets are switched off with `Off`. It always counts as a hard off here, although `RESETS` has it
-        // as a soft one.
-        let command = if kind == "Off" { Some(PowerCommand::Off) } else { known };
+        // `Off` cuts the power of an outlet, but as a `ResetType` it asks a system to shut down.
+        let is_outlet_off = *parameter == "PowerState" && kind == "Off";
+        let command = if is_outlet_off { Some(PowerCommand::Off) } else { known };
         Some(ResetRequest { owner, target, kind, command })
     }
 

@@ -145,3 +145,11 @@ fn an_order_that_is_refused_for_a_time_or_without_need_becomes_a_rule() {
     let later = recording(&[get(SYSTEM, system("Off")), reset("On", 204)]);
     assert_eq!(crate::check(&learnt.spec, &later).unwrap().differences, []);
 }
+
+#[test]
+fn the_reset_type_off_is_timed_as_a_shutdown() {
+    let [on, off] = ["On", "Off"].map(|state| get(SYSTEM, system(state)));
+    let (learnt, _) = learn(&[on.clone(), reset("Off", 204), on.clone(), on, off]);
+    assert_eq!(learnt.proof.differences, []);
+    assert!(learnt.toml.contains("soft-off"), "{}", learnt.toml);
+}
