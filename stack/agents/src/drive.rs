@@ -192,45 +192,61 @@ impl JobRunner<'_, '_> {
         Ok(ActionOutput::success("Success: Rebooted"))
     }
 
-    fn cycle_plug(&mut self, plug: &str) -> Result<(), AgentFailure> {
-        let before = self.read_state(plug)?;
-        let name = name(plug);
+    /// Orders a power cycle and watches it. Returns what [`watch_cycle`](Self::watch_cycle) has seen.
+    fn order_cycle(&mut self, plug: &str, before: &PowerState) -> Result<(bool, PowerState), AgentFailure> {
         let mut attempts = self.context.timing.retry_on.saturating_add(1);
         while let Err(failure) = self.fence.cycle(self.context, plug) {
+            // Perhaps only the answer was lost, and a second cycle would interrupt the node again.
+            if failure.is_transient() {
+                self.context.warn(&format!("power cycle: {failure}; watching whether it happens"));
+                let (was_off, last_state) = self.watch_cycle(plug, before);
+                if was_off && (*before != PowerState::Off || last_state == PowerState::On) {
+                    return Ok((was_off, last_state));
+                }
+            }
+
             attempts -= 1;
             if !failure.is_transient() || attempts == 0 || self.context.is_cancelled() {
-                return Err(if before == PowerState::Off {
+                return Err(if *before == PowerState::Off {
                     let message = format!(
-                        "{}; {name} is off, which many devices do not cycle; method=onoff reboots it",
-                        failure.message
+                        "{}; {} is off, which many devices do not cycle; method=onoff reboots it",
+                        failure.message,
+                        name(plug)
                     );
                     AgentFailure { message, ..failure }
                 } else {
                     failure
                 });
             }
-            self.context.warn(&format!("power cycle: {failure}; trying again"));
+            self.context.warn("no power cycle was seen; trying again, which may restart the node twice");
         }
+        Ok(self.watch_cycle(plug, before))
+    }
 
-        // Poll until the plug has been seen off and then on again.
-        let power_given = self.context.timing.power_given;
-        let until = self.context.now().saturating_add(power_given);
-        let mut was_off = before == PowerState::Off;
-        let mut last_state = before;
+    /// Polls until a plug has been seen off and then on again. Returns whether it was off, and its last state.
+    fn watch_cycle(&mut self, plug: &str, before: &PowerState) -> (bool, PowerState) {
+        let until = self.context.now().saturating_add(self.context.timing.power_given);
+        let mut was_off = *before == PowerState::Off;
+        let mut last_state = before.clone();
         loop {
             last_state = self.read_state_until(plug, until).unwrap_or(last_state);
             was_off |= last_state == PowerState::Off;
-            if was_off && last_state == PowerState::On {
-                break;
-            }
-            if self.context.now() >= until || self.context.is_cancelled() {
-                break;
+            let is_complete = was_off && last_state == PowerState::On;
+            if is_complete || self.context.now() >= until || self.context.is_cancelled() {
+                return (was_off, last_state);
             }
             // After the off phase was observed, frequent queries are no longer needed.
             let sleep = if was_off { self.context.timing.status_sleep.max(SLEEP_MIN) } else { CYCLE_SLEEP };
             self.context.sleep_until(until.min(self.context.now().saturating_add(sleep)));
         }
+    }
 
+    fn cycle_plug(&mut self, plug: &str) -> Result<(), AgentFailure> {
+        let before = self.read_state(plug)?;
+        let (was_off, last_state) = self.order_cycle(plug, &before)?;
+
+        let name = name(plug);
+        let power_given = self.context.timing.power_given;
         if !was_off {
             let message = format!(
                 "the device accepted a power cycle, but in {} s {name} was never seen off, so nothing proves it; \

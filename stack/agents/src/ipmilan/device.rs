@@ -11,7 +11,11 @@ use fencelab_wire::ipmi::command::chassis::{ControlAction, PowerState as PowerBi
 use fencelab_wire::ipmi::command::number::{CHASSIS_CONTROL, GET_CHASSIS_STATUS};
 use fencelab_wire::ipmi::{CompletionCode, NetFn, Request, Response};
 
-use super::{exchange::IpmiSession, refusal::is_busy, settings::IpmiSettings};
+use super::{
+    exchange::{IpmiSession, is_power_cycle},
+    refusal::is_busy,
+    settings::IpmiSettings,
+};
 use crate::{
     context::RunContext,
     failure::{AgentFailure, FailedStep},
@@ -70,6 +74,10 @@ impl IpmiFence {
                         FailedStep::Command,
                         format!("{}: {}", request.name(), response.completion),
                     )
+                }
+                // The cycle may have begun. The session stays, so that the off phase can be seen in time.
+                Err(failure) if is_power_cycle(request) && self.sessions.contains_key(&session_key) => {
+                    return Err(failure);
                 }
                 Err(failure) => {
                     // The session may be lost. The login that replaces it may use all the remaining time.

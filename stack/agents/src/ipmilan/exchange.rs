@@ -4,8 +4,9 @@ use std::time::Duration;
 
 use fencelab_link::LinkTarget;
 use fencelab_wire::ipmi::{
-    Request, Response,
+    NetFn, Request, Response,
     client::{Client, Config, Interface, Progress},
+    command::{chassis::ControlAction, number::CHASSIS_CONTROL},
 };
 
 use super::refusal::{bridging_failure, refusal};
@@ -23,6 +24,12 @@ const LOGIN_TRIES: u32 = 3;
 
 /// The timeout of the first try of a request that this kind of BMC usually ignores.
 const IGNORED_REQUEST_TIMEOUT: Duration = Duration::from_millis(100);
+
+/// Returns whether a request orders a power cycle. It is not retransmitted: if only its answer was lost, a
+/// second one would interrupt the node again.
+pub(super) fn is_power_cycle(request: &Request) -> bool {
+    *request == Request::new(NetFn::CHASSIS, CHASSIS_CONTROL, [u8::from(ControlAction::PowerCycle)])
+}
 
 /// An open session with a BMC.
 pub(crate) struct IpmiSession {
@@ -114,7 +121,8 @@ impl IpmiSession {
         until: Duration,
     ) -> Result<Response, AgentFailure> {
         let datagram = self.client.request(request, &mut |buf| context.random(buf));
-        match self.exchange(context, &datagram, until, u32::MAX)? {
+        let tries = if is_power_cycle(request) { 1 } else { u32::MAX };
+        match self.exchange(context, &datagram, until, tries)? {
             ExchangeResult::Progress(Progress::Answer(response)) => {
                 match bridging_failure(self.client.target(), &response) {
                     Some(failure) => Err(failure),

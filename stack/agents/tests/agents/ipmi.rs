@@ -328,3 +328,12 @@ fn a_run_is_decided_by_its_inputs() {
     };
     assert_eq!(once(), once());
 }
+
+#[test]
+fn a_cycle_acts_once_whether_its_request_or_its_answer_is_lost() {
+    for fault in ["drop@from-device,cycle", "drop@to-device,cycle,nth=1"] {
+        let mut bmc = healthy().with_faults(fault);
+        expect(&play(&mut bmc, "fence_ipmilan", &["-o", "reboot", "-m", "cycle"]), 0, "Success: Rebooted\n");
+        assert_eq!(bmc.device().orders().len(), 1, "{fault}");
+    }
+}
