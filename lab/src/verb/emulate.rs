@@ -330,6 +330,7 @@ fn start(
         None => (devices.into_iter().map(DeviceHandle::new).collect(), None),
     };
     for (number, (spec, handle)) in specs.iter().zip(handles).enumerate() {
+        let at_other_addresses = if args.own_address { sockets.len() } else { 0 };
         let mut faces = Vec::new();
         for (face, face_spec) in spec.faces.iter().enumerate() {
             let place = match (&sockets.shared_socket, face_spec.transport()) {
@@ -344,7 +345,7 @@ fn start(
                     ListenLocation::Path(path)
                 }
                 (_, FaceTransport::Udp | FaceTransport::Tcp | FaceTransport::Tls | FaceTransport::Ssh) => {
-                    let bind = bind_address(args, number, sockets.len())?;
+                    let bind = bind_address(args, number, sockets.len() - at_other_addresses)?;
                     let socket = BoundEndpoint::share(&handle, face, bind);
                     let socket = socket.map_err(|error| cannot_listen(&spec.id, bind, &error))?;
                     let address = socket.address;
@@ -399,14 +400,11 @@ fn prepare(device: &mut Device, args: &EmulateArgs) -> Result<(), VerbError> {
 }
 
 /// Returns the address for the next socket. The ports count up from `--port`, by one for each socket that is open
-/// already. With `--own-address`, the addresses count up instead, by one for each device.
+/// at that address. With `--own-address`, the addresses count up too, by one for each device.
 fn bind_address(args: &EmulateArgs, device: usize, open_sockets: usize) -> Result<SocketAddr, VerbError> {
-    let (ip, steps) = if args.own_address {
-        (address::add_offset(args.listen, device), 0)
-    } else {
-        (Some(args.listen), open_sockets)
-    };
-    let port = if args.port == 0 { Some(0) } else { u16::try_from(usize::from(args.port) + steps).ok() };
+    let ip = if args.own_address { address::add_offset(args.listen, device) } else { Some(args.listen) };
+    let port =
+        if args.port == 0 { Some(0) } else { u16::try_from(usize::from(args.port) + open_sockets).ok() };
     match (ip, port) {
         (Some(ip), Some(port)) => {
             address::check_listen_address(ip, args.expose)?;

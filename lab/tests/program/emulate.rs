@@ -46,3 +46,15 @@ fn the_words_after_two_dashes_are_devices() {
         assert_eq!(ask(&face["control"], "GET", "/", "", "").1["devices"], 2);
     }
 }
+
+#[test]
+fn the_ports_count_up_at_the_address_of_each_device() {
+    // The address is this process's own, and the system hands out no ports as low as these.
+    let [.., high, low] = std::process::id().to_be_bytes();
+    let line =
+        format!("emulate apc/rpdu-cli --count 2 --own-address --port 20230 --listen 127.{high}.{low}.201");
+    let mut serving = ServingProgram::start(fencelab().args(line.split(' ')));
+
+    let ports = [(); 4].map(|()| serving.ready()["port"].as_u64().unwrap());
+    assert_eq!(ports, [20230, 20231, 20230, 20231]);
+}
