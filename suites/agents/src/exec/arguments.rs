@@ -79,7 +79,10 @@ impl AgentInput {
             if place.port != 0 {
                 add_option(PORT, &place.port.to_string());
             }
-            for (names, value) in protocol.credentials(case, account, script) {
+            let credentials = protocol.credentials(case, account, script);
+            let takes_credentials =
+                credentials.iter().all(|(names, _)| metadata.find_parameter(names).is_some());
+            for (names, value) in credentials {
                 // A credential replaces any option of the same name, so that it is given only once.
                 for name in names {
                     options.remove(*name);
@@ -101,7 +104,7 @@ impl AgentInput {
                     .get(PLUG_SEPARATOR)
                     .and_then(|parameter| parameter.default.as_deref());
                 let separator = options.get(PLUG_SEPARATOR).map(String::as_str).or(default).unwrap_or(",");
-                if protocol.credentials_name_plug(&case.plug) {
+                if takes_credentials && protocol.credentials_name_plug(&case.plug) {
                     add_option(PLUG, pacemaker::NODE);
                 } else {
                     let plugs: Vec<_> = case.plugs().map(|plug| case.plug_argument(plug)).collect();
@@ -255,8 +258,8 @@ mod tests {
         AgentInput::new(&case, &metadata(), &*protocol::any_bmc(), &place, &account, "/tmp/pw")
     }
 
-    #[test]
-    fn a_key_is_the_only_option_that_identifies_its_node() {
+    /// Returns the input of an agent with these options, for disks that are configured by key.
+    fn input_by_key(options: &[&str]) -> String {
         let text = "format = '1.0'\n[device]\nvendor = 'ACME'\nmodel = 'Disks'\n\
                     provenance = { kind = 'described', from = ['this test'] }\n\
                     [plant]\nplugs = [{ name = 'a2' }]\n[face.reservations]\nlocal = 'a1'\nby-key = true\n\
@@ -264,13 +267,22 @@ mod tests {
                     disks = [{ multipath = '/dev/mapper/mpatha', paths = ['/dev/sda'], holder = 'a1' }]\n";
         let description = ParsedDescription::parse(Path::new("device.toml"), text.to_owned(), Path::new("."));
         let spec = description.unwrap().shaped(&SiteVariation::default()).unwrap();
-        let parameters = ["key", "plug"].map(|name| (name.to_owned(), AgentParameter::default()));
-        let metadata = AgentMetadata { parameters: parameters.into(), ..AgentMetadata::default() };
+        let parameters = options.iter().map(|name| ((*name).to_owned(), AgentParameter::default()));
+        let metadata = AgentMetadata { parameters: parameters.collect(), ..AgentMetadata::default() };
         let case = Case::healthy("acme/disks", "agent", Action::Off, "a2", Power::On);
         let place = TargetAddress { host: String::new(), port: 0 };
         let disks = protocol::for_device(&spec);
-        let input = AgentInput::new(&case, &metadata, &*disks, &place, &Account::from_seed(1), "");
-        assert_eq!(input.stdin, "action=off\nkey=a2\nplug=cluster-node-b\n");
+        AgentInput::new(&case, &metadata, &*disks, &place, &Account::from_seed(1), "").stdin
+    }
+
+    #[test]
+    fn a_key_is_the_only_option_that_identifies_its_node() {
+        assert_eq!(input_by_key(&["key", "plug"]), "action=off\nkey=a2\nplug=cluster-node-b\n");
+    }
+
+    #[test]
+    fn an_agent_that_takes_no_key_gets_the_plug() {
+        assert_eq!(input_by_key(&["plug"]), "action=off\nplug=a2\n");
     }
 
     #[test]
