@@ -14,6 +14,7 @@
 
 pub mod anonymize;
 pub mod crawl;
+pub mod decode;
 pub mod dialogues;
 pub mod export;
 pub mod fabric;

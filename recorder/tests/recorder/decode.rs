@@ -4,6 +4,7 @@
 mod comparison;
 
 use fencelab_peers::captures;
+use fencelab_recorder::decode::blind_spot;
 use fencelab_wire::Secret;
 use fencelab_wire::snmp::{
     Binding, ErrorStatus, Message, Oid, Pdu, PduBody, PduKind, ScopedData, ScopedPdu, TrapV1, UsmParameters,
@@ -13,7 +14,7 @@ use pcap_file::pcap::PcapReader;
 use proptest::prelude::*;
 use snmp_parser::parse_snmp_generic_message;
 
-use self::comparison::{blind_spot, decode};
+use self::comparison::decode;
 
 fn bytes(hex: &str) -> Vec<u8> {
     let digits: Vec<u8> = hex.bytes().filter(u8::is_ascii_hexdigit).collect();

@@ -26,6 +26,8 @@ use fencelab_wire::serial::Line;
 use fencelab_wire::snmp::tap::SnmpCredential;
 
 promise!(functions {
+    fn fencelab_recorder::decode::decode(&[u8]) -> Result<fencelab_wire::snmp::Message, String>;
+    fn fencelab_recorder::decode::blind_spot(&fencelab_wire::snmp::Message) -> Option<&'static str>;
     fn fencelab_recorder::link::ipmi::link(Vec<IpmiCredential>) -> DeviceLink;
     fn fencelab_recorder::link::snmp::link(Vec<SnmpCredential>) -> DeviceLink;
     fn fencelab_recorder::link::web::link(&'static WebProtocol, &[ConsoleCredential]) -> DeviceLink;
