@@ -17,6 +17,7 @@ mod learn;
 mod lines;
 #[path = "../manual/peers.rs"]
 mod manual;
+mod network;
 mod pages;
 mod platforms;
 #[path = "../program/process.rs"]

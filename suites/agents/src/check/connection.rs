@@ -134,7 +134,10 @@ impl ConnectionCheck<'_> {
             AgentExit::Code(2) if self.case.action == Action::Status => {
                 self.broken(BreachClass::Lie, &flaw.to_string())
             }
-            AgentExit::Code(1 | 2) => self.broken(BreachClass::Refusal, &flaw.to_string()),
+            AgentExit::Code(1 | 2) => match run.connection.network_gap {
+                Some(gap) if !run.made_contact => CheckResult::not_exercised(gap),
+                _ => self.broken(BreachClass::Refusal, &flaw.to_string()),
+            },
             _ => CheckResult::not_exercised("the agent did not end with a code of the contract"),
         }
     }

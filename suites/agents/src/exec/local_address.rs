@@ -6,12 +6,13 @@
 
 use std::fs;
 use std::io;
-use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr, UdpSocket};
+use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 
 use fencelab_devices::DeviceSpec;
 use fencelab_devices::spec::FaceTransport;
 use tokio::net::TcpSocket;
 
+use super::local_network;
 use crate::model::call_detail::AddressForm;
 use crate::model::metadata::AgentMetadata;
 
@@ -34,10 +35,13 @@ pub(crate) fn obstacle(
             if !is_name_usable(&fs::read_to_string("/etc/hosts").unwrap_or_default(), is_stream) {
                 return Some("/etc/hosts does not lead this protocol from localhost to 127.0.0.1 alone");
             }
+            if !local_network::resolves_to_loopback(LOCAL_NAME) {
+                return Some("this machine does not resolve localhost to 127.0.0.1");
+            }
         }
         AddressForm::Ipv6 | AddressForm::Ipv6InBrackets => {
-            if UdpSocket::bind((Ipv6Addr::LOCALHOST, 0)).is_err() {
-                return Some("this machine has no IPv6 loopback address");
+            if local_network::probe(Ipv6Addr::LOCALHOST.into(), is_stream).is_err() {
+                return Some("this machine has no IPv6 loopback address that works");
             }
         }
         AddressForm::WithPort => {}

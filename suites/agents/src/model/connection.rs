@@ -26,6 +26,8 @@ pub(crate) const PORT_AS_IP: &str = "port_as_ip";
 pub struct ConnectionFacts {
     /// The reason why this machine cannot offer the address that the case asks for. The agent got the usual one.
     pub address_left_out: Option<&'static str>,
+    /// The reason why this machine's network may keep a sound agent from sending to the address that it got.
+    pub network_gap: Option<&'static str>,
     /// Whether the agent is known to have loaded the certificate of the lab's authority.
     pub knows_authority: bool,
     /// Whether the agent sent something other than TLS to a TLS endpoint.
