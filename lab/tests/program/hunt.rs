@@ -120,3 +120,12 @@ fn a_hunt_without_a_limit_has_every_check_of_a_test() {
     assert_eq!(checks(test.report()), checks(hunt.report()));
     assert_eq!(test.report()["findings"][0]["id"], hunt.report()["findings"][0]["id"]);
 }
+
+#[test]
+fn only_test_warns_that_its_budget_is_no_limit() {
+    let fixture = Fixture::new();
+    let options = "builtin:fence_ipmilan generic/ipmi-2.0 --action status --suite properties --budget 1ms";
+    fixture.run(&format!("test {options}")).assert_prints("exceeds --budget");
+    fixture.run(&format!("test {options} --cases 1")).assert_never_prints("exceeds --budget");
+    fixture.run(&format!("hunt {options}")).assert_never_prints("exceeds --budget");
+}
