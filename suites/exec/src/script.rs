@@ -24,6 +24,8 @@ pub(crate) struct ScriptText {
     imported: BTreeSet<String>,
     /// The absolute paths that it adds to `sys.path`.
     folders: Vec<PathBuf>,
+    /// The words that may name a program.
+    program_words: BTreeSet<String>,
 }
 
 /// A script with the modules of its own that it may import, directly or indirectly.
@@ -83,9 +85,13 @@ impl ScriptText {
         let lines = Vec::from_iter(text.lines().filter(|line| !line.trim_start().starts_with('#')));
         let changes = lines.iter().filter(|line| line.trim_start().starts_with("sys.path."));
         let paths = changes.filter_map(|line| line.split(['"', '\'']).nth(1)).map(PathBuf::from);
+        let code = lines.join("\n");
+        let words = code.split(|letter: char| !letter.is_alphanumeric() && !"/._-+".contains(letter));
+        let programs = words.filter(|word| word.contains('/') || word.starts_with("fence_"));
         let mut script = Self {
             bytes,
-            code: lines.join("\n"),
+            program_words: programs.map(str::to_owned).collect(),
+            code,
             has_interpreter: text.starts_with("#!"),
             names_cloud: false,
             imported: lines
@@ -112,16 +118,13 @@ impl ScriptText {
     /// Returns the programs that the script at `path` names by a path or as an agent. They need not exist.
     pub(crate) fn named_programs(&self, path: &Path) -> Vec<PathBuf> {
         let folder = path.parent().unwrap_or(path);
-        let words = self.code.split(|letter: char| !letter.is_alphanumeric() && !"/._-+".contains(letter));
-        let named =
-            BTreeSet::from_iter(words.filter(|word| word.contains('/') || word.starts_with("fence_")));
         let places = |word: &str| {
             // A path may begin with a variable that holds the folder of the script.
             let beside = folder.join(word.trim_start_matches('/'));
             let usual = if word.contains('/') { Some(word.into()) } else { find_program(word) };
             usual.into_iter().chain([beside])
         };
-        named.into_iter().flat_map(places).collect()
+        self.program_words.iter().map(String::as_str).flat_map(places).collect()
     }
 }
 

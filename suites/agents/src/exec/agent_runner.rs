@@ -167,6 +167,13 @@ impl AgentRunner {
         AuthorityFile::create(&self.folder)
     }
 
+    /// Creates a private folder for several calls, which lasts until it is dropped.
+    pub(super) fn create_home(&self) -> io::Result<tempfile::TempDir> {
+        let private = std::fs::Permissions::from_mode(0o700);
+        let name = format!("run-{}", self.next_run.fetch_add(1, Ordering::Relaxed));
+        tempfile::Builder::new().prefix(&name).rand_bytes(0).permissions(private).tempdir_in(&self.folder)
+    }
+
     /// Returns a sandbox for one case of an agent that is set up for this device, if it needs one.
     pub(crate) fn lease_sandbox(
         &self,
@@ -220,7 +227,7 @@ impl AgentRunner {
     }
 
     /// Runs an agent with `folder` as its working folder. Returns `None` if `cutoff` came first.
-    fn call_in(
+    pub(super) fn call_in(
         &self,
         folder: &Path,
         job: &AgentJob<'_>,
@@ -343,7 +350,7 @@ impl AgentRunner {
                 time.clock().set_variables(&mut env);
                 let followed = subject.followed();
                 if let Some(agent) = followed {
-                    agent.prepare(folder, &mut env)?;
+                    agent.prepare(folder, &mut env, job.case.forced)?;
                 }
                 let program = ProgramCall {
                     path: path.clone(),
@@ -371,6 +378,8 @@ impl AgentRunner {
                     }
                 });
                 ended.map(|EndedProcess { output, notes, at }| {
+                    // A forced run must not count as coverage.
+                    let followed = followed.filter(|_| job.case.forced.is_none());
                     let trace = followed.and_then(|agent| agent.read_trace(folder)).map(Arc::new);
                     process = Some(ProcessNotes { files: files.new_files(), trace, ..notes });
                     ended_at = Some(at);

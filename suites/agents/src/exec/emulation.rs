@@ -63,19 +63,28 @@ pub(crate) fn create_devices(
     account: &Account,
     record: bool,
 ) -> (Device, Device) {
-    let credentials =
-        Credentials { user: account.user.clone(), password: account.password.clone(), kg: None };
-    let mut target = Device::new(Arc::clone(spec), &credentials, case.seed);
-    let mut neighbour = Device::new(Arc::clone(spec), &credentials, case.seed ^ 0x6e65_6967);
-    for device in [&mut target, &mut neighbour] {
-        device.plant_mut().start_with(initial_states(spec, case).map(|(_, power)| power));
-        device.lift_idle_limits();
-    }
+    let neighbour = create_device(spec, case, account, case.seed ^ 0x6e65_6967);
+    (create_target(spec, case, account, record), neighbour)
+}
+
+/// Creates the target device of a case, with its faults.
+pub(super) fn create_target(spec: &Arc<DeviceSpec>, case: &Case, account: &Account, record: bool) -> Device {
+    let mut target = create_device(spec, case, account, case.seed);
     target.set_faults([no_rights::faults(spec, case.login), case.faults.clone()].concat());
     if record {
         target.record();
     }
-    (target, neighbour)
+    target
+}
+
+/// Creates a healthy device whose plugs have the initial states of a case.
+pub(super) fn create_device(spec: &Arc<DeviceSpec>, case: &Case, account: &Account, seed: u64) -> Device {
+    let credentials =
+        Credentials { user: account.user.clone(), password: account.password.clone(), kg: None };
+    let mut device = Device::new(Arc::clone(spec), &credentials, seed);
+    device.plant_mut().start_with(initial_states(spec, case).map(|(_, power)| power));
+    device.lift_idle_limits();
+    device
 }
 
 /// Returns how long the device may still behave unusually after its faults were cleared, by its own rules or

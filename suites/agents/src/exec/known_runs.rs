@@ -9,13 +9,19 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use fencelab_base::sync::lock;
-use fencelab_devices::{Device, Power};
+use fencelab_devices::{Device, DeviceSpec, Power};
 use fencelab_serve::{DeviceTape, StepDigest};
 
 use crate::exec::agent_runner::StartMode;
+use crate::exec::arguments::{AgentInput, TargetAddress};
+use crate::exec::emulation;
+use crate::exec::executor::CaseExecutor;
 use crate::model::case::Case;
 use crate::model::connection::ConnectionFacts;
+use crate::model::metadata::AgentMetadata;
+use crate::model::protocol;
 use crate::model::run::AgentResult;
+use crate::model::time_limits::TimeLimits;
 
 /// The memory that all runs may take. A long search then begins anew.
 const SIZE_LIMIT: usize = 256 << 20;
@@ -27,11 +33,40 @@ const RUNS_PER_CALL: usize = 2048;
 pub(crate) struct CallKey(String);
 
 impl CallKey {
-    /// `agent` and `device` tell the programs and the descriptions of one run of the lab apart.
-    pub(crate) fn new(agent: usize, device: usize, case: &Case, start_mode: StartMode) -> Self {
-        let call = Case { faults: Vec::new(), power: Power::On, ..case.clone() };
-        CallKey(format!("{agent} {device} {start_mode:?} {call:?}"))
+    /// `spec` is the device that answers in this case. Programs and descriptions are told apart by their
+    /// addresses in memory.
+    pub(crate) fn new(
+        executor: &dyn CaseExecutor,
+        spec: &Arc<DeviceSpec>,
+        case: &Case,
+        start_mode: StartMode,
+    ) -> Self {
+        let mut call = Case { faults: Vec::new(), power: Power::On, ..case.clone() };
+        let mut device = spec;
+
+        // Other names, plugs and banners show only in the agent's input and in the answers. A variant may
+        // also have another transport, which no tape shows.
+        let variation = case.variation();
+        if variation.variant.is_none() && variation.quirk.is_none() && case.impostor.is_none() {
+            call.shape.clear();
+            device = executor.spec();
+        }
+
+        let agent = executor.subject();
+        let input = describe_input(case, spec, &agent.metadata);
+        CallKey(format!("{:p} {:p} {start_mode:?} {call:?} {input}", *agent, *device))
     }
+}
+
+/// Describes the parts of a call that depend on the device, apart from its address.
+fn describe_input(case: &Case, spec: &DeviceSpec, metadata: &AgentMetadata) -> String {
+    let case = emulation::with_plug_names(spec, case);
+    let protocol = protocol::for_device(spec);
+    let anywhere = TargetAddress { host: "127.0.0.1".to_owned(), port: 1 };
+    let input = AgentInput::new(&case, metadata, &*protocol, &anywhere, &emulation::account(spec, &case), "");
+    let limits = TimeLimits::new(&case, &metadata.defaults(), protocol.exchange_counts(spec, case.by_name));
+
+    format!("{:?}", (input.args, input.stdin, protocol.variables(&case), limits.kill_time(case.action)))
 }
 
 /// The agent's side of a run, and what it got from the device.

@@ -182,6 +182,7 @@ impl CaseExecutor for ProcessExecutor<'_> {
                 match self.play_on(&RunClock::Virtual, case, needs, record, StartMode::Warm) {
                     Ok(played) => return Some(played),
                     Err(NotPlayed::Cut) => return None,
+                    Err(NotPlayed::Ungoverned(_)) if case.forced.is_some() => return None,
                     Err(NotPlayed::Ungoverned(why)) => Ungoverned::to_string(&why),
                 }
             }
@@ -305,7 +306,9 @@ impl ProcessExecutor<'_> {
             let substitutes = Arc::clone(&self.substitutes);
             ProcessExecutor::new(self.processes, subject, substitutes, self.cutoff.clone(), self.rules)
         };
-        let same = self.avoids_change(&played).then(|| played.clone());
+        // The lines that a first call has reached are not known.
+        let same =
+            (case.details.first_action().is_none() && self.avoids_change(&played)).then(|| played.clone());
         let mut played = with_earlier_runs(played, &self.subject, |subject| match same {
             Some(same) => Ok(same),
             None => executor_for(subject).play_on(clock, planned, needs, record, usual_start),

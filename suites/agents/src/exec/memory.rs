@@ -17,6 +17,7 @@ use crate::exec::connection;
 use crate::exec::discovery::AgentUnderTest;
 use crate::exec::emulation::{self, DeviceSnapshot};
 use crate::exec::executor::{CaseExecutor, RepeatRules, add_plain_run, with_earlier_runs};
+use crate::exec::second_call;
 use crate::exec::substitutes::DeviceSubstitutes;
 use crate::model::account::Account;
 use crate::model::call_detail::{AddressForm, CallDetail, IpFamily};
@@ -60,7 +61,7 @@ impl CaseExecutor for MemoryExecutor {
         let case = self.substitutes.with_intended_node(case, &spec);
         let case = &*playable(&case, &spec, &self.subject.metadata);
         let record = record || needs == RequiredRuns::AlsoInPlainForm;
-        let mut devices = MemoryDevices::new(&spec, case, record);
+        let mut devices = MemoryDevices::prepare(&self.subject, &spec, case, record);
         let run = devices.run(&self.subject, case);
         let retry = match needs {
             RequiredRuns::RetryWithoutFaults => {
@@ -80,7 +81,7 @@ impl CaseExecutor for MemoryExecutor {
             && AgentInput::can_use_arguments(case, &self.subject.metadata);
         let other = also_with_arguments.then(|| {
             let argv = case.with_arguments();
-            MemoryDevices::new(&spec, &argv, record).run(&self.subject, &argv)
+            MemoryDevices::prepare(&self.subject, &spec, &argv, record).run(&self.subject, &argv)
         });
         let played =
             PlayedCase { run, retry, other, plain: None, spec, earlier: None, clock: RunClock::Virtual };
@@ -215,6 +216,23 @@ struct MemoryDevices {
 }
 
 impl MemoryDevices {
+    /// Creates the devices as the call of a case finds them, which may be after a first call.
+    fn prepare(subject: &AgentUnderTest, spec: &Arc<DeviceSpec>, case: &Case, record: bool) -> Self {
+        let Some(first) = second_call::first_call(case) else { return Self::new(spec, case, record) };
+
+        let mut devices = Self::new(spec, &first, record);
+        devices.run(subject, &first);
+        devices.heal(second_call::PAUSE);
+        second_call::change_device(
+            &mut devices.target.borrow_mut().device,
+            devices.now,
+            case,
+            &devices.account,
+            record,
+        );
+        devices
+    }
+
     fn new(spec: &Arc<DeviceSpec>, case: &Case, record: bool) -> Self {
         let account = emulation::account(spec, case);
         let (target, neighbour) = emulation::create_devices(spec, case, &account, record);

@@ -5,7 +5,8 @@
 //! kept between runs. They are made anew from the tapes of the earlier runs whenever they are needed.
 
 use std::io;
-use std::net::{IpAddr, SocketAddr};
+use std::net::{SocketAddr, UdpSocket};
+use std::os::fd::{AsFd, OwnedFd};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -22,6 +23,7 @@ use crate::exec::executor::CaseExecutor;
 use crate::exec::known_runs::{CallKey, KnownRun};
 use crate::exec::local_address::LOCAL_NAME;
 use crate::exec::loopback::ProcessExecutor;
+use crate::exec::second_call;
 use crate::model::account::Account;
 use crate::model::call_detail::CallDetail;
 use crate::model::case::Case;
@@ -76,6 +78,12 @@ pub(super) struct CaseRack<'a> {
     now: Duration,
     served: Option<ServedDevices>,
     has_started_agent: bool,
+    /// The call that comes before that of the case, until it has been played.
+    first_call: Option<Case>,
+    /// The folder that the calls share, if there is a first call.
+    home: Option<tempfile::TempDir>,
+    /// The port at which the target has listened during the first call only.
+    former_port: Option<u16>,
 }
 
 /// The devices on their sockets.
@@ -97,7 +105,10 @@ impl<'a> CaseRack<'a> {
         settings: RackSettings,
     ) -> Self {
         // When a caller ends the agent depends on the faults, and not only on the answers.
+        // A second call also depends on the files of the first.
+        let first_call = second_call::first_call(case);
         let is_derivable = settings.is_virtual
+            && first_call.is_none()
             && settings.may_derive
             && !case.details.iter().any(CallDetail::ends_the_agent);
         let account = emulation::account(spec, case);
@@ -112,6 +123,9 @@ impl<'a> CaseRack<'a> {
             now: Duration::ZERO,
             served: None,
             has_started_agent: false,
+            first_call,
+            home: None,
+            former_port: None,
         }
     }
 
@@ -122,8 +136,8 @@ impl<'a> CaseRack<'a> {
 
     /// Creates the devices, and repeats their past.
     fn create_devices(&self, record: bool) -> (Device, Device) {
-        let (mut target, mut neighbour) =
-            emulation::create_devices(self.spec, self.case, &self.account, record);
+        let case = self.first_call.as_ref().unwrap_or(self.case);
+        let (mut target, mut neighbour) = emulation::create_devices(self.spec, case, &self.account, record);
         for (number, event) in (0..).zip(self.past.iter().flatten()) {
             match event {
                 PastEvent::Run { tape, start } => drop(tape.play(&mut target, *start, number, &mut |_| true)),
@@ -137,6 +151,17 @@ impl<'a> CaseRack<'a> {
         (target, neighbour)
     }
 
+    /// Creates a target on which a tape is tried. A first run needs no neighbour, which saves half the work.
+    fn create_target(&self) -> Device {
+        if self.event_number() > 0 {
+            return self.create_devices(false).0;
+        }
+
+        let mut target = emulation::create_target(self.spec, self.case, &self.account, false);
+        target.advance(self.now);
+        target
+    }
+
     /// Returns the position of the next run in the past of the devices. A tape needs it to tell the clients of the runs apart.
     fn event_number(&self) -> u8 {
         self.past.as_ref().map_or(0, |past| u8::try_from(past.len()).unwrap_or(u8::MAX))
@@ -144,21 +169,46 @@ impl<'a> CaseRack<'a> {
 
     /// Returns the next run of the case, derived or played.
     pub(super) fn run(&mut self, start_mode: StartMode) -> Result<AgentRun, NotPlayed> {
-        let [agent, device] = [Arc::as_ptr(self.executor.subject()).addr(), Arc::as_ptr(self.spec).addr()];
-        let key = CallKey::new(agent, device, self.case, start_mode);
+        let key = CallKey::new(self.executor, self.spec, self.case, start_mode);
         if let Some(run) = self.derive(&key) {
             return Ok(run);
         }
         self.has_started_agent = true;
+        self.play_first_call(start_mode)?;
         let served = match self.served.take() {
             Some(served) => served,
             None => self.serve()?,
         };
-        let (run, known) = self.start_agent(&served, start_mode)?;
+        let (run, known) = self.start_agent(&served, self.case, start_mode)?;
         self.remember(key, &run, known);
         self.now = served.time.clock().now();
         self.served = Some(served);
         Ok(run)
+    }
+
+    /// Plays the first call, if one is due, and changes the device to what the second call is to find.
+    fn play_first_call(&mut self, start_mode: StartMode) -> Result<(), NotPlayed> {
+        let Some(first) = &self.first_call else { return Ok(()) };
+        self.home = Some(self.executor.processes.caller.create_home()?);
+        let mut served = self.serve()?;
+        self.start_agent(&served, first, start_mode)?;
+        self.first_call = None;
+
+        if self.case.details.contains(&CallDetail::ClosedPort) && served.sandbox.is_none() {
+            // The agent may know its device by the port, so it is the device that moves to another one.
+            let BoundEndpoint { address, ref device, face, .. } = served.target;
+            let elsewhere = SocketAddr::new(address.ip(), 0);
+            served.target = served.time.block_on(async { BoundEndpoint::share(device, face, elsewhere) })?;
+            self.former_port = Some(address.port());
+        }
+
+        let target = served.target.device.clone();
+        self.served = Some(served);
+        self.pause(second_call::PAUSE)?;
+        target.with(|device, now| {
+            second_call::change_device(device, now, self.case, &self.account, self.settings.record);
+        });
+        Ok(())
     }
 
     /// Removes the faults of the case.
@@ -188,8 +238,7 @@ impl<'a> CaseRack<'a> {
     fn derive(&mut self, key: &CallKey) -> Option<AgentRun> {
         self.past.as_ref()?;
         let (start, number) = (self.now, self.event_number());
-        let known =
-            self.executor.processes.known.find(key, start, number, || self.create_devices(false).0)?;
+        let known = self.executor.processes.known.find(key, start, number, || self.create_target())?;
         let (mut target, mut neighbour) = self.create_devices(self.settings.record);
         let before = DeviceSnapshot::new(&target, &neighbour, start);
         known.tape.play(&mut target, start, number, &mut |_| true);
@@ -224,7 +273,7 @@ impl<'a> CaseRack<'a> {
 
     /// Plays the tape of a run to fresh devices, and notes their answers. Returns `None` unless they get the same requests.
     fn replay_tape(&self, mut known: KnownRun, run: &AgentRun) -> Option<KnownRun> {
-        let (mut target, _) = self.create_devices(false);
+        let mut target = self.create_target();
         let is_played = known.tape.play(&mut target, run.started, self.event_number(), &mut |digest| {
             known.answers.push(digest);
             true
@@ -261,10 +310,11 @@ impl<'a> CaseRack<'a> {
     fn start_agent(
         &self,
         served: &ServedDevices,
+        case: &Case,
         start_mode: StartMode,
     ) -> Result<(AgentRun, Option<KnownRun>), NotPlayed> {
         let ServedDevices { target, neighbour, security, time, .. } = served;
-        let (case, caller) = (self.case, &self.executor.processes.caller);
+        let (caller, cutoff) = (&self.executor.processes.caller, &self.executor.cutoff);
         let details = ConnectionDetails::from_case(case);
         let (host, port) = connection::spell_address(details.address, target.address, LOCAL_NAME);
         // A device that calls back is asked at its multicast group.
@@ -282,8 +332,10 @@ impl<'a> CaseRack<'a> {
             if served.sandbox.is_some() {
                 // The port may be fixed, and the proxy must be closed, too.
                 place.host = CaseSandbox::CLOSED_ADDRESS.to_string();
+            } else if let Some(port) = self.former_port {
+                place.port = port;
             } else {
-                let (socket, port) = closed_port(target.address.ip())?;
+                let (socket, port) = closed_port(target)?;
                 _closed_socket = Some(socket);
                 place.port = port;
             }
@@ -304,8 +356,11 @@ impl<'a> CaseRack<'a> {
         let (started, before) = target.with(|target, now| {
             (now, neighbour.with(|neighbour, _| DeviceSnapshot::new(target, neighbour, now)))
         });
-        let (result, ended) =
-            caller.call_with(&job, start_mode, time, &self.executor.cutoff).ok_or(NotPlayed::Cut)?;
+        let called = match &self.home {
+            Some(home) => caller.call_in(home.path(), &job, start_mode, time, cutoff)?,
+            None => caller.call_with(&job, start_mode, time, cutoff),
+        };
+        let (result, ended) = called.ok_or(NotPlayed::Cut)?;
         // The devices hear that the connections of the killed programs are closed.
         time.block_on(time.clock().settle()).map_err(NotPlayed::Ungoverned)?;
         let (after, has_strayed) = target.with(|target, _| {
@@ -318,6 +373,7 @@ impl<'a> CaseRack<'a> {
         let tried_handshake = security.handshakes.take_attempt() && !details.is_plain();
         let connection = ConnectionFacts {
             address_left_out: self.settings.address_left_out,
+            network_gap: details.address.and_then(super::local_network::gap),
             knows_authority: authority.as_ref().is_some_and(AuthorityFile::was_read),
             sent_plain_text: security.handshakes.take_plain_text(),
         };
@@ -349,9 +405,17 @@ fn forward_commands(target: &mut Device, neighbour: &mut Device) {
 }
 
 /// Returns a port that refuses connections, and the socket that keeps other programs from using it.
-fn closed_port(address: IpAddr) -> io::Result<(TcpSocket, u16)> {
-    let socket = if address.is_ipv4() { TcpSocket::new_v4() } else { TcpSocket::new_v6() }?;
-    socket.bind(SocketAddr::new(address, 0))?;
-    let port = socket.local_addr()?.port();
-    Ok((socket, port))
+fn closed_port(target: &BoundEndpoint) -> io::Result<(OwnedFd, u16)> {
+    let any_port = SocketAddr::new(target.address.ip(), 0);
+    if !target.with(|device, _| device.is_stream(target.face)) {
+        // A connected socket refuses the datagrams of everybody else.
+        let socket = UdpSocket::bind(any_port)?;
+        let address = socket.local_addr()?;
+        socket.connect(address)?;
+        return Ok((socket.into(), address.port()));
+    }
+
+    let socket = if any_port.is_ipv4() { TcpSocket::new_v4() } else { TcpSocket::new_v6() }?;
+    socket.bind(any_port)?;
+    Ok((socket.as_fd().try_clone_to_owned()?, socket.local_addr()?.port()))
 }

@@ -32,6 +32,10 @@ impl StandIns {
             return Ok(None);
         }
         let folder = run.join("stand-ins");
+        // A second call has the folder of the first.
+        if folder.exists() {
+            std::fs::remove_dir_all(&folder)?;
+        }
         stand_in::write_folder(&folder, &programs, &place.host, place.port)?;
         Ok(Some(Self { folder, programs }))
     }

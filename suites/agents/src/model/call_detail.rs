@@ -6,6 +6,8 @@ use std::str::FromStr;
 
 use serde::{Deserialize, Serialize};
 
+use crate::model::case::Action;
+
 /// One way in which the call of an agent, or what it meets on the way to the device, is unusual.
 #[derive(Clone, Debug, Deserialize, Eq, Hash, Ord, PartialEq, PartialOrd, Serialize)]
 #[serde(try_from = "String", into = "String")]
@@ -56,6 +58,12 @@ pub enum CallDetail {
     Terminated,
     /// The agent is killed at the time limit of its action, as Pacemaker does it.
     KilledAtLimit,
+
+    /// It is the second call. The first had this action, the same address and files, and a healthy device.
+    /// Since then, somebody has switched the plugs to the initial states of the case.
+    After(Action),
+    /// The device has restarted since the first call, and so has forgotten its sessions and tokens.
+    Restarted,
 }
 
 /// A version of Pacemaker whose fencing daemon calls agents in a way of its own.
@@ -230,6 +238,12 @@ const DETAILS: &[(CallDetail, &str, &str)] = &[
     (CallDetail::ClosedPort, "closed-port", "where the connection is refused"),
     (CallDetail::Terminated, "terminated", "when the caller ends it with SIGTERM"),
     (CallDetail::KilledAtLimit, "killed-at-limit", "when the caller kills it at its time limit"),
+    (CallDetail::After(Action::Off), "after=off", "after an earlier call of off"),
+    (CallDetail::After(Action::On), "after=on", "after an earlier call of on"),
+    (CallDetail::After(Action::Reboot), "after=reboot", "after an earlier call of reboot"),
+    (CallDetail::After(Action::Status), "after=status", "after an earlier call of status"),
+    (CallDetail::After(Action::Monitor), "after=monitor", "after an earlier call of monitor"),
+    (CallDetail::Restarted, "restarted", "when the device has restarted between two calls"),
 ];
 
 impl CallDetail {
@@ -344,6 +358,14 @@ impl CallDetails {
     pub fn pacemaker(&self) -> Option<PacemakerVersion> {
         self.0.iter().find_map(|detail| match detail {
             CallDetail::Pacemaker(version) => Some(*version),
+            _ => None,
+        })
+    }
+
+    /// Returns the action of the first call, if this is a second one.
+    pub(crate) fn first_action(&self) -> Option<Action> {
+        self.0.iter().find_map(|detail| match detail {
+            CallDetail::After(action) => Some(*action),
             _ => None,
         })
     }

@@ -7,6 +7,7 @@ use crate::model::agent::AgentChoice;
 use crate::model::call_detail::CallDetail;
 use crate::model::case::{Action, LoginKind};
 use crate::model::cell::{ReportCell, Verdict};
+use crate::model::coverage::MissedProperty;
 use crate::model::property::Property;
 use crate::model::protocol;
 use crate::model::suite::{RECORD_AGAIN, RECORDING, Suite};
@@ -15,8 +16,30 @@ use crate::search::pair::TestPair;
 use crate::search::plan::Plan;
 use crate::search::space::search_scope;
 
+/// The missed properties, each with the agent and the device unless all have missed it.
+type MissedProperties = Vec<(Option<(String, String)>, MissedProperty)>;
+
+/// Adds the missing observations to a report.
+pub(crate) fn add(plan: &Plan, pairs: &[TestPair], report: &mut Report) {
+    let mut missed = Vec::new();
+    report.not_observed = observations(plan, report, pairs, &mut missed);
+    for (pair, property) in missed {
+        let mut coverage = report.coverage.iter_mut();
+        let own = coverage
+            .find(|it| pair.as_ref().is_none_or(|pair| (&pair.0, &pair.1) == (&it.agent, &it.device)));
+        if let Some(coverage) = own {
+            coverage.missed.push(property);
+        }
+    }
+}
+
 /// Returns a sentence for each missing observation.
-pub(crate) fn observations(plan: &Plan, report: &Report, pairs: &[TestPair]) -> Vec<String> {
+fn observations(
+    plan: &Plan,
+    report: &Report,
+    pairs: &[TestPair],
+    missed: &mut MissedProperties,
+) -> Vec<String> {
     // An interrupted run already reports that it is incomplete.
     if report.is_interrupted() {
         return Vec::new();
@@ -35,10 +58,18 @@ pub(crate) fn observations(plan: &Plan, report: &Report, pairs: &[TestPair]) -> 
             .or_else(|| unknown_call(report, &agent, device))
             .or_else(|| missing_switch(plan, pair))
             .or_else(|| missing_fault(plan, report, pair))
-            .or_else(|| missing_login(plan, pair))
-            .or_else(|| missing_property(plan.property?, cells));
+            .or_else(|| missing_login(plan, pair));
         if let Some(reason) = reason {
             missing.push(format!("{agent} on {device}: {reason}"));
+        } else if let Some(property) = plan.property
+            && let Some(reason) = missing_property(property, cells)
+        {
+            let message = format!("{agent} on {device}: {reason}");
+            missing.push(message.clone());
+            missed.push((
+                Some((agent.clone(), device.to_owned())),
+                MissedProperty { property, by_all: false, message },
+            ));
         }
     }
     for cell in &report.cells {
@@ -50,12 +81,19 @@ pub(crate) fn observations(plan: &Plan, report: &Report, pairs: &[TestPair]) -> 
     let is_of_agent = |cell: &&ReportCell| cell.agent != RECORDING;
     let names_agents = !plan.subjects.is_empty()
         || plan.agents.iter().any(|choice| !matches!(choice, AgentChoice::Builtin | AgentChoice::Found));
-    if names_agents
+    // Recordings can be checked without an agent, and the agents may all belong to other shards.
+    let needs_agent = plan.shard == (1, 1) && plan.suites.iter().any(|suite| *suite != Suite::Regression);
+    if (names_agents || needs_agent)
         && missing.is_empty()
         && report.cells.iter().any(ReportCell::is_observed)
         && !report.cells.iter().filter(is_of_agent).any(ReportCell::is_observed)
     {
-        missing.push("nothing was observed of the agents that were named".to_owned());
+        let why = if names_agents {
+            "nothing was observed of the agents that were named"
+        } else {
+            "no agent was tested; name one, or check only the recordings with --suite regression"
+        };
+        missing.push(why.to_owned());
     }
     // Each agent may be excused from a property, but not all of them.
     if let Some(property) = plan.property
@@ -64,7 +102,9 @@ pub(crate) fn observations(plan: &Plan, report: &Report, pairs: &[TestPair]) -> 
     {
         let of_property = || report.cells.iter().filter(|cell| cell.check == property.name());
         if !of_property().any(ReportCell::is_observed) {
-            missing.push(not_observed(property, of_property()));
+            let message = not_observed(property, of_property());
+            missing.push(message.clone());
+            missed.push((None, MissedProperty { property, by_all: true, message }));
         }
     }
     missing
@@ -81,8 +121,17 @@ fn missing_contact(plan: &Plan, report: &Report, cells: &[&ReportCell]) -> Optio
         && search_scope(plan.property) != SearchScope::WithoutDevice
         && !plan.details.iter().any(CallDetail::prevents_contact);
     let has_run = cells.iter().any(|cell| cell.cases > 0);
-    (needs_device && has_run && !coverage.made_contact)
-        .then(|| "the agent never contacted the device".to_owned())
+    if !needs_device || !has_run || coverage.made_contact {
+        return None;
+    }
+
+    // With an unusual address, the cause may be the network of this machine, which that check knows.
+    let has_address = plan.details.iter().any(|detail| matches!(detail, CallDetail::Address(_)));
+    let mut message = "the agent never contacted the device".to_owned();
+    if has_address && let Some(reason) = missing_property(Property::ReachesDevice, cells) {
+        message += &format!("; {reason}");
+    }
+    Some(message)
 }
 
 /// Returns a message if runs could not be judged because a stand-in did not know a call.

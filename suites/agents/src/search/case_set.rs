@@ -31,6 +31,9 @@ use crate::model::property::Property;
 /// The number of starts, from the most revealing one, that get every value of each fault.
 const THOROUGH_STARTS: usize = 2;
 
+/// A status of each class that a client of HTTP may treat in a way of its own.
+const HTTP_STATUSES: [u16; 10] = [302, 401, 403, 404, 409, 429, 500, 502, 503, 504];
+
 /// A case of the set.
 #[derive(Clone, Debug)]
 struct SetEntry {
@@ -61,11 +64,20 @@ struct SetStart {
     method: Option<CaseChange>,
 }
 
-/// A healthy case that is played again with a silence at each of its exchanges.
+/// A healthy case that is played again with a silence at its exchanges.
 struct HealthyDialogue {
     case: Case,
-    /// The number of its exchanges, once it has been played.
-    exchanges: Option<u32>,
+    /// Whether all exchanges get one, or only the first two and the last of each kind of request.
+    has_all: bool,
+    /// The numbers of those exchanges, once it has been played.
+    exchanges: Option<Vec<u32>>,
+}
+
+impl HealthyDialogue {
+    /// Returns the number of its silences. Without its healthy run it counts one, so the set stays incomplete.
+    fn silences(&self) -> u64 {
+        self.exchanges.as_ref().map_or(1, |exchanges| exchanges.len() as u64)
+    }
 }
 
 /// The cases of the set that have not been handed out.
@@ -81,6 +93,10 @@ pub(super) struct CaseSet {
     pub(super) shared: u64,
     /// The source of the cases after all others, until it has none left.
     pub(super) follow_ups: Option<FollowUps>,
+    /// The healthy cases in which the agent has failed.
+    failed: Vec<Case>,
+    /// Whether the cases after the healthy ones have begun.
+    is_past_healthy: bool,
 }
 
 impl CaseSet {
@@ -93,16 +109,18 @@ impl CaseSet {
         builder.add_changes();
         builder.add_faults();
         builder.add_failed_checks();
+        builder.add_http_statuses();
         builder.add_pieces();
         let has_silences = space.singles.iter().any(|(_, fault)| fault.kind == FaultKind::Drop);
         let mut dialogues = Vec::new();
         if has_silences {
-            dialogues.extend(
-                builder
-                    .starts
-                    .iter()
-                    .map(|start| HealthyDialogue { case: builder.case(start, &[]), exchanges: None }),
-            );
+            dialogues.extend(builder.starts.iter().enumerate().map(|(index, start)| HealthyDialogue {
+                case: builder.case(start, &[]),
+                has_all: space.is_exhaustive
+                    || index < THOROUGH_STARTS
+                    || (space.is_stream && !is_read_only(start.action)),
+                exchanges: None,
+            }));
         }
         let entries = healthy.into_iter().chain(in_rounds(builder.entries, property, space)).collect();
         let mut set = CaseSet {
@@ -113,6 +131,8 @@ impl CaseSet {
             size: 0,
             shared: 0,
             follow_ups: None,
+            failed: Vec::new(),
+            is_past_healthy: false,
         };
         set.count();
         set
@@ -146,14 +166,44 @@ impl CaseSet {
 
     /// Estimates its final size, with the silences and follow-ups that are added last.
     pub(super) fn expected_size(&self) -> u64 {
-        let silences: u64 =
-            self.dialogues.iter().map(|dialogue| dialogue.exchanges.map_or(1, u64::from)).sum();
+        let silences: u64 = self.dialogues.iter().map(HealthyDialogue::silences).sum();
         self.size + silences + self.follow_ups.as_ref().map_or(0, FollowUps::pending) as u64
     }
 
     /// Returns whether cases are still to be handed out.
     pub(super) fn has_more(&self) -> bool {
         !self.entries.is_empty() || !self.dialogues.is_empty() || self.follow_ups.is_some()
+    }
+
+    /// Returns whether healthy cases are still to be handed out.
+    pub(super) fn has_healthy(&self) -> bool {
+        self.entries.front().is_some_and(|entry| entry.part == SetPart::Healthy)
+    }
+
+    /// Notes that the agent has failed in a healthy case, so that this start is hardly varied.
+    pub(super) fn mark_failed(&mut self, healthy: &Case) {
+        if self.property.is_none() {
+            self.failed.push(healthy.clone());
+        }
+    }
+
+    /// Returns the actions that get fewer cases, because they fail on the healthy device.
+    pub(super) fn failed_actions(&self) -> BTreeSet<Action> {
+        self.failed.iter().map(|case| case.action).collect()
+    }
+
+    /// Leaves one case of each kind to the starts that have failed. A fault or an option may still turn their
+    /// failure into a lie, but its further values and places would mostly repeat that failure.
+    fn thin_out_failed(&mut self) {
+        let mut seen = BTreeSet::new();
+        for entry in std::mem::take(&mut self.entries) {
+            let start = self.failed.iter().position(|failed| has_same_start(failed, &entry.case));
+            if start.is_none_or(|start| seen.insert((start, entry.kind.clone()))) {
+                self.entries.push_back(entry);
+            } else {
+                self.take_back(entry.part);
+            }
+        }
     }
 
     /// Returns the parts of which cases have not been judged.
@@ -179,10 +229,14 @@ impl CaseSet {
         substitutes: &DeviceSubstitutes,
         is_running: bool,
     ) -> NextCase {
-        if self.entries.is_empty() && !self.dialogues.is_empty() {
-            if is_running && self.dialogues.iter().any(|dialogue| dialogue.exchanges.is_none()) {
+        if !self.is_past_healthy && !self.has_healthy() {
+            if is_running {
                 return NextCase::Wait;
             }
+            self.is_past_healthy = true;
+            self.thin_out_failed();
+        }
+        if self.entries.is_empty() {
             self.add_silences();
         }
         while self.entries.is_empty() && self.follow_ups.is_some() {
@@ -208,11 +262,14 @@ impl CaseSet {
         }))
     }
 
-    /// Notes that a case has been judged. `exchanges` is their number, if it was a healthy run.
-    pub(super) fn mark_judged(&mut self, part: SetPart, case: &Case, exchanges: Option<u32>) {
+    /// Notes that a case has been judged. `places` are its notable exchanges in order, if it was healthy.
+    pub(super) fn mark_judged(&mut self, part: SetPart, case: &Case, places: Option<&[u32]>) {
         self.left.entry(part).and_modify(|left| *left = left.saturating_sub(1));
+
+        let Some(places) = places else { return };
+        let last = places.last().copied().unwrap_or(0);
         for dialogue in self.dialogues.iter_mut().filter(|dialogue| dialogue.case == *case) {
-            dialogue.exchanges = dialogue.exchanges.or(exchanges);
+            dialogue.exchanges = Some(if dialogue.has_all { (1..=last).collect() } else { places.to_vec() });
         }
     }
 
@@ -223,11 +280,13 @@ impl CaseSet {
     }
 
     fn add_follow_ups(&mut self, space: &SearchSpace) {
-        let Some(cases) = self.follow_ups.as_mut().and_then(|follow_ups| follow_ups.next_generation(space))
+        let Some(mut cases) =
+            self.follow_ups.as_mut().and_then(|follow_ups| follow_ups.next_generation(space))
         else {
             self.follow_ups = None;
             return;
         };
+        cases.retain(|case| !self.failed.iter().any(|failed| has_same_start(failed, case)));
         let (part, needs) = (SetPart::FollowUps, RequiredRuns::Once);
         *self.left.entry(part).or_default() += cases.len() as u64;
         self.size += cases.len() as u64;
@@ -236,14 +295,13 @@ impl CaseSet {
     }
 
     fn add_silences(&mut self) {
-        for HealthyDialogue { case: healthy, exchanges } in std::mem::take(&mut self.dialogues) {
-            // Without its healthy run, this part stays incomplete.
-            let count = exchanges.map_or(1, u64::from);
+        for dialogue in std::mem::take(&mut self.dialogues) {
+            let count = dialogue.silences();
             *self.left.entry(SetPart::Silences).or_default() += count;
             self.size += count;
-            for exchange in 1..=exchanges.unwrap_or(0) {
+            for exchange in dialogue.exchanges.unwrap_or_default() {
                 let faults = vec![single_faults::at_exchange(&Fault::new(FaultKind::Drop), exchange)];
-                let case = Case { faults, ..healthy.clone() };
+                let case = Case { faults, ..dialogue.case.clone() };
                 let needs = self
                     .property
                     .map_or(RequiredRuns::Once, |property| check::required_runs(property, &case));
@@ -260,13 +318,17 @@ pub(crate) fn list_cases(space: &SearchSpace, spec: &Arc<DeviceSpec>) -> Vec<Cas
     let substitutes = DeviceSubstitutes::new(Arc::clone(spec));
     let mut set = CaseSet::new(space, None);
     for dialogue in &mut set.dialogues {
-        dialogue.exchanges = Some(EXCHANGES);
+        dialogue.exchanges = Some((1..=EXCHANGES).collect());
     }
     let next = || match set.next(space, &substitutes, false) {
         NextCase::Case(planned) => Some(planned.case),
         NextCase::Wait | NextCase::Done => None,
     };
     std::iter::from_fn(next).filter(|case| substitutes.for_case(case).is_some()).collect()
+}
+
+fn has_same_start(one: &Case, other: &Case) -> bool {
+    one.action == other.action && one.power == other.power && one.uses_cycle() == other.uses_cycle()
 }
 
 fn choose_plug(case: &mut Case, choice: PlugChoice, spec: &DeviceSpec) {
@@ -470,7 +532,7 @@ impl SetBuilder<'_> {
         let mut entries = Vec::new();
         for plug in choices.iter().copied() {
             entries.push(SetEntry { plug, ..entry.clone() });
-            if has_names {
+            if has_names && (self.space.is_exhaustive || start < THOROUGH_STARTS) {
                 entries.push(SetEntry {
                     plug,
                     case: Case { by_name: true, ..entry.case.clone() },
@@ -497,6 +559,9 @@ impl SetBuilder<'_> {
                     || is_state
                     || first_and_last.iter().flatten().any(|end| end.kind == fault.kind);
                 if !is_wanted || (is_read_only(start.action) && needs_order(fault)) {
+                    continue;
+                }
+                if *priority > 0 && !is_state && !self.needs_each_form(index, start.action, fault) {
                     continue;
                 }
                 // Priority 0 is the first value of a kind in its first scope. With the most revealing starts, each device
@@ -526,6 +591,32 @@ impl SetBuilder<'_> {
         self.entries.extend(planned.into_iter().map(|(_, entry)| entry));
     }
 
+    /// Returns whether a start gets a kind of fault in its further values and scopes, too.
+    fn needs_each_form(&self, start: usize, action: Action, fault: &Fault) -> bool {
+        if self.space.is_exhaustive {
+            return true;
+        }
+
+        match fault.kind {
+            // The first piece of a datagram is a datagram that was cut.
+            FaultKind::Split(_) if !self.space.is_stream => false,
+            _ if start == 0 => true,
+            // The code that decodes packets is the same for all actions. On a stream, the damage reaches the
+            // text in which the agent looks for the state.
+            FaultKind::Cut(_)
+            | FaultKind::Split(_)
+            | FaultKind::Garble(_)
+            | FaultKind::Duplicate
+            | FaultKind::Reorder
+            | FaultKind::Longer(_)
+            | FaultKind::Malformed(_)
+            | FaultKind::OtherId => self.space.is_stream && start < THOROUGH_STARTS,
+            // These neither switch a plug nor report a state, but a monitor must notice each outage.
+            _ if action == Action::Monitor => fault.kind.ends_service(),
+            _ => !matches!(action, Action::Diag | Action::List),
+        }
+    }
+
     /// Adds the cases in which an order is not carried out, and the agent cannot read the state afterwards. A fault that is there from
     /// the start usually stops an agent before it gets to that check.
     fn add_failed_checks(&mut self) {
@@ -542,6 +633,37 @@ impl SetBuilder<'_> {
                     let entry =
                         self.entry(SetPart::Faults, kind, self.case(start, &[&change]), RequiredRuns::Once);
                     self.entries.push(SetEntry { is_shared: index > 0, ..entry });
+                }
+            }
+        }
+    }
+
+    /// Adds each class of HTTP status for the actions that can report a running node as off: in place of each
+    /// answer, of the state, of the answer to the power command, and of the state after that command.
+    fn add_http_statuses(&mut self) {
+        if search_scope(self.property) == SearchScope::SplitAnswers {
+            return;
+        }
+
+        let errors = HTTP_STATUSES.map(|status| Fault::new(FaultKind::Error(format!("http-{status}"))));
+        for error in errors.iter().filter(|error| self.space.can_have(error)) {
+            let no_state = error.clone().on(RequestKind::Status);
+            let placings = [
+                vec![no_state.clone()],
+                vec![error.clone()],
+                vec![error.clone().on(RequestKind::Control)],
+                vec![Fault::new(FaultKind::NotDone), no_state.after_order()],
+            ];
+
+            for faults in placings {
+                let is_about_order = faults.iter().any(needs_order);
+                let change = CaseChange::Faults(faults);
+                for start in self.starts.iter().filter(|start| start.power == Power::On) {
+                    if start.action.promises_off() || (start.action == Action::Status && !is_about_order) {
+                        let case = self.case(start, &[&change]);
+                        let entry = self.entry(SetPart::Faults, error.to_string(), case, RequiredRuns::Once);
+                        self.entries.push(SetEntry { is_shared: true, ..entry });
+                    }
                 }
             }
         }
@@ -628,7 +750,7 @@ mod tests {
             if part == SetPart::Silences && planned.case.action == Action::Off {
                 silences.insert(planned.case.fault_expression());
             }
-            set.mark_judged(part, &planned.case, (part == SetPart::Healthy).then_some(30));
+            set.mark_judged(part, &planned.case, (part == SetPart::Healthy).then_some(&[30][..]));
         }
         assert_eq!(silences.len(), 30);
         assert!(set.missing().is_empty());

@@ -8,6 +8,8 @@ mod conduct;
 mod connections;
 mod firmware;
 mod options;
+mod second_calls;
+mod unanswered;
 mod unfencing;
 
 use std::collections::VecDeque;
@@ -58,6 +60,8 @@ pub(super) fn list(
     }
     cases.extend(firmware::list(space, spec, subject));
     cases.extend(unfencing::list(spec));
+    cases.extend(unanswered::list(spec, subject));
+    cases.extend(second_calls::list(spec, subject));
     cases.retain(is_wanted);
     // A run of one action begins with the rules that are about this action alone, which `off` cannot exercise.
     cases.sort_by_key(|case| plan.action.is_some() && can_exercise(case.property, Action::Off, spec));

@@ -15,8 +15,10 @@ use std::time::Duration;
 use self::variations::{SourceWords, Variation};
 use super::space::SearchSpace;
 use crate::exec::discovery::AgentUnderTest;
+use crate::model::call_detail::CallDetail;
 use crate::model::case::{Action, Case};
 use crate::model::case_runs::{PlayedCase, RunClock};
+use crate::model::change::CaseChange;
 use crate::model::run::AgentExit;
 use crate::model::run_text::WAIT_TOLERANCE;
 use crate::model::source::{AgentSources, Point, RunTrace, Statement};
@@ -28,6 +30,8 @@ const GENERATIONS: [usize; 2] = [240, 60];
 const AIMED_GENERATIONS: [usize; 3] = [400, 300, 300];
 /// The size below which the share of one device does not fall.
 const MIN_SHARE: usize = 20;
+/// The number of seeds that get each guessed plug or option, which can show only a crash or a leak.
+const GUESS_ROUNDS: usize = 3;
 /// The most cases with a longer wait that are played again with other timeouts.
 const SLOWER_CASES: usize = 20;
 
@@ -234,7 +238,13 @@ impl FollowUps {
         }
         candidates.sort_by_key(|candidate| (candidate.round, candidate.checksum, candidate.position));
 
-        let chosen = candidates.into_iter().take(size).map(|Candidate { position, variation, .. }| {
+        candidates.truncate(size);
+        if !space.is_exhaustive && !is_aimed {
+            let guess = CaseChange::Detail(CallDetail::Guessed);
+            candidates.retain(|it| it.round <= GUESS_ROUNDS || !it.variation.changes.contains(&guess));
+        }
+
+        let chosen = candidates.into_iter().map(|Candidate { position, variation, .. }| {
             self.tried.insert((position, variation.name));
             let mut case = self.seeds[&position].case.clone();
             for change in &variation.changes {

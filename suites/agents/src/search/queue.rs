@@ -101,8 +101,11 @@ impl CaseQueue {
 
     /// Returns whether the next case must be played even if the time is over.
     pub(super) fn has_required(&self, with_set: bool) -> bool {
-        !self.baseline.is_empty()
-            || (with_set && self.left != Some(0) && self.set().is_some_and(CaseSet::has_more))
+        let has_cases = self.set().is_some_and(|set| {
+            // Without the healthy runs, a search would pass an agent that does not work at all.
+            if with_set { set.has_more() } else { set.has_healthy() && !self.history.is_unconfirmed() }
+        });
+        !self.baseline.is_empty() || (has_cases && self.left != Some(0))
     }
 
     pub(super) fn history(&self) -> &CaseHistory {
@@ -248,8 +251,8 @@ impl CaseQueue {
         let CaseTier::Set(part) = planned.tier else { return sequence.learn(planned.number, feedback) };
         self.running -= 1;
         if let Some(feedback) = &feedback {
-            let exchanges = feedback.places.iter().map(|place| place.number).max().unwrap_or(0);
-            set.mark_judged(part, &planned.case, (part == SetPart::Healthy).then_some(exchanges));
+            let places = Vec::from_iter(feedback.places.iter().map(|place| place.number));
+            set.mark_judged(part, &planned.case, (part == SetPart::Healthy).then_some(places.as_slice()));
         }
         self.set_feedback.insert(checksum(planned), feedback);
     }

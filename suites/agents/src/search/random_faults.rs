@@ -67,7 +67,8 @@ fn fault(kinds: Vec<&'static Entry>, protocol: String, states: Vec<String>) -> i
                     values.number = pick_wrapping(numbers, drawn).unwrap_or_default()
                 }
                 FaultArgument::OneOf(_) => {
-                    values.word = pick_wrapping(entry.words(&protocol), drawn).unwrap_or_default().to_owned();
+                    let words = super::single_faults::numbered_words(entry, &protocol);
+                    values.word = pick_wrapping(&words, drawn).unwrap_or_default().to_owned();
                 }
                 FaultArgument::Time { min, max } | FaultArgument::PhaseAndTime { min, max } => {
                     values.time = time_in_range(min, max, permille, long);

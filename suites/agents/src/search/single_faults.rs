@@ -14,6 +14,14 @@ use crate::model::time_limits::TimeLimits;
 /// The lengths and offsets in a datagram that are tried, because trying all would take too long.
 const BYTES: [u16; 12] = [0, 1, 2, 4, 8, 12, 16, 20, 28, 36, 44, 56];
 
+/// The errors that only the complete set plays, because they would renumber the cases of old journals.
+const UNNUMBERED_ERRORS: [&str; 4] = ["http-302", "http-429", "http-502", "http-504"];
+
+/// Returns the words that the search chooses from for the argument of a fault.
+pub(super) fn numbered_words(entry: &Entry, protocol: &str) -> Vec<&'static str> {
+    entry.words(protocol).iter().copied().filter(|word| !UNNUMBERED_ERRORS.contains(word)).collect()
+}
+
 /// Returns every kind of fault with every value, each with its priority. The first value of a kind in its first scope has
 /// priority 0, which comes first. Its other values and scopes have priority 1.
 pub(crate) fn list(
@@ -124,7 +132,7 @@ fn values(entry: &Entry, protocol: &str, states: &[String], timing: &TimeLimits)
         }
         FaultArgument::Number { min, max } => (min..=max).map(|number| with_number(number.into())).collect(),
         FaultArgument::Value(numbers) => numbers.iter().copied().map(with_number).collect(),
-        FaultArgument::OneOf(_) => entry.words(protocol).iter().copied().map(with_word).collect(),
+        FaultArgument::OneOf(_) => numbered_words(entry, protocol).into_iter().map(with_word).collect(),
         FaultArgument::Edge => {
             WordEdge::ALL.into_iter().map(|edge| entry.make(&ArgumentValues { edge, ..usual() })).collect()
         }

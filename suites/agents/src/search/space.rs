@@ -91,6 +91,11 @@ pub(crate) struct SearchSpace {
     pub(crate) further_starts: Vec<(Action, Power)>,
     /// Whether the user has chosen the plugs.
     pub(crate) has_fixed_plugs: bool,
+    /// Whether the complete set tries what lies below the actions, such as damaged packets, with all of them.
+    /// It does where cases are cheap or few, and in a comparison.
+    pub(crate) is_exhaustive: bool,
+    /// Whether the device is reached by a stream, on which nobody repeats a lost answer.
+    pub(crate) is_stream: bool,
     /// The changes other than faults, as one list for each dimension.
     pub(crate) dimensions: Vec<Vec<CaseChange>>,
     /// The kinds of faults that this protocol has.
@@ -162,6 +167,8 @@ impl SearchSpace {
             starts,
             further_starts,
             has_fixed_plugs: !plan.plugs.is_empty(),
+            is_exhaustive: subject.agent.is_builtin() || subject.earlier.is_some() || plan.property.is_some(),
+            is_stream: protocol::is_stream(spec),
             dimensions: Vec::new(),
             kinds,
             singles: Vec::new(),

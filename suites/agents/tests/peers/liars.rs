@@ -4,6 +4,7 @@
 
 mod console;
 mod ipmi;
+mod redfish;
 mod snmp;
 
 use std::path::{Path, PathBuf};

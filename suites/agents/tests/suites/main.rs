@@ -2,6 +2,7 @@
 
 mod actions;
 mod builtin;
+mod complete_set;
 mod connections;
 mod journal;
 mod plans;

@@ -35,7 +35,7 @@ static INCLUDE: LazyLock<Option<Regex>> = LazyLock::new(|| Regex::new(r"\{%[-+]?
 /// Returns the names of all errors.
 pub(super) fn error_names() -> &'static [&'static str] {
     static STATUSES: LazyLock<Vec<String>> =
-        LazyLock::new(|| (400..600).map(|status| format!("http-{status}")).collect());
+        LazyLock::new(|| (400..600).chain([302]).map(|status| format!("http-{status}")).collect());
     static NAMES: LazyLock<Vec<&str>> = LazyLock::new(|| {
         CAUSES.iter().map(|(name, _)| *name).chain(STATUSES.iter().map(String::as_str)).collect()
     });

@@ -18,9 +18,9 @@ pub(super) const FAULTS: FaultSupport = FaultSupport {
 };
 
 /// Status codes of HTTP that a service may answer any request with.
-pub(crate) const HTTP_ERRORS: [&str; 9] = [
+pub(crate) const HTTP_ERRORS: [&str; 13] = [
     "http-400", "http-401", "http-403", "http-404", "http-409", "http-412", "http-500", "http-501",
-    "http-503",
+    "http-503", "http-302", "http-429", "http-502", "http-504",
 ];
 
 /// The codes for a missing login, an internal error and an unavailable service.

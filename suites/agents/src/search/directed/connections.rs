@@ -39,7 +39,7 @@ const RULES: &[(&str, &[CallDetail], RuleWeight)] = &[
     ("insecure-other-name", &[Certificate(OtherName), Tls(TlsOption::Insecure)], RuleWeight::OneAction),
     ("insecure-expired", &[Certificate(Expired), Tls(TlsOption::Insecure)], RuleWeight::OneAction),
     ("certificate-of-host-name", &[Certificate(Right), Address(Name)], RuleWeight::OneAction),
-    ("wrong-key-file", &[KeyFile(KeyKind::Wrong)], RuleWeight::OneAction),
+    ("wrong-key-file", &[KeyFile(KeyKind::Wrong)], RuleWeight::EachAction),
     ("port-as-ip", &[Address(InPlug)], RuleWeight::OneAction),
     ("ipv6-in-brackets", &[Address(Ipv6InBrackets)], RuleWeight::OneAction),
     ("address-with-port", &[Address(WithPort)], RuleWeight::OneAction),
@@ -56,8 +56,10 @@ pub(super) fn list(space: &SearchSpace, spec: &DeviceSpec, subject: &AgentUnderT
     let Some(first_start) = start_of(Action::Status).or_else(|| space.starts.first().copied()) else {
         return Vec::new();
     };
-    let further_starts =
-        [Action::Off, Action::Monitor].into_iter().filter_map(start_of).filter(|start| *start != first_start);
+    let further_starts = [Action::Off, Action::Monitor, Action::Reboot]
+        .into_iter()
+        .filter_map(start_of)
+        .filter(|start| *start != first_start);
     let (action, power) = first_start;
     let base = space.case(action, power, &[]);
     // The user has chosen the way to connect.
