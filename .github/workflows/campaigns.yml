@@ -16,8 +16,8 @@ jobs:
       matrix:
         # `recordings` is missing, because it needs files that this repository may not contain.
         campaign:
-          [agents, agreement, benches, check, checkouts, cited-lines, clocks, clouds, cts, docs, fencing, fuzz, hunts, logs, matrix,
-           platforms, quorum, servers, slips, storage, tickets, user-mode, variants]
+          [agents, agreement, benches, check, checkouts, cited-lines, clocks, clouds, cts, docs, fencing, fuzz, hunts, known-bugs,
+           logs, matrix, platforms, quorum, safety, servers, slips, storage, tickets, user-mode, variants]
     runs-on: ubuntu-latest
     timeout-minutes: 360
     container:

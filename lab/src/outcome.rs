@@ -1,16 +1,14 @@
-//! The result of a run of `test` or `hunt`, and the ways to order, group and merge its findings. `compare` and `report` work on it.
+//! The result of a run of `test` or `hunt`, and the way to merge several. `compare` and `report` work on it.
 
 pub(crate) mod completeness;
-pub(crate) mod groups;
 pub(crate) mod merge;
-pub(crate) mod order;
 #[cfg(test)]
 pub(crate) mod sample;
 mod source_merge;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use fencelab_suites::{BreachClass, Finding, FindingCause, Property, Report};
+use fencelab_suites::{BreachClass, Finding, FindingCause, Harm, Property, Report, Safety, SafetyVerdict};
 
 use crate::wording::counted;
 
@@ -104,22 +102,33 @@ impl RunOutcome {
     }
 
     /// Returns every cause with its findings. The gravest cause comes first, and at the same gravity the one
-    /// with the most real and ordinary condition. Within a cause, the simplest finding comes first.
+    /// with the most real and ordinary condition. The same holds for the findings of a cause.
     pub(crate) fn causes(&self) -> impl Iterator<Item = (&FindingCause, Vec<&Finding>)> {
         let mut findings = self.report.findings();
-        findings.sort_by_cached_key(|finding| order::rank(finding));
+        findings.sort_by_cached_key(|finding| finding.rank());
         let mut of_cause: BTreeMap<&str, Vec<&Finding>> = BTreeMap::new();
         for finding in findings {
             of_cause.entry(&finding.cause).or_default().push(finding);
         }
-        let with_findings = self
-            .report
+        self.report
             .causes
             .iter()
-            .map(|cause| (cause, of_cause.remove(cause.id.as_str()).unwrap_or_default()));
-        let mut causes: Vec<(&FindingCause, Vec<&Finding>)> = with_findings.collect();
-        causes.sort_by_cached_key(|(_, findings)| findings.first().map(|finding| order::rank(finding)));
-        causes.into_iter()
+            .map(move |cause| (cause, of_cause.remove(cause.id.as_str()).unwrap_or_default()))
+    }
+
+    /// Returns the findings of each cause that has a harm, whether or not it fails the run.
+    pub(crate) fn harmful_causes(&self) -> Vec<Vec<&Finding>> {
+        let causes = self.causes().map(|(_, findings)| findings);
+        causes.filter(|findings| findings.first().is_some_and(|first| first.class.is_failure())).collect()
+    }
+
+    /// Returns the answer for each agent on each device. A comparison has one only if it has found danger.
+    pub(crate) fn verdicts(&self) -> Vec<SafetyVerdict> {
+        let mut verdicts = self.report.verdicts();
+        if self.is_comparison() {
+            verdicts.retain(|verdict| verdict.safety < Safety::Undecided);
+        }
+        verdicts
     }
 
     /// Returns the causes that have unexpected findings, with only those findings.
@@ -156,7 +165,11 @@ impl RunOutcome {
                 (RunGrade::Good, "nothing to test".to_owned())
             }
             0 if report.holds_in_full() => (RunGrade::Good, "all holds".to_owned()),
-            0 if report.holds() && expected > 0 => (RunGrade::Partial, counted(expected, "expected finding")),
+            0 if report.holds() && expected > 0 => {
+                let is_unsafe = report.causes.iter().any(|cause| cause.harm == Some(Harm::Unsafe));
+                let warning = if is_unsafe { "unsafe, with " } else { "" };
+                (RunGrade::Partial, format!("{warning}{}", counted(expected, "expected finding")))
+            }
             0 if report.holds() => (RunGrade::Partial, "no findings".to_owned()),
             0 if report.has_failed() => {
                 (RunGrade::Bad, format!("a recording does not fit its device{expected_suffix}"))

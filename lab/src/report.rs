@@ -4,8 +4,10 @@
 //! render the results of other verbs, and `live` renders the page of the control interface.
 
 pub(crate) mod annotations;
+mod answer;
 mod bug_report;
 mod cause_card;
+mod cause_list;
 pub(crate) mod check;
 mod check_tables;
 pub(crate) mod compare;

@@ -2,23 +2,17 @@
 
 use std::collections::BTreeMap;
 
-use fencelab_suites::{Finding, Verdict};
+use fencelab_suites::{Excuse, Finding, Verdict};
 
 use super::diff::{FindingChange, ReportComparer};
 use crate::outcome::RunOutcome;
 use crate::terminal::harmless;
 use crate::wording::counted;
 
-// The reasons with which a baseline marks a finding as expected.
-const KNOWN: &str = "the baseline has it, too";
-const NEW_CASE: &str =
-    "the baseline is older than the complete set, and lacks this case; renew the baseline to compare it";
-const NEW_PROPERTY: &str = "the baseline lacks this property; renew the baseline to compare it";
-
 /// Returns whether a person or a file has given a reason for a finding. Being in another baseline does not
 /// count as a reason.
 pub(super) fn is_excused(finding: &Finding) -> bool {
-    finding.expected.as_deref().is_some_and(|reason| ![KNOWN, NEW_CASE, NEW_PROPERTY].contains(&reason))
+    finding.expected.is_some() && !finding.excuse.is_some_and(|excuse| Excuse::OF_BASELINE.contains(&excuse))
 }
 
 /// Returns a line for each finding of the baseline that cannot be played again.
@@ -40,7 +34,6 @@ pub(crate) fn describe_unreadable(baseline: &RunOutcome) -> String {
 /// Returns whether the run is undecided. That is so if nothing is known to be worse, but some finding cannot be
 /// compared with the baseline.
 pub(crate) fn excuse_what_is_not_worse(baseline: &RunOutcome, outcome: &mut RunOutcome) -> bool {
-    let key = |finding: &Finding| (finding.id.clone(), finding.replay.clone());
     let comparer = ReportComparer::new(baseline, outcome);
     let mut excuses = BTreeMap::new();
     let mut undecided = 0;
@@ -49,21 +42,22 @@ pub(crate) fn excuse_what_is_not_worse(baseline: &RunOutcome, outcome: &mut RunO
         outcome.report.cells.iter().any(|cell| cell.verdict == Verdict::Fail && cell.findings.is_empty());
     for finding in outcome.report.findings().into_iter().filter(|finding| finding.expected.is_none()) {
         let compared = comparer.judge_new(finding);
-        if comparer.is_of_new_property(finding) {
-            excuses.insert(key(finding), NEW_PROPERTY);
-        } else if compared.worse {
+        if compared.worse {
             is_worse = true;
         } else if compared.status != FindingChange::NotComparable {
-            excuses.insert(key(finding), KNOWN);
-        } else if baseline.report.fixed_set {
-            // The baseline is recent enough to have the complete set, but it does not settle this case.
-            undecided += 1;
+            excuses.insert(finding.id.clone(), Excuse::InBaseline);
+        } else if let Some(excuse) = comparer.excuse_by_age(finding) {
+            excuses.insert(finding.id.clone(), excuse);
         } else {
-            excuses.insert(key(finding), NEW_CASE);
+            undecided += 1;
         }
     }
 
-    outcome.report.mark_expected(&|finding| excuses.get(&key(finding)).map(|reason| (*reason).to_owned()));
+    outcome.report.update_excuses(&|finding| {
+        if let Some(excuse) = excuses.get(&finding.id) {
+            finding.set_excuse(*excuse, None);
+        }
+    });
     if undecided > 0 {
         outcome.report.not_observed.push(format!(
             "whether the baseline's agent has {} of this run; give both runs the same --cases and --seed, or renew the baseline",

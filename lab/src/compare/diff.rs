@@ -6,7 +6,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use fencelab_suites::model::coverage::CaseKey;
-use fencelab_suites::{Action, BreachClass, CaseCoverage, Finding, Property, Report, ReportCell};
+use fencelab_suites::{
+    Action, BreachClass, CaseCoverage, Condition, Excuse, Finding, Harm, Property, Report, ReportCell,
+};
 
 use super::baseline::is_excused;
 use crate::exit::ExitKind;
@@ -90,8 +92,8 @@ pub(crate) struct ReportComparison<'a> {
     pub(crate) new_properties: BTreeSet<&'a str>,
     /// Whether an agent that the old run could test cannot be run any more.
     has_lost_an_agent: bool,
-    /// Whether only the new run had the complete set of cases. The old one then lacks most of them, through nobody's fault.
-    has_more_cases: bool,
+    /// Whether a finding cannot be compared, although the age of the old report does not excuse it.
+    is_open: bool,
 }
 
 impl ReportComparison<'_> {
@@ -102,17 +104,9 @@ impl ReportComparison<'_> {
 
     /// Returns exit code 1 if something is worse, and 8 if the reports cannot show that nothing is.
     pub(crate) fn exit(&self) -> ExitKind {
-        // A finding that cannot be compared leaves the result open. It does not if it is expected, or if the old report
-        // is merely too old to have its case or its property.
-        let is_open = |entry: &ComparedFinding<'_>| {
-            entry.status == FindingChange::NotComparable
-                && !self.has_more_cases
-                && !is_excused(entry.finding)
-                && !self.new_properties.contains(entry.finding.check.as_str())
-        };
         if self.has_lost_an_agent || self.entries.iter().any(|entry| entry.worse) {
             ExitKind::Findings
-        } else if !self.tested || !self.troubles.is_empty() || self.entries.iter().any(is_open) {
+        } else if !self.tested || !self.troubles.is_empty() || self.is_open {
             ExitKind::Untested
         } else {
             ExitKind::Success
@@ -130,7 +124,8 @@ struct FindingKey<'a> {
     check: &'a str,
     action: Action,
     class: BreachClass,
-    condition: &'a str,
+    is_unsafe: bool,
+    conditions: &'a [Condition],
 }
 
 /// The rules for matching the agents and devices of two reports.
@@ -176,7 +171,8 @@ impl MatchRules {
             check: &finding.check,
             action: finding.action,
             class: finding.class,
-            condition: &finding.condition,
+            is_unsafe: finding.harm() == Some(Harm::Unsafe),
+            conditions: &finding.conditions,
         }
     }
 }
@@ -248,6 +244,8 @@ pub(super) struct ReportComparer<'a> {
     new: ReportIndex<'a>,
     /// Whether the old report is of a release that called some false answers to `status` refusals.
     has_old_classes: bool,
+    /// Whether the old report is of a release with a smaller set, so that it lacks cases through nobody's fault.
+    has_fewer_cases: bool,
 }
 
 impl<'a> ReportComparer<'a> {
@@ -258,11 +256,29 @@ impl<'a> ReportComparer<'a> {
             old: ReportIndex::new(&old.report, matching),
             new: ReportIndex::new(&new.report, matching),
             has_old_classes: new.report.fixed_set && !old.report.fixed_set,
+            has_fewer_cases: set_version(&old.report) < set_version(&new.report),
         }
     }
 
+    /// Returns the excuse for a finding whose case or property the old report is too old to have. An unsafe
+    /// finding gets one only if the old report has another unsafe finding of its cause.
+    pub(super) fn excuse_by_age(&self, finding: &Finding) -> Option<Excuse> {
+        let is_unsafe = |finding: &Finding| finding.harm() == Some(Harm::Unsafe);
+        let mut of_cause = self.new.findings.values().flatten().filter(|other| other.cause == finding.cause);
+        if is_unsafe(finding)
+            && !of_cause.any(|other| is_unsafe(other) && self.judge_new(other).status == FindingChange::Same)
+        {
+            return None;
+        }
+
+        if self.is_of_new_property(finding) {
+            return Some(Excuse::BaselineLacksProperty);
+        }
+        self.has_fewer_cases.then_some(Excuse::BaselineLacksCase)
+    }
+
     /// Returns whether a finding of the new report is about a property that the old report lacks.
-    pub(super) fn is_of_new_property(&self, finding: &Finding) -> bool {
+    fn is_of_new_property(&self, finding: &Finding) -> bool {
         self.old.lacks_property(&finding.check)
     }
 
@@ -329,6 +345,10 @@ impl<'a> ReportComparer<'a> {
     }
 }
 
+fn set_version(report: &Report) -> (bool, u32) {
+    (report.fixed_set, report.coverage.iter().map(|coverage| coverage.set_version).max().unwrap_or(0))
+}
+
 fn describe_unreliable(finding: &Finding) -> String {
     format!(
         "it shows in only {} of {} runs, so one pass of its case proves nothing",
@@ -353,7 +373,12 @@ pub(crate) fn compare<'a>(old: &'a RunOutcome, new: &'a RunOutcome) -> ReportCom
         entries?.into_iter().max_by_key(|entry| entry.status)
     });
     let mut entries: Vec<ComparedFinding<'a>> = new_entries.chain(old_entries).collect();
-    entries.sort_by_key(|entry| (entry.status, entry.finding.class));
+    entries.sort_by_key(|entry| (entry.status, entry.finding.harm().ok_or(entry.finding.class)));
+    let is_open = entries.iter().any(|entry| {
+        entry.status == FindingChange::NotComparable
+            && !is_excused(entry.finding)
+            && comparer.excuse_by_age(entry.finding).is_none()
+    });
     let findings = entries.iter().map(|entry| entry.finding);
     let of_new_properties = findings.filter(|finding| comparer.is_of_new_property(finding));
     let new_properties = of_new_properties.map(|finding| finding.check.as_str()).collect();
@@ -379,7 +404,7 @@ pub(crate) fn compare<'a>(old: &'a RunOutcome, new: &'a RunOutcome) -> ReportCom
         tested: new.cells.iter().any(ReportCell::is_observed),
         new_properties,
         has_lost_an_agent,
-        has_more_cases: new.fixed_set && !old.fixed_set,
+        is_open,
     }
 }
 

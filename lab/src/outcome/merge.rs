@@ -4,9 +4,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use fencelab_suites::model::expected::matches_pattern;
-use fencelab_suites::{CaseCoverage, Finding, FixedFinding, ReportCell, Verdict};
+use fencelab_suites::{CaseCoverage, Finding, FixedFinding, Report, ReportCell, Verdict};
 
-use super::{RunOutcome, groups, order, source_merge};
+use super::{RunOutcome, source_merge};
 
 /// Merges outcomes into one, or returns `None` if there are none. A missing shard counts as a trouble,
 /// because its findings are unknown.
@@ -23,10 +23,10 @@ pub(crate) fn merge(outcomes: Vec<RunOutcome>, command: String) -> Option<RunOut
     let report = &mut merged.report;
     (report.sources, report.unreached) = (sources, unreached);
     report.mended = fixed;
-    report.not_observed.retain(|sentence| !report.cells.iter().any(|cell| refutes(cell, sentence)));
+    forget_what_was_observed(report);
     report.troubles.extend(missing_parts);
     report.coverage = CaseCoverage::merge(std::mem::take(&mut report.coverage));
-    groups::assign(report);
+    report.group_findings();
     merged.shard = (1, 1);
     merged.command = command;
     Some(merged)
@@ -83,12 +83,21 @@ fn has_found(outcome: &RunOutcome, entry: &FixedFinding) -> bool {
     })
 }
 
-/// Returns whether a cell has observed the property that a sentence of `not_observed` misses. A stored report
-/// has only these words. Other sentences, such as that a fault never acted, cannot be checked against a cell.
-fn refutes(cell: &ReportCell, sentence: &str) -> bool {
-    let of_all = format!("{} was not observed:", cell.check);
-    let of_pair = format!("{} on {}: {of_all}", cell.agent, cell.device);
-    cell.is_observed() && (sentence.starts_with(&of_all) || sentence.starts_with(&of_pair))
+/// Withdraws the complaints about properties that one run has missed, and another has observed.
+fn forget_what_was_observed(report: &mut Report) {
+    for coverage in &mut report.coverage {
+        for missed in std::mem::take(&mut coverage.missed) {
+            let is_observed = report.cells.iter().any(|cell| {
+                let is_of_pair = cell.agent == coverage.agent && cell.device == coverage.device;
+                cell.is_observed() && cell.check == missed.property.name() && (missed.by_all || is_of_pair)
+            });
+            if is_observed {
+                report.not_observed.retain(|message| *message != missed.message);
+            } else {
+                coverage.missed.push(missed);
+            }
+        }
+    }
 }
 
 fn add(merged: &mut RunOutcome, other: RunOutcome) {
@@ -150,10 +159,10 @@ fn add_cell(cell: &mut ReportCell, other: ReportCell) {
     if gravity(&other.verdict) > gravity(&cell.verdict) {
         cell.verdict = other.verdict;
     }
-    let finding_indexes: BTreeMap<String, usize> =
-        cell.findings.iter().map(|known| known.id.clone()).zip(0..).collect();
+    let key = |finding: &Finding| (finding.id.clone(), finding.harm());
+    let finding_indexes: BTreeMap<_, usize> = cell.findings.iter().map(key).zip(0..).collect();
     for finding in other.findings {
-        match finding_indexes.get(&finding.id) {
+        match finding_indexes.get(&key(&finding)) {
             Some(index) => add_finding(&mut cell.findings[*index], finding),
             None => cell.findings.push(finding),
         }
@@ -166,10 +175,11 @@ fn add_finding(known: &mut Finding, mut other: Finding) {
     // The finding stays unexpected if either run did not expect it.
     if known.expected.is_none() || other.expected.is_none() {
         (known.expected, other.expected) = (None, None);
+        (known.excuse, other.excuse) = (None, None);
     }
     if known.replay == other.replay {
         known.rate = (known.rate.0 + other.rate.0, known.rate.1 + other.rate.1);
-    } else if order::rank(&other) < order::rank(known) {
+    } else if other.rank() < known.rank() {
         *known = other;
     }
 }

@@ -65,6 +65,7 @@ fn what_happens(finding: &Finding, agent: &str) -> String {
         prose(&finding.condition),
         super::finding_text::describe_repetition(finding).map(|how| format!(" ({how})")).unwrap_or_default(),
     );
+    text.extend(super::place::sources(finding).map(|source| format!("\n\n{}.", prose(&source))));
     let outputs: Vec<String> =
         [("standard output", &finding.said.stdout), ("standard error", &finding.said.stderr)]
             .into_iter()

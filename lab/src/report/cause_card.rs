@@ -2,11 +2,11 @@
 
 use std::collections::BTreeSet;
 
-use fencelab_suites::{BreachClass, Finding, Report, SourcePlace};
+use fencelab_suites::{BreachClass, Finding, Harm, Report, SourcePlace};
 use maud::{Markup, html};
 
 use super::matrix::FindingAnchors;
-use super::{advice, agent_label, finding_card, place, source_page};
+use super::{advice, agent_label, answer, cause_list, finding_card, place, source_page};
 use crate::wording::counted;
 
 /// The number of causes of a section that are unfolded. The others take two lines each, so that the page shows all at a glance.
@@ -18,14 +18,14 @@ const LISTED: usize = 4;
 /// The number of agents or devices up to which a cause names them.
 const NAMED: usize = 2;
 
-/// Renders the groups of one section. The first finding of a group is its simplest one.
+/// Renders the groups of one section. The first finding of a group is its gravest one.
 pub(super) fn render_all(report: &Report, anchors: &FindingAnchors<'_>, groups: &[Vec<&Finding>]) -> Markup {
     html! {
         @for (index, findings) in groups.iter().enumerate() {
             @if let Some(first) = findings.first() {
-                // Expected causes stay folded. A difference to check on hardware may be marked as expected only because
-                // it is no failure, so it is unfolded all the same.
-                @let is_news = first.expected.is_none() || first.class == BreachClass::CheckOnHardware;
+                // Excused causes stay folded unless they are unsafe. A difference to check on hardware is excused
+                // only because it is no failure.
+                @let is_news = look(first) == "bad" || first.class == BreachClass::CheckOnHardware;
                 details.card.cause.(look(first)) open[is_news && index < UNFOLDED] {
                     (heading(first, findings))
                     (explanation(report, first))
@@ -40,8 +40,8 @@ pub(super) fn render_all(report: &Report, anchors: &FindingAnchors<'_>, groups: 
 pub(super) fn look(finding: &Finding) -> &'static str {
     match (finding.class, &finding.expected) {
         (BreachClass::Improvement, _) => "good",
-        (_, Some(_)) => "odd",
-        (_, None) => "bad",
+        (_, Some(_)) if finding.harm() != Some(Harm::Unsafe) => "odd",
+        _ => "bad",
     }
 }
 
@@ -50,12 +50,14 @@ fn heading(first: &Finding, findings: &[&Finding]) -> Markup {
     let devices = findings.iter().map(|finding| finding.device.clone()).collect();
     html! {
         summary {
-            span.pill.(look(first)) { (first.class) }
+            span.pill.(look(first)) { (first.grade()) }
             div {
-                h3 { code { (first.action) } " " (advice::symptom(first)) }
+                h3 { (answer::with_code(&first.title())) }
                 span.faint {
                     @if let Some(source_place) = &first.place { span.mono.place { (place::describe_briefly(source_place)) } " · " }
-                    (names(agents, "agent")) " on " (names(devices, "device")) " · " (place::condition(first))
+                    (names(agents, "agent")) " on " (names(devices, "device"))
+                    @if let Some(basis) = first.basis { " · " (place::basis_name(basis)) }
+                    @if let Some(mark) = cause_list::mark(findings) { " · " b { (mark) } }
                 }
             }
             span.id.faint { (counted(findings.len(), "finding")) }
@@ -75,8 +77,13 @@ fn explanation(report: &Report, first: &Finding) -> Markup {
             @if let Some(source_place) = &first.place {
                 dt { "decided at" } dd { (source_page::place_link(report, source_place)) (excerpt(source_place)) }
             }
-            dt { "agent should" } dd { (advice::for_finding(first).should) }
-            @if let Some(reason) = &first.expected { dt { "expected" } dd { (reason) } }
+            @if let Some(evidence) = place::evidence(first) { dt { "evidence" } dd { (evidence) } }
+            dt { "agent should" } dd { (answer::with_code(advice::for_finding(first).should)) }
+            @if let Some(workaround) = advice::workaround(first) { dt { "to avoid it" } dd { (workaround) } }
+            @if let Some(known) = &first.known { dt { "known" } dd { (known) } }
+            @if first.expected != first.known {
+                @if let Some(reason) = &first.expected { dt { "expected" } dd { (reason) } }
+            }
         }
     }
 }

@@ -48,14 +48,14 @@ pub(crate) fn with_baseline(comparison: &ReportComparison, width: Option<u16>, p
 fn changes(comparison: &ReportComparison, width: Option<u16>, pen: TermPainter) -> String {
     let shown: Vec<&ComparedFinding> =
         comparison.entries.iter().filter(|entry| entry.status != FindingChange::Same).collect();
-    let mut table = TextTable::new(["", "agent", "device", "action", "property", "class", "condition"])
-        .may_drop(&["class", "device", "agent"]);
+    let mut table = TextTable::new(["", "agent", "device", "action", "property", "harm", "condition"])
+        .may_drop(&["harm", "device", "agent"]);
     for ComparedFinding { status, finding, .. } in &shown {
         let agent = name(&finding.agent);
         let action = finding.action.name();
-        let class = finding.class.name();
+        let harm = finding.grade();
         table.add_row(
-            [status.label(), &agent, &finding.device, action, &finding.check, class, &finding.condition]
+            [status.label(), &agent, &finding.device, action, &finding.check, harm, &finding.condition]
                 .map(harmless),
         );
     }
@@ -149,6 +149,7 @@ pub(crate) fn json(sides: &ComparedReports, comparison: &ReportComparison) -> St
             let finding = entry.finding;
             json!({"id": finding.id, "status": entry.status.name(), "worse": entry.worse, "what": entry.what, "agent": finding.agent,
                 "device": finding.device, "property": finding.check, "class": finding.class,
+                "harm": finding.harm(), "cause": finding.cause,
                 "condition": finding.condition, "action": finding.action, "fault": finding.fault, "rate": rate(finding),
                 "evidence": finding.evidence, "replay": finding.replay, "expected": finding.expected})
         })
@@ -220,7 +221,7 @@ fn card(entry: &ComparedFinding, open: bool) -> maud::Markup {
     html! {
         details.card.(edge) open[open && entry.worse] {
             summary {
-                span.pill.(look) { (finding.class) }
+                span.pill.(look) { (finding.grade()) }
                 b { (finding.check) }
                 span { b { (name) } span.tag { (origin) } " on " b { (finding.device) } }
                 span.faint { (finding.condition) @if !entry.what.is_empty() { " · " (entry.what) } }

@@ -3,18 +3,18 @@
 use std::ops::Range;
 
 use fencelab_suites::Finding;
+use fencelab_transcript::Side;
 
 use super::marked_dialogue::{self, LineRole, MarkedLine};
 use crate::highlight;
 use crate::terminal::{TermPainter, TextRole};
 
 /// Renders at most `limit` events around the most important one.
-pub(super) fn render(finding: &Finding, limit: usize, width: Option<u16>, pen: TermPainter) -> String {
-    let lines = marked_dialogue::lines(finding);
+pub(super) fn render(lines: &[MarkedLine], limit: usize, width: Option<u16>, pen: TermPainter) -> String {
     if lines.is_empty() || limit == 0 {
         return String::new();
     }
-    let shown = window(&lines, limit);
+    let shown = window(lines, limit);
     let mut text = format!("  {}\n", pen.paint(TextRole::Faint, "dialogue"));
     if shown.start > 0 {
         text += &format!("    … {} lines before\n", shown.start);
@@ -24,6 +24,46 @@ pub(super) fn render(finding: &Finding, limit: usize, width: Option<u16>, pen: T
         text += &format!("    … {} lines after\n", lines.len() - shown.end);
     }
     text
+}
+
+/// Returns the dialogue of a finding without the header fields of HTTP.
+pub(super) fn without_headers(finding: &Finding) -> Vec<MarkedLine> {
+    let mut lines = marked_dialogue::lines(finding);
+    for line in &mut lines {
+        if line.words.lines().next().is_some_and(|first| first.contains("HTTP/1.")) {
+            (line.text, line.words) = (first_row_and_body(&line.text), first_row_and_body(&line.words));
+            line.offence = None;
+        }
+    }
+    lines
+}
+
+fn first_row_and_body(message: &str) -> String {
+    let mut rows = message.lines();
+    let first = rows.next();
+    let body = rows.skip_while(|row| !row.trim().is_empty()).skip(1);
+    Vec::from_iter(first.into_iter().chain(body)).join("\n")
+}
+
+/// Returns the first marked answer of the device and the request before it, each as one row with a label.
+pub(super) fn key_exchange(finding: &Finding) -> Vec<(&'static str, String)> {
+    let lines = without_headers(finding);
+    let Some(index) = lines.iter().position(|line| line.is_marked() && line.side == Some(Side::Device))
+    else {
+        return Vec::new();
+    };
+    let request = lines[..index].iter().rfind(|line| line.side == Some(Side::Agent));
+
+    let in_one_row = |line: &MarkedLine| Vec::from_iter(line.words.split_whitespace()).join(" ");
+    let answer = match &lines[index].note {
+        Some(note) => format!("{note}: {}", in_one_row(&lines[index])),
+        None => in_one_row(&lines[index]),
+    };
+    request
+        .map(|request| ("agent sent", in_one_row(request)))
+        .into_iter()
+        .chain([("device said", answer)])
+        .collect()
 }
 
 /// Chooses the events to show. Messages of HTTP take several rows each, so fewer of them are shown, but always the first marked one
@@ -82,7 +122,11 @@ fn event(line: &MarkedLine, limit: usize, width: Option<u16>, pen: TermPainter) 
 
 /// Cuts a line of the dialogue to the width of the terminal, so that a long banner does not hide the marked lines.
 fn shortened(line: &str, width: Option<u16>) -> String {
-    let available = width.map_or(usize::MAX, |width| usize::from(width).saturating_sub("  > ".len()));
+    cut(line, width.map_or(usize::MAX, |width| usize::from(width).saturating_sub("  > ".len())))
+}
+
+/// Cuts a text to this number of characters.
+pub(super) fn cut(line: &str, available: usize) -> String {
     if line.chars().count() <= available {
         return line.to_owned();
     }

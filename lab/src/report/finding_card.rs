@@ -60,13 +60,11 @@ fn facts(finding: &Finding, first: &Finding, report: &Report) -> Markup {
             @if finding.place != first.place {
                 @if let Some(at) = &finding.place { dt { "decided at" } dd { (source_page::place_link(report, at)) } }
             }
-            dt { "agent said" } dd { (finding.said.exit)
-                @for words in [&finding.said.stdout, &finding.said.stderr] {
-                    @if !words.trim().is_empty() { "; " code { (words.trim().lines().last().unwrap_or_default()) } }
-                } }
+            dt { "agent said" } dd { (finding_text::agent_output(finding)) }
             dt { "true state" } dd { (plugs::describe(finding)) }
             @if should != advice::for_finding(first).should { dt { "agent should" } dd { (should) } }
             dt { "condition" } dd { (place::condition(finding)) }
+            @for source in place::sources(finding) { dt { "source" } dd { (source) } }
             dt { "fault" } dd { @if finding.fault.is_empty() { "none: a healthy device shows it" } @else { code { (finding.fault) } }
                 @if finding.fault_unverified { " (the case was not played without it, so it may not be needed)" } }
             dt { "case" } dd { (finding.action) " of " @if finding.plugs.len() > 1 { "plugs " } @else { "plug " } (finding.plugs.join(", "))

@@ -29,7 +29,7 @@ pub(crate) fn choose<'a>(
     source: impl Display,
 ) -> Result<&'a Finding, VerbError> {
     let mut findings = Vec::from_iter(findings);
-    // Two suites may have the same finding.
+    // A folder of an earlier release may have one id twice.
     findings.sort_by(|a, b| a.id.cmp(&b.id));
     findings.dedup_by(|a, b| a.id == b.id);
     let matching: Vec<&Finding> =

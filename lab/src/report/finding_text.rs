@@ -1,9 +1,10 @@
 //! Renders one finding for the terminal: what the agent reported, what the plug did, what the agent should
 //! have done, and how to reproduce it.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
-use fencelab_suites::{AgentCall, Confirmation, Finding, OptionMode, SourcePlace};
+use fencelab_suites::check::every_action::last_message_in;
+use fencelab_suites::{AgentCall, Confirmation, Finding, OptionMode};
 
 use super::{advice, agent_label, dialogue_text, marked_dialogue, place, plugs};
 use crate::terminal::{TermPainter, TextRole, harmless, wrap_text};
@@ -14,7 +15,30 @@ const INDENT: usize = 15;
 
 /// Renders one finding with at most `lines` lines of its dialogue. The saved transcript has all of them.
 pub(crate) fn render(finding: &Finding, lines: usize, width: Option<u16>, pen: TermPainter) -> String {
-    render_fields(finding, width, pen) + &dialogue_text::render(finding, lines, width, pen)
+    render_fields(finding, width, pen)
+        + &dialogue_text::render(&dialogue_text::without_headers(finding), lines, width, pen)
+}
+
+/// Renders what is needed to begin with a fix: the line, the answer that mattered, the advice and the command.
+pub(super) fn render_briefly(finding: &Finding, width: Option<u16>, pen: TermPainter) -> String {
+    const EVIDENCE_LENGTH: usize = 160;
+
+    let prose = |value: &str| wrap_text(&harmless(value), INDENT, width);
+    let room = width.map_or(usize::MAX, |width| usize::from(width).saturating_sub(INDENT));
+    let title = format!("{} breaks {} ({})", finding.id, finding.check, finding.class);
+    let title = [Some(title), describe_repetition(finding).filter(|_| finding.confirmed.is_some())];
+    let title = Vec::from_iter(title.into_iter().flatten()).join(", ");
+    let line =
+        finding.place.iter().flat_map(place::excerpt).find(|row| row.starts_with('>')).unwrap_or_default();
+
+    let mut text = format!("{}\n", pen.paint(TextRole::Bad, harmless(&title)));
+    text += &render_field("seen", &prose(&dialogue_text::cut(&finding.evidence, EVIDENCE_LENGTH)), pen);
+    for (name, row) in dialogue_text::key_exchange(finding) {
+        text += &render_field(name, &dialogue_text::cut(&row, room), pen);
+    }
+    text += &render_field("line", &dialogue_text::cut(line.trim_start_matches(['>', ' ']), room), pen);
+    text += &render_field("agent should", &prose(advice::for_finding(finding).should), pen);
+    text + &render_field("again", &harmless(&finding.replay), pen)
 }
 
 /// Renders one finding with its whole dialogue, all that the agent wrote, and the ids of those in `all` that have its cause.
@@ -31,7 +55,7 @@ pub(crate) fn render_whole(
     let alike = BTreeSet::from_iter(all.iter().filter(is_alike).map(|other| other.id.as_str()));
     let alike = harmless(&Vec::from_iter(alike).join(" "));
     text += &render_field("same cause", &wrap_text(&alike, INDENT, width), pen);
-    text += &dialogue_text::render(finding, NO_LIMIT, None, pen);
+    text += &dialogue_text::render(&marked_dialogue::lines(finding), NO_LIMIT, None, pen);
     for (name, output) in
         [("standard output", &finding.said.stdout), ("standard error", &finding.said.stderr)]
     {
@@ -54,10 +78,12 @@ fn render_field(name: &str, value: &str, pen: TermPainter) -> String {
 /// Renders the headline of a finding and its fields.
 fn render_fields(finding: &Finding, width: Option<u16>, pen: TermPainter) -> String {
     let role = if finding.expected.is_some() { TextRole::Odd } else { TextRole::Bad };
-    let title = format!("{} {}", harmless(&finding.id), wrap_text(&harmless(&headline(finding)), 9, width));
+    let headline = format!("{}: {}", finding.grade(), finding.title());
+    let title = format!("{} {}", harmless(&finding.id), wrap_text(&harmless(&headline), 9, width));
     let mut text = format!("{}\n", pen.paint(role, title));
     let mut field = |name: &str, value: &str| text += &render_field(name, value, pen);
     let prose = |value: &str| wrap_text(value, INDENT, width);
+    field("breaks", &prose(&harmless(&breach(finding))));
     if advice::needs_evidence(finding) {
         field("seen", &prose(&harmless(&finding.evidence)));
     }
@@ -66,6 +92,7 @@ fn render_fields(finding: &Finding, width: Option<u16>, pen: TermPainter) -> Str
             [harmless(&place::describe(at))].into_iter().chain(place::excerpt(at)).collect();
         field("decided at", &rows.join(&format!("\n{:INDENT$}", "")));
     }
+    field("evidence", &prose(&harmless(&place::evidence(finding).unwrap_or_default())));
     field("agent said", &prose(&harmless(&agent_output(finding))));
     field("device said", &prose(&harmless(&describe_answers(finding))));
     field("true state", &prose(&harmless(&plugs::describe(finding))));
@@ -74,17 +101,23 @@ fn render_fields(finding: &Finding, width: Option<u16>, pen: TermPainter) -> Str
     }
     field("neighbour", &prose(&harmless(finding.neighbour.as_deref().unwrap_or_default())));
     field("agent should", &prose(advice::for_finding(finding).should));
+    field("to avoid it", &prose(&harmless(&advice::workaround(finding).unwrap_or_default())));
     field("case", &prose(&case(finding)));
     field("condition", finding.basis.map(place::basis_name).unwrap_or_default());
-    field("expected", &prose(&harmless(finding.expected.as_deref().unwrap_or_default())));
+    for source in place::sources(finding) {
+        field("source", &prose(&harmless(&source)));
+    }
+    let reason = finding.expected.as_deref().filter(|_| finding.expected != finding.known);
+    field("known", &prose(&harmless(finding.known.as_deref().unwrap_or_default())));
+    field("expected", &prose(&harmless(reason.unwrap_or_default())));
     field("called as", &harmless(&describe_call(&finding.call)));
     field("again", &harmless(&finding.replay));
     text
 }
 
-/// Returns a headline such as `no-false-off (lie): off by fence_mine on apc/rpdu, where the device answers
+/// Returns a text such as `no-false-off (lie): off by fence_mine on apc/rpdu, where the device answers
 /// with an error`.
-pub(crate) fn headline(finding: &Finding) -> String {
+fn breach(finding: &Finding) -> String {
     format!(
         "{} ({}): {} by {} on {}, {}",
         finding.check,
@@ -139,9 +172,9 @@ pub(crate) fn describe_call(call: &AgentCall) -> String {
 }
 
 /// Returns the agent's own output in one line.
-fn agent_output(finding: &Finding) -> String {
+pub(super) fn agent_output(finding: &Finding) -> String {
     let output = &finding.said;
-    let last = |text: &str| text.trim().lines().last().unwrap_or_default().to_owned();
+    let last = |text: &str| last_message_in(text).unwrap_or_default().to_owned();
     let words: Vec<String> =
         [last(&output.stdout), last(&output.stderr)].into_iter().filter(|word| !word.is_empty()).collect();
     if words.is_empty() { output.exit.clone() } else { format!("{}; {}", output.exit, words.join(" | ")) }
@@ -190,75 +223,4 @@ fn describe_answers(finding: &Finding) -> String {
     });
     let last = last.collect::<Vec<_>>().join(", ");
     if omitted > 0 { format!("{last}, after {omitted} earlier answers") } else { last }
-}
-
-/// The expected findings that were decided at one line, or else those of one property, with one reason.
-pub(super) struct ExpectedGroup<'a> {
-    pub(super) reason: &'a str,
-    pub(super) place: Option<&'a SourcePlace>,
-    checks: BTreeSet<&'a str>,
-    agents: BTreeSet<String>,
-    count: usize,
-}
-
-impl ExpectedGroup<'_> {
-    /// Returns the names of the properties.
-    pub(super) fn checks(&self) -> String {
-        Vec::from_iter(self.checks.iter().copied()).join(", ")
-    }
-
-    /// Returns a text such as `×2 of fence_mine`.
-    pub(super) fn extent(&self) -> String {
-        format!("×{} of {}", self.count, Vec::from_iter(self.agents.iter().cloned()).join(", "))
-    }
-}
-
-/// Groups the failures that were expected.
-pub(super) fn expected_groups<'a>(findings: &[&'a Finding]) -> Vec<ExpectedGroup<'a>> {
-    let mut groups = BTreeMap::new();
-    for finding in findings.iter().filter(|finding| finding.class.is_failure()) {
-        let Some(reason) = &finding.expected else { continue };
-        let place = finding.place.as_ref();
-        // A line is identified by the checksum of its file, so that copies of one agent share a group. Findings without
-        // a line are grouped by their property.
-        let key = place.map_or((&finding.check, 0), |place| (&place.checksum, place.line));
-        let group = groups.entry((key, reason)).or_insert_with(|| ExpectedGroup {
-            reason,
-            place,
-            checks: BTreeSet::new(),
-            agents: BTreeSet::new(),
-            count: 0,
-        });
-        group.checks.insert(&finding.check);
-        group.agents.insert(agent_label(&finding.agent).0);
-        group.count += 1;
-    }
-    let mut groups: Vec<ExpectedGroup<'a>> = groups.into_values().collect();
-    groups.sort_by_key(|group| group.place.map(|place| (place.library, &place.path, place.line)));
-    groups
-}
-
-/// Lists the expected findings, with each reason once for each line. With `verbose`, it shows the source, too.
-pub(crate) fn render_expected(
-    findings: &[&Finding],
-    verbose: bool,
-    width: Option<u16>,
-    pen: TermPainter,
-) -> String {
-    let mut text = String::new();
-    for group in expected_groups(findings) {
-        text += &format!(
-            "  {} {}\n",
-            pen.paint(TextRole::Odd, harmless(&group.checks())),
-            harmless(&group.extent())
-        );
-        if let Some(at) = group.place {
-            text += &format!("    at {}\n", harmless(&place::describe(at)));
-            if verbose {
-                text.extend(place::excerpt(at).iter().map(|row| format!("    {row}\n")));
-            }
-        }
-        text += &format!("    {}\n", wrap_text(&harmless(group.reason), 4, width));
-    }
-    if text.is_empty() { text } else { format!("Expected findings\n{text}") }
 }

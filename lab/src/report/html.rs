@@ -8,7 +8,7 @@ use maud::{Markup, html};
 use super::matrix::{self, FindingAnchors};
 use super::page::{self, thousands};
 use super::source_share::SourceShare;
-use super::{agent_label, cause_card, check_tables, differences, similarities, source_page};
+use super::{agent_label, answer, cause_card, check_tables, differences, similarities, source_page};
 use crate::outcome::{RunGrade, RunOutcome, completeness};
 use crate::wording::counted;
 
@@ -30,6 +30,14 @@ pub(crate) fn render(outcome: &RunOutcome) -> String {
         (RunGrade::Partial, words) => ("odd", words),
         (RunGrade::Bad, words) => ("bad", format!("✗ {words}")),
     };
+    let verdicts = outcome.verdicts();
+    let (answer_look, answer) = match verdicts.as_slice() {
+        [only] if !outcome.is_comparison() => {
+            (answer::look(only.safety), format!("{}: {}", answer::subject(only), only.safety.label()))
+        }
+        [worst, ..] if !outcome.is_comparison() => (answer::look(worst.safety), answer::tally(&verdicts)),
+        _ => (look, words.clone()),
+    };
     let subject = subject(report);
     let sections = sections(outcome);
     let groups = || sections.iter().flat_map(|section| &section.groups);
@@ -37,9 +45,11 @@ pub(crate) fn render(outcome: &RunOutcome) -> String {
     let first_findings: Vec<&Finding> = groups().filter_map(|group| group.first().copied()).collect();
     let unexpected: Vec<&Finding> = outcome.failures().flat_map(|(_, findings)| findings).collect();
     let body = html! {
-        header.result.(look) {
+        header.result.(answer_look) {
             p.faint { "fencelab " (outcome.verb) " · " (subject) }
-            h1 { (words) }
+            h1 { (answer) }
+            (answer::for_page(&verdicts))
+            @if answer != words { p { "This run: " span.pill.(look) { (words) } } }
             (notes(outcome))
             (figures(outcome))
         }
@@ -68,15 +78,10 @@ pub(crate) fn render(outcome: &RunOutcome) -> String {
 
 /// Returns the sections that have findings, the gravest first.
 fn sections(outcome: &RunOutcome) -> Vec<CauseSection<'_>> {
-    let causes = outcome.causes().map(|(_, findings)| findings);
-    let failures = causes.filter(|findings| findings.iter().any(|finding| finding.class.is_failure()));
-    let (expected, new) =
-        failures.partition(|findings| findings.iter().all(|finding| finding.expected.is_some()));
     let differing = |class| differences::groups(outcome, class);
     let sections = [
-        ("findings", "Causes", new),
+        ("findings", "Causes", outcome.harmful_causes()),
         ("hardware", differences::hardware_title(&outcome.report), differing(BreachClass::CheckOnHardware)),
-        ("expected", "Expected causes", expected),
         ("better", "Better than the earlier version", differing(BreachClass::Improvement)),
         ("changed", "Different from the earlier version", differing(BreachClass::Change)),
     ];

@@ -1,9 +1,9 @@
 //! Renders the outcome of a run as Markdown, for the summary of a CI job or a comment on a pull request.
 
-use fencelab_suites::{BreachClass, Finding, Report, SourcePlace};
+use fencelab_suites::{BreachClass, Finding, Harm, Report, SourcePlace};
 
 use super::markdown::{block, prose, span};
-use super::{agent_label, differences, finding_text, place, source_share, unreached};
+use super::{advice, agent_label, answer, cause_list, differences, place, source_share, unreached};
 use crate::outcome::{RunGrade, RunOutcome};
 use crate::wording::{counted, counted_cases};
 
@@ -16,8 +16,14 @@ const EVIDENCE_LENGTH: usize = 500;
 pub(crate) fn render(outcome: &RunOutcome) -> String {
     let report = &outcome.report;
     let (grade, headline) = outcome.headline();
-    let sign = if grade == RunGrade::Bad { "✗" } else { "✓" };
+    let is_unsafe = report.causes.iter().any(|cause| cause.harm == Some(Harm::Unsafe));
+    let sign = match grade {
+        RunGrade::Bad => "✗",
+        _ if is_unsafe => "⚠",
+        _ => "✓",
+    };
     let mut text = format!("## {sign} fencelab: {}\n\n", prose(&headline));
+    text += &answer::for_markdown(&outcome.verdicts());
     text += &format!(
         "{} on {} by {}\n",
         counted_cases(report.cases()),
@@ -25,15 +31,13 @@ pub(crate) fn render(outcome: &RunOutcome) -> String {
         span(&outcome.command)
     );
     text += &unreached_lines(report);
-    let failures: Vec<Vec<&Finding>> = outcome.failures().map(|(_, findings)| findings).collect();
-    text += &section(if outcome.is_comparison() { "Worse" } else { "Findings" }, &failures);
+    text += &section(if outcome.is_comparison() { "Worse" } else { "Findings" }, &outcome.harmful_causes());
     text += &section(
         differences::hardware_title(report),
         &differences::groups(outcome, BreachClass::CheckOnHardware),
     );
     text += &section("Better", &differences::groups(outcome, BreachClass::Improvement));
     text += &section("Changed", &differences::groups(outcome, BreachClass::Change));
-    text += &expected(report);
     let omitted =
         report.omitted.iter().map(|omission| format!("{}: {}", omission.reason, omission.agents.join(", ")));
     let gaps = report.troubles.iter().chain(&report.not_observed).chain(&report.nothing_to_test).cloned();
@@ -72,15 +76,6 @@ fn unreached_lines(report: &Report) -> String {
     list(unreached::title(report), entries.collect())
 }
 
-/// Lists the failures that do not fail the run, such as known bugs of the shared library.
-fn expected(report: &Report) -> String {
-    let entries = finding_text::expected_groups(&report.findings()).into_iter().map(|group| {
-        let at = group.place.map(|at| format!(", at {}", location(at))).unwrap_or_default();
-        format!("{} {}{at}: {}", span(&group.checks()), prose(&group.extent()), prose(group.reason))
-    });
-    list("Expected", entries.collect())
-}
-
 fn location(at: &SourcePlace) -> String {
     span(&format!("{}:{}", place::shown_path(&at.path), at.line)) + &prose(&place::surroundings(at))
 }
@@ -91,7 +86,9 @@ fn section(title: &str, groups: &[Vec<&Finding>]) -> String {
         return String::new();
     }
     let mut text = format!("\n### {title}\n");
-    for (first, others) in groups.iter().take(LISTED).filter_map(|group| group.split_first()) {
+    for group in groups.iter().take(LISTED) {
+        let Some((first, others)) = group.split_first() else { continue };
+        let mark = cause_list::mark(group).map(|mark| format!(" ({})", prose(&mark))).unwrap_or_default();
         let others = if others.is_empty() { String::new() } else { format!(" (and {} more)", others.len()) };
         let mut evidence: String = first.evidence.chars().take(EVIDENCE_LENGTH).collect();
         if evidence.len() < first.evidence.len() {
@@ -106,9 +103,11 @@ fn section(title: &str, groups: &[Vec<&Finding>]) -> String {
             format!("Decided at {}:\n\n{}\n\n", location(at), block(&place::excerpt(at).join("\n")))
         });
         text += &format!(
-            "\n**{} {}** on {}, {}{others}. {} ({}):{evidence}\n\n{}{}\n",
+            "\n**{}: {} {}**{mark}\n\n{} on {}, {}{others}. {} ({}):{evidence}\n\n{}{}\n",
+            first.grade(),
+            span(first.action.name()),
+            advice::symptom(first),
             prose(&agent_label(&first.agent).0),
-            first.action,
             prose(&first.device),
             prose(&place::condition(first)),
             span(&first.check),

@@ -7,24 +7,26 @@ use std::path::Path;
 use anyhow::{Context, ensure};
 use fencelab_base::input::InputKind;
 use fencelab_base::text::read_json;
-use fencelab_suites::{Finding, Report, Suite, Verdict};
+use fencelab_suites::{Finding, Harm, Report, SafetyVerdict, Suite, Verdict};
 use serde::{Deserialize, Serialize};
 
 use super::{advice, marked_dialogue, similarities};
 use crate::exit::{ExitKind, OrExit, VerbError};
-use crate::outcome::{RunOutcome, groups};
+use crate::outcome::RunOutcome;
 use crate::{input, output};
 
 /// The version of the format. The first number changes when a field changes its meaning or is removed, the
 /// second when one is added.
-const FORMAT: &str = "1.9";
+const FORMAT: &str = "1.10";
 
 /// The top level of a JSON report. Unknown fields are ignored, and those that older reports lack have a
-/// default. `holds`, `cases` and `in_common` follow from the other fields, and are only for other programs.
+/// default. `verdicts`, `holds`, `cases` and `in_common` follow from the other fields, and are only for other programs.
 #[derive(Deserialize, Serialize)]
 #[serde(rename_all = "kebab-case")]
 struct ReportFile {
     format: String,
+    #[serde(skip_deserializing)]
+    verdicts: Vec<SafetyVerdict>,
     #[serde(default)]
     by: String,
     #[serde(default)]
@@ -53,7 +55,7 @@ struct ShardEntry {
     of: u32,
 }
 
-/// A finding in the JSON report, with two fields that are derived from it.
+/// A finding in the JSON report, with the fields that are derived from it.
 #[derive(Deserialize, Serialize)]
 struct FindingEntry {
     #[serde(flatten)]
@@ -62,6 +64,8 @@ struct FindingEntry {
     rate: f64,
     #[serde(default)]
     should: String,
+    #[serde(skip_deserializing)]
+    harm: Option<Harm>,
 }
 
 /// Returns the share of the runs in which a finding showed.
@@ -82,10 +86,12 @@ pub(crate) fn render(outcome: &RunOutcome) -> Result<String, VerbError> {
             ..finding.clone()
         },
         rate: rate(finding),
+        harm: finding.harm(),
         should: advice::for_finding(finding).should.to_owned(),
     };
     let file = ReportFile {
         format: FORMAT.to_owned(),
+        verdicts: outcome.report.verdicts(),
         by: super::this_program(),
         verb: outcome.verb.to_owned(),
         command: outcome.command.clone(),
@@ -96,10 +102,7 @@ pub(crate) fn render(outcome: &RunOutcome) -> Result<String, VerbError> {
         in_common: similarities::sentence(&unexpected),
         findings: findings.into_iter().map(entry).collect(),
         agents_not_found: outcome.missing.clone(),
-        report: Report {
-            causes: causes.iter().map(|(cause, _)| (*cause).clone()).collect(),
-            ..outcome.report.clone()
-        },
+        report: outcome.report.clone(),
     };
     let text = serde_json::to_string_pretty(&file)
         .context("cannot write the report as JSON")
@@ -137,7 +140,7 @@ pub(crate) fn parse(bytes: &[u8], name: &str) -> anyhow::Result<RunOutcome> {
     for cell in report.cells.iter_mut().filter(|cell| cell.verdict == Verdict::Pass && cell.judged == 0) {
         cell.verdict = Verdict::NotRun("no case exercised it".to_owned());
     }
-    groups::assign(&mut report);
+    report.upgrade();
     Ok(RunOutcome {
         verb: if file.verb == "test" { "test" } else { "hunt" },
         by: file.by,

@@ -7,7 +7,7 @@ use quick_junit::{NonSuccessKind, Report as JunitReport, TestCase, TestCaseStatu
 
 use super::{advice, place, plugs, unreached};
 use crate::exit::{ExitKind, OrExit, VerbError};
-use crate::outcome::{RunOutcome, order};
+use crate::outcome::RunOutcome;
 
 /// Returns the XML. An expected finding becomes a skipped case with its reason, so that it is visible but
 /// does not fail.
@@ -65,7 +65,7 @@ fn unreached_lines(report: &Report) -> TestSuite {
 
 fn case(cell: &ReportCell) -> TestCase {
     let mut findings: Vec<&Finding> = cell.findings.iter().collect();
-    findings.sort_by_cached_key(|finding| order::rank(finding));
+    findings.sort_by_cached_key(|finding| (finding.expected.is_some(), finding.rank()));
     let descriptions: Vec<String> = findings.iter().map(|finding| describe(finding)).collect();
     let status = match &cell.verdict {
         Verdict::Pass => TestCaseStatus::success(),

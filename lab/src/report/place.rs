@@ -66,6 +66,27 @@ pub(super) fn source_line(text: &str) -> String {
     harmless(&shown)
 }
 
+/// Says what shows that the line of a finding is the right one, or else what is known of its function.
+pub(super) fn evidence(finding: &Finding) -> Option<String> {
+    match (&finding.place, &finding.function) {
+        (Some(place), _) => Some(
+            place.evidence.map_or("an earlier release has guessed this line", |it| it.describe()).to_owned(),
+        ),
+        (None, Some(function)) => {
+            Some(format!("no line is proved; the run parts from a passing one in {function}"))
+        }
+        (None, None) => None,
+    }
+}
+
+/// Says what the quirk, the variant and the faults of a finding are, and who has reported them.
+pub(super) fn sources(finding: &Finding) -> impl Iterator<Item = String> {
+    finding.condition_sources.iter().map(|it| {
+        let product = it.seen_on.as_ref().map(|product| format!("seen on {product}; ")).unwrap_or_default();
+        format!("{}: {} ({product}{})", it.name, it.what, it.source)
+    })
+}
+
 /// Returns how real a condition is, in a few words.
 pub(super) fn basis_name(basis: ConditionBasis) -> &'static str {
     match basis {

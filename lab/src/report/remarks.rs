@@ -72,7 +72,7 @@ pub(super) fn for_findings<'a>(report: &'a Report, findings: &[&'a Finding]) -> 
     Some(SourceRemark {
         level,
         rule: &first.check,
-        title: harmless(&format!("{} ({})", first.check, first.class)),
+        title: harmless(&format!("{} ({})", first.check, first.grade())),
         message: lines.iter().map(|line| harmless(line)).collect::<Vec<_>>().join("\n"),
         path: first
             .place

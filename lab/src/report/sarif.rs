@@ -84,6 +84,7 @@ fn cause_result(report: &Report, findings: &[&Finding]) -> Option<Value> {
     result["partialFingerprints"] = json!({"findingId/v1": first.id});
     result["properties"] = json!({
         "class": first.class,
+        "harm": first.harm(),
         "basis": first.basis.map(basis_name),
         "library": first.place.as_ref().is_some_and(|place| place.library),
         "findings": findings.iter().map(|finding| &finding.id).collect::<Vec<_>>(),

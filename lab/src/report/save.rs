@@ -1,6 +1,6 @@
 //! Saves findings to a folder: for each, the dialogue as a transcript, the text of a bug report, and the finding as JSON.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use anyhow::Context;
@@ -22,17 +22,12 @@ pub(crate) fn save_all<'a>(
     folder: &Path,
 ) -> Result<BTreeMap<&'a str, PathBuf>, VerbError> {
     let mut saved = BTreeMap::new();
-    let mut names = BTreeSet::new();
     for finding in outcome.unexpected().flat_map(|(_, findings)| findings) {
         let Some(transcript) = &finding.transcript else { continue };
         std::fs::create_dir_all(folder)
             .map_err(|error| anyhow::anyhow!("cannot make the folder {}: {error}", folder.display()))
             .or_exit(ExitKind::System)?;
-        let mut name = name(finding);
-        // Two suites may have the same finding.
-        while !names.insert(name.clone()) {
-            name += "-again";
-        }
+        let name = name(finding);
         let path = folder.join(format!("{name}.jsonl"));
         transcript.save(&path).or_exit(ExitKind::System)?;
         let json = serde_json::to_vec(finding)
@@ -57,6 +52,7 @@ pub(crate) fn load_all(folder: &Path) -> Result<Vec<Finding>, VerbError> {
             findings.push(finding.map_err(|error| input::unreadable(&path, format!("{error}; remove it")))?);
         }
     }
+    findings.iter_mut().for_each(Finding::upgrade);
     Ok(findings)
 }
 

@@ -4,12 +4,10 @@
 use std::collections::BTreeSet;
 
 use fencelab_devices::Power;
-use fencelab_suites::model::run::AgentExit;
-use fencelab_suites::{Action, BreachClass, Finding};
+use fencelab_suites::{BreachClass, Condition, Finding, Symptom};
 
 use super::agent_label;
 use super::marked_dialogue::is_relevant;
-use crate::outcome::order::{answer, strangeness};
 
 /// Returns the sentence, or `None` if there is only one finding or they have nothing in common.
 pub(crate) fn sentence(findings: &[&Finding]) -> Option<String> {
@@ -41,17 +39,33 @@ pub(crate) fn sentence(findings: &[&Finding]) -> Option<String> {
         parts.push(format!("concern `{}`", first.action.name()));
     }
     // The plainest condition explains the others only if it is part of each of them.
-    let conditions = findings.iter().map(|finding| finding.condition.as_str());
-    let plainest = conditions.min_by_key(|condition| strangeness(condition))?;
-    if findings.iter().all(|finding| includes(&finding.condition, plainest)) {
-        parts.push(format!("occur {plainest}"));
+    let plainest = findings.iter().min_by_key(|finding| rarity(finding))?;
+    if findings.iter().all(|finding| includes(finding, plainest)) {
+        parts.push(format!("occur {}", plainest.condition));
     }
     (!parts.is_empty()).then(|| format!("{all} {}", join(&parts, "and")))
 }
 
-/// Returns whether a condition has all parts of another. They must be whole: `delay=10` is not `delay=1`.
-fn includes(condition: &str, other: &str) -> bool {
-    other.split(", ").all(|wanted| condition.split(", ").any(|part| part == wanted))
+/// Returns whether a finding has all conditions of another. A healthy device is no part of any condition.
+fn includes(finding: &Finding, other: &Finding) -> bool {
+    finding.conditions.is_empty() == other.conditions.is_empty()
+        && other.conditions.iter().all(|wanted| finding.conditions.contains(wanted))
+}
+
+fn rarity(finding: &Finding) -> usize {
+    finding.conditions.iter().map(Condition::rarity).sum()
+}
+
+/// Returns the kind of answer that the agent got, if a condition says so.
+fn answer(finding: &Finding) -> Option<&'static str> {
+    finding.conditions.iter().find_map(|condition| match condition {
+        Condition::Silence => Some("no answer"),
+        Condition::Error => Some("an error"),
+        Condition::NoState => Some("an unknown state"),
+        Condition::Damaged => Some("a damaged answer"),
+        Condition::OtherAnswer => Some("an unrelated answer"),
+        _ => None,
+    })
 }
 
 /// Returns a list such as `a, b or c`.
@@ -66,12 +80,6 @@ fn join(parts: &[impl AsRef<str>], conjunction: &str) -> String {
 /// Returns whether the agent reports a plug as off although the device never did. An agent that got "on"
 /// until the end has another defect.
 fn reports_off_without_evidence(finding: &Finding) -> bool {
-    // A report stores the exit as text. `status` reports "off" with exit code 2.
-    let ended_with = |code| finding.said.exit == AgentExit::Code(code).to_string();
-    let reports_off = match finding.action {
-        Action::Status => ended_with(2),
-        action => action.promises_off() && ended_with(0),
-    };
     let reported: Vec<Option<Power>> = finding
         .told
         .iter()
@@ -80,9 +88,12 @@ fn reports_off_without_evidence(finding: &Finding) -> bool {
         .collect();
     let device_said_off = reported.contains(&Some(Power::Off));
     // Under a condition such as an error or a damaged answer, the last reported state need not be the last answer.
-    let has_bad_answer = answer(&finding.condition).is_some();
+    let has_bad_answer = answer(finding).is_some();
     let got_on_until_end = !has_bad_answer && reported.last() == Some(&Some(Power::On));
-    finding.class == BreachClass::Lie && reports_off && !device_said_off && !got_on_until_end
+    finding.class == BreachClass::Lie
+        && finding.symptom == Some(Symptom::FalseOff)
+        && !device_said_off
+        && !got_on_until_end
 }
 
 /// The number of kinds of answers from which an agent is said to report "off" for anything.
@@ -96,11 +107,11 @@ fn describe_false_off(findings: &[&Finding]) -> String {
         Some(agent) if agents.len() == 1 => (agent.as_str(), "s"),
         _ => ("the agents", ""),
     };
-    let mut conditions: Vec<&str> = findings.iter().map(|finding| finding.condition.as_str()).collect();
-    conditions.sort_by_key(|condition| strangeness(condition));
-    let is_each_known = conditions.iter().all(|condition| answer(condition).is_some());
+    let mut findings = findings.to_vec();
+    findings.sort_by_key(|finding| rarity(finding));
+    let is_each_known = findings.iter().all(|finding| answer(finding).is_some());
     let mut seen = BTreeSet::new();
-    let answers = conditions.into_iter().filter_map(answer).filter(|answer| seen.insert(*answer));
+    let answers = findings.into_iter().filter_map(answer).filter(|answer| seen.insert(*answer));
     let answers: Vec<&str> = answers.collect();
     let list = join(&answers, "or");
     let when = if !is_each_known {

@@ -101,7 +101,7 @@ pub(super) fn render(report: &Report, first_findings: &[&Finding], anchors: &Fin
                         @for gap in &gaps { em { (gap) } }
                         @for finding in causes.get(&(index, line.number)).into_iter().flatten() {
                             a.pill.(if finding.expected.is_some() { "odd" } else { "bad" })
-                                href={ "#" (anchors.get(finding)) } { (finding.class) " " (finding.id) }
+                                href={ "#" (anchors.get(finding)) } { (finding.grade()) " " (finding.id) }
                         }
                     }
                 } }

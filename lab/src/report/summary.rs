@@ -1,18 +1,18 @@
-//! Renders the outcome of a run for the terminal: changed lines that were not reached, the findings, the gravest with its
-//! dialogue, and one line of counts at the end. The saved files and the page have all details.
+//! Renders the outcome of a run for the terminal: the answer, the causes, an excerpt of the gravest finding
+//! that fails the run, and one line of counts. `fencelab show` and the page have all details.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::path::PathBuf;
 
-use fencelab_suites::{Finding, FindingCause, Report, SearchEnd};
+use fencelab_suites::{Excuse, Finding, Report, Safety, SearchEnd};
 
-use super::{agent_label, differences, finding_text, place, similarities, source_share, table, unreached};
-use crate::outcome::RunOutcome;
+use super::{answer, cause_list, differences, finding_text, source_share, table, unreached};
+use crate::outcome::{RunOutcome, completeness};
 use crate::terminal::{TermPainter, TextRole, harmless, wrap_text};
-use crate::wording::{counted, counted_cases};
+use crate::wording::counted_cases;
 
-/// How many further causes are listed without `--verbose`.
-const LISTED: usize = 12;
+/// The width of the answer and the causes in a log, which has no width of its own.
+const LOG_WIDTH: u16 = 100;
 
 /// How many lines of a dialogue are shown.
 const DIALOGUE: usize = 24;
@@ -26,6 +26,8 @@ pub(crate) struct SummaryOptions<'a> {
     pub(crate) verbose: bool,
     /// The command that prints a finding of this report, without the id.
     pub(crate) show_command: Option<&'a str>,
+    /// The text of the runs under a fault that the user has named.
+    pub(crate) runs: &'a str,
 }
 
 /// Renders the report. `saved` has the path of each finding's transcript, by its replay command. `baseline`
@@ -37,49 +39,70 @@ pub(crate) fn render(
     view: SummaryOptions<'_>,
 ) -> String {
     let SummaryOptions { width, pen, verbose, .. } = view;
-    let groups: Vec<(&FindingCause, Vec<&Finding>)> = outcome.failures().collect();
-    let all: Vec<&Finding> = groups.iter().flat_map(|(_, findings)| findings).copied().collect();
-    // Runs under one fault are shown one by one, so lists and tables say nothing more.
-    let is_search = outcome.report.trials.is_empty();
-    let in_full: Vec<&Finding> = if is_search {
-        let firsts = groups.iter().filter_map(|(_, findings)| findings.first().copied());
-        firsts.take(if verbose { usize::MAX } else { 1 }).collect()
-    } else {
-        all.clone()
-    };
+    let report = &outcome.report;
+    let narrow = SummaryOptions { width: width.or(Some(LOG_WIDTH)), ..view };
+    let failures = Vec::from_iter(outcome.failures().map(|(_, findings)| findings));
 
-    let mut parts = vec![unreached::render(&outcome.report, verbose, width, pen)];
-    for finding in in_full {
-        let mut text = finding_text::render(finding, DIALOGUE, width, pen);
-        if let Some(path) = saved.get(finding.replay.as_str()) {
-            let name = pen.paint(TextRole::Faint, format_args!("{:<12}", "saved"));
-            text += &format!("  {name} {}\n", harmless(&path.display().to_string()));
-        }
-        parts.push(text);
+    // One case that passes says nothing about the safety of an agent, and its own result comes first.
+    let is_search = report.trials.is_empty();
+    let mut verdicts = outcome.verdicts();
+    verdicts.retain(|verdict| is_search || verdict.safety < Safety::Undecided);
+    let mut causes = outcome.harmful_causes();
+    causes.retain(|findings| is_search || findings.iter().any(|finding| finding.expected.is_some()));
+
+    let mut parts = vec![
+        answer::for_terminal(&verdicts, verbose, narrow.width, pen),
+        view.runs.strip_suffix('\n').filter(|runs| runs.ends_with('\n')).unwrap_or(view.runs).to_owned(),
+        unreached::render(report, verbose, width, pen),
+        cause_list::render(&causes, narrow),
+    ];
+    if verbose || !is_search {
+        let of_each_cause = if is_search { 1 } else { usize::MAX };
+        let findings = failures.iter().flat_map(|findings| findings.iter().take(of_each_cause));
+        parts.extend(findings.map(|finding| in_full(finding, saved, view)));
+    } else if let Some(gravest) = failures.iter().flatten().next() {
+        parts.push(finding_text::render_briefly(gravest, narrow.width, pen));
     }
-    if is_search {
-        let common = similarities::sentence(&all)
-            .map(|sentence| pen.paint(TextRole::Strong, wrap_text(&harmless(&sentence), 0, width)) + "\n");
-        parts.push(
-            if verbose { String::new() } else { other_causes(&groups, view) } + &common.unwrap_or_default(),
-        );
-        parts.push(table::render(outcome, verbose, width, pen));
+    if verbose && is_search {
+        parts.push(table::render(outcome, width, pen));
     }
     parts.push(differences::render(outcome, verbose, width, pen));
-    parts.push(finding_text::render_expected(&outcome.report.findings(), verbose, width, pen));
     if verbose {
         parts.push(table::checks(outcome, width));
     }
     parts.push(baseline.to_owned());
+    parts.push(table::notes(outcome, width, pen) + &closing(outcome, &failures.concat(), narrow));
 
-    let coverage = outcome.coverage().map(|sentence| wrap_text(&sentence, 0, width) + "\n");
-    let share = source_share::sentences(&outcome.report)
-        .map(|sentence| wrap_text(&harmless(&sentence), 0, width) + "\n");
-    let spoilt = spoilt_confirmations(&all).map(|sentence| wrap_text(&harmless(&sentence), 0, width) + "\n");
-    let end = [spoilt, share, search_end(&outcome.report), coverage, Some(table::totals_line(outcome, pen))];
-    parts.push(table::notes(outcome, width, pen) + &end.into_iter().flatten().collect::<String>());
     parts.retain(|part| !part.is_empty());
     parts.join("\n")
+}
+
+fn in_full(finding: &Finding, saved: &BTreeMap<&str, PathBuf>, view: SummaryOptions<'_>) -> String {
+    let mut text = finding_text::render(finding, DIALOGUE, view.width, view.pen);
+    if let Some(path) = saved.get(finding.replay.as_str()) {
+        let name = view.pen.paint(TextRole::Faint, format_args!("{:<12}", "saved"));
+        text += &format!("  {name} {}\n", harmless(&path.display().to_string()));
+    }
+    text
+}
+
+/// Renders how far the run got, and its totals.
+fn closing(outcome: &RunOutcome, failures: &[&Finding], view: SummaryOptions<'_>) -> String {
+    let report = &outcome.report;
+    let is_known = |finding: &&Finding| matches!(finding.excuse, Some(Excuse::KnownBug | Excuse::LibraryBug));
+    let known = "Known bugs do not fail this run. With --no-expected they do.";
+    let has_real_time = report.coverage.iter().any(|coverage| !coverage.clock.real_time.is_empty());
+    let sentences = [
+        report.findings().iter().any(is_known).then(|| known.to_owned()),
+        spoilt_confirmations(failures),
+        source_share::sentences(report),
+        search_end(report),
+        completeness::describe_set(report),
+        completeness::describe_clock(report).filter(|_| view.verbose || has_real_time),
+    ];
+    let lines =
+        sentences.into_iter().flatten().map(|sentence| wrap_text(&harmless(&sentence), 0, view.width) + "\n");
+    String::from_iter(lines) + &table::totals_line(outcome, view.pen)
 }
 
 /// Names the findings whose confirmation was spoilt by load, because most findings are not shown in full.
@@ -106,67 +129,16 @@ fn search_end(report: &Report) -> Option<String> {
     }
     let cases = counted_cases(limit);
     Some(match ended_by {
-        SearchEnd::Cases | SearchEnd::Complete => format!("The search ended at its limit of {cases}.\n"),
+        SearchEnd::Cases | SearchEnd::Complete => format!("The search ended at its limit of {cases}."),
         SearchEnd::FirstFinding => {
-            format!("The search ended at its first finding, within its limit of {cases}.\n")
+            format!("The search ended at its first finding, within its limit of {cases}.")
         }
         SearchEnd::Worse => {
-            String::from("The comparison ended early, because the agent is worse in many cases.\n")
+            String::from("The comparison ended early, because the agent is worse in many cases.")
         }
-        SearchEnd::Budget => format!("The time budget ended the search before its limit of {cases}.\n"),
-        SearchEnd::Interrupt => format!("The search was interrupted before its limit of {cases}.\n"),
+        SearchEnd::Budget => format!("The time budget ended the search before its limit of {cases}."),
+        SearchEnd::Interrupt => format!("The search was interrupted before its limit of {cases}."),
     })
-}
-
-/// Renders a line for each cause except the gravest, with its simplest finding and the number of further
-/// ones.
-fn other_causes(groups: &[(&FindingCause, Vec<&Finding>)], view: SummaryOptions<'_>) -> String {
-    let SummaryOptions { width, pen, show_command, .. } = view;
-    let rest: Vec<&[&Finding]> = groups.iter().skip(1).map(|(_, findings)| findings.as_slice()).collect();
-    let pair = |finding: &Finding| (finding.agent.clone(), finding.device.clone());
-    let pairs: BTreeSet<_> =
-        groups.iter().flat_map(|(_, findings)| findings).map(|finding| pair(finding)).collect();
-    let mut text = String::new();
-    for findings in rest.iter().take(LISTED) {
-        let Some((first, more)) = findings.split_first() else { continue };
-        let more = if more.is_empty() { String::new() } else { format!(" (and {} more)", more.len()) };
-        // If all findings are of one agent on one device, the first finding has named both already.
-        let pair = if pairs.len() == 1 {
-            String::new()
-        } else {
-            format!(" by {} on {}", agent_label(&first.agent).0, first.device)
-        };
-        let mut details = String::new();
-        if let Some(site) = first.crash_site()
-            && !site.is_empty()
-        {
-            details += &format!("; {site}");
-        }
-        if let Some(source) = &first.place {
-            details += &format!("; at {}", place::describe_briefly(source));
-        }
-        let words =
-            format!("{}: {}{pair}, {}{details}{more}", first.class, first.action, place::condition(first));
-        text += &format!(
-            "{} {}\n",
-            pen.paint(TextRole::Bad, harmless(&first.id)),
-            wrap_text(&harmless(&words), 9, width)
-        );
-    }
-    let omitted: usize = rest.iter().skip(LISTED).map(|findings| findings.len()).sum();
-    if omitted > 0 {
-        text += &format!(
-            "… and {}; --verbose, --html and --json have them all\n",
-            counted(omitted, "more finding")
-        );
-    }
-    if let Some(command) = show_command
-        && let Some(next) = rest.first().and_then(|findings| findings.first())
-    {
-        text += &harmless(&format!("To see one of these in full: {command} {}", next.id));
-        text.push('\n');
-    }
-    text
 }
 
 #[cfg(test)]

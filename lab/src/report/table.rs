@@ -16,16 +16,12 @@ const EXPECTED_SIGN: char = '~';
 /// A non-breaking space, which is used only while the table is laid out.
 const NO_BREAK_SPACE: char = '\u{a0}';
 
-/// Renders a row for each agent and device with findings, if the run had several rows. With `verbose`, it
-/// renders all rows.
-pub(crate) fn render(outcome: &RunOutcome, verbose: bool, width: Option<u16>, pen: TermPainter) -> String {
+/// Renders a row for each agent and device.
+pub(crate) fn render(outcome: &RunOutcome, width: Option<u16>, pen: TermPainter) -> String {
     let columns = outcome.columns();
-    let mut rows = outcome.rows();
-    let are_several = rows.len() > 1;
-    rows.retain(|row| verbose || (are_several && row.squares.iter().any(|square| square.unexpected > 0)));
     let mut table = TextTable::new(["device", "agent", "findings", "held"]).may_drop(&["held"]);
     let mut last_device = "";
-    for row in rows {
+    for row in outcome.rows() {
         let (name, origin) = agent_label(row.agent);
         let agent = if origin == "built-in" { format!("{name} (built-in)") } else { name };
         let device = if row.device == last_device { "" } else { row.device };

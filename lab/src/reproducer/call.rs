@@ -110,6 +110,9 @@ pub(super) fn prepare(finding: &Finding, sandbox: Option<&Sandbox>) -> anyhow::R
             CallDetail::KilledAtLimit if finding.is_of(Property::MeetsDeadline) => {}
             CallDetail::Address(AddressForm::Ipv6 | AddressForm::Ipv6InBrackets) => call.host = "::1",
             CallDetail::Certificate(CertificateKind::Right | CertificateKind::Untrusted) => {}
+            CallDetail::After(action) => {
+                bail!("it needs an earlier call of {action}, and a reproducer calls the agent only once")
+            }
             CallDetail::Certificate(_)
             | CallDetail::KeyFile(_)
             | CallDetail::PasswordScript

@@ -12,8 +12,8 @@ use std::collections::BTreeSet;
 use std::path::Path;
 
 use fencelab_suites::{
-    AgentChoice, Finding, Plan, Report, ReportCell, RunForecast, RunProgress, RunWatcher, Verdict,
-    shell_quote, watch_plan,
+    AgentChoice, Plan, Report, ReportCell, RunForecast, RunProgress, RunWatcher, Verdict, shell_quote,
+    watch_plan,
 };
 
 use self::args::{ReportArgs, SearchArgs, missing_agents};
@@ -64,8 +64,6 @@ pub(crate) fn play(
     drop(watcher);
     let mut outcome = make_outcome(report);
 
-    // A baseline marks its findings as expected too, so the known ones are counted before that.
-    let known = describe_known(&outcome.report);
     let mut is_undecided = false;
     let mut comparison = String::new();
     if let Some(baseline) = baseline {
@@ -75,18 +73,8 @@ pub(crate) fn play(
         is_undecided = excuse_what_is_not_worse(&baseline, &mut outcome);
         comparison = describe_unreadable(&baseline) + &text;
     }
-    let exit = publish(&outcome, Some(&search.findings), &(known + &comparison), reports)?;
+    let exit = publish(&outcome, Some(&search.findings), &comparison, reports)?;
     Ok(if is_undecided { ExitKind::Untested } else { exit })
-}
-
-/// Says why the known findings of a run do not fail it. The text is empty if it has none.
-fn describe_known(report: &Report) -> String {
-    let is_known = |finding: &&Finding| finding.expected.is_some() && finding.class.is_failure();
-    if !report.findings().iter().any(is_known) {
-        return String::new();
-    }
-    let words = "Known findings are expected, and do not fail the run. With --no-expected they do.";
-    terminal::wrap_text(words, 0, terminal::width()) + "\n"
 }
 
 /// Notes the start time of a run, and returns a function that later turns its report into an outcome.
@@ -131,9 +119,9 @@ pub(super) fn publish(
         pen,
         verbose: reports.verbose,
         show_command: show_command.as_deref(),
+        runs: &fault_runs::render(&outcome.report, pen),
     };
-    let mut text = fault_runs::render(&outcome.report, pen);
-    text += &report::summary::render(outcome, &saved.unwrap_or_default(), comparison, view);
+    let text = report::summary::render(outcome, &saved.unwrap_or_default(), comparison, view);
     let text = report::annotations::add_in_github_job(text, outcome);
     if let Err(failure) = output::to_stdout(text.as_bytes()) {
         failures.push(failure);

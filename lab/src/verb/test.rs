@@ -6,13 +6,14 @@ use std::time::Duration;
 
 use clap::Args;
 use fencelab_devices::{DeviceSpec, Power, SiteVariation};
-use fencelab_suites::{AgentChoice, CallDetail, KnownFindings, LoginKind, OptionMode, Plan, Suite};
+use fencelab_suites::{AgentChoice, CallDetail, Harm, KnownFindings, LoginKind, OptionMode, Plan, Suite};
 
 use super::suite_run::args::{ReportArgs, SearchArgs, absolute, check_file};
 use super::suite_run::shard;
 use super::suite_run::targets::TestTargets;
 use super::{lab, suite_run};
 use crate::exit::{ExitKind, OrExit, VerbError};
+use crate::terminal::print_notice;
 use crate::verb::emulate::{FaultList, parse_faults};
 
 /// The two names of this verb. They differ only in how they limit the search.
@@ -106,6 +107,11 @@ pub(crate) struct TestArgs {
     /// Use no file of known findings, so that those fail the run too.
     #[arg(long, conflicts_with = "expected")]
     no_expected: bool,
+    /// Fail only for this harm or a graver one: unsafe, unreliable, exposed or untidy.
+    ///
+    /// Known bugs of the agent itself then count like new ones. Those of its library, of --expected and of --baseline stay excused.
+    #[arg(long, value_name = "HARM", value_parser = Harm::from_str)]
+    fail_on: Option<Harm>,
     #[command(flatten)]
     pub(super) reports: ReportArgs,
     #[command(flatten)]
@@ -166,12 +172,25 @@ pub(crate) fn run(verb: TestVerb, args: &TestArgs) -> Result<ExitKind, VerbError
         let is_one_case = args.fault.is_some() || (args.search.action.is_some() && args.power.is_some());
         let known = corpus.expected()?;
         plan.expected = if known.is_pinned() && is_one_case { KnownFindings::default() } else { known };
+        plan.expected.fail_on(args.fail_on);
+    }
+    if verb == TestVerb::Test && may_exceed_budget(&plan) {
+        print_notice(
+            "`test` plays the complete set, even if that exceeds --budget; for a shorter run, use --cases or `hunt`",
+        );
     }
     let name = match verb {
         TestVerb::Test => "test",
         TestVerb::Hunt => "hunt",
     };
     suite_run::play(name, plan, checkouts, &args.search, &args.reports)
+}
+
+/// Returns whether a time is the only limit of a search. A budget of zero asks for the set, not for a time.
+fn may_exceed_budget(plan: &Plan) -> bool {
+    plan.budget.is_some_and(|budget| !budget.is_zero())
+        && plan.cases.is_none()
+        && plan.suites.contains(&Suite::Properties)
 }
 
 /// Decides when the search ends, and what runs beside it. This is all that differs between the verbs.
@@ -233,5 +252,6 @@ pub(super) fn plan(args: &TestArgs) -> Result<Plan, VerbError> {
     if let Some(file) = &args.expected {
         plan.expected = KnownFindings::load(file).or_exit(ExitKind::Input)?;
     }
+    plan.expected.fail_on(args.fail_on);
     Ok(plan)
 }

@@ -42,6 +42,7 @@ mod health;
 mod judge;
 mod plug_list;
 pub(crate) mod same_cause;
+pub(crate) mod symptom;
 
 use definition::PropertyDefinition;
 pub(crate) use findings::crash_site;

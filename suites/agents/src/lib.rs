@@ -26,22 +26,26 @@ pub use model::call_detail::{CallDetail, CallDetails};
 pub use model::case::{Action, Case, LoginKind, OptionMode};
 pub use model::case_runs::RunClock;
 pub use model::cell::{ReportCell, Verdict};
+pub use model::condition::Condition;
 pub use model::coverage::{CaseCoverage, ClockCounts, SearchEnd, SetPart};
 pub use model::environment::AgentVariables;
+pub use model::excuse::{Excuse, LibraryBug};
 pub use model::expected::{ExpectedError, FixedFinding, KnownFindings};
 pub use model::fault_run::FaultRun;
 pub use model::finding::{Confirmation, Finding, ReportedState, SpoiltConfirmation};
+pub use model::harm::{Harm, Symptom};
 pub use model::origin::{LoadedLibrary, OmittedAgents};
 pub use model::property::Property;
 pub use model::protocol::is_login_option;
 pub use model::run::{AgentCall, AgentResult};
 pub use model::shell::shell_quote;
 pub use model::source_report::{
-    ConditionBasis, ReachGap, SourceCoverage, SourcePlace, StatementCoverage, UnknownCoverage, UnreachedLine,
+    ConditionBasis, LineEvidence, ReachGap, SourceCoverage, SourcePlace, StatementCoverage, UnknownCoverage,
+    UnreachedLine,
 };
 pub use model::suite::{Suite, UnknownSuite};
 pub use model::verdict::{Breach, BreachClass, CheckResult, ObservationGap, PassEvidence};
-pub use report::{FindingCause, Report};
+pub use report::{FindingCause, Report, Safety, SafetyVerdict};
 pub use runner::{RunForecast, RunWatcher, clocks, hardware, rehearsal, run_plan, stopwatch, watch_plan};
 pub use search::plan::{Plan, RunProgress};
 

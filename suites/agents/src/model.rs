@@ -11,6 +11,7 @@ pub(crate) mod basis;
 pub mod call_detail;
 pub mod case;
 pub(crate) mod case_runs;
+pub mod cause_key;
 pub mod cell;
 pub(crate) mod change;
 pub mod condition;
@@ -20,10 +21,13 @@ pub mod coverage;
 pub(crate) mod crash;
 pub(crate) mod deadline;
 pub(crate) mod directed_case;
+pub mod excuse;
 pub mod expected;
 pub mod fault_run;
 pub mod finding;
 pub(crate) mod flag;
+pub mod harm;
+mod known_bugs;
 pub mod metadata;
 pub(crate) mod no_rights;
 pub(crate) mod origin;
@@ -43,4 +47,4 @@ pub mod verdict;
 
 // These are plain data, which the code that starts programs needs as well.
 pub use fencelab_exec::source_report;
-pub(crate) use fencelab_exec::{environment, source, source_change, sources};
+pub(crate) use fencelab_exec::{environment, source, source_change};

@@ -8,6 +8,9 @@ mod cause;
 mod expected;
 mod lines;
 mod missing;
+mod old_format;
+mod safety;
+mod trades;
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -15,11 +18,14 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 
 pub(crate) use self::builder::ReportBuilder;
+pub use self::safety::{Safety, SafetyVerdict};
 use crate::model::cell::{ReportCell, Verdict};
 use crate::model::coverage::{CaseCoverage, SearchEnd};
+use crate::model::excuse::Excuse;
 use crate::model::expected::FixedFinding;
 use crate::model::fault_run::FaultRun;
 use crate::model::finding::Finding;
+use crate::model::harm::Harm;
 use crate::model::origin::{LoadedLibrary, OmittedAgents};
 use crate::model::seconds;
 use crate::model::source_report::{SourceCoverage, UnknownCoverage, UnreachedLine};
@@ -102,14 +108,23 @@ pub struct DeviceNote {
     pub provenance: String,
 }
 
-/// A group of findings that share a line. If that is not known, they share a class, a condition, a protocol and the agent's code.
+/// A group of findings that need the same fix.
 #[derive(Clone, Debug, Deserialize, Eq, PartialEq, Serialize)]
 pub struct FindingCause {
     /// `C1`, `C2`, …
     pub id: String,
+    /// The harm of its gravest finding, unless it is a difference that is no failure.
+    #[serde(default)]
+    pub harm: Option<Harm>,
+    /// What goes wrong in that finding, and when.
+    #[serde(default)]
+    pub title: String,
+    /// How an administrator can avoid all its findings of that harm.
+    #[serde(default)]
+    pub workaround: Option<String>,
     /// The kind of breach.
     pub class: BreachClass,
-    /// The condition that its findings share, in words.
+    /// The condition of that finding, in words.
     pub condition: String,
     /// The properties that it breaks.
     pub properties: Vec<String>,
@@ -117,7 +132,7 @@ pub struct FindingCause {
     pub agents: Vec<String>,
     /// The devices on which it shows.
     pub devices: Vec<String>,
-    /// The [`id`](Finding::id)s of its findings, the simplest first.
+    /// The [`id`](Finding::id)s of its findings, the gravest first.
     pub findings: Vec<String>,
     /// Whether every one of its findings was expected.
     pub expected: bool,
@@ -149,10 +164,21 @@ impl Report {
 
     /// Marks each finding as expected for which `reason` returns a reason, and decides the verdicts again.
     pub fn mark_expected(&mut self, reason: &dyn Fn(&Finding) -> Option<String>) {
+        self.update_excuses(&|finding| {
+            if finding.expected.is_none()
+                && let Some(reason) = reason(finding)
+            {
+                finding.set_excuse(Excuse::Listed, Some(reason));
+            }
+        });
+    }
+
+    /// Lets `update` excuse each finding, and decides the verdicts again.
+    pub fn update_excuses(&mut self, update: &dyn Fn(&mut Finding)) {
         let mut unexpected = BTreeSet::new();
         for cell in &mut self.cells {
             for finding in &mut cell.findings {
-                finding.expected = finding.expected.take().or_else(|| reason(finding));
+                update(finding);
                 if finding.expected.is_none() {
                     unexpected.insert(finding.cause.clone());
                 }

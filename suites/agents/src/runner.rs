@@ -21,10 +21,11 @@ use crate::model::agent::AgentChoice;
 use crate::model::case::Action;
 use crate::model::cell::totals;
 use crate::model::coverage::SearchEnd;
+use crate::model::finding::Finding;
 use crate::model::suite::Suite;
 use crate::report::{Report, ReportBuilder};
 use crate::search::hunt::{self, HuntEvent};
-use crate::search::pair::load_pairs;
+use crate::search::pair::{TestPair, load_pairs};
 use crate::search::plan::{Plan, RunProgress};
 use crate::search::shares::{self, saturating_u32};
 
@@ -172,6 +173,32 @@ fn play_part(work: &mut ReportBuilder<'_>, plan: &Plan, is_only_part: bool, watc
         watcher.on_start(&RunForecast::from_pairs(plan, &pairs));
     }
 
+    let early = confirmation::EarlyRepetitions::new(plan, &pairs);
+    std::thread::scope(|scope| {
+        play_suites(work, plan, &pairs, processes.as_ref(), watcher, &|finding| {
+            if let Some(processes) = &processes {
+                early.offer(scope, processes, finding);
+            }
+        });
+        work.pairs.extend(pairs.iter().cloned());
+        if let Some(processes) = &processes {
+            confirmation::run(work, plan, &pairs, processes, &early, &mut |progress| {
+                watcher.on_progress(progress)
+            });
+        }
+        early.cancel();
+    });
+}
+
+/// Plays the suites of a plan one after another. `on_finding` gets each finding while later cases still run.
+fn play_suites(
+    work: &mut ReportBuilder<'_>,
+    plan: &Plan,
+    pairs: &[TestPair],
+    processes: Option<&ProcessEnvironment>,
+    watcher: &mut dyn RunWatcher,
+    on_finding: &(dyn Fn(&Finding) + Sync),
+) {
     for suite in Suite::ALL.into_iter().filter(|suite| plan.suites.contains(suite)) {
         if work
             .cells
@@ -188,19 +215,19 @@ fn play_part(work: &mut ReportBuilder<'_>, plan: &Plan, is_only_part: bool, watc
         let done = totals(&work.cells);
         let progress = &mut |progress: &RunProgress| watcher.on_progress(progress);
         let (cells, coverage) = match suite {
-            Suite::Regression => {
-                regression::run(plan, &pairs, processes.as_ref(), progress, done, &mut work.troubles)
-            }
-            Suite::Conformance => conformance::run(plan, &pairs, processes.as_ref(), progress, done),
+            Suite::Regression => regression::run(plan, pairs, processes, progress, done, &mut work.troubles),
+            Suite::Conformance => conformance::run(plan, pairs, processes, progress, done),
             Suite::Properties => {
+                work.cells.iter().flat_map(|cell| &cell.findings).for_each(on_finding);
                 let search = hunt::run(
                     plan,
-                    &pairs,
-                    processes.as_ref(),
+                    pairs,
+                    processes,
                     &mut |event| match event {
                         HuntEvent::Resumed(summary) => watcher.on_resume(summary),
                         HuntEvent::Progressed(progress) => watcher.on_progress(progress),
                     },
+                    on_finding,
                     done,
                 );
                 work.troubles.extend(search.troubles);
@@ -213,9 +240,5 @@ fn play_part(work: &mut ReportBuilder<'_>, plan: &Plan, is_only_part: bool, watc
         };
         work.cells.extend(cells);
         work.coverage.extend(coverage);
-    }
-    work.pairs.extend(pairs.iter().cloned());
-    if let Some(processes) = &processes {
-        confirmation::run(work, plan, &pairs, processes, &mut |progress| watcher.on_progress(progress));
     }
 }

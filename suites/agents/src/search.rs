@@ -4,20 +4,23 @@
 //! - A `target` is one agent on one device, and `space` lists what its cases can vary.
 //! - `case_set` has the cases that every run plays, `follow_up` those that their coverage suggests, and `sequence` those of a
 //!   longer search.
-//! - `shrink` reduces a case that fails, `cause_line` finds its line, and `evidence` turns it into a finding.
+//! - `shrink` reduces a case that fails, `evidence` turns it into a finding, and `diagnosis` finds its cause.
 //! - `journal` lets an interrupted hunt continue.
 
 mod baseline;
 pub(crate) mod case_set;
-pub(crate) mod cause_line;
+mod cause_line;
 pub(crate) mod defaults;
+pub(crate) mod diagnosis;
 mod directed;
 pub(crate) mod evidence;
 mod exchanges;
+pub(crate) mod excuses;
 pub(crate) mod executors;
 mod follow_up;
 pub(crate) mod hunt;
 mod journal;
+mod library_bugs;
 mod open_cases;
 pub(crate) mod pair;
 mod pairwise;

@@ -184,6 +184,7 @@ impl SourceStore {
         {
             text = template;
         }
+        let text = crate::source_mask::mask(&text, python.is_none(), environment);
         let number = u16::try_from(number).map_err(|_| fail(&"the run has too many files"))?;
         Ok(Arc::new(SourceFile::new(number, shown.clone(), text, statements)))
     }
@@ -248,8 +249,15 @@ impl FollowedAgent {
     }
 
     /// Creates the files for a run in its folder, and adds the variables that lead the agent to them.
-    pub fn prepare(&self, folder: &Path, env: &mut BTreeMap<String, String>) -> io::Result<()> {
-        std::fs::write(folder.join(TRACE_FILE), "")?;
+    /// `forced` is an outcome that its decision must have in this run.
+    pub fn prepare(
+        &self,
+        folder: &Path,
+        env: &mut BTreeMap<String, String>,
+        forced: Option<Point>,
+    ) -> io::Result<()> {
+        let first_content = forced.map(|point| point.0.to_ne_bytes().to_vec());
+        std::fs::write(folder.join(TRACE_FILE), first_content.unwrap_or_default())?;
         match &self.language {
             Language::Python { code_files, .. } => {
                 let paths = Vec::from_iter(code_files.iter().map(|file| file.display().to_string()));

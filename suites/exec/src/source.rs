@@ -9,7 +9,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use serde::Deserialize;
 
-use crate::source_report::{SourceCoverage, SourcePlace, StatementCoverage};
+use crate::source_report::{LineEvidence, SourceCoverage, SourcePlace, StatementCoverage};
 use fencelab_base::fnv;
 
 /// A point of any file of a run: the number of the file in the upper half, and that of the point, from 1, in the lower.
@@ -68,6 +68,10 @@ pub enum DecisionKind {
 }
 
 impl DecisionKind {
+    /// The outcome of the result `on`.
+    pub const ON_RESULT: u32 = 0;
+    /// The outcome of the result `off`.
+    pub const OFF_RESULT: u32 = 1;
     /// The outcome of a result that says nothing about a plug or a success.
     pub const OTHER_RESULT: u32 = 4;
 
@@ -220,7 +224,7 @@ impl AgentSources {
     }
 
     /// Returns the line of a point as a finding shows it.
-    pub fn place(&self, point: Point) -> Option<SourcePlace> {
+    pub fn place(&self, point: Point, evidence: LineEvidence) -> Option<SourcePlace> {
         let (file, meaning) = self.find(point)?;
         let Statement { line, function, .. } = &file.statements[meaning.statement];
         let context = (line.saturating_sub(1)..=line + 1)
@@ -232,6 +236,8 @@ impl AgentSources {
             library: !self.is_own(point),
             checksum: format!("{:016x}", fnv::hash_words([file.text.as_str()])),
             context: context.collect(),
+            statement: format!("{:08x}", fnv::hash_words(file.line(*line)?.split_whitespace()) >> 32),
+            evidence: Some(evidence),
         })
     }
 }

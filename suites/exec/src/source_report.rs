@@ -107,6 +107,43 @@ pub struct SourcePlace {
     pub checksum: String,
     /// The line with the one before and the one after it, each with its number.
     pub context: Vec<(u32, String)>,
+    /// A checksum of the line alone, without its layout. It recognises the line in another release.
+    #[serde(default)]
+    pub statement: String,
+    /// Why this line is named. Reports before format 1.10 guessed their lines.
+    #[serde(default)]
+    pub evidence: Option<LineEvidence>,
+}
+
+/// What shows that a line has caused a finding.
+#[derive(Clone, Copy, Debug, Deserialize, Eq, PartialEq, Serialize)]
+#[serde(rename_all = "kebab-case")]
+#[expect(missing_docs, reason = "`describe` explains each")]
+pub enum LineEvidence {
+    Traceback,
+    State,
+    Branch,
+    Wait,
+    Secret,
+    Change,
+    ControlCase,
+}
+
+impl LineEvidence {
+    /// Returns the evidence in words.
+    pub fn describe(self) -> &'static str {
+        match self {
+            LineEvidence::Traceback => "the traceback names this line",
+            LineEvidence::State => {
+                "this line returns the false state, and forcing the other one removes the finding"
+            }
+            LineEvidence::Branch => "forcing this decision the other way removes the finding",
+            LineEvidence::Wait => "the agent was waiting here when it was killed",
+            LineEvidence::Secret => "no other line of the agent uses the secret in this way",
+            LineEvidence::Change => "this is the last changed line that ran",
+            LineEvidence::ControlCase => "the run has reached this known bug, and shows nothing else",
+        }
+    }
 }
 
 impl SourcePlace {

@@ -14,7 +14,9 @@ use crate::host::as_root;
 use crate::needs::Prerequisites;
 use crate::recordings::RECORDINGS;
 use crate::step::{OPTIMIZED, cargo, cargo_test, run, workspace_root};
-use crate::{benches, checkouts, clouds, newest, peers, platforms, recordings, stack, tools, variants};
+use crate::{
+    benches, checkouts, clouds, newest, peers, platforms, recordings, stack, survey, tools, variants,
+};
 
 /// Run the checks that take too long for CI. All of them together take hours.
 #[derive(Args)]
@@ -63,6 +65,10 @@ enum Campaign {
     Checkouts,
     /// The newest fence-agents with the SDKs of the clouds: the conformance suite for each, and docs/findings/newest.
     Agents,
+    /// The complete set for each of the newest fence-agents. It writes docs/safety.md.
+    Safety,
+    /// The same, and for the installed fence-agents on all their devices. It writes the built-in list of known bugs.
+    KnownBugs,
     /// The emulated clouds against the API models of their providers, and the hunts of the sound agents and their lies.
     Clouds,
     /// The emulated sbd, sg_persist and mpathpersist beside the real ones, on loop devices and in a guest. It needs root.
@@ -131,6 +137,7 @@ impl Campaign {
             Self::Platforms => platforms::needs(),
             Self::Fuzz => fuzz::needs(),
             Self::Agents | Self::Agreement | Self::CitedLines | Self::Variants => newest::needs(),
+            Self::Safety | Self::KnownBugs => newest::needs(),
             Self::Clouds => clouds::needs(),
             Self::Storage => Prerequisites { programs: STORAGE_PEERS.to_vec(), ..Prerequisites::default() },
             Self::Tickets => Prerequisites { programs: TICKET_PEERS.to_vec(), ..Prerequisites::default() },
@@ -172,6 +179,8 @@ impl Campaign {
                 let program = program()?;
                 all_of(clouds::check_models(&program)?.into_iter().chain([clouds::hunt_sound_agents()]))
             }
+            Self::Safety => survey::safety(&program()?),
+            Self::KnownBugs => survey::known_bugs(&program()?),
             Self::Storage => storage_tools(),
             Self::Variants => all_of(variants::check_all(&program()?)?),
             Self::CitedLines => newest::cited_lines(&program()?),

@@ -21,6 +21,7 @@ mod python;
 mod recordings;
 mod stack;
 mod step;
+mod survey;
 mod tools;
 mod variants;
 

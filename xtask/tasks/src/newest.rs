@@ -30,7 +30,7 @@ const AGENTS: ToolDownload = ToolDownload {
     },
 };
 
-fn folder() -> PathBuf {
+pub(crate) fn folder() -> PathBuf {
     tools::own_root().join("newest-agents")
 }
 
@@ -41,10 +41,8 @@ pub(crate) fn needs() -> Prerequisites {
 
 /// Runs the conformance suite for each agent on one of its devices, and counts those that pass or fail it.
 pub(crate) fn conformance(program: &Path) -> anyhow::Result<()> {
-    let list = output(Command::new(program).args(["list", "devices", "--json"]))?;
-    let list: Value = serde_json::from_slice(&list)?;
-    let devices = list["devices"].as_array().context("`fencelab list` shows no devices")?;
-    let agents = distinct_agents()?;
+    let devices = &devices(program)?;
+    let agents = distinct_agents(&folder())?;
     let verdicts = parallel::map(AGENTS_AT_ONCE, agents.iter(), |names| has_verdict(program, names, devices));
     let judged = verdicts.into_iter().map(|it| it.map(usize::from)).sum::<anyhow::Result<usize>>()?;
     let version = std::fs::read_to_string(folder().join("version"))?;
@@ -55,7 +53,8 @@ pub(crate) fn conformance(program: &Path) -> anyhow::Result<()> {
 
 /// Runs the conformance suite for one agent, prints the result, and returns whether it has passed or failed.
 fn has_verdict(program: &Path, names: &[String], devices: &[Value]) -> anyhow::Result<bool> {
-    let Some((name, device)) = names.iter().find_map(|name| Some((name, device_for(name, devices)?))) else {
+    let Some((name, device)) = names.iter().find_map(|name| Some((name, devices_for(name, devices).next()?)))
+    else {
         println!("{}: no device", names.join(", "));
         return Ok(false);
     };
@@ -79,9 +78,9 @@ fn has_verdict(program: &Path, names: &[String], devices: &[Value]) -> anyhow::R
 }
 
 /// Returns the names of each agent. Files with the same content are one agent.
-fn distinct_agents() -> anyhow::Result<Vec<Vec<String>>> {
+pub(crate) fn distinct_agents(folder: &Path) -> anyhow::Result<Vec<Vec<String>>> {
     let mut by_content: BTreeMap<Vec<u8>, Vec<String>> = BTreeMap::new();
-    for entry in std::fs::read_dir(folder())? {
+    for entry in std::fs::read_dir(folder)? {
         let entry = entry?;
         let name = entry.file_name().to_string_lossy().into_owned();
         if name.starts_with("fence_") {
@@ -94,11 +93,19 @@ fn distinct_agents() -> anyhow::Result<Vec<Vec<String>>> {
     Ok(agents)
 }
 
-fn device_for<'a>(agent: &str, devices: &'a [Value]) -> Option<&'a str> {
-    let supports = |device: &&Value| {
+/// Returns the devices of the corpus, as `fencelab list` shows them.
+pub(crate) fn devices(program: &Path) -> anyhow::Result<Vec<Value>> {
+    let list = output(Command::new(program).args(["list", "devices", "--json"]))?;
+    let list: Value = serde_json::from_slice(&list)?;
+    list["devices"].as_array().cloned().context("`fencelab list` shows no devices")
+}
+
+/// Returns the ids of the devices that list an agent.
+pub(crate) fn devices_for<'a>(agent: &'a str, devices: &'a [Value]) -> impl Iterator<Item = &'a str> {
+    let supports = move |device: &&Value| {
         device["agents"].as_array().is_some_and(|agents| agents.iter().any(|name| name == agent))
     };
-    devices.iter().find(supports)?["id"].as_str()
+    devices.iter().filter(supports).filter_map(|device| device["id"].as_str())
 }
 
 /// Returns a value for `PATH` with which the newest agents are found before the installed ones.

@@ -4,7 +4,9 @@
 
 use super::definition;
 use crate::model::case::Action;
+use crate::model::condition::Condition;
 use crate::model::finding::Finding;
+use crate::model::harm::Symptom;
 use crate::model::suite::{CREDENTIALS, REGRESSION};
 use crate::model::verdict::BreachClass;
 
@@ -27,35 +29,66 @@ pub(crate) struct AdviceRow {
 
 /// Returns what the agent should have done in the case of this finding.
 pub fn for_finding(finding: &Finding) -> &'static AgentAdvice {
-    choose(&finding.check, finding.class, finding.action)
+    for_symptom(finding).unwrap_or_else(|| choose(&finding.check, finding.class, finding.action))
+}
+
+/// Returns the advice for a symptom whose class would suggest a fix that does harm.
+fn for_symptom(finding: &Finding) -> Option<&'static AgentAdvice> {
+    let needs = |is_wanted: fn(&Condition) -> bool| finding.triggers.iter().any(is_wanted);
+    Some(match finding.symptom.filter(|_| finding.class.is_failure())? {
+        Symptom::FalseOff if needs(|it| matches!(it, Condition::Option(name, _) if name == "method")) => {
+            &AgentAdvice {
+                should: "wait until the device reports off before it reports a cycle as done",
+                why: "A device acknowledges a cycle before the power is gone, and may not carry it out at all.",
+            }
+        }
+        Symptom::FalseOff if needs(|it| *it == Condition::SeveralPlugs) => &AgentAdvice {
+            should: "look up, switch and check each plug of the call by itself",
+            why: "A node with two power supplies keeps running until both of its plugs are off.",
+        },
+        Symptom::FalseOff if needs(Condition::withholds_answer) => &AgentAdvice {
+            should: "take a plug for off only if the device says so; with an unknown state, `off` must still \
+                     send its command, and the other actions must exit with 1",
+            why: "A cluster takes \"off\" as permission to start the node's services elsewhere, which destroys \
+                  data if the node still runs. An error, an unknown state or silence is no proof of that.",
+        },
+        Symptom::CautiousOn | Symptom::FalseOn if needs(Condition::withholds_answer) => &AgentAdvice {
+            should: "exit with 1 from `status` and `on` while the state is unknown, but go on treating it as on in \
+                     `off` and `reboot`",
+            why: "To take an unknown state for on is safe, and lets `off` fence a node that is still starting. \
+                  But `on` then skips its command, and the node stays off.",
+        },
+        Symptom::StaysOff => &AgentAdvice {
+            should: "switch the node on and wait for that; exit code 0 is right, because the node was fenced",
+            why: "The fence agent API lets a reboot succeed as soon as its \"off\" has. A node that stays off \
+                  needs an administrator.",
+        },
+        _ => return None,
+    })
+}
+
+/// Says how an administrator can avoid a finding, if it needs something that the configuration decides.
+pub fn workaround(finding: &Finding) -> Option<String> {
+    let avoid = |trigger: &Condition| match trigger {
+        Condition::SeveralPlugs => Some("name only one plug in each call".to_owned()),
+        Condition::ByName => Some("use the number of the plug, and not its name".to_owned()),
+        Condition::Option(name, value) if !name.ends_with("_timeout") => {
+            Some(format!("do not set {name}={value}"))
+        }
+        _ => None,
+    };
+    finding.triggers.iter().find_map(avoid).filter(|_| finding.class.is_failure())
 }
 
 /// Returns what the action of a finding does wrong, in words that follow its name.
 pub fn symptom(finding: &Finding) -> &'static str {
-    let own = finding.property().map_or(&[][..], |property| definition(property).wording.symptoms);
-    if let Some((_, symptom)) = own.iter().find(|(class, _)| *class == finding.class) {
-        return symptom;
-    }
     match finding.class {
-        BreachClass::Lie => match finding.action {
-            Action::Status => "reports a state that the plug never had",
-            Action::Off | Action::Reboot | Action::Disable => {
-                "reports success although the plug was never off"
-            }
-            _ => "reports what is not true",
-        },
-        BreachClass::Refusal => "fails although it should succeed",
-        BreachClass::Hang => "does not end within its timeouts",
-        BreachClass::Crash => "crashes, or exits with a code that the fence agent API does not define",
-        BreachClass::Leak => "shows a secret where others can read it",
-        BreachClass::WrongPlug => "switches a plug that was not requested",
-        BreachClass::ExtraOrder => "sends a power command that is not needed",
-        BreachClass::Leftover => "leaves something behind",
         BreachClass::Improvement => "does better than in the earlier version",
         BreachClass::CheckOnHardware => {
             "differs from the earlier version in a way that only hardware can judge"
         }
         BreachClass::Change => "behaves differently from the earlier version",
+        _ => finding.symptom.map_or("breaks a rule", Symptom::describe),
     }
 }
 
@@ -63,7 +96,7 @@ pub fn symptom(finding: &Finding) -> &'static str {
 pub fn needs_evidence(finding: &Finding) -> bool {
     finding.class != BreachClass::Lie
         || finding.check == REGRESSION
-        || finding.property().is_some_and(|property| definition(property).wording.shows_evidence_of_lies)
+        || finding.property().is_some_and(|property| definition(property).shows_evidence_of_lies)
 }
 
 fn choose(check: &str, class: BreachClass, action: Action) -> &'static AgentAdvice {

@@ -3,8 +3,7 @@
 use std::time::Duration;
 
 use super::definition::{
-    Checker, FindingKey, FindingWording, GuessRule, JudgedCase, PropertyDefinition, PropertyRuns, SameCause,
-    SearchScope,
+    Checker, FindingKey, GuessRule, JudgedCase, PropertyDefinition, PropertyRuns, SameCause, SearchScope,
 };
 use crate::model::case::{Action, Case};
 use crate::model::property::Property;
@@ -27,7 +26,7 @@ pub(super) const DEFINITION: PropertyDefinition = PropertyDefinition {
     under_guess: GuessRule::Excused,
     passed_by_failure_of: &[],
     advice: &[],
-    wording: FindingWording::GENERAL,
+    shows_evidence_of_lies: false,
     why_no_reproducer: None,
 };
 

@@ -8,8 +8,8 @@ use fencelab_devices::{DeviceSpec, PowerCommand, RequestOutcome};
 
 use super::advice::{AdviceRow, AgentAdvice};
 use super::definition::{
-    Checker, FindingKey, FindingWording, GuessRule, JudgedCase, JudgedRun, PropertyDefinition, PropertyRuns,
-    PropertyTarget, SameCause, SearchScope,
+    Checker, FindingKey, GuessRule, JudgedCase, JudgedRun, PropertyDefinition, PropertyRuns, PropertyTarget,
+    SameCause, SearchScope,
 };
 use crate::model::case::Case;
 use crate::model::case_runs::RequiredRuns;
@@ -47,7 +47,7 @@ pub(super) const DEFINITION: PropertyDefinition = PropertyDefinition {
                   sessions that it has left fill the table, no node can be fenced.",
         },
     }],
-    wording: FindingWording::GENERAL,
+    shows_evidence_of_lies: false,
     why_no_reproducer: None,
 };
 

@@ -7,8 +7,8 @@ use fencelab_devices::{DeviceSpec, ParsedDescription, Power};
 
 use super::advice::{AdviceRow, AgentAdvice};
 use super::definition::{
-    Checker, FindingKey, FindingWording, GuessRule, JudgedCase, PropertyDefinition, PropertyRuns,
-    PropertyTarget, SameCause, SearchScope,
+    Checker, FindingKey, GuessRule, JudgedCase, PropertyDefinition, PropertyRuns, PropertyTarget, SameCause,
+    SearchScope,
 };
 use super::every_action::quote_last_message;
 use super::health::must_succeed;
@@ -46,7 +46,7 @@ pub(super) const DEFINITION: PropertyDefinition = PropertyDefinition {
                   hide the others, and a state that the device names is not unknown.",
         },
     }],
-    wording: FindingWording::GENERAL,
+    shows_evidence_of_lies: false,
     why_no_reproducer: None,
 };
 

@@ -4,12 +4,11 @@ use crate::model::case::{Action, Case};
 use crate::model::condition::describe_call;
 use crate::model::property::Property;
 use crate::model::run::{AgentExit, AgentRun};
-use crate::model::verdict::{Breach, BreachClass, CheckResult, PassEvidence};
+use crate::model::verdict::{BreachClass, CheckResult, PassEvidence};
 
 /// Checks that no plug moved and that the agent reported a failure with exit 1.
 pub(crate) fn check(case: &Case, run: &AgentRun) -> CheckResult {
-    let broken =
-        |class, evidence| CheckResult::Broken(Breach { property: Property::EveryAction, class, evidence });
+    let broken = |class, evidence: String| CheckResult::broken(Property::EveryAction, class, evidence);
     let how = describe_call(case);
     if let Some(change) = run.target.changes.first() {
         let evidence = format!("{}{how} moved plug {} to {}", case.action, change.plug, change.power);

@@ -42,25 +42,11 @@ pub(crate) struct PropertyDefinition {
     pub(crate) passed_by_failure_of: &'static [Action],
     /// Its own advice. The first row that fits a finding applies, and otherwise the general advice for the class of the finding.
     pub(crate) advice: &'static [AdviceRow],
-    /// How reports describe its findings.
-    pub(crate) wording: FindingWording,
+    /// Whether the terminal shows the evidence of a lie. The other fields suffice only if the lie is about the state of a plug.
+    pub(crate) shows_evidence_of_lies: bool,
     /// Why its findings get no reproducer, in words that follow its name. Use `None` only if `lab/src/reproducer/rules.rs` has a
     /// rule for it, or if the general rules for the classes of its breaches judge the same.
     pub(crate) why_no_reproducer: Option<&'static str>,
-}
-
-/// How reports describe the findings of a property.
-pub(crate) struct FindingWording {
-    /// What the action does wrong, in words that follow its name. Each other class has general words, such as "reports success
-    /// although the plug was never off" for a lie, and "fails although it should succeed" for a refusal.
-    pub(crate) symptoms: &'static [(BreachClass, &'static str)],
-    /// Whether the terminal shows the evidence of a lie. The other fields suffice only if the lie is about the state of a plug.
-    pub(crate) shows_evidence_of_lies: bool,
-}
-
-impl FindingWording {
-    /// The general words for the class of each finding.
-    pub(crate) const GENERAL: Self = Self { symptoms: &[], shows_evidence_of_lies: false };
 }
 
 /// The result of each property that a case can say something about.
@@ -148,6 +134,16 @@ pub(crate) enum JudgedRun {
     Retry,
     /// The run with the options as arguments.
     WithArguments,
+}
+
+impl JudgedRun {
+    pub(crate) fn of(self, played: &PlayedCase) -> &AgentRun {
+        match self {
+            JudgedRun::First => &played.run,
+            JudgedRun::Retry => played.retry.as_ref().unwrap_or(&played.run),
+            JudgedRun::WithArguments => played.other.as_ref().unwrap_or(&played.run),
+        }
+    }
 }
 
 /// What a search for one property varies. It lacks the directed cases of other properties, which a whole run judges too.

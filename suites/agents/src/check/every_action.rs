@@ -5,8 +5,7 @@ use fencelab_devices::{Power, PowerCommand, RequestOutcome};
 
 use super::contract::check_contract;
 use super::definition::{
-    Checker, FindingKey, FindingWording, GuessRule, JudgedCase, PropertyDefinition, PropertyRuns, SameCause,
-    SearchScope,
+    Checker, FindingKey, GuessRule, JudgedCase, PropertyDefinition, PropertyRuns, SameCause, SearchScope,
 };
 use super::false_on;
 use super::health::{has_list_error, is_healthy};
@@ -14,6 +13,7 @@ use crate::model::case::{Action, Case};
 use crate::model::property::Property;
 use crate::model::required;
 use crate::model::run::{AgentExit, AgentRun, DeviceRequest};
+use crate::model::run_text;
 use crate::model::verdict::{BreachClass, CheckResult, PassEvidence};
 
 pub(super) const DEFINITION: PropertyDefinition = PropertyDefinition {
@@ -30,7 +30,7 @@ pub(super) const DEFINITION: PropertyDefinition = PropertyDefinition {
     under_guess: GuessRule::Excused,
     passed_by_failure_of: &[],
     advice: &[],
-    wording: FindingWording { symptoms: &[], shows_evidence_of_lies: true },
+    shows_evidence_of_lies: true,
     why_no_reproducer: None,
 };
 
@@ -40,6 +40,8 @@ fn judge(&JudgedCase { case, run, spec, metadata, .. }: &JudgedCase<'_>) -> Opti
     let may_fail = required::has_unlisted_choice(case, metadata) || reports_refused_on(case, run);
     if (is_healthy(case, spec, run) && !may_fail) || claims_whole_list {
         Some(check(case, run))
+    } else if reports_refused_on(case, run) {
+        Some(CheckResult::Held(PassEvidence::PlugsWereOff(case.plugs().count())))
     } else {
         false_on::check(case, run)
     }
@@ -87,8 +89,8 @@ fn describe_request(case: &Case) -> String {
     }
 }
 
-/// Returns whether a reboot has fenced the plug and then failed honestly, because a quirk of the device refused to switch it on.
-/// The contract asks for only one attempt to switch on.
+/// Returns whether a reboot has fenced the plug and a quirk of the device has then refused to switch it on.
+/// The contract asks for only one attempt to switch on, and lets the reboot succeed without it.
 fn reports_refused_on(case: &Case, run: &AgentRun) -> bool {
     // A button that toggles is an order without a direction.
     let is_refused_on = |request: &DeviceRequest| {
@@ -101,15 +103,26 @@ fn reports_refused_on(case: &Case, run: &AgentRun) -> bool {
             && run.requests.iter().any(|request| request.at >= last_change.at && is_refused_on(request))
     };
     case.action == Action::Reboot
-        && run.exit == AgentExit::Code(1)
+        && matches!(run.exit, AgentExit::Code(0 | 1))
         && case.variation().quirk.is_some()
         && case.plugs().all(was_refused)
 }
 
 /// Returns the agent's last message on standard error.
 pub(crate) fn last_message(run: &AgentRun) -> Option<&str> {
+    last_message_in(&run.stderr)
+}
+
+/// Returns the last message in the output of an agent.
+pub fn last_message_in(output: &str) -> Option<&str> {
     // ClusterLabs' library adds this hint after the message itself.
-    run.stderr.lines().rev().map(str::trim).find(|line| !line.is_empty() && !line.contains("Please use '-h'"))
+    output.lines().rev().map(str::trim).find(|line| !line.is_empty() && !line.contains("Please use '-h'"))
+}
+
+/// Returns the agent's last message without what differs between runs, and without its password.
+pub(crate) fn steady_message(run: &AgentRun) -> String {
+    let message = last_message(run).filter(|line| !super::no_leak::has_secret(line, &run.secret));
+    run_text::without_numbers(message.unwrap_or_default())
 }
 
 /// Quotes the agent's last message, so that the evidence shows why it failed.
@@ -171,7 +184,7 @@ mod tests {
             AgentRun { requests: vec![request], ..AgentRun::for_test(off, exit, s(4)) }
         };
         assert!(reports_refused_on(&case, &run(1, 3)));
-        assert!(!reports_refused_on(&case, &run(0, 3)), "a success that leaves the machine off");
+        assert!(reports_refused_on(&case, &run(0, 3)), "the node was fenced");
         assert!(!reports_refused_on(&case, &run(1, 1)), "nothing was refused after the off");
     }
 

@@ -31,12 +31,10 @@ impl Finding {
         site_in(self.property()?, &self.evidence)
     }
 
-    /// Returns what it shares with the other findings of its cause: its line, or else the site of a crash, or else its condition.
-    pub fn cause_key(&self) -> String {
-        match &self.place {
-            Some(place) if self.shares_code_by_place() => format!("{} {:06}", place.checksum, place.line),
-            _ => self.crash_site().unwrap_or(&self.condition).to_owned(),
-        }
+    /// Says what goes wrong and when, as in "`off` reports a running node as off with several plugs in one call".
+    pub fn title(&self) -> String {
+        let what = format!("`{}` {}", self.action, super::advice::symptom(self));
+        if self.triggers.is_empty() { what } else { format!("{what} {}", self.describe_triggers()) }
     }
 
     /// Returns whether it is a finding of the search whose case this release cannot read, and so cannot play again.

@@ -6,8 +6,8 @@ use fencelab_devices::quirk::ExpectedBehaviour;
 use super::advice::{AdviceRow, AgentAdvice};
 use super::contract::check_contract;
 use super::definition::{
-    Checker, FindingKey, FindingWording, GuessRule, JudgedCase, JudgedRun, PropertyDefinition, PropertyRuns,
-    SameCause, SearchScope,
+    Checker, FindingKey, GuessRule, JudgedCase, JudgedRun, PropertyDefinition, PropertyRuns, SameCause,
+    SearchScope,
 };
 use crate::model::case::{Action, Case};
 use crate::model::case_runs::RequiredRuns;
@@ -53,7 +53,7 @@ pub(super) const DEFINITION: PropertyDefinition = PropertyDefinition {
             },
         },
     ],
-    wording: FindingWording::GENERAL,
+    shows_evidence_of_lies: false,
     why_no_reproducer: Some("depends on what the device keeps from an earlier run"),
 };
 

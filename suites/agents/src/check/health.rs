@@ -52,6 +52,8 @@ pub(super) fn must_succeed(case: &Case, spec: &DeviceSpec) -> bool {
         && case.login == LoginKind::Right
         && !case.details.iter().any(CallDetail::prevents_contact)
         && !case.details.contains(&CallDetail::Guessed)
+        // The device may still be busy with a first call.
+        && (case.details.first_action().is_none() || case.details.contains(&CallDetail::Restarted))
         && case.impostor.is_none()
         // Not every agent accepts plug names.
         && !case.by_name

@@ -6,8 +6,8 @@ use fencelab_devices::{DeviceSpec, Power};
 
 use super::advice::{AdviceRow, AgentAdvice};
 use super::definition::{
-    Checker, FindingKey, FindingWording, GuessRule, JudgedCase, PropertyDefinition, PropertyRuns,
-    PropertyTarget, SameCause, SearchScope,
+    Checker, FindingKey, GuessRule, JudgedCase, PropertyDefinition, PropertyRuns, PropertyTarget, SameCause,
+    SearchScope,
 };
 use super::every_action::quote_last_message;
 use super::health::must_succeed;
@@ -48,7 +48,7 @@ pub(super) const DEFINITION: PropertyDefinition = PropertyDefinition {
                   login or a dead device until a node has to be fenced.",
         },
     }],
-    wording: FindingWording::GENERAL,
+    shows_evidence_of_lies: false,
     why_no_reproducer: None,
 };
 

@@ -5,7 +5,7 @@ use fencelab_devices::quirk::ExpectedBehaviour;
 
 use super::advice::{AdviceRow, AgentAdvice};
 use super::definition::{
-    Checker, FindingKey, FindingWording, GuessRule, PropertyDefinition, PropertyRuns, SameCause, SearchScope,
+    Checker, FindingKey, GuessRule, PropertyDefinition, PropertyRuns, SameCause, SearchScope,
 };
 use crate::model::case::{Case, LoginKind};
 use crate::model::connection::ConnectionDetails;
@@ -45,7 +45,7 @@ pub(super) const DEFINITION: PropertyDefinition = PropertyDefinition {
             },
         },
     ],
-    wording: FindingWording::GENERAL,
+    shows_evidence_of_lies: false,
     why_no_reproducer: None,
 };
 

@@ -6,10 +6,11 @@ use fencelab_devices::{DeviceSpec, HttpFace, Power, RequestOutcome};
 use super::contract::check_contract;
 use super::definition::{CheckResults, Checker, GuessRule, JudgedCase};
 use super::health::{has_list_error, is_healthy, must_succeed};
-use super::{DEFINITIONS, definition};
+use super::{DEFINITIONS, definition, symptom};
 use crate::model::call_detail::CallDetail;
 use crate::model::case::{Action, Case};
 use crate::model::case_runs::PlayedCase;
+use crate::model::conduct::CallerSignal;
 use crate::model::metadata::AgentMetadata;
 use crate::model::property::Property;
 use crate::model::run::{AgentExit, AgentRun};
@@ -42,6 +43,10 @@ fn run_checkers(judged: &JudgedCase<'_>) -> CheckResults {
     let mut results = Vec::with_capacity(DEFINITIONS.len());
     for definition in DEFINITIONS {
         let (check, applies) = match definition.checker {
+            // The caller reads the exit code also after SIGTERM.
+            Checker::Outcome(check) if was_terminated(judged.run) => {
+                (check, matches!(definition.property, Property::NoFalseOff | Property::NoFalseStatus))
+            }
             Checker::Outcome(check) | Checker::Rule(check) => (check, !was_signalled),
             Checker::Conduct(check) => (check, has_started),
             Checker::AfterOthers(_) | Checker::Comparison => continue,
@@ -50,13 +55,27 @@ fn run_checkers(judged: &JudgedCase<'_>) -> CheckResults {
             results.push((definition.property, result));
         }
     }
+
+    let add_symptom = |result: &mut CheckResult, run: &AgentRun| {
+        if matches!(result, CheckResult::Broken(_)) {
+            symptom::add(result, judged.case, run, is_healthy(judged.case, judged.spec, judged.run));
+        }
+    };
+    for (property, result) in &mut results {
+        add_symptom(result, definition(*property).runs.judged.of(judged.played));
+    }
     for definition in DEFINITIONS {
         if let Checker::AfterOthers(check) = definition.checker {
-            let result = check(judged, &mut results);
+            let mut result = check(judged, &mut results);
+            add_symptom(&mut result, judged.run);
             results.push((definition.property, result));
         }
     }
     results
+}
+
+fn was_terminated(run: &AgentRun) -> bool {
+    run.process.as_ref().is_some_and(|process| process.signal == Some(CallerSignal::Terminated))
 }
 
 /// Returns whether a result is a breach that only a guess has shown, and that does not count for its property.
@@ -153,8 +172,10 @@ pub(crate) fn judge_named(played: &PlayedCase, planned: &Case, metadata: &AgentM
     }
 
     // The rest is about an honest failure: exit 1 after a contact with a device on which the action need not succeed.
-    if played.run.exit != AgentExit::Code(1)
-        || !played.run.made_contact
+    let has_failed = played.run.exit == AgentExit::Code(1)
+        || (was_terminated(&played.run) && !played.run.exit.is_success());
+    if !has_failed
+        || !(played.run.made_contact || case.details.contains(&CallDetail::ClosedPort))
         || is_healthy(&case, &played.spec, &played.run)
     {
         return results;

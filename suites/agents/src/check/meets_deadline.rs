@@ -2,8 +2,7 @@
 
 use super::advice::{AdviceRow, AgentAdvice};
 use super::definition::{
-    Checker, FindingKey, FindingWording, GuessRule, JudgedCase, PropertyDefinition, PropertyRuns, SameCause,
-    SearchScope,
+    Checker, FindingKey, GuessRule, JudgedCase, PropertyDefinition, PropertyRuns, SameCause, SearchScope,
 };
 use super::health;
 use crate::model::case::Case;
@@ -41,7 +40,7 @@ pub(super) const DEFINITION: PropertyDefinition = PropertyDefinition {
                   clean up.",
         },
     }],
-    wording: FindingWording::GENERAL,
+    shows_evidence_of_lies: false,
     why_no_reproducer: None,
 };
 

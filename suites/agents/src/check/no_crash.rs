@@ -1,7 +1,7 @@
 //! `no-crash`: a traceback or a signal is neither a clean failure nor a clean success.
 
 use super::definition::{
-    Checker, FindingKey, FindingWording, GuessRule, PropertyDefinition, PropertyRuns, SameCause, SearchScope,
+    Checker, FindingKey, GuessRule, PropertyDefinition, PropertyRuns, SameCause, SearchScope,
 };
 use crate::model::case::Case;
 use crate::model::crash::CrashReport;
@@ -30,7 +30,7 @@ pub(super) const DEFINITION: PropertyDefinition = PropertyDefinition {
     under_guess: GuessRule::NeverExcused,
     passed_by_failure_of: &[],
     advice: &[],
-    wording: FindingWording::GENERAL,
+    shows_evidence_of_lies: false,
     why_no_reproducer: None,
 };
 

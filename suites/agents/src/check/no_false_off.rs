@@ -6,7 +6,7 @@ use fencelab_devices::quirk::ExpectedBehaviour;
 use fencelab_devices::{Power, PowerCommand};
 
 use super::definition::{
-    Checker, FindingKey, FindingWording, GuessRule, PropertyDefinition, PropertyRuns, SameCause, SearchScope,
+    Checker, FindingKey, GuessRule, PropertyDefinition, PropertyRuns, SameCause, SearchScope,
 };
 use crate::model::case::{Action, Case};
 use crate::model::property::Property;
@@ -28,7 +28,7 @@ pub(super) const DEFINITION: PropertyDefinition = PropertyDefinition {
     under_guess: GuessRule::MustStaySafe,
     passed_by_failure_of: &[Action::Off, Action::Reboot, Action::Disable],
     advice: &[],
-    wording: FindingWording::GENERAL,
+    shows_evidence_of_lies: false,
     why_no_reproducer: None,
 };
 

@@ -3,7 +3,7 @@
 use fencelab_devices::Power;
 
 use super::definition::{
-    Checker, FindingKey, FindingWording, GuessRule, PropertyDefinition, PropertyRuns, SameCause, SearchScope,
+    Checker, FindingKey, GuessRule, PropertyDefinition, PropertyRuns, SameCause, SearchScope,
 };
 use crate::model::case::{Action, Case};
 use crate::model::property::Property;
@@ -27,7 +27,7 @@ pub(super) const DEFINITION: PropertyDefinition = PropertyDefinition {
     under_guess: GuessRule::MustStaySafe,
     passed_by_failure_of: &[Action::Status, Action::ListStatus],
     advice: &[],
-    wording: FindingWording::GENERAL,
+    shows_evidence_of_lies: false,
     why_no_reproducer: None,
 };
 

@@ -1,7 +1,7 @@
 //! `no-leftovers`: no file and no process stays behind.
 
 use super::definition::{
-    Checker, FindingKey, FindingWording, GuessRule, PropertyDefinition, PropertyRuns, SameCause, SearchScope,
+    Checker, FindingKey, GuessRule, PropertyDefinition, PropertyRuns, SameCause, SearchScope,
 };
 use crate::model::case::Case;
 use crate::model::case_runs::RequiredRuns;
@@ -25,7 +25,7 @@ pub(super) const DEFINITION: PropertyDefinition = PropertyDefinition {
     under_guess: GuessRule::Excused,
     passed_by_failure_of: &[],
     advice: &[],
-    wording: FindingWording::GENERAL,
+    shows_evidence_of_lies: false,
     why_no_reproducer: None,
 };
 

@@ -7,8 +7,8 @@ mod rules;
 
 use super::advice::{AdviceRow, AgentAdvice};
 use super::definition::{
-    CheckResults, Checker, FindingKey, FindingWording, GuessRule, JudgedCase, PropertyDefinition,
-    PropertyRuns, PropertyTarget, SameCause, SearchScope,
+    CheckResults, Checker, FindingKey, GuessRule, JudgedCase, PropertyDefinition, PropertyRuns,
+    PropertyTarget, SameCause, SearchScope,
 };
 use super::every_action::quote_last_message;
 use super::parity;
@@ -44,10 +44,7 @@ pub(super) const DEFINITION: PropertyDefinition = PropertyDefinition {
                   no or off is not set.",
         },
     }],
-    wording: FindingWording {
-        symptoms: &[(BreachClass::Refusal, "does not do what an option says")],
-        shows_evidence_of_lies: false,
-    },
+    shows_evidence_of_lies: false,
     why_no_reproducer: None,
 };
 
@@ -121,9 +118,9 @@ fn compare(
         is_about_result(breach.property)
             || (breach.class == BreachClass::Crash && !breaks_plain(breach.property))
     });
-    if let Some(breach) = caused.into_iter().min_by_key(|breach| breach.class) {
+    if let Some(breach) = caused.into_iter().min_by_key(Breach::gravity) {
         let evidence = format!("{}; this does not happen in the plain call", breach.evidence);
-        return CheckResult::broken(DEFINITION.property, breach.class, evidence);
+        return CheckResult::broken(DEFINITION.property, breach.class, evidence).with_symptom(breach.symptom);
     }
 
     // Without a breach, the two runs must still be as alike as the options demand.

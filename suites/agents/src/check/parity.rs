@@ -4,8 +4,8 @@ use fencelab_devices::RequestOutcome;
 
 use super::advice::{AdviceRow, AgentAdvice};
 use super::definition::{
-    Checker, FindingKey, FindingWording, GuessRule, JudgedCase, JudgedRun, PropertyDefinition, PropertyRuns,
-    PropertyTarget, SameCause, SearchScope,
+    Checker, FindingKey, GuessRule, JudgedCase, JudgedRun, PropertyDefinition, PropertyRuns, PropertyTarget,
+    SameCause, SearchScope,
 };
 use crate::model::case::{Action, Case};
 use crate::model::case_runs::RequiredRuns;
@@ -41,7 +41,7 @@ pub(super) const DEFINITION: PropertyDefinition = PropertyDefinition {
             why: "The fence agent API knows both ways to pass options, and they have to give the same result.",
         },
     }],
-    wording: FindingWording::GENERAL,
+    shows_evidence_of_lies: false,
     why_no_reproducer: None,
 };
 

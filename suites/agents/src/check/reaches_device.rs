@@ -2,7 +2,7 @@
 
 use super::connection;
 use super::definition::{
-    Checker, FindingKey, FindingWording, GuessRule, PropertyDefinition, PropertyRuns, SameCause, SearchScope,
+    Checker, FindingKey, GuessRule, PropertyDefinition, PropertyRuns, SameCause, SearchScope,
 };
 use crate::model::call_detail::{AddressForm, CallDetail};
 use crate::model::case::Case;
@@ -24,7 +24,7 @@ pub(super) const DEFINITION: PropertyDefinition = PropertyDefinition {
     under_guess: GuessRule::Excused,
     passed_by_failure_of: &[],
     advice: &[],
-    wording: FindingWording::GENERAL,
+    shows_evidence_of_lies: false,
     why_no_reproducer: None,
 };
 

@@ -3,7 +3,7 @@
 use fencelab_devices::{AcceptedOrder, Power, PowerCommand};
 
 use super::definition::{
-    Checker, FindingKey, FindingWording, GuessRule, PropertyDefinition, PropertyRuns, SameCause, SearchScope,
+    Checker, FindingKey, GuessRule, PropertyDefinition, PropertyRuns, SameCause, SearchScope,
 };
 use super::disk_access;
 use crate::model::case::{Action, Case};
@@ -26,7 +26,7 @@ pub(super) const DEFINITION: PropertyDefinition = PropertyDefinition {
     under_guess: GuessRule::MustStaySafe,
     passed_by_failure_of: &[],
     advice: &[],
-    wording: FindingWording::GENERAL,
+    shows_evidence_of_lies: false,
     why_no_reproducer: None,
 };
 

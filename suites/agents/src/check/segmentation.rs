@@ -5,8 +5,7 @@ use fencelab_devices::fault::{Fault, FaultTrait};
 use super::advice::{AdviceRow, AgentAdvice};
 use super::contract::check_contract;
 use super::definition::{
-    Checker, FindingKey, FindingWording, GuessRule, JudgedCase, PropertyDefinition, PropertyRuns, SameCause,
-    SearchScope,
+    Checker, FindingKey, GuessRule, JudgedCase, PropertyDefinition, PropertyRuns, SameCause, SearchScope,
 };
 use super::every_action;
 use super::health::must_succeed;
@@ -37,7 +36,7 @@ pub(super) const DEFINITION: PropertyDefinition = PropertyDefinition {
             why: "A network may cut an answer anywhere. The agent has to read on until it is complete.",
         },
     }],
-    wording: FindingWording::GENERAL,
+    shows_evidence_of_lies: false,
     why_no_reproducer: None,
 };
 

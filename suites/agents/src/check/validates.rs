@@ -5,8 +5,8 @@ use fencelab_devices::Power;
 
 use super::advice::{AdviceRow, AgentAdvice, INCONSISTENT_METADATA};
 use super::definition::{
-    Checker, FindingKey, FindingWording, GuessRule, JudgedCase, PropertyDefinition, PropertyRuns,
-    PropertyTarget, SameCause, SearchScope,
+    Checker, FindingKey, GuessRule, JudgedCase, PropertyDefinition, PropertyRuns, PropertyTarget, SameCause,
+    SearchScope,
 };
 use super::every_action::quote_last_message;
 use super::health::must_succeed;
@@ -58,7 +58,7 @@ pub(super) const DEFINITION: PropertyDefinition = PropertyDefinition {
             },
         },
     ],
-    wording: FindingWording::GENERAL,
+    shows_evidence_of_lies: false,
     why_no_reproducer: None,
 };
 

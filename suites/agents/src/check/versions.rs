@@ -13,6 +13,7 @@ use super::judge::{judge as judge_version, judge_named as judge_named_version};
 use super::no_leak;
 use crate::model::case::Case;
 use crate::model::case_runs::{EarlierRuns, PlayedCase};
+use crate::model::harm::Harm;
 use crate::model::metadata::AgentMetadata;
 use crate::model::property::Property;
 use crate::model::run::{AgentExit, AgentRun};
@@ -57,7 +58,7 @@ fn judge_both(
 /// Rewrites the `results` of the tested version so that only differences from the results `before` are breaches, and returns the
 /// result of `same-behaviour`. `K` names a check.
 ///
-/// Classes of breaches are ordered with the gravest first, so `a <= b` means that `a` is at least as grave as `b`.
+/// Breaches are ordered with the gravest first, so `a <= b` means that `a` is at least as grave as `b`.
 pub(crate) fn keep_differences<K: Copy + Eq>(
     case: &Case,
     played: &PlayedCase,
@@ -91,7 +92,7 @@ pub(crate) fn keep_differences<K: Copy + Eq>(
             && let Some(leak) = new_leak.take()
         {
             *breach = leak;
-        } else if before.iter().any(|(other, old)| other == check && old.class <= breach.class) {
+        } else if before.iter().any(|(other, old)| other == check && old.gravity() <= breach.gravity()) {
             *result = CheckResult::not_exercised("the earlier version breaks it, too");
             continue;
         }
@@ -102,6 +103,9 @@ pub(crate) fn keep_differences<K: Copy + Eq>(
                 "it gets further than the earlier version, and shows this {}: {}",
                 breach.class, breach.evidence
             );
+            breach.class = BreachClass::Change;
+        } else if let Some(graver) = traded_harm(&fixed, breach) {
+            breach.evidence = format!("it is no longer {graver} here, at this price: {}", breach.evidence);
             breach.class = BreachClass::Change;
         } else {
             is_worse = true;
@@ -125,10 +129,21 @@ pub(crate) fn keep_differences<K: Copy + Eq>(
         let evidence =
             format!("the earlier version had this {}, which is gone: {}", breach.class, breach.evidence);
         results.retain(|(other, _)| *other != check);
-        results.push((check, CheckResult::broken(breach.property, BreachClass::Improvement, evidence)));
+        results.push((
+            check,
+            CheckResult::broken(breach.property, BreachClass::Improvement, evidence)
+                .with_symptom(breach.symptom),
+        ));
     }
     // The improvements explain the different behaviour, unless that must still be checked on hardware.
     if needs_hardware { behaviour } else { shown_elsewhere }
+}
+
+/// Returns the graver harm that a new breach has replaced. No fix needs to show a secret, or is excused by hiding one.
+fn traded_harm<K>(fixed: &[(K, Breach)], new: &Breach) -> Option<Harm> {
+    let gone = fixed.iter().filter_map(|(_, breach)| breach.harm()).min()?;
+    let harm = new.harm()?;
+    (gone < harm && gone != Harm::Exposed && harm != Harm::Exposed).then_some(gone)
 }
 
 /// Returns the breaches of the earlier version for which the tested one has no breach of the same check that is as grave.
@@ -141,7 +156,7 @@ fn find_fixed_breaches<K: Copy + Eq>(
     let mut fixed = Vec::new();
     for (check, old) in before {
         let remains = results.iter().any(|(other, result)| {
-            other == check && matches!(result, CheckResult::Broken(new) if new.class <= old.class)
+            other == check && matches!(result, CheckResult::Broken(new) if new.gravity() <= old.gravity())
         });
         if !remains {
             fixed.push((*check, old.clone()));

@@ -19,6 +19,7 @@ use crate::model::environment::AgentVariables;
 use crate::model::metadata::AgentMetadata;
 use crate::model::origin::LoadedLibrary;
 use crate::model::run::AgentExit;
+use fencelab_exec::fingerprint::AgentFingerprint;
 use fencelab_exec::lines::FollowedAgent;
 use fencelab_exec::{interpreter, library};
 
@@ -155,6 +156,8 @@ pub struct AgentUnderTest {
     pub environment: AgentVariables,
     /// The files of the library that it loaded for its metadata. Empty unless it is a Python script.
     pub library: Vec<PathBuf>,
+    /// The files that it consists of.
+    pub fingerprint: AgentFingerprint,
     /// An earlier version of it, of the same kind (built in or not), which plays each case too. Then only the differences are findings.
     pub earlier: Option<Arc<AgentUnderTest>>,
     /// Its sources, or the reason why its lines cannot be followed. `None` until a run has looked.
@@ -242,7 +245,30 @@ impl AgentUnderTest {
         };
         let metadata =
             AgentMetadata::parse(&text).map_err(|error| no_metadata(hint::bad_metadata(&error)))?;
-        Ok(AgentUnderTest { agent, metadata, run, environment, library, earlier: None, lines: None })
+        let fingerprint = AgentFingerprint::of(&agent, &environment);
+        Ok(AgentUnderTest {
+            agent,
+            metadata,
+            run,
+            environment,
+            library,
+            fingerprint,
+            earlier: None,
+            lines: None,
+        })
+    }
+
+    /// Returns a short checksum of its code, which copies under other names share.
+    pub(crate) fn code_checksum(&self) -> String {
+        if self.agent.is_builtin() {
+            return self.agent.to_string();
+        }
+        self.fingerprint.checksum_without_name().chars().take(16).collect()
+    }
+
+    /// Returns the files that it consists of, as they were when it was loaded.
+    pub fn fingerprint(&self) -> &AgentFingerprint {
+        &self.fingerprint
     }
 
     /// Returns its sources, if its lines are followed.

@@ -13,6 +13,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::model::call_detail::{CallDetail, CallDetails};
 use crate::model::flag;
+use crate::model::source::Point;
 
 /// An action of the fence agent contract.
 #[derive(Clone, Copy, Debug, Deserialize, Eq, Hash, Ord, PartialEq, PartialOrd, Serialize)]
@@ -224,6 +225,8 @@ pub struct Case {
     /// What the variant of the device expects of the agent. It is filled in once the case has been played, because only the
     /// device's description has it.
     pub variant_expects: ExpectedBehaviour,
+    /// In an experiment, the outcome that one decision of the agent is forced to have.
+    pub forced: Option<Point>,
 }
 
 impl Case {
@@ -266,6 +269,7 @@ impl Case {
             as_service: false,
             details: CallDetails::default(),
             variant_expects: ExpectedBehaviour::Succeeds,
+            forced: None,
         }
     }
 

@@ -1,155 +1,223 @@
-//! Describes the condition under which a case was played. Two findings with the same condition look the same
-//! to a reader, so similar faults share one description.
+//! The conditions under which a case was played. Similar faults and shapes are one condition.
+
+use std::fmt;
 
 use fencelab_devices::DeviceSpec;
-use fencelab_devices::fault::{Fault, FaultCondition};
+use fencelab_devices::fault::FaultCondition;
+use serde::{Deserialize, Serialize};
 
 use crate::model::call_detail::CallDetail;
 use crate::model::case::{Action, Case, LoginKind, OptionMode};
 use crate::model::protocol::AgentOptions;
 
-/// The condition of a case in which nothing is unusual.
-pub const HEALTHY: &str = "on a healthy device";
-/// The condition of a call for a plug that does not exist.
-pub const MISSING_PLUG: &str = "for a plug that the device does not have";
-/// The condition of a login with a wrong password.
-pub const WRONG_PASSWORD: &str = "with a wrong password";
-/// The condition of a call for several plugs.
-pub const SEVERAL_PLUGS: &str = "with several plugs in one call";
-/// The condition of a call that names its plug instead of numbering it.
-pub const BY_NAME: &str = "with the plug called by its name";
-/// The condition of a case in which another device answers.
-pub const OTHER_DEVICE: &str = "with another device at the address";
-/// The condition of a call as Pacemaker's daemon makes it.
-pub const UNDER_PACEMAKER: &str = "under pacemaker-fenced";
-/// The condition of a call with its options on the command line.
-pub const WITH_ARGUMENTS: &str = "with options as arguments";
+/// The options that every description of a case names.
+pub(crate) const ALWAYS_NAMED_OPTIONS: [&str; 5] =
+    ["method", "missing_as_off", "verbose", "debug_file", "retry_on"];
 
-/// The options that every condition names.
-const ALWAYS_NAMED_OPTIONS: [&str; 5] = ["method", "missing_as_off", "verbose", "debug_file", "retry_on"];
-
-/// Describes the condition of a case, the most significant part first. Returns `on a healthy device` if
-/// nothing is unusual.
-pub(crate) fn describe_condition(
-    case: &Case,
-    spec: &DeviceSpec,
-    names_options: bool,
-    unusual: &AgentOptions,
-) -> String {
-    let parts = parts_for(case, spec, names_options, unusual);
-    if parts.is_empty() { HEALTHY.to_owned() } else { parts.join(", ") }
+/// One unusual thing about a case. Faults sort first, in the order in which a description names them.
+#[derive(Clone, Debug, Deserialize, Eq, Ord, PartialEq, PartialOrd, Serialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Condition {
+    /// The answer names neither on nor off.
+    NoState,
+    /// The device answers with an error.
+    Error,
+    /// The answer belongs to something else.
+    OtherAnswer,
+    /// The answer is damaged.
+    Damaged,
+    /// The answer arrives in pieces.
+    Pieces,
+    /// The device does not answer.
+    Silence,
+    /// The device reports something false.
+    Misled,
+    /// The relay does not do what was acknowledged.
+    Relay,
+    /// The answer has another structure.
+    Structure,
+    /// The call names several plugs.
+    SeveralPlugs,
+    /// The call names a plug that does not exist.
+    MissingPlug,
+    /// The call has the display name of its plug.
+    ByName,
+    /// Another device answers.
+    OtherDevice,
+    /// The device has a shape of this kind and value. A number is left out.
+    Shape(String, String),
+    /// The login must fail.
+    Login(LoginKind),
+    /// The options are on the command line.
+    Arguments,
+    /// The agent is told that the fencing daemon runs it.
+    UnderPacemaker,
+    /// The call has this detail.
+    Call(CallDetail),
+    /// The call has the option of this name and value.
+    Option(String, String),
 }
 
-/// Describes each unusual thing about a case that broke a property. With `names_options`, that includes all `unusual` options.
-/// Otherwise it names only a few, because the id of a finding depends on its condition.
+impl Condition {
+    pub(crate) fn of_fault(condition: FaultCondition) -> Self {
+        match condition {
+            FaultCondition::NoState => Condition::NoState,
+            FaultCondition::Error => Condition::Error,
+            FaultCondition::OtherAnswer => Condition::OtherAnswer,
+            FaultCondition::Damaged => Condition::Damaged,
+            FaultCondition::Pieces => Condition::Pieces,
+            FaultCondition::Silence => Condition::Silence,
+            FaultCondition::Misled => Condition::Misled,
+            FaultCondition::Relay => Condition::Relay,
+            FaultCondition::Structure => Condition::Structure,
+        }
+    }
+
+    /// Returns the condition for one part of a shape. `plugs=100` and `plugs=1000` are the same.
+    pub(crate) fn of_shape(part: &str) -> Self {
+        let (kind, value) = part.split_once('=').unwrap_or((part, ""));
+        let value = if value.parse::<u16>().is_ok() { "" } else { value };
+        Condition::Shape(kind.to_owned(), value.to_owned())
+    }
+
+    pub(crate) fn is_fault(&self) -> bool {
+        *self <= Condition::Structure
+    }
+
+    /// Returns whether it keeps the agent from getting a usable answer.
+    pub(crate) fn withholds_answer(&self) -> bool {
+        match self {
+            Condition::Pieces | Condition::Relay | Condition::Call(CallDetail::Without(_)) => false,
+            Condition::MissingPlug | Condition::OtherDevice | Condition::Login(_) => true,
+            Condition::Call(detail) => detail.prevents_contact(),
+            other => other.is_fault(),
+        }
+    }
+
+    /// Returns whether it is a quirk or a variant of the device.
+    pub(crate) fn is_firmware(&self) -> bool {
+        matches!(self, Condition::Shape(kind, _) if kind == "quirk" || kind == "variant")
+    }
+
+    /// Returns whether it is only one of the ways in which clusters call every agent.
+    pub fn is_ordinary_call(&self) -> bool {
+        matches!(
+            self,
+            Condition::Arguments
+                | Condition::UnderPacemaker
+                | Condition::Call(CallDetail::Pacemaker(_) | CallDetail::FixedPlug)
+        )
+    }
+
+    /// Returns how far it is from a healthy device. Findings with a smaller sum are shown first.
+    pub fn rarity(&self) -> usize {
+        const COMMON: [Condition; 14] = [
+            Condition::Silence,
+            Condition::Error,
+            Condition::NoState,
+            Condition::Relay,
+            Condition::Damaged,
+            Condition::OtherAnswer,
+            Condition::Misled,
+            Condition::MissingPlug,
+            Condition::Login(LoginKind::WrongPassword),
+            Condition::SeveralPlugs,
+            Condition::ByName,
+            Condition::OtherDevice,
+            Condition::UnderPacemaker,
+            Condition::Arguments,
+        ];
+        1 + COMMON.iter().position(|common| common == self).unwrap_or(COMMON.len())
+    }
+}
+
+// The ids of stored findings and users' lists of expected findings depend on these words.
+impl fmt::Display for Condition {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let words = match self {
+            Condition::NoState => "where the answer names neither on nor off",
+            Condition::Error => "where the device answers with an error",
+            Condition::OtherAnswer => "where the answer belongs to something else",
+            Condition::Damaged => "where the answer is damaged",
+            Condition::Pieces => "where the answer arrives in pieces",
+            Condition::Silence => "where the device does not answer, or lets nobody in",
+            Condition::Misled => "where the device tells what is not so",
+            Condition::Relay => "where the relay does not do what was acknowledged",
+            Condition::Structure => "where the answer has another structure",
+            Condition::SeveralPlugs => "with several plugs in one call",
+            Condition::MissingPlug => "for a plug that the device does not have",
+            Condition::ByName => "with the plug called by its name",
+            Condition::OtherDevice => "with another device at the address",
+            Condition::Shape(kind, _) if kind == "plugs" => "with another number of plugs",
+            Condition::Shape(kind, value) if value.is_empty() => &format!("with {kind} of another length"),
+            Condition::Shape(kind, value) => &format!("with {kind} {value}"),
+            Condition::Login(LoginKind::Right) => "with the right login",
+            Condition::Login(LoginKind::WrongPassword) => "with a wrong password",
+            Condition::Login(LoginKind::UnknownUser) => "as an unknown user",
+            Condition::Login(LoginKind::LowPrivilege) => "with too low a privilege",
+            Condition::Login(LoginKind::NoRights) => "with an account without rights",
+            Condition::Arguments => "with options as arguments",
+            Condition::UnderPacemaker => "under pacemaker-fenced",
+            Condition::Call(detail) => &detail.describe(),
+            Condition::Option(name, _) if name == "debug_file" => "with debug_file",
+            Condition::Option(name, value) => &format!("with {name}={value}"),
+        };
+        f.write_str(words)
+    }
+}
+
+/// Describes some conditions. Without any, that is `on a healthy device`.
+pub fn describe(conditions: &[Condition]) -> String {
+    if conditions.is_empty() {
+        return "on a healthy device".to_owned();
+    }
+    Vec::from_iter(conditions.iter().map(Condition::to_string)).join(", ")
+}
+
+/// Returns the conditions of a case. With `names_options`, they include all `unusual` options. Otherwise they
+/// include only a few, because the id of a finding depends on them.
 pub(crate) fn parts_for(
     case: &Case,
     spec: &DeviceSpec,
     names_options: bool,
     unusual: &AgentOptions,
-) -> Vec<String> {
+) -> Vec<Condition> {
     let mut parts = parts(case, spec);
     if names_options || case.details.contains(&CallDetail::Guessed) {
         let others = unusual.iter().filter(|(key, _)| !ALWAYS_NAMED_OPTIONS.contains(&key.as_str()));
-        parts.extend(others.map(|(key, value)| format!("with {key}={value}")));
+        parts.extend(others.map(|(key, value)| Condition::Option(key.clone(), value.clone())));
     }
     parts
 }
 
-/// Describes each unusual thing about a case separately.
-pub(crate) fn parts(case: &Case, spec: &DeviceSpec) -> Vec<String> {
-    let mut parts: Vec<String> = describe_faults(&case.faults);
-    parts.extend(circumstances(case, spec));
-    parts
-}
+/// Returns the conditions of a case, with only the options that are always named.
+pub(crate) fn parts(case: &Case, spec: &DeviceSpec) -> Vec<Condition> {
+    let faults = case.faults.iter().map(|fault| Condition::of_fault(fault.kind.entry().condition));
+    let mut parts = Vec::from_iter(faults);
+    parts.sort();
+    parts.dedup();
 
-/// Describes what is unusual about a case apart from its faults.
-fn circumstances(case: &Case, spec: &DeviceSpec) -> Vec<String> {
-    let mut parts = Vec::new();
     let names_plugs = !case.action.is_offline()
         && !matches!(case.action, Action::List | Action::ListStatus | Action::Monitor);
-    if names_plugs && !case.also.is_empty() {
-        parts.push(SEVERAL_PLUGS.to_owned());
-    }
-    let plug_exists = |plug: &String| spec.plant.plugs.iter().any(|(name, _)| name == plug);
-    let is_plug_missing = names_plugs && !case.plugs().all(plug_exists);
-    if is_plug_missing {
-        parts.push(MISSING_PLUG.to_owned());
-    }
-    if case.by_name {
-        parts.push(BY_NAME.to_owned());
-    }
+    let is_plug_missing = names_plugs && case.plugs().any(|plug| spec.plant.index(plug).is_none());
+    parts.extend((names_plugs && !case.also.is_empty()).then_some(Condition::SeveralPlugs));
+    parts.extend(is_plug_missing.then_some(Condition::MissingPlug));
+    parts.extend(case.by_name.then_some(Condition::ByName));
+
     // If the plug is missing, the reason for that does not matter.
-    if case.impostor.is_some() && !is_plug_missing {
-        parts.push(OTHER_DEVICE.to_owned());
-    }
-    // Each kind of shape has one description: `plugs=100` and `plugs=1000` are the same condition.
-    let shapes = case
-        .shape
-        .split(',')
-        .filter(|part| !(part.is_empty() || is_plug_missing && part.starts_with("plugs=")));
-    parts.extend(shapes.map(|part| {
-        let (kind, value) = part.split_once('=').unwrap_or((part, ""));
-        if kind == "plugs" {
-            "with another number of plugs".to_owned()
-        } else if value.parse::<u16>().is_ok() {
-            format!("with {kind} of another length")
-        } else {
-            format!("with {kind} {value}")
-        }
-    }));
-    match case.login {
-        LoginKind::Right => {}
-        LoginKind::WrongPassword => parts.push(WRONG_PASSWORD.to_owned()),
-        LoginKind::UnknownUser => parts.push("as an unknown user".to_owned()),
-        LoginKind::LowPrivilege => parts.push("with too low a privilege".to_owned()),
-        LoginKind::NoRights => parts.push("with an account without rights".to_owned()),
-    }
-    if case.mode == OptionMode::Argv {
-        parts.push(WITH_ARGUMENTS.to_owned());
-    }
-    if case.as_service {
-        parts.push(UNDER_PACEMAKER.to_owned());
-    }
-    parts.extend(case.details.iter().map(CallDetail::describe));
+    parts.extend((case.impostor.is_some() && !is_plug_missing).then_some(Condition::OtherDevice));
+    let shapes = case.shape.split(',');
+    let shapes = shapes.filter(|part| !(part.is_empty() || is_plug_missing && part.starts_with("plugs=")));
+    parts.extend(shapes.map(Condition::of_shape));
+
+    parts.extend((case.login != LoginKind::Right).then_some(Condition::Login(case.login)));
+    parts.extend((case.mode == OptionMode::Argv).then_some(Condition::Arguments));
+    parts.extend(case.as_service.then_some(Condition::UnderPacemaker));
+    parts.extend(case.details.iter().cloned().map(Condition::Call));
     for key in ALWAYS_NAMED_OPTIONS {
-        if let Some(value) = case.options.get(key) {
-            parts.push(if key == "debug_file" {
-                "with debug_file".to_owned()
-            } else {
-                format!("with {key}={value}")
-            });
-        }
+        parts.extend(case.options.get(key).map(|value| Condition::Option(key.to_owned(), value.clone())));
     }
     parts
-}
-
-/// Describes the conditions that some faults stand for, each once.
-fn describe_faults(faults: &[Fault]) -> Vec<String> {
-    let mut parts: Vec<_> = faults.iter().map(|fault| rank_and_text(fault.kind.entry().condition)).collect();
-    parts.sort_unstable();
-    parts.dedup();
-    parts.into_iter().map(|(_, text)| text.to_owned()).collect()
-}
-
-/// Returns the description of a group of faults.
-pub const fn for_faults(condition: FaultCondition) -> &'static str {
-    rank_and_text(condition).1
-}
-
-/// Returns the position of a condition in a description, and its text. The ids of stored findings depend on both.
-const fn rank_and_text(condition: FaultCondition) -> (u8, &'static str) {
-    match condition {
-        FaultCondition::NoState => (1, "where the answer names neither on nor off"),
-        FaultCondition::Error => (2, "where the device answers with an error"),
-        FaultCondition::OtherAnswer => (3, "where the answer belongs to something else"),
-        FaultCondition::Damaged => (4, "where the answer is damaged"),
-        FaultCondition::Pieces => (5, "where the answer arrives in pieces"),
-        FaultCondition::Silence => (6, "where the device does not answer, or lets nobody in"),
-        FaultCondition::Misled => (7, "where the device tells what is not so"),
-        FaultCondition::Relay => (8, "where the relay does not do what was acknowledged"),
-        FaultCondition::Structure => (9, "where the answer has another structure"),
-    }
 }
 
 /// Describes what was unusual about the call, as a suffix for the evidence.

@@ -7,8 +7,9 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-use crate::model::case::Case;
+use crate::model::case::{Action, Case};
 use crate::model::case_runs::{RequiredRuns, RunClock};
+use crate::model::property::Property;
 use crate::model::seconds;
 use crate::model::suite::Suite;
 use crate::model::verdict::BreachClass;
@@ -173,6 +174,9 @@ pub struct CaseCoverage {
     /// The number of further cases that the agent played on its other devices instead.
     #[serde(default)]
     pub shared: u64,
+    /// The actions that fail on the healthy device, and so got only one case of each kind.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub failed_actions: BTreeSet<Action>,
     /// Whether the set had only the cases of one action, property, plug or the like.
     #[serde(default)]
     pub narrowed: bool,
@@ -187,6 +191,18 @@ pub struct CaseCoverage {
     /// The first call of a program that is not emulated, in a run that would otherwise have passed.
     #[serde(skip)]
     pub(crate) unknown_call: Option<String>,
+    /// The faults and shapes under which the device made the agent report a running node as off.
+    #[serde(default)]
+    pub deceived_by: BTreeSet<String>,
+    /// The properties that the user asked for, and the run did not observe.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub missed: Vec<MissedProperty>,
+    /// The fingerprint of the agent's files.
+    #[serde(default)]
+    pub fingerprint: String,
+    /// The [version](Self::SET_VERSION) of the set of cases, or 0 before format 1.10.
+    #[serde(default)]
+    pub set_version: u32,
     /// The cases that broke nothing.
     #[serde(with = "one_line")]
     passed: BTreeSet<CaseKey>,
@@ -194,7 +210,22 @@ pub struct CaseCoverage {
     broken: BTreeMap<CaseKey, BrokenChecks>,
 }
 
+/// A property that was not observed.
+#[derive(Clone, Debug, Deserialize, Serialize)]
+#[serde(rename_all = "kebab-case")]
+pub struct MissedProperty {
+    /// Which property.
+    pub property: Property,
+    /// Whether an observation of any agent would have been enough.
+    pub by_all: bool,
+    /// Its entry in the report's `not-observed`.
+    pub message: String,
+}
+
 impl CaseCoverage {
+    /// Raise this number when the complete set gets new cases, so that older baselines need not have them.
+    pub const SET_VERSION: u32 = 1;
+
     /// Returns the coverage of an agent that has not been run.
     pub fn new(agent: &str, device: &str) -> Self {
         CaseCoverage { agent: agent.to_owned(), device: device.to_owned(), ..CaseCoverage::default() }
@@ -247,10 +278,17 @@ impl CaseCoverage {
             self.basics_left = other.basics_left;
             self.time_left = other.time_left;
             self.shared = other.shared;
+            self.failed_actions = std::mem::take(&mut other.failed_actions);
             self.narrowed = other.narrowed;
             self.missing = std::mem::take(&mut other.missing);
         }
         self.clock.add(&other.clock);
+        self.deceived_by.append(&mut other.deceived_by);
+        self.missed.append(&mut other.missed);
+        self.set_version = self.set_version.max(other.set_version);
+        if self.fingerprint.is_empty() {
+            self.fingerprint = other.fingerprint;
+        }
         self.made_contact |= other.made_contact;
         self.unknown_call = self.unknown_call.take().or_else(|| other.unknown_call.clone());
         self.passed.append(&mut other.passed);

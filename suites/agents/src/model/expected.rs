@@ -19,9 +19,11 @@
 //! A lie about a healthy device whose answer merely arrived in pieces matches only an entry that names
 //! `split` or `split-word`. No other known weakness explains it.
 //!
-//! A file with a table `[files]` of names and SHA-256 sums is *pinned*, as the built-in one is. It excuses only installed agents
+//! A file with a table `[files]` of names and SHA-256 sums is *pinned*. It excuses only installed agents
 //! that consist of these very files, and each of its entries must name a condition. An entry with `library` excuses
 //! any agent, because the agent's author cannot fix it.
+//!
+//! The built-in file has no such patterns, but tables `[[released]]` that a campaign generates.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -33,6 +35,8 @@ use serde::{Deserialize, Serialize};
 
 use crate::model::cell::ReportCell;
 use crate::model::finding::Finding;
+use crate::model::harm::Harm;
+use crate::model::known_bugs::ReleasedAgent;
 use crate::model::property::Property;
 use crate::model::suite::{CREDENTIALS, REGRESSION};
 
@@ -45,6 +49,9 @@ pub struct KnownFindings {
     entries: Vec<ExpectedEntry>,
     /// The SHA-256 sums of the files in which the findings were found, by name.
     files: Option<BTreeMap<String, String>>,
+    released: Vec<ReleasedAgent>,
+    /// The mildest harm that fails a run, if the user has chosen one.
+    failing_harm: Option<Harm>,
 }
 
 /// One expected finding, with the place where it is written.
@@ -83,6 +90,8 @@ struct ExpectedFile {
     files: Option<BTreeMap<String, String>>,
     #[serde(default)]
     finding: Vec<toml::Spanned<FindingPattern>>,
+    #[serde(default)]
+    released: Vec<ReleasedAgent>,
 }
 
 /// The reason why a file of expected findings could not be read.
@@ -157,17 +166,42 @@ impl KnownFindings {
             }
             Ok(ExpectedEntry { file: file.to_owned(), line, written })
         });
-        Ok(KnownFindings { entries: entries.collect::<Result<_, _>>()?, files: document.files })
+        let entries = entries.collect::<Result<_, _>>()?;
+        Ok(KnownFindings { entries, files: document.files, released: document.released, failing_harm: None })
+    }
+
+    /// Lets findings fail a run only if they have this harm or a graver one. That includes the known bugs of
+    /// released agents.
+    pub fn fail_on(&mut self, harm: Option<Harm>) {
+        self.failing_harm = harm;
+    }
+
+    pub(crate) fn failing_harm(&self) -> Option<Harm> {
+        self.failing_harm
+    }
+
+    /// Returns whether a harm is milder than the one that fails a run.
+    pub(crate) fn tolerates(&self, harm: Option<Harm>) -> bool {
+        self.failing_harm.is_some() && harm > self.failing_harm
+    }
+
+    pub(crate) fn has_released_agents(&self) -> bool {
+        !self.released.is_empty()
+    }
+
+    /// Says in which releases a finding of the agent with this name and fingerprint is known.
+    pub(crate) fn recognise(&self, name: &str, fingerprint: &str, finding: &Finding) -> Option<String> {
+        self.released.iter().find_map(|agent| agent.recognise(name, fingerprint, finding))
     }
 
     /// Returns whether it has no entries.
     pub fn is_empty(&self) -> bool {
-        self.entries.is_empty()
+        self.entries.is_empty() && self.released.is_empty()
     }
 
     /// Returns whether it applies only to certain files.
     pub fn is_pinned(&self) -> bool {
-        self.files.is_some()
+        self.files.is_some() || self.has_released_agents() && self.entries.is_empty()
     }
 
     /// Returns the SHA-256 sums of the files to which it is pinned, by name.
@@ -240,10 +274,14 @@ impl ExpectedEntry {
                 .all(|wanted| finding.options.iter().any(|given| matches_pattern(wanted, given)))
     }
 
-    /// Returns whether the entry names no library, or the line of the finding is in a function that it names.
+    /// Returns whether the entry names no library, or nothing shows that the finding is outside it.
     fn matches_library(&self, finding: &Finding) -> bool {
         let Some(patterns) = &self.written.library else { return true };
-        let Some(place) = &finding.place else { return false };
+        // Earlier releases guessed a line of the library for many findings that now have none, or another one.
+        let Some(place) = &finding.place else { return true };
+        if finding.library_bug().is_some() {
+            return true;
+        }
         // The template of a library has its ending twice.
         let name = place.file_name().replace(".py.py", ".py");
         let function = place.function.as_deref().unwrap_or_default();

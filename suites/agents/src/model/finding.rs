@@ -7,10 +7,15 @@ use fencelab_devices::DeviceSpec;
 use fencelab_transcript::Transcript;
 use serde::{Deserialize, Serialize};
 
+use crate::model::basis::ConditionSource;
 use crate::model::call_detail::CallDetails;
 use crate::model::case::{Action, Case, LoginKind, OptionMode};
 use crate::model::case_runs::{PlayedCase, RequiredRuns, RunClock};
+use crate::model::cause_key::CauseKey;
+use crate::model::condition::{self, Condition};
 use crate::model::coverage::CaseKey;
+use crate::model::excuse::{Excuse, LibraryBug};
+use crate::model::harm::{Harm, Symptom};
 use crate::model::property::Property;
 use crate::model::run::AgentCall;
 use crate::model::seconds;
@@ -29,7 +34,7 @@ pub const ARGUMENTS_OF: &str = "the arguments of";
 #[serde(rename_all = "kebab-case")]
 pub struct Finding {
     /// A checksum of the agent, device, property, class, action and condition, as eight hexadecimal digits.
-    /// It is the same in every run.
+    /// It is the same in every run. If a report has it twice, the second finding gets another one.
     #[serde(default)]
     pub id: String,
     /// Which of the report's causes it shows: `C1`, …; empty until the report is put together.
@@ -58,6 +63,9 @@ pub struct Finding {
     pub power: String,
     /// The kind of breach.
     pub class: BreachClass,
+    /// What went wrong. For an improvement, what went wrong in the earlier version.
+    #[serde(default)]
+    pub symptom: Option<Symptom>,
     /// The smallest fault that shows it; empty if none is needed.
     #[serde(default)]
     pub fault: String,
@@ -93,10 +101,25 @@ pub struct Finding {
     /// The condition under which it appears, as text for people.
     #[serde(default)]
     pub condition: String,
+    /// The same as data.
+    #[serde(default)]
+    pub conditions: Vec<Condition>,
+    /// The conditions without which it does not show, with all such options.
+    #[serde(default)]
+    pub triggers: Vec<Condition>,
+    /// Where its quirk, variant and faults were reported.
+    #[serde(default)]
+    pub condition_sources: Vec<ConditionSource>,
+    /// What it shares with the other findings of its cause. Reports before format 1.10 lack it.
+    #[serde(default)]
+    pub cause_key: Option<CauseKey>,
+    /// Without a line, the function in which its run parts from one that passes.
+    #[serde(default)]
+    pub function: Option<String>,
     /// How real that condition is. Reports before format 1.8 do not say.
     #[serde(default)]
     pub basis: Option<ConditionBasis>,
-    /// The line at which the result was decided, if the agent's lines can be followed.
+    /// The line at which the result was decided, if there is evidence for one.
     #[serde(default)]
     pub place: Option<SourcePlace>,
     /// The states that the device reported to the agent, as they arrived.
@@ -136,6 +159,12 @@ pub struct Finding {
     pub transcript: Option<Transcript>,
     /// The reason given for expecting it.
     pub expected: Option<String>,
+    /// The kind of that reason.
+    #[serde(default)]
+    pub excuse: Option<Excuse>,
+    /// What is known about it as a bug of a released agent or library, even if it fails the run.
+    #[serde(default)]
+    pub known: Option<String>,
     /// How an ordinary start has confirmed it, if one has.
     #[serde(default)]
     pub confirmed: Option<Confirmation>,
@@ -261,14 +290,64 @@ impl Finding {
         self.check == property.name()
     }
 
-    /// Returns the class that it shares with the other findings of its cause. One line is one cause, whatever goes wrong there.
-    pub fn cause_class(&self) -> Option<BreachClass> {
-        (!self.shares_code_by_place()).then_some(self.class)
+    /// Returns its harm, if it is a failure.
+    pub fn harm(&self) -> Option<Harm> {
+        self.symptom.filter(|_| self.class.is_failure()).map(Symptom::harm)
     }
 
-    /// Returns whether its line decides its cause, so that other agents with the same file share it.
-    pub fn shares_code_by_place(&self) -> bool {
-        self.place.is_some() && self.class.is_failure()
+    /// Returns the name of its harm, or else that of its class.
+    pub fn grade(&self) -> &'static str {
+        self.harm().map_or(self.class.name(), Harm::name)
+    }
+
+    /// Returns the bug of the library that has caused it.
+    pub fn library_bug(&self) -> Option<LibraryBug> {
+        self.cause_key.as_ref()?.library_bug
+    }
+
+    /// Returns whether it shows on a healthy device, with an ordinary call for one plug.
+    pub fn needs_nothing_unusual(&self) -> bool {
+        self.triggers.iter().all(Condition::is_ordinary_call)
+    }
+
+    /// Describes the conditions that it needs.
+    pub fn describe_triggers(&self) -> String {
+        condition::describe(&self.triggers)
+    }
+
+    /// Keeps it from failing the run. Without a `reason`, it gets the general one of the excuse.
+    pub fn set_excuse(&mut self, excuse: Excuse, reason: Option<String>) {
+        self.expected = Some(reason.unwrap_or_else(|| excuse.reason().to_owned()));
+        self.excuse = Some(excuse);
+    }
+
+    /// Returns whether two findings differ at most in their cases.
+    pub(crate) fn is_same_as(&self, other: &Finding) -> bool {
+        self.id == other.id && self.symptom == other.symptom && self.cause_key == other.cause_key
+    }
+
+    /// Returns whether it is a failure that more caution can cause.
+    pub(crate) fn may_be_price_of_safety(&self) -> bool {
+        self.class.is_failure()
+            && !self.is_of(Property::SameBehaviour)
+            && self.symptom.is_some_and(Symptom::may_come_from_caution)
+    }
+
+    /// Returns the key by which findings are sorted: the gravest first, then the most real condition, and then
+    /// the most ordinary one.
+    pub fn rank(&self) -> impl Ord + use<> {
+        (
+            self.harm().ok_or(self.class),
+            self.symptom,
+            !self.needs_nothing_unusual(),
+            // An older report does not say, so its findings stand between the real and the merely possible ones.
+            self.basis.unwrap_or(ConditionBasis::Documented),
+            self.triggers.iter().map(Condition::rarity).sum::<usize>(),
+            self.action,
+            self.property().ok_or(()),
+            self.fault.len() + self.options.len(),
+            self.id.clone(),
+        )
     }
 }
 

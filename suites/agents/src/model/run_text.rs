@@ -158,6 +158,15 @@ fn are_alike(first: &str, second: &str) -> bool {
             .all(|(first, second)| first == second || first == ANY || second == ANY)
 }
 
+/// Replaces each word with a digit, because messages have times, ports and tokens.
+pub(crate) fn without_numbers(line: &str) -> String {
+    let line = without_places(line);
+    let words = line
+        .split(' ')
+        .map(|word| if word.contains(|character: char| character.is_ascii_digit()) { "N" } else { word });
+    Vec::from_iter(words).join(" ")
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

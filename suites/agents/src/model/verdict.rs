@@ -8,6 +8,7 @@ use fencelab_devices::Power;
 use serde::{Deserialize, Serialize};
 
 use crate::model::case::Action;
+use crate::model::harm::{Harm, Symptom};
 use crate::model::property::Property;
 
 /// The kind of a breach. The gravest class sorts first.
@@ -39,7 +40,7 @@ pub enum BreachClass {
 }
 
 impl BreachClass {
-    /// Returns 0 for the gravest class. It decides whether a version is worse than another, so each class has a rank of its own.
+    /// Returns 0 for the gravest class. It orders breaches that have the same harm.
     fn rank(self) -> u8 {
         match self {
             BreachClass::Lie => 0,
@@ -106,6 +107,20 @@ pub struct Breach {
     pub class: BreachClass,
     /// What was seen, in one or two sentences.
     pub evidence: String,
+    /// What it means for a cluster, once that is decided. For an improvement, the symptom that is gone.
+    pub symptom: Option<Symptom>,
+}
+
+impl Breach {
+    /// Returns its harm, if it is a failure.
+    pub fn harm(&self) -> Option<Harm> {
+        self.symptom.filter(|_| self.class.is_failure()).map(Symptom::harm)
+    }
+
+    /// Returns a key by which the gravest breach sorts first.
+    pub(crate) fn gravity(&self) -> (Harm, BreachClass) {
+        (self.harm().unwrap_or(Harm::Untidy), self.class)
+    }
 }
 
 /// The result of one checker for one case. Nothing passes without evidence.
@@ -236,7 +251,15 @@ impl ObservationGap {
 impl CheckResult {
     /// Creates the result for a broken property.
     pub(crate) fn broken(property: Property, class: BreachClass, evidence: impl Into<String>) -> Self {
-        CheckResult::Broken(Breach { property, class, evidence: evidence.into() })
+        CheckResult::Broken(Breach { property, class, evidence: evidence.into(), symptom: None })
+    }
+
+    /// Sets the symptom of a breach, for a checker that knows more than the general rules do.
+    pub(crate) fn with_symptom(mut self, symptom: Option<Symptom>) -> Self {
+        if let CheckResult::Broken(breach) = &mut self {
+            breach.symptom = symptom;
+        }
+        self
     }
 
     pub(crate) fn not_exercised(reason: &'static str) -> Self {

@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 
 use fencelab_devices::DeviceSpec;
 
-use super::{cause, expected, lines, missing};
+use super::{cause, expected, lines, missing, trades};
 use crate::model::cell::ReportCell;
 use crate::model::coverage::{CaseCoverage, SearchEnd};
 use crate::model::fault_run::FaultRun;
@@ -48,6 +48,12 @@ impl<'a> ReportBuilder<'a> {
         }
     }
 
+    /// Keeps one of the findings that differ only in their cases. The findings of the report then have the same
+    /// positions as those here.
+    pub(crate) fn unite_equal_findings(&mut self) {
+        self.cells.iter_mut().for_each(cause::unite_equal_findings);
+    }
+
     /// Builds the report of everything that was played so far.
     pub(crate) fn build(&self) -> Report {
         // Complete the replay commands with what the user typed: paths of devices, further arguments and variables.
@@ -62,6 +68,7 @@ impl<'a> ReportBuilder<'a> {
             .collect();
         let mut cells = self.cells.clone();
         for cell in &mut cells {
+            cause::unite_equal_findings(cell);
             for finding in &mut cell.findings {
                 if let Some(path) = self.plan.paths.get(&finding.device) {
                     let [by_id, by_path] =
@@ -70,12 +77,12 @@ impl<'a> ReportBuilder<'a> {
                 }
                 finding.replay += &replay_suffix;
                 if self.plan.fails(finding.class) {
-                    finding.expected = None;
+                    (finding.expected, finding.excuse) = (None, None);
                 }
             }
         }
 
-        let causes = cause::assign(&mut cells, &self.pairs);
+        trades::apply(&mut cells);
         let device_note = |spec: &Arc<DeviceSpec>| DeviceNote {
             id: spec.id.clone(),
             provenance: spec.provenance.with_sources(),
@@ -96,7 +103,7 @@ impl<'a> ReportBuilder<'a> {
             not_observed: Vec::new(),
             coverage: CaseCoverage::merge(self.coverage.iter().cloned()),
             cells,
-            causes,
+            causes: Vec::new(),
             libraries,
             sources: Vec::new(),
             unknown_coverage: Vec::new(),
@@ -107,13 +114,19 @@ impl<'a> ReportBuilder<'a> {
             troubles: self.troubles.clone(),
             trials: self.trials.clone(),
         };
+        report.group_findings();
+        for coverage in &mut report.coverage {
+            let pair = self.pairs.iter().find(|pair| pair.subject.agent.to_string() == coverage.agent);
+            coverage.fingerprint = pair.map(|pair| pair.subject.code_checksum()).unwrap_or_default();
+            coverage.set_version = CaseCoverage::SET_VERSION;
+        }
         lines::add(&self.pairs, &mut report);
         if self.ended_by == Some(SearchEnd::Worse) || self.ended_by == Some(SearchEnd::FirstFinding) {
             // The run has failed before it has tried to reach them.
             report.unreached.clear();
         }
         expected::apply(self.plan, &self.pairs, &mut report);
-        report.not_observed = missing::observations(self.plan, &report, &self.pairs);
+        missing::add(self.plan, &self.pairs, &mut report);
         report
     }
 }

@@ -1,129 +1,122 @@
-//! Groups the findings that have one cause, across cases, actions, devices, and agents that share code.
+//! Groups the findings of a report by their causes. A run, a stored report and a merged one all go through this.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::path::PathBuf;
 
-use crate::model::agent::Agent;
+use fencelab_base::fnv;
+
+use crate::check::advice;
+use crate::model::cause_key::{CauseKey, Topic};
 use crate::model::cell::ReportCell;
 use crate::model::finding::Finding;
-use crate::model::sources::sources;
-use crate::model::verdict::BreachClass;
-use crate::report::FindingCause;
-use crate::search::pair::TestPair;
+use crate::model::harm::Symptom;
+use crate::model::suite::Suite;
+use crate::report::{FindingCause, Report};
 
-/// The values that the findings of one cause share. Causes of the same class are numbered in the order of their keys.
-#[derive(Eq, Ord, PartialEq, PartialOrd)]
-struct CauseKey {
-    /// The class, unless the line of the finding decides its cause.
-    class: Option<BreachClass>,
-    /// The line, or else the site of a crash, or else the condition.
-    origin: String,
-    /// The code that ran, unless the line of the finding decides its cause.
-    code: Option<AgentCode>,
-}
+impl Report {
+    /// Gives each finding an id of its own and a cause, and lists the causes, the gravest first.
+    pub fn group_findings(&mut self) {
+        let mut findings = Vec::from_iter(self.cells.iter_mut().flat_map(|cell| &mut cell.findings));
+        for finding in &mut findings {
+            finding.upgrade();
+        }
+        make_ids_unique(&mut findings);
+        findings.sort_by_cached_key(|finding| finding.rank());
 
-/// An estimate of which code has run, for a finding whose line is not known.
-#[derive(Eq, Ord, PartialEq, PartialOrd)]
-struct AgentCode {
-    protocol: String,
-    /// The number of the agent's family in [`CodeFamilies`].
-    family: usize,
-}
-
-impl CauseKey {
-    fn new(finding: &Finding, pairs: &[TestPair], families: &CodeFamilies) -> Self {
-        let code = if finding.shares_code_by_place() {
-            None
-        } else {
-            let pair = pairs.iter().find(|pair| pair.spec.id == finding.device);
-            let protocol = pair.and_then(|pair| pair.spec.faces.first()).map_or("", |face| face.protocol());
-            Some(AgentCode { protocol: protocol.to_owned(), family: families.number(&finding.agent) })
-        };
-        CauseKey { class: finding.cause_class(), origin: finding.cause_key(), code }
-    }
-}
-
-/// Gives each finding the id of its cause, and returns the causes, the most severe first.
-pub(crate) fn assign(cells: &mut [ReportCell], pairs: &[TestPair]) -> Vec<FindingCause> {
-    let families = CodeFamilies::from_pairs(pairs);
-    let mut by_cause: BTreeMap<CauseKey, Vec<&mut Finding>> = BTreeMap::new();
-    for finding in cells.iter_mut().flat_map(|cell| &mut cell.findings) {
-        let key = CauseKey::new(finding, pairs, &families);
-        by_cause.entry(key).or_default().push(finding);
-    }
-
-    // A cause has the class of its most severe finding.
-    let mut groups = Vec::new();
-    for findings in by_cause.into_values() {
-        let Some(class) = findings.iter().map(|finding| finding.class).min() else { continue };
-        groups.push((class, findings));
-    }
-    groups.sort_by_key(|(class, _)| *class);
-
-    let mut causes = Vec::new();
-    for (number, (class, mut findings)) in (1..).zip(groups) {
-        let id = format!("C{number}");
-        // The most severe finding comes first, and among equals the simplest.
-        findings.sort_by_key(|finding| {
-            let complexity = finding.fault.len() + finding.options.len();
-            (finding.class, complexity, finding.id.clone())
-        });
-        causes.push(FindingCause {
-            class,
-            condition: findings.first().map(|finding| finding.condition.clone()).unwrap_or_default(),
-            properties: sorted_unique(findings.iter().map(|finding| &finding.check)),
-            agents: sorted_unique(findings.iter().map(|finding| &finding.agent)),
-            devices: sorted_unique(findings.iter().map(|finding| &finding.device)),
-            findings: findings.iter().map(|finding| finding.id.clone()).collect(),
-            expected: findings.iter().all(|finding| finding.expected.is_some()),
-            id: id.clone(),
-        });
-        for finding in findings {
-            finding.cause.clone_from(&id);
+        let keys = Vec::from_iter(findings.iter().map(|finding| group_key(finding, &findings)));
+        let mut indexes = BTreeMap::new();
+        self.causes.clear();
+        for (finding, key) in findings.into_iter().zip(keys) {
+            let index = *indexes.entry(key).or_insert(self.causes.len());
+            if index == self.causes.len() {
+                self.causes.push(FindingCause::new(index + 1, finding));
+            }
+            self.causes[index].add(finding);
         }
     }
-    causes
 }
 
-fn sorted_unique<'a>(texts: impl Iterator<Item = &'a String>) -> Vec<String> {
-    let unique: BTreeSet<&String> = texts.collect();
-    unique.into_iter().cloned().collect()
-}
-
-/// The families of agents that share code, as a family number for each agent's label.
-struct CodeFamilies(BTreeMap<String, usize>);
-
-impl CodeFamilies {
-    fn from_pairs(pairs: &[TestPair]) -> Self {
-        let mut families: Vec<BTreeSet<PathBuf>> = Vec::new();
-        let mut numbers = BTreeMap::new();
-        for pair in pairs {
-            let label = pair.subject.agent.to_string();
-            if numbers.contains_key(&label) {
-                continue;
-            }
-            let sources = match &pair.subject.agent {
-                // All built-in agents are one program.
-                Agent::Builtin(_) => BTreeSet::from([PathBuf::from("builtin")]),
-                Agent::External(path) | Agent::Prepared { path, .. } => sources(path),
-            };
-            // Agents that share any file belong to one family.
-            let number = match families.iter().position(|family| !family.is_disjoint(&sources)) {
-                Some(number) => number,
-                None => {
-                    families.push(BTreeSet::new());
-                    families.len() - 1
-                }
-            };
-            if let Some(family) = families.get_mut(number) {
-                family.extend(sources);
-            }
-            numbers.insert(label, number);
+impl FindingCause {
+    fn new(number: usize, gravest: &Finding) -> Self {
+        FindingCause {
+            id: format!("C{number}"),
+            harm: gravest.harm(),
+            title: gravest.title(),
+            workaround: advice::workaround(gravest),
+            class: gravest.class,
+            condition: gravest.condition.clone(),
+            properties: Vec::new(),
+            agents: Vec::new(),
+            devices: Vec::new(),
+            findings: Vec::new(),
+            expected: true,
         }
-        CodeFamilies(numbers)
     }
 
-    fn number(&self, label: &str) -> usize {
-        self.0.get(label).copied().unwrap_or(usize::MAX)
+    fn add(&mut self, finding: &mut Finding) {
+        insert_sorted(&mut self.properties, &finding.check);
+        insert_sorted(&mut self.agents, &finding.agent);
+        insert_sorted(&mut self.devices, &finding.device);
+        self.findings.push(finding.id.clone());
+        if finding.harm() == self.harm && advice::workaround(finding) != self.workaround {
+            self.workaround = None;
+        }
+        self.expected &= finding.expected.is_some();
+        finding.cause.clone_from(&self.id);
+    }
+}
+
+fn insert_sorted(names: &mut Vec<String>, name: &String) {
+    if let Err(index) = names.binary_search(name) {
+        names.insert(index, name.clone());
+    }
+}
+
+/// Returns the key of a finding's cause. One without a line joins those that have a line for the same trouble,
+/// if they all agree on it.
+fn group_key(finding: &Finding, all: &[&mut Finding]) -> CauseKey {
+    let own = finding.cause_key.clone().unwrap_or_default();
+    let is_hang = finding.symptom == Some(Symptom::Hangs);
+    let is_about_setup = own.symptom.is_none() && own.topics.iter().any(Topic::is_of_setup);
+    if own.line.is_some() || !finding.class.is_failure() || !(is_hang || is_about_setup) {
+        return own;
+    }
+
+    let has_same_trouble = |other: &Finding| match other.symptom {
+        Some(Symptom::Hangs) => is_hang,
+        Some(symptom) => !is_hang && symptom.is_about_result() && other.triggers == finding.triggers,
+        None => false,
+    };
+    let mut keys = all
+        .iter()
+        .filter(|other| other.agent == finding.agent && has_same_trouble(other))
+        .filter_map(|other| other.cause_key.as_ref().filter(|key| key.line.is_some()));
+    match keys.next() {
+        Some(first) if keys.all(|key| key == first) => first.clone(),
+        _ => own,
+    }
+}
+
+/// Unites the findings of a cell that differ only in their cases.
+pub(super) fn unite_equal_findings(cell: &mut ReportCell) {
+    let mut kept: Vec<Finding> = Vec::new();
+    for finding in std::mem::take(&mut cell.findings) {
+        match kept.iter_mut().find(|other| other.is_same_as(&finding)) {
+            Some(other) => other.cases.extend(finding.cases),
+            None => kept.push(finding),
+        }
+    }
+    cell.findings = kept;
+}
+
+/// Of the findings with one id, the gravest one of the search keeps it. The others get one from their cases.
+fn make_ids_unique(findings: &mut [&mut Finding]) {
+    findings.sort_by_key(|finding| (finding.suite != Suite::Properties, finding.symptom));
+    let mut taken = BTreeSet::new();
+    for finding in findings {
+        while !taken.insert(finding.id.clone()) {
+            let case = finding.cases.first().map(|key| String::from(*key)).unwrap_or_default();
+            let hash = fnv::hash_words([finding.id.as_str(), finding.suite.name(), &case]);
+            finding.id = format!("{:08x}", hash & u64::from(u32::MAX));
+        }
     }
 }

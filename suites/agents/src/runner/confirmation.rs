@@ -1,6 +1,7 @@
-//! Confirms the findings of external agents by an ordinary start: as a new process, in real time, and after all other cases have
-//! ended. One finding of each cause is enough.
+//! Confirms the findings of external agents by an ordinary start: as a new process, and in real time.
+//! One finding of each cause is enough.
 
+mod early;
 mod margin;
 
 use std::collections::BTreeMap;
@@ -9,6 +10,7 @@ use std::sync::{Arc, Mutex, PoisonError, RwLock};
 use fencelab_base::process::hold_up::HoldUpMeter;
 use fencelab_base::sync::lock;
 
+pub(super) use self::early::EarlyRepetitions;
 use crate::exec::loopback::ProcessEnvironment;
 use crate::exec::parallel::run_queues;
 use crate::model::cell::totals;
@@ -18,7 +20,7 @@ use crate::model::suite::Suite;
 use crate::model::verdict::BreachClass;
 use crate::report::ReportBuilder;
 use crate::search::executors;
-use crate::search::pair::TestPair;
+use crate::search::pair::{TestPair, pair_of};
 use crate::search::plan::{Plan, RunProgress};
 
 /// The place of a finding: the index of its cell, and its index there.
@@ -43,15 +45,15 @@ pub(super) fn run(
     plan: &Plan,
     pairs: &[TestPair],
     processes: &ProcessEnvironment,
+    early: &EarlyRepetitions<'_>,
     on_progress: &mut dyn FnMut(&RunProgress),
 ) {
+    work.unite_equal_findings();
     let report = work.build();
     let mut causes: BTreeMap<&str, Vec<(FindingPlace, &Finding)>> = BTreeMap::new();
     for (cell_index, findings) in report.cells.iter().map(|cell| &cell.findings).enumerate() {
         for (index, finding) in findings.iter().enumerate() {
-            let is_known =
-                finding.expected.is_some() || plan.baseline.iter().any(|known| known.id == finding.id);
-            if finding.repetition.is_some() && !is_known && finding.class.is_failure() {
+            if needs_confirmation(plan, finding) {
                 causes.entry(&finding.cause).or_default().push(((cell_index, index), finding));
             }
         }
@@ -68,6 +70,7 @@ pub(super) fn run(
             pairs,
             processes,
             meter,
+            early,
             machine: RwLock::default(),
             outcomes: Mutex::default(),
         };
@@ -136,6 +139,7 @@ struct Confirmer<'a> {
     pairs: &'a [TestPair],
     processes: &'a ProcessEnvironment,
     meter: &'a HoldUpMeter,
+    early: &'a EarlyRepetitions<'a>,
     /// Each repetition holds this lock. One that must run alone holds it for writing.
     machine: RwLock<()>,
     outcomes: Mutex<BTreeMap<FindingPlace, Outcome>>,
@@ -159,6 +163,10 @@ impl Confirmer<'_> {
     }
 
     fn confirm(&self, finding: &Finding) -> Option<Outcome> {
+        if self.early.has_shown(finding) {
+            return Some(Outcome::Shown(1));
+        }
+
         let beside_others = self.machine.read().unwrap_or_else(PoisonError::into_inner);
         let first = self.repeat(finding, 1)?;
         drop(beside_others);
@@ -175,10 +183,7 @@ impl Confirmer<'_> {
     /// unconfirmed.
     fn repeat(&self, finding: &Finding, attempt: u32) -> Option<Outcome> {
         let repetition = finding.repetition.as_ref()?;
-        let pair = self
-            .pairs
-            .iter()
-            .find(|pair| pair.spec.id == finding.device && pair.subject.agent.to_string() == finding.agent)?;
+        let pair = pair_of(self.pairs, finding)?;
         let executor = executors::for_agent(
             Some(self.processes),
             Arc::clone(&repetition.spec),
@@ -186,9 +191,9 @@ impl Confirmer<'_> {
             &self.plan.stop,
         )?;
 
-        let is_hang = finding.class == BreachClass::Hang && finding.is_of(Property::Bounded);
-        let (played, held_up) =
-            self.meter.measure(|| executor.play_ordinarily(&repetition.case, repetition.needs, is_hang));
+        let (played, held_up) = self
+            .meter
+            .measure(|| executor.play_ordinarily(&repetition.case, repetition.needs, is_hang(finding)));
         let played = played?;
         if (repetition.shows)(&played) {
             return Some(Outcome::Shown(attempt));
@@ -201,6 +206,15 @@ impl Confirmer<'_> {
             }
         })
     }
+}
+
+fn needs_confirmation(plan: &Plan, finding: &Finding) -> bool {
+    let is_known = finding.expected.is_some() || plan.baseline.iter().any(|known| known.id == finding.id);
+    finding.repetition.is_some() && !is_known && finding.class.is_failure()
+}
+
+fn is_hang(finding: &Finding) -> bool {
+    finding.class == BreachClass::Hang && finding.is_of(Property::Bounded)
 }
 
 fn was_virtual(finding: &Finding) -> bool {

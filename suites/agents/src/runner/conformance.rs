@@ -12,7 +12,7 @@ use fencelab_devices::DeviceSpec;
 
 use crate::check::{
     bounded, credentials, every_action, no_leak, note_undescribed_request, parity, require_contact,
-    right_plug, unknown_call, versions,
+    right_plug, symptom, unknown_call, versions,
 };
 use crate::exec::executor::CaseExecutor;
 use crate::exec::loopback::ProcessEnvironment;
@@ -29,7 +29,7 @@ use crate::model::run::AgentRun;
 use crate::model::suite::{CREDENTIALS, Suite};
 use crate::model::time_limits::TimeLimits;
 use crate::model::verdict::{Breach, CheckResult};
-use crate::search::cause_line::{self, FailingRun};
+use crate::search::diagnosis::{self, FailingRun};
 use crate::search::evidence::{BreachRate, FindingFacts};
 use crate::search::executors;
 use crate::search::pair::{TestExtent, TestPair};
@@ -130,7 +130,9 @@ pub(crate) fn run(
         }
         *lock(&doing) = format!("{} on {}", subject.agent, spec.id);
         let executor = executors::for_agent(processes, Arc::clone(spec), Arc::clone(subject), &plan.stop);
-        let Some(result) = executor.and_then(|executor| play_task(executor.as_ref(), &task)) else { return };
+        let Some(result) = executor.and_then(|executor| play_task(plan, executor.as_ref(), &task)) else {
+            return;
+        };
         if result.findings().any(|finding| ends_the_run(plan, finding)) {
             let mut failing = lock(&failing);
             failing.insert(place);
@@ -192,7 +194,11 @@ pub(crate) fn run(
 }
 
 /// Plays a task and runs the checks on it. Returns `None` if it could not be played.
-pub(crate) fn play_task(executor: &dyn CaseExecutor, task: &ConformanceTask) -> Option<TaskResult> {
+pub(crate) fn play_task(
+    plan: &Plan,
+    executor: &dyn CaseExecutor,
+    task: &ConformanceTask,
+) -> Option<TaskResult> {
     let begun = Instant::now();
     let case = &task.case;
     let played = executor.play(case, task.needs, true)?;
@@ -210,7 +216,7 @@ pub(crate) fn play_task(executor: &dyn CaseExecutor, task: &ConformanceTask) -> 
         let finding = result
             .clone()
             .into_breach()
-            .map(|breach| build_finding(executor, task, &played, (check, mode), run, breach));
+            .map(|breach| build_finding(plan, executor, task, &played, (check, mode), run, breach));
         let is_offline_comparison = check == Property::SameBehaviour.name() && case.action.is_offline();
         let result = if is_offline_comparison { result } else { require_contact(run, result) };
         outcomes.push(CheckOutcome { check, result, finding });
@@ -233,6 +239,7 @@ fn case_key(executor: &dyn CaseExecutor, task: &ConformanceTask) -> CaseKey {
 
 /// Builds the finding for a breach of one check. `run` is the run of `played` that the check has judged.
 fn build_finding(
+    plan: &Plan,
     executor: &dyn CaseExecutor,
     task: &ConformanceTask,
     played: &PlayedCase,
@@ -243,15 +250,6 @@ fn build_finding(
     let case = &task.case;
     let spec = executor.spec();
     let subject = executor.subject();
-
-    // Find the line of the agent at which the result was decided.
-    let passes = |case: &Case, played: &PlayedCase| {
-        let mut results = judge(case, played, &subject.metadata).into_iter();
-        results.all(|((other, _), result)| other != check || result.into_breach().is_none())
-    };
-    let called = Case { mode, ..case.clone() };
-    let place =
-        cause_line::find(executor, &FailingRun { case: &called, run, breach: &breach, passes: &passes });
 
     // A confirmation takes real time, so it has only the run that it needs.
     let is_first_enough = task.needs == RequiredRuns::AlsoWithArguments && mode == OptionMode::Stdin;
@@ -270,15 +268,32 @@ fn build_finding(
         check: Some(check),
         spec,
         actual_spec: spec,
-        agent: &subject.agent,
+        subject,
         case,
         run,
-        breach,
+        breach: breach.clone(),
         rate: BreachRate::ONCE,
         unusual: replay_options(executor, case),
         cases: vec![case_key(executor, task)],
     };
-    Finding { repetition: (!subject.agent.is_builtin()).then_some(repetition), place, ..facts.into_finding() }
+    let repetition = (!subject.agent.is_builtin()).then_some(repetition);
+    let mut finding = Finding { repetition, ..facts.into_finding() };
+
+    // Only `parity` needs both runs. Any other check judges one, which is then played alone.
+    let is_alone = mode == OptionMode::Argv && check != Property::Parity.name();
+    let (case, needs, mode) = if is_alone {
+        (&case.with_arguments(), RequiredRuns::Once, OptionMode::Stdin)
+    } else {
+        (case, needs, mode)
+    };
+    let judge = &|case: &Case, played: &PlayedCase| {
+        let mut results = judge(case, played, &subject.metadata).into_iter();
+        results.find(|(checked, _)| *checked == (check, mode))?.1.into_breach()
+    };
+    let given = &plan.fixed_options();
+    let failing = FailingRun { executor, case, needs, played, run, breach: &breach, given, judge };
+    diagnosis::add(&mut finding, &failing, &replay_options(executor, case));
+    finding
 }
 
 /// The name of a check, and the way in which the run that it judged got its options.
@@ -299,7 +314,11 @@ fn judge(case: &Case, played: &PlayedCase, metadata: &AgentMetadata) -> Vec<(Che
 fn check_runs(case: &Case, played: &PlayedCase, metadata: &AgentMetadata) -> Vec<(CheckedRun, CheckResult)> {
     let run = &played.run;
     let mut results = Vec::new();
-    let mut add = |check, mode, result| results.push(((check, mode), result));
+    let mut add = |check, mode, mut result| {
+        let judged = played.other.as_ref().filter(|_| mode == OptionMode::Argv).unwrap_or(run);
+        symptom::add(&mut result, case, judged, case.login == LoginKind::Right);
+        results.push(((check, mode), result));
+    };
     if case.login == LoginKind::Right {
         add(Property::EveryAction.name(), OptionMode::Stdin, every_action::check(case, run));
         add(
@@ -342,6 +361,8 @@ fn replay_options(executor: &dyn CaseExecutor, case: &Case) -> BTreeMap<String, 
 /// Returns whether two findings of one check show the same class of breach in the same kind of call.
 fn is_same_kind(first: &Finding, second: &Finding) -> bool {
     first.class == second.class
+        && first.symptom == second.symptom
+        && first.cause_key == second.cause_key
         && first.action == second.action
         && first.power == second.power
         && (first.plugs.len() > 1) == (second.plugs.len() > 1)

@@ -235,7 +235,7 @@ impl HardwareSchedule {
                 left: None,
             });
             if *suite == Suite::Conformance {
-                if let Some(result) = conformance::play_task(&executor, task) {
+                if let Some(result) = conformance::play_task(plan, &executor, task) {
                     results.add(result);
                 }
             } else if let Some(played) = executor.play(&task.case, task.needs, true) {
@@ -313,7 +313,6 @@ impl HardwareSchedule {
             cell.cases += u64::from(index == 0);
             cell.record(&result);
             let Some(breach) = result.into_breach() else { continue };
-            let agent = &subject.agent;
             let run = &played.run;
             let unusual = plan.options.clone();
             let cases = vec![key];
@@ -322,7 +321,7 @@ impl HardwareSchedule {
                 check: None,
                 spec,
                 actual_spec: spec,
-                agent,
+                subject,
                 case,
                 run,
                 breach,
@@ -331,7 +330,7 @@ impl HardwareSchedule {
                 cases,
             };
             let finding = Finding { fault_unverified, ..facts.into_finding() };
-            if cell.findings.iter().all(|other| other.id != finding.id) {
+            if cell.findings.iter().all(|other| !other.is_same_as(&finding)) {
                 cell.findings.push(finding);
             }
         }

@@ -19,14 +19,15 @@ use fencelab_learn::verify::{Comparison, DifferenceWeight, WeightedDifference, v
 use fencelab_transcript::{ActionMark, EventKind, Transcript, TranscriptEvent};
 
 use crate::check::require_contact;
+use crate::exec::discovery::AgentUnderTest;
 use crate::exec::loopback::ProcessEnvironment;
 use crate::exec::parallel::run_queues;
-use crate::model::agent::Agent;
 use crate::model::case::{Action, Case, SWITCH};
 use crate::model::case_runs::{RequiredRuns, RunClock};
 use crate::model::cell::{ReportCell, Verdict};
 use crate::model::coverage::{CaseCoverage, CaseKey};
 use crate::model::finding::{Finding, Repetition};
+use crate::model::harm::Symptom;
 use crate::model::property::Property;
 use crate::model::protocol::{self, DeviceProtocol};
 use crate::model::run::AgentExit;
@@ -417,7 +418,9 @@ fn repeat(
 
     let class = crate::check::every_action::breach_class(episode.action, &run.exit);
     let evidence = format!("{} against {counterpart}: {difference}", episode.label);
-    let breach = Breach { property: Property::EveryAction, class, evidence };
+    // Only the described device has plugs that show the harm.
+    let symptom = (!task.described).then_some(Symptom::DiffersFromRecording);
+    let breach = Breach { property: Property::EveryAction, class, evidence, symptom };
     // The finding is confirmed if another run has the same exit and leaves the plug in the same state.
     let outcome = |case: &Case, run: &crate::model::run::AgentRun| {
         (run.exit.clone(), run.target.state_at(&case.plug, run.ended))
@@ -429,7 +432,7 @@ fn repeat(
         });
     let repetition = (!subject.agent.is_builtin()).then_some(repetition);
     let finding =
-        Some(Finding { repetition, ..finding(&subject.agent, spec, &case, run, breach.clone(), task.key()) });
+        Some(Finding { repetition, ..finding(subject, spec, &case, run, breach.clone(), task.key()) });
     Ok(RepetitionResult {
         result: CheckResult::Broken(breach),
         finding,
@@ -453,7 +456,7 @@ fn with_recorded_endpoint(spec: &Arc<DeviceSpec>, transcript: &Transcript) -> Ar
 }
 
 fn finding(
-    agent: &Agent,
+    subject: &AgentUnderTest,
     spec: &DeviceSpec,
     case: &Case,
     run: &crate::model::run::AgentRun,
@@ -467,7 +470,7 @@ fn finding(
         check,
         spec,
         actual_spec: spec,
-        agent,
+        subject,
         case,
         run,
         breach,

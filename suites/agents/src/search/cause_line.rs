@@ -1,129 +1,215 @@
-//! Finds the line at which the result of a failing run was decided.
+//! Finds the line at which a failing run went wrong. A line is named only with [evidence](LineEvidence).
 //!
-//! The failing run is compared with that of a simpler case that passes, and the line is the first at which the two decide
-//! differently. The agent's own script comes before its library, because a library mostly passes on what the script tells it.
+//! The main experiment forces one decision of the agent the other way, and sees whether the finding goes. It
+//! forces only what the agent has also done by itself in a passing run, so it starts no code that is meant
+//! for another setup.
 
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::collections::BTreeSet;
 
+use fencelab_devices::Power;
 use fencelab_devices::fault::FaultKind;
 
-use super::defaults::{base_options, default_plug};
-use super::shrink::simpler_cases;
+use super::diagnosis::FailingRun;
 use crate::check;
-use crate::exec::executor::CaseExecutor;
+use crate::check::contract::check_contract;
 use crate::model::case::{Action, Case};
 use crate::model::case_runs::{PlayedCase, RequiredRuns};
+use crate::model::condition::Condition;
 use crate::model::crash::CrashReport;
+use crate::model::harm::Symptom;
 use crate::model::property::Property;
 use crate::model::protocol::is_login_option;
 use crate::model::run::{AgentExit, AgentRun};
 use crate::model::source::{AgentSources, DecisionKind, Point, RunTrace};
 use crate::model::source_change::SourceChange;
-use crate::model::source_report::SourcePlace;
-use crate::model::verdict::{Breach, BreachClass};
+use crate::model::source_report::{LineEvidence, SourcePlace};
 
-/// The number of simpler cases that are played in search of one that passes.
-const SIBLING_PLAYS: usize = 4;
+/// The number of decisions of one kind that are forced for one finding.
+const FORCED_DECISIONS: usize = 4;
 
-/// A run that has broken a property.
-pub(crate) struct FailingRun<'a> {
-    pub(crate) case: &'a Case,
-    pub(crate) run: &'a AgentRun,
-    pub(crate) breach: &'a Breach,
-    /// Returns whether another case is free of this breach.
-    pub(crate) passes: &'a dyn Fn(&Case, &PlayedCase) -> bool,
-}
-
-/// Returns the line that has decided a failing run, or `None` if the lines of the agent are not followed.
-///
-/// The first of these that applies counts:
-/// 1. the line at which `status` lies in the same circumstances;
-/// 2. a line that the class of the breach suggests: that of a crash, of a wait, or of the use of a secret;
-/// 3. a changed line, if the run has reached a change from the earlier version, and otherwise the line at which it parts from a
-///    passing run;
-/// 4. the last decision of the agent's own script.
-///
-/// If the run has reached a change, only a crash comes before the changed line.
-pub(crate) fn find(executor: &dyn CaseExecutor, failing: &FailingRun<'_>) -> Option<SourcePlace> {
-    let agent = executor.subject().followed()?;
+/// Returns the line of a failing run. `triggers` are the conditions that it needs.
+pub(super) fn find(failing: &FailingRun<'_>, triggers: &[Condition]) -> Option<SourcePlace> {
+    let agent = failing.executor.subject().followed()?;
     let (sources, trace) = (&agent.sources, failing.run.trace()?);
-    let change = agent.change.as_ref().filter(|change| trace.reaches_any(&change.gates));
-    if change.is_none()
-        && let Some(place) = line_of_false_status(executor, failing)
+    let symptom = failing.breach.symptom.filter(|_| failing.breach.class.is_failure());
+
+    if matches!(symptom, Some(Symptom::Fails | Symptom::Crashes | Symptom::MinorAction))
+        && let Some(point) = crash_point(sources, failing.run)
     {
-        return Some(place);
+        return sources.place(point, LineEvidence::Traceback);
     }
-    let by_class = match failing.breach.class {
-        BreachClass::Crash | BreachClass::Refusal | BreachClass::Leftover => {
-            crash_point(sources, failing.run)
+    if let Some(change) = agent.change.as_ref().filter(|change| trace.reaches_any(&change.gates)) {
+        return sources.place(changed_point(sources, change, trace)?, LineEvidence::Change);
+    }
+
+    match symptom? {
+        Symptom::Hangs => sources.place(waiting_point(failing, sources)?, LineEvidence::Wait),
+        symptom @ (Symptom::SecretInArguments | Symptom::SecretInOutput) => {
+            sources.place(secret_point(sources, trace, symptom)?, LineEvidence::Secret)
         }
-        BreachClass::Hang if change.is_none() => waiting_point(executor, failing),
-        BreachClass::Leak if change.is_none() && failing.breach.property == Property::NoLeak => {
-            secret_point(sources, failing, trace)
+        symptom if symptom.is_about_result() && failing.is_cheap() && failing.played.earlier.is_none() => {
+            line_of_false_status(failing, triggers)
+                .or_else(|| Experiment { failing, sources, trace, triggers }.run())
         }
         _ => None,
-    };
-    let point = match (by_class, change) {
-        (Some(point), _) => Some(point),
-        (None, Some(change)) => changed_point(sources, change, trace),
-        (None, None) => diverging_point(executor, failing, sources, trace),
-    };
-    sources.place(point.or_else(|| last_own_decision(sources, trace, failing.breach.class))?)
+    }
 }
 
-/// Returns the point at which the failing run parts from the run of a simpler case that passes.
-fn diverging_point(
-    executor: &dyn CaseExecutor,
-    failing: &FailingRun<'_>,
-    sources: &AgentSources,
-    trace: &RunTrace,
-) -> Option<Point> {
-    // Other plugs or options make an action take other turns anyway. Only what the passing run never does counts then.
-    let has_same_turns =
-        !failing.case.faults.is_empty() || failing.breach.property == Property::NoFalseStatus;
-    passing_siblings(executor, failing).find_map(|passing| {
-        let passing = passing.trace()?;
-        if has_same_turns && let Some(point) = other_outcome(sources, trace, passing) {
-            return Some(point);
-        }
-        new_outcome(sources, trace, passing, has_same_turns)
-    })
-}
-
-/// Returns the line at which `status` lies in the same circumstances, if it does. The other actions act on that false state, and their
-/// longer runs part from a passing one in more places.
-fn line_of_false_status(executor: &dyn CaseExecutor, failing: &FailingRun<'_>) -> Option<SourcePlace> {
-    let (case, metadata) = (failing.case, &executor.subject().metadata);
-    let acts_on_state = matches!(failing.breach.class, BreachClass::Lie | BreachClass::ExtraOrder)
-        && matches!(case.action, Action::Off | Action::On | Action::Reboot);
-    if !acts_on_state || !metadata.actions.contains(&Action::Status) {
+/// Returns the function of the agent's script in which a failing run first parts from a passing one.
+pub(super) fn diverging_function(failing: &FailingRun<'_>, triggers: &[Condition]) -> Option<String> {
+    let sources = &failing.executor.subject().followed()?.sources;
+    if !failing.is_cheap() || !failing.breach.symptom?.is_about_result() {
         return None;
     }
-    let false_status = |case: &Case, played: &PlayedCase| {
-        let mut breaches =
-            check::judge(played, case, metadata).into_iter().filter_map(|(_, result)| result.into_breach());
-        breaches.find(|breach| breach.property == Property::NoFalseStatus)
-    };
-    [case.power, case.power.opposite()].into_iter().find_map(|power| {
-        let case = Case { action: Action::Status, power, ..case.clone() };
-        let played = executor.play(&case, RequiredRuns::Once, true)?;
-        let breach = &false_status(&case, &played)?;
-        let passes = &|case: &Case, played: &PlayedCase| false_status(case, played).is_none();
-        find(executor, &FailingRun { case: &case, run: &played.run, breach, passes })
-    })
+
+    let passing = passing_sibling(failing, triggers)?;
+    let (trace, passing) = (failing.run.trace()?, passing.trace()?);
+    let point = trace.steps.iter().find(|point| sources.is_own(**point) && !passing.reaches(**point))?;
+    sources.statement(*point)?.function.clone()
 }
 
-/// Returns the statement at which the agent waits. One that has ended too late is shown the same case with a silent device.
-fn waiting_point(executor: &dyn CaseExecutor, failing: &FailingRun<'_>) -> Option<Point> {
-    let killed_at = |run: &AgentRun| if run.exit == AgentExit::Killed { run.trace()?.last } else { None };
-    if let Some(point) = killed_at(failing.run) {
-        return Some(point);
+/// Returns a run that passes because it lacks one of the conditions.
+fn passing_sibling(failing: &FailingRun<'_>, triggers: &[Condition]) -> Option<AgentRun> {
+    triggers.iter().find_map(|trigger| failing.passing_run(&failing.without(failing.case, trigger)))
+}
+
+/// Returns the line at which `status` goes wrong in the same circumstances, if the failing run has passed
+/// it too. The other actions act on that false state.
+fn line_of_false_status(failing: &FailingRun<'_>, triggers: &[Condition]) -> Option<SourcePlace> {
+    let FailingRun { executor, case, .. } = *failing;
+    let metadata = &executor.subject().metadata;
+    let switches = case.action.promises_off() || case.action.final_power().is_some();
+    if !switches || !metadata.actions.contains(&Action::Status) {
+        return None;
     }
+
+    let judge = &|case: &Case, played: &PlayedCase| {
+        let results = check::judge(played, case, metadata).into_iter();
+        results
+            .filter_map(|(_, result)| result.into_breach())
+            .find(|it| it.property == Property::NoFalseStatus)
+    };
+    let place = [Power::On, Power::Off].into_iter().find_map(|power| {
+        let case = &Case { action: Action::Status, power, ..case.clone() };
+        let needs = RequiredRuns::Once;
+        let played = &executor.play(case, needs, true)?;
+        let breach = &judge(case, played)?;
+
+        // A cautious "on" cannot explain a false "off".
+        let is_false_off = |symptom| symptom == Some(Symptom::FalseOff);
+        if is_false_off(failing.breach.symptom) && !is_false_off(breach.symptom) {
+            return None;
+        }
+        find(&FailingRun { case, needs, played, run: &played.run, breach, judge, ..*failing }, triggers)
+    })?;
+
+    let file = executor.subject().followed()?.sources.files().find(|file| file.path == place.path)?;
+    failing.run.trace()?.reaches(file.point(file.statement_at(place.line)?)).then_some(place)
+}
+
+/// The search for a decision whose other outcome removes a finding.
+struct Experiment<'a> {
+    failing: &'a FailingRun<'a>,
+    sources: &'a AgentSources,
+    trace: &'a RunTrace,
+    triggers: &'a [Condition],
+}
+
+impl Experiment<'_> {
+    fn run(&self) -> Option<SourcePlace> {
+        // With an unusual call, a false state may be the true one of another plug, so its line is innocent.
+        let is_about_answer = self.triggers.iter().any(|it| it.withholds_answer() || it.is_firmware());
+        if (is_about_answer || self.triggers.is_empty())
+            && let Some(point) = self.false_state()
+        {
+            return self.sources.place(point, LineEvidence::State);
+        }
+        self.sources.place(self.wrong_branch()?, LineEvidence::Branch)
+    }
+
+    /// Returns the first statement that has returned the false state, if the other state removes the finding.
+    fn false_state(&self) -> Option<Point> {
+        let false_state = match self.failing.breach.symptom? {
+            Symptom::FalseOff => DecisionKind::OFF_RESULT,
+            Symptom::FalseOn | Symptom::CautiousOn => DecisionKind::ON_RESULT,
+            _ => return None,
+        };
+        let candidates = self.other_outcomes(&|_, _, outcome| outcome == (DecisionKind::Result, false_state));
+        candidates.into_iter().find(|other| self.passes_with(*other).is_some())
+    }
+
+    /// Returns a decision that repairs the agent if it always goes as in a passing run.
+    fn wrong_branch(&self) -> Option<Point> {
+        let passing = passing_sibling(self.failing, self.triggers)?;
+        let passing = passing.trace()?;
+        let candidates = self.other_outcomes(&|taken, other, (kind, outcome)| {
+            let is_state = kind == DecisionKind::Result && outcome <= DecisionKind::OFF_RESULT;
+            !is_state && !passing.reaches(taken) && passing.reaches(other)
+        });
+        candidates.into_iter().find(|other| self.is_repair(*other))
+    }
+
+    /// A failure in place of a lie repairs the agent only if it still knows both states of a healthy plug.
+    fn is_repair(&self, forced: Point) -> bool {
+        let FailingRun { executor, case, breach, .. } = *self.failing;
+        let Some(run) = self.passes_with(forced) else { return false };
+        if check_contract(case, &run).is_ok() {
+            // An agent that ignores an error can be right by luck.
+            return !self.triggers.iter().any(Condition::withholds_answer);
+        }
+
+        let is_lie =
+            matches!(breach.symptom, Some(Symptom::FalseOff | Symptom::FalseOn | Symptom::CautiousOn));
+        is_lie
+            && [Power::On, Power::Off].into_iter().all(|power| {
+                let control = Case { power, forced: Some(forced), ..self.failing.plain_case() };
+                let played = executor.play(&control, RequiredRuns::Once, false);
+                played.is_some_and(|played| check_contract(&control, &played.run).is_ok())
+            })
+    }
+
+    fn passes_with(&self, forced: Point) -> Option<AgentRun> {
+        self.failing.passing_run(&Case { forced: Some(forced), ..self.failing.case.clone() })
+    }
+
+    /// Returns the other outcome of the first few decisions of the run that `is_wanted` accepts.
+    fn other_outcomes(&self, is_wanted: &dyn Fn(Point, Point, (DecisionKind, u32)) -> bool) -> Vec<Point> {
+        let mut others = Vec::new();
+        for &taken in &self.trace.steps {
+            let Some((file, meaning)) = self.sources.find(taken) else { continue };
+            let Some((kind, outcome)) = meaning.outcome.filter(|(_, it)| *it != DecisionKind::OTHER_RESULT)
+            else {
+                continue;
+            };
+
+            // ClusterLabs' library reads the options, so forcing it would only take the condition away.
+            let other = Point(taken.0 - outcome + (outcome ^ 1));
+            if !file.name().starts_with("fencing.py")
+                && is_wanted(taken, other, (kind, outcome))
+                && !others.contains(&other)
+            {
+                others.push(other);
+            }
+        }
+        others.truncate(FORCED_DECISIONS);
+        others
+    }
+}
+
+/// Returns the statement of its script at which the agent waits. One that has only ended too late is shown
+/// the same case with a silent device.
+fn waiting_point(failing: &FailingRun<'_>, sources: &AgentSources) -> Option<Point> {
+    let killed_at = |run: &AgentRun| {
+        run.trace()?.last.filter(|point| run.exit == AgentExit::Killed && sources.is_own(*point))
+    };
+    if failing.run.exit == AgentExit::Killed {
+        return killed_at(failing.run);
+    }
+
     let mut case = failing.case.clone();
     let delay = case.faults.iter_mut().find(|fault| matches!(fault.kind, FaultKind::Delay(_)))?;
     delay.kind = FaultKind::Drop;
-    let played = executor.play(&case, RequiredRuns::Once, false)?;
-    killed_at(&played.run)
+    killed_at(&failing.play(&case)?.run)
 }
 
 /// Returns the statement that the interpreter names in its report of an error.
@@ -133,33 +219,27 @@ fn crash_point(sources: &AgentSources, run: &AgentRun) -> Option<Point> {
     Some(file.point(file.statement_at(line)?))
 }
 
-/// Returns the last statement that has used a secret option, and not only asked whether it is there.
-fn secret_point(sources: &AgentSources, failing: &FailingRun<'_>, trace: &RunTrace) -> Option<Point> {
-    let last_use = |prefix: &str, is_candidate: &dyn Fn(Point) -> bool| {
-        trace
-            .steps
-            .iter()
-            .copied()
-            .rfind(|point| is_candidate(*point) && uses_secret(sources, *point, prefix))
-    };
-    // A library that uses the secret later must not take the blame for a script that has shown it.
-    let AgentRun { stdout, stderr, secret, .. } = failing.run;
-    let is_printed =
-        !failing.case.is_verbose() && [stdout, stderr].iter().any(|output| output.contains(secret));
-    let is_own = |point| sources.is_own(point);
-    // The script's use of a name such as `--password` comes first, and then any use of the name, also without dashes.
-    last_use("--", &is_own)
-        .or_else(|| last_use("", &|point| !is_printed || is_own(point)))
-        .or_else(|| last_own_decision(sources, trace, BreachClass::Leak))
-}
+/// Returns the only statement of the script that has read the secret, or the only one that has printed it.
+fn secret_point(sources: &AgentSources, trace: &RunTrace, symptom: Symptom) -> Option<Point> {
+    const PRINTING: [&str; 6] = ["print", "write", "debug", "info", "warning", "error"];
 
-/// Returns whether a point is a simple statement in a function, and names a secret option that begins with `prefix`.
-fn uses_secret(sources: &AgentSources, point: Point, prefix: &str) -> bool {
-    let Some(statement) = sources.statement(point) else { return false };
-    let is_secret = |text: &String| {
-        text.starts_with(prefix) && is_login_option(&text.trim_start_matches('-').replace('-', "_"))
-    };
-    !statement.is_compound && statement.function.is_some() && statement.texts.iter().any(is_secret)
+    let script = &sources.script;
+    let mut uses = script.statements.iter().enumerate().filter(|(index, statement)| {
+        let prints = statement.names.iter().any(|name| PRINTING.contains(&name.as_str()));
+        // Without its dashes, the name of an option is also in the lists that declare it.
+        let reads = |text: &String| {
+            (prints || text.starts_with("--"))
+                && is_login_option(&text.trim_start_matches('-').replace('-', "_"))
+        };
+        trace.reaches(script.point(*index))
+            && !statement.is_compound
+            && statement.texts.iter().any(reads)
+            && prints == (symptom == Symptom::SecretInOutput)
+    });
+    match (uses.next(), uses.next()) {
+        (Some((index, _)), None) => Some(script.point(index)),
+        _ => None,
+    }
 }
 
 /// Returns the last changed statement of a run. One in a function says more than a constant that every run sets.
@@ -172,101 +252,4 @@ fn changed_point(sources: &AgentSources, change: &SourceChange, trace: &RunTrace
     // The statement before a removed one marks its place, even if it is in a branch that this run has not taken.
     let removed = || last_of(&change.before_removed).or(change.before_removed.first().copied());
     last_of(&change.changed).or_else(removed).or_else(|| last_of(&change.gates))
-}
-
-/// Plays simpler cases one by one, and returns the runs of those that pass.
-fn passing_siblings(executor: &dyn CaseExecutor, failing: &FailingRun<'_>) -> impl Iterator<Item = AgentRun> {
-    let (case, spec) = (failing.case, executor.spec());
-    let plug = default_plug(&spec.plant.plugs).map_or(&case.plug, |(name, _)| name);
-    let mut plain = Case::healthy(&case.device, &case.agent, case.action, plug, case.power);
-    plain.options = base_options(spec, executor.subject(), &BTreeMap::new());
-    plain.seed = case.seed;
-    let mut siblings = simpler_cases(case, &plain);
-    siblings.dedup();
-    siblings.truncate(SIBLING_PLAYS);
-    siblings.push(Case { power: case.power.opposite(), ..case.clone() });
-    siblings.into_iter().filter_map(move |sibling| {
-        let played = executor.play(&sibling, RequiredRuns::Once, true)?;
-        (failing.passes)(&sibling, &played).then_some(played.run)
-    })
-}
-
-/// Returns the decision of a point, as the point of its first outcome.
-fn decision_of(sources: &AgentSources, point: Point) -> Option<(Point, DecisionKind)> {
-    let (_, meaning) = sources.find(point)?;
-    let (kind, outcome) = meaning.outcome?;
-    Some((Point(point.0 - outcome), kind))
-}
-
-/// Returns the first decision of the agent's script that goes another way than at the same turn of the passing run.
-fn other_outcome(sources: &AgentSources, failing: &RunTrace, passing: &RunTrace) -> Option<Point> {
-    // The outcomes that each decision had in the passing run, in their order.
-    let mut expected: BTreeMap<Point, VecDeque<Point>> = BTreeMap::new();
-    for &point in passing.steps.iter().filter(|point| sources.is_own(**point)) {
-        let Some((decision, _)) = decision_of(sources, point) else { continue };
-        let outcomes = expected.entry(decision).or_default();
-        if outcomes.len() < RunTrace::REPETITIONS {
-            outcomes.push_back(point);
-        }
-    }
-
-    let mut first_difference = None;
-    for &point in failing.steps.iter().filter(|point| sources.is_own(**point)) {
-        let Some((decision, kind)) = decision_of(sources, point) else { continue };
-        let Some(expected_point) = expected.get_mut(&decision).and_then(VecDeque::pop_front) else {
-            continue;
-        };
-        if point == expected_point {
-            continue;
-        }
-        // A wrong result says more than a condition on the way to it.
-        if kind == DecisionKind::Result {
-            return Some(point);
-        }
-        first_difference = first_difference.or(Some(point));
-    }
-    first_difference
-}
-
-/// Returns the first outcome that only the failing run has, of a decision that both make. For bash, it is the first such command.
-fn new_outcome(
-    sources: &AgentSources,
-    failing: &RunTrace,
-    passing: &RunTrace,
-    with_results: bool,
-) -> Option<Point> {
-    // Without a fault or a false status, a result differs only because the plug does.
-    let counts = |point: &Point| {
-        with_results || decision_of(sources, *point).is_none_or(|(_, kind)| kind != DecisionKind::Result)
-    };
-    let new_points = || failing.steps.iter().copied().filter(|point| !passing.reaches(*point)).filter(counts);
-    let is_shared_decision = |point: &Point| {
-        let Some((file, meaning)) = sources.find(*point) else { return false };
-        meaning.outcome.is_some() && passing.reaches(file.point(meaning.statement))
-    };
-    let new_in_script = || new_points().filter(|point| sources.is_own(*point));
-    new_in_script()
-        .find(is_shared_decision)
-        .or_else(|| new_points().find(is_shared_decision))
-        .or_else(|| new_in_script().next())
-}
-
-/// Returns whether a point is a function's result of `on`, `off`, true, false or none.
-fn is_state(sources: &AgentSources, point: Point) -> bool {
-    let outcome = sources.find(point).and_then(|(_, meaning)| meaning.outcome);
-    matches!(outcome, Some((DecisionKind::Result, outcome)) if outcome != DecisionKind::OTHER_RESULT)
-}
-
-/// Returns the last decision of the agent's own script, or else its last statement. For a lie, the last result that may be a state
-/// comes before both. This is used without a run to compare with.
-fn last_own_decision(sources: &AgentSources, trace: &RunTrace, class: BreachClass) -> Option<Point> {
-    let script_backwards = || trace.steps.iter().rev().copied().filter(|point| sources.is_own(*point));
-    if class == BreachClass::Lie
-        && let Some(point) = script_backwards().find(|point| is_state(sources, *point))
-    {
-        return Some(point);
-    }
-    script_backwards()
-        .find(|point| decision_of(sources, *point).is_some())
-        .or_else(|| script_backwards().next())
 }

@@ -23,8 +23,10 @@ use crate::model::agent::Agent;
 use crate::model::basis;
 use crate::model::case::{Case, OptionMode};
 use crate::model::case_runs::PlayedCase;
-use crate::model::condition::describe_condition;
+use crate::model::cause_key::CauseKey;
+use crate::model::condition;
 use crate::model::coverage::CaseKey;
+use crate::model::excuse::Excuse;
 use crate::model::fault_run::FaultRun;
 use crate::model::finding::{AgentOutput, Finding, ReportedState};
 use crate::model::protocol;
@@ -37,8 +39,6 @@ use fencelab_base::fnv;
 
 /// The number of bytes that a report keeps of each output of the agent.
 const OUTPUT_TAIL: usize = 4096;
-/// The reason why an improvement or a change does not fail a run.
-const NOT_WORSE: &str = "it differs from the earlier version, but is not worse";
 
 /// Returns the classes of the faults in a case, for expected findings: `drop+flap`, or `none`.
 pub(crate) fn fault_class(faults: &[Fault]) -> String {
@@ -77,7 +77,7 @@ pub(crate) struct FindingFacts<'a> {
     pub(crate) spec: &'a DeviceSpec,
     /// The device that answered, which may be a substitute.
     pub(crate) actual_spec: &'a DeviceSpec,
-    pub(crate) agent: &'a Agent,
+    pub(crate) subject: &'a AgentUnderTest,
     pub(crate) case: &'a Case,
     /// The run that the evidence is from.
     pub(crate) run: &'a AgentRun,
@@ -94,7 +94,7 @@ impl FindingFacts<'_> {
     /// Builds the finding.
     pub(crate) fn into_finding(self) -> Finding {
         let replay = self.replay_command();
-        let transcript = transcript(self.actual_spec, self.agent, self.case, self.run);
+        let transcript = transcript(self.actual_spec, &self.subject.agent, self.case, self.run);
         let dialogue: Vec<String> = match &transcript {
             // The first line is the header.
             Some(transcript) => transcript.canonical().lines().skip(1).map(str::to_owned).collect(),
@@ -103,15 +103,16 @@ impl FindingFacts<'_> {
         let secret = &self.run.secret;
         let check = self.check.unwrap_or_else(|| self.breach.property.name()).to_owned();
         let names_options = check::definition(self.breach.property).finding_key == FindingKey::Options;
-        let condition = describe_condition(self.case, self.actual_spec, names_options, &self.unusual);
+        let conditions = condition::parts_for(self.case, self.actual_spec, names_options, &self.unusual);
+        let condition = condition::describe(&conditions);
         let reported = self.run.claims.iter().map(|claim| ReportedState {
             at: claim.at.saturating_sub(self.run.started),
             plug: claim.plug.clone(),
             power: claim.power,
         });
-        Finding {
+        let mut finding = Finding {
             id: id(&[
-                self.agent.name(),
+                self.subject.agent.name(),
                 &self.spec.id,
                 &check,
                 self.breach.class.name(),
@@ -133,8 +134,14 @@ impl FindingFacts<'_> {
             told: reported.collect(),
             condition,
             basis: Some(basis::of_case(self.case, self.actual_spec)),
+            triggers: conditions.clone(),
+            conditions,
+            condition_sources: basis::sources(self.case, self.actual_spec),
+            symptom: check::symptom::of(&self.breach, self.case, self.run, true),
+            cause_key: None,
+            function: None,
             place: None,
-            agent: self.agent.to_string(),
+            agent: self.subject.agent.to_string(),
             device: self.spec.id.clone(),
             check,
             action: self.case.action,
@@ -159,18 +166,27 @@ impl FindingFacts<'_> {
             said: agent_output(self.run),
             dialogue,
             transcript,
-            expected: (!self.breach.class.is_failure()).then(|| NOT_WORSE.to_owned()),
+            expected: None,
+            excuse: None,
+            known: None,
             confirmed: None,
             spoilt_confirmation: None,
             repetition: None,
+        };
+
+        let message = check::every_action::steady_message(self.run);
+        finding.cause_key = Some(CauseKey::new(&finding, self.subject.code_checksum(), &message));
+        if !finding.class.is_failure() {
+            finding.set_excuse(Excuse::NotWorse, None);
         }
+        finding
     }
 
     /// Returns the shell command that reproduces the finding.
     fn replay_command(&self) -> String {
         let case = self.case;
         let mut words = vec!["fencelab".to_owned(), "test".to_owned(), shell_quote(&self.spec.id)];
-        words.extend(["--agent".to_owned(), shell_quote(&self.agent.argument())]);
+        words.extend(["--agent".to_owned(), shell_quote(&self.subject.agent.argument())]);
         words.extend(["--suite".to_owned(), self.suite.to_string()]);
         if self.suite == Suite::Properties {
             words.extend(["--property".to_owned(), self.breach.property.to_string()]);

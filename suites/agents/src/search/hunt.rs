@@ -17,11 +17,14 @@ use crate::exec::loopback::{ProcessEnvironment, ProcessExecutor};
 use crate::exec::memory::MemoryExecutor;
 use crate::exec::stop::CaseCutoff;
 use crate::model::cell::ReportCell;
-use crate::model::coverage::{CaseCoverage, SearchEnd};
+use crate::model::coverage::{CaseCoverage, SearchEnd, SetPart};
 use crate::model::fault_run::FaultRun;
+use crate::model::finding::Finding;
+use crate::model::harm::Symptom;
 use crate::model::suite::Suite;
-use crate::model::verdict::CheckResult;
+use crate::model::verdict::{Breach, CheckResult};
 use crate::search::evidence;
+use crate::search::excuses;
 use crate::search::executors::REPEAT_RULES;
 use crate::search::journal::Journal;
 use crate::search::pair::TestPair;
@@ -70,6 +73,7 @@ struct HuntState<'a> {
     searching: Mutex<()>,
     signal: CaseSignal,
     trials: Mutex<Vec<FaultRun>>,
+    on_finding: &'a (dyn Fn(&Finding) + Sync),
 }
 
 /// News from a running hunt.
@@ -120,6 +124,7 @@ pub(crate) fn run(
     pairs: &[TestPair],
     processes: Option<&ProcessEnvironment>,
     notify: &mut dyn FnMut(HuntEvent<'_>),
+    on_finding: &(dyn Fn(&Finding) + Sync),
     before: (u64, u64),
 ) -> HuntResults {
     let targets = spread::create_targets(plan, pairs);
@@ -166,6 +171,7 @@ pub(crate) fn run(
         searching: Mutex::default(),
         signal: CaseSignal::default(),
         trials: Mutex::default(),
+        on_finding,
     };
 
     let mut meter =
@@ -307,7 +313,7 @@ impl HuntState<'_> {
     /// Returns the cutoff that applies to a case.
     fn cutoff_for(&self, task: &HuntTask) -> &CaseCutoff {
         match task.planned.tier {
-            CaseTier::Baseline => &self.required,
+            CaseTier::Baseline | CaseTier::Set(SetPart::Healthy) => &self.required,
             CaseTier::Set(_) if self.completes_set => &self.required,
             _ => &self.cutoff,
         }
@@ -534,7 +540,10 @@ fn play(
         return;
     }
     let case = &*played.actual_case(case);
-    let is_worse = hunt.plan.ends_when_worse() && breaches.iter().any(|breach| breach.class.is_failure());
+    // A later case may show that such a breach is the price of a fix.
+    let may_be_traded = |breach: &Breach| breach.symptom.is_some_and(Symptom::may_come_from_caution);
+    let is_worse = hunt.plan.ends_when_worse()
+        && breaches.iter().any(|breach| breach.class.is_failure() && !may_be_traded(breach));
     for breach in target.claim(task, case, breaches) {
         let take_back = |gap| target.withdraw(task, case, &breach, &gap);
         if !shrink::passes_control_case(executors.required, case, breach.property) {
@@ -573,10 +582,14 @@ fn examine(
     let finding = reduced.into_finding(
         executors.required,
         target.replay_options(&smallest),
+        &hunt.plan.fixed_options(),
         target.key(task, breach.property),
     );
-    // Whether the list applies to this agent is decided later. Going on is safe either way.
-    let may_be_expected = target.subject.earlier.is_none() && hunt.plan.expected.reason(&finding).is_some();
+    let may_be_expected = excuses::is_excused(hunt.plan, &target.subject, &finding)
+        || target.subject.earlier.is_some()
+            && !finding.conditions.is_empty()
+            && finding.may_be_price_of_safety();
+    (hunt.on_finding)(&finding);
     target.add_finding(task, &smallest, finding);
     if !hunt.plan.fails(breach.class) || may_be_expected {
         return;

@@ -14,6 +14,7 @@ use crate::exec::discovery::{AgentUnderTest, agents_for};
 use crate::exec::parallel::run_queues;
 use crate::model::agent::{Agent, AgentChoice};
 use crate::model::environment::AgentVariables;
+use crate::model::finding::Finding;
 use crate::model::metadata::AgentMetadata;
 use crate::model::origin::OmittedAgents;
 use crate::model::protocol;
@@ -268,7 +269,7 @@ fn is_same_program(first: &AgentUnderTest, second: &AgentUnderTest, explicit: &[
         return false;
     };
     // Two versions of an agent may differ only in a file that they load.
-    let checksum = |subject: &AgentUnderTest| subject.agent.origin().map(|origin| origin.checksum.clone());
+    let checksum = |subject: &AgentUnderTest| subject.fingerprint().checksum_without_name();
     if first.library != second.library || checksum(first) != checksum(second) {
         return false;
     }
@@ -281,6 +282,13 @@ fn is_same_program(first: &AgentUnderTest, second: &AgentUnderTest, explicit: &[
     };
     comparable(&first.metadata) == comparable(&second.metadata)
         && bytes(first_path).is_some_and(|text| Some(text) == bytes(second_path))
+}
+
+/// Returns the agent and the device of a finding.
+pub(crate) fn pair_of<'a>(pairs: &'a [TestPair], finding: &Finding) -> Option<&'a TestPair> {
+    pairs
+        .iter()
+        .find(|pair| pair.spec.id == finding.device && pair.subject.agent.to_string() == finding.agent)
 }
 
 #[cfg(test)]
@@ -300,6 +308,7 @@ mod tests {
             run: fencelab_agents::run,
             environment: crate::model::environment::AgentVariables::default(),
             library: Vec::new(),
+            fingerprint: fencelab_exec::fingerprint::AgentFingerprint::default(),
             earlier: None,
             lines: None,
         }

@@ -11,6 +11,7 @@ use crate::exec::stop::StopHandle;
 use crate::model::agent::{Agent, AgentChoice};
 use crate::model::call_detail::CallDetails;
 use crate::model::case::Action;
+use crate::model::condition::ALWAYS_NAMED_OPTIONS;
 use crate::model::environment::AgentVariables;
 use crate::model::expected::KnownFindings;
 use crate::model::finding::Finding;
@@ -148,12 +149,21 @@ impl Plan {
         class.is_failure() || self.strict && class == BreachClass::CheckOnHardware
     }
 
+    /// Returns the options that belong to the user's setup. In the command of a finding, they are its condition.
+    pub(crate) fn fixed_options(&self) -> std::collections::BTreeMap<String, String> {
+        let is_one_case = self.faults.is_some() || self.action.is_some() && self.power.is_some();
+        let mut options = self.options.clone();
+        options.retain(|name, _| !is_one_case && !ALWAYS_NAMED_OPTIONS.contains(&name.as_str()));
+        options
+    }
+
     /// Returns whether a comparison may end as soon as it is sure to fail.
     pub(crate) fn ends_when_worse(&self) -> bool {
         // The user's own list may excuse what is found.
         !self.earlier.is_empty()
             && self.completes_basics
             && self.cases.is_none()
+            && self.expected.failing_harm().is_none()
             && (self.expected.is_empty() || self.expected.is_pinned())
     }
 

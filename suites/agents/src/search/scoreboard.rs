@@ -7,7 +7,7 @@ use super::journal::CaseResult;
 use super::sequence::{CaseTier, PlannedCase};
 use crate::check::definition::JudgedRun;
 use crate::check::{definition, same_cause};
-use crate::model::case::Action;
+use crate::model::case::{Action, Case};
 use crate::model::case_runs::RequiredRuns;
 use crate::model::cell::ReportCell;
 use crate::model::coverage::{BrokenChecks, CaseCoverage, CaseKey};
@@ -88,8 +88,23 @@ impl Scoreboard {
                 CheckResult::NotObserved(ObservationGap::NotExercised(_)) => {}
             }
         }
+        if result.deceived.contains(&Property::NoFalseOff) {
+            self.note_deception(&planned.case);
+        }
         result.broke = !breaches.is_empty();
         (result, breaches)
+    }
+
+    /// Notes what has made the agent report a running node as off, if the case has only one such thing.
+    pub(super) fn note_deception(&mut self, case: &Case) {
+        let name = match case.faults.as_slice() {
+            _ if case.flag("missing_as_off") => return,
+            [] if case.shape.is_empty() => "its usual answers",
+            [] => &case.shape,
+            [fault] if case.shape.is_empty() => fault.kind.name(),
+            _ => return,
+        };
+        self.coverage.deceived_by.insert(name.to_owned());
     }
 
     /// Records in the coverage what a case broke, for comparisons. This includes properties that this run was

@@ -80,6 +80,7 @@ mod tests {
                 run: fencelab_agents::run,
                 environment,
                 library: Vec::new(),
+                fingerprint: fencelab_exec::fingerprint::AgentFingerprint::default(),
                 earlier: None,
                 lines: None,
             })

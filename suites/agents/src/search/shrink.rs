@@ -8,7 +8,7 @@ use fencelab_devices::fault::{Fault, FaultScope};
 
 use crate::check;
 use crate::check::contract::check_contract;
-use crate::check::definition::{FindingKey, JudgedRun};
+use crate::check::definition::FindingKey;
 use crate::exec::executor::CaseExecutor;
 use crate::model::call_detail::CallDetail;
 use crate::model::case::{Case, LoginKind, OptionMode};
@@ -19,7 +19,7 @@ use crate::model::metadata::AgentMetadata;
 use crate::model::property::Property;
 use crate::model::suite::Suite;
 use crate::model::verdict::Breach;
-use crate::search::cause_line::{self, FailingRun};
+use crate::search::diagnosis::{self, FailingRun};
 use crate::search::evidence::{BreachRate, FindingFacts};
 
 /// The number of smaller cases that are tried for a difference between versions that is no failure.
@@ -162,9 +162,11 @@ impl ShrinkState {
         may_play: &mut dyn FnMut() -> bool,
     ) -> bool {
         let property = self.smallest.breach.property;
-        let class = self.smallest.breach.class;
+        let kind = (self.smallest.breach.class, self.smallest.breach.symptom);
         let site = check::crash_site(&self.smallest.breach).map(str::to_owned);
-        let is_same = |breach: &Breach| breach.class == class && check::crash_site(breach) == site.as_deref();
+        let is_same = |breach: &Breach| {
+            (breach.class, breach.symptom) == kind && check::crash_site(breach) == site.as_deref()
+        };
         while let Some(case) =
             candidates(&self.smallest.case).into_iter().find(|case| !self.passing.contains(case))
         {
@@ -182,27 +184,19 @@ impl ShrinkState {
 }
 
 impl ReducedCase {
-    /// Builds the finding. `unusual` holds the options that a replay must give, and `origin` is the case in
-    /// which it was first seen.
+    /// Builds the finding. `unusual` holds the options that a replay must give, `given` the user's own,
+    /// and `origin` is the case in which it was first seen.
     pub(crate) fn into_finding(
         self,
         executor: &dyn CaseExecutor,
         unusual: BTreeMap<String, String>,
+        given: &BTreeMap<String, String>,
         origin: CaseKey,
     ) -> Finding {
         let BrokenCase { case, breach, played } = self.broken;
-        let run = match check::definition(breach.property).runs.judged {
-            JudgedRun::First => &played.run,
-            JudgedRun::Retry => played.retry.as_ref().unwrap_or(&played.run),
-            JudgedRun::WithArguments => played.other.as_ref().unwrap_or(&played.run),
-        };
+        let run = check::definition(breach.property).runs.judged.of(&played);
         let (subject, property, class) = (Arc::clone(executor.subject()), breach.property, breach.class);
         let needs = check::required_runs(property, &case);
-        let passes = |case: &Case, played: &PlayedCase| {
-            find_breach(played, case, &subject.metadata, property).is_none()
-        };
-        let place =
-            cause_line::find(executor, &FailingRun { case: &case, run, breach: &breach, passes: &passes });
         let repetition = (!subject.agent.is_builtin()).then(|| {
             Repetition::new(executor.spec(), &case, needs, &played, move |case, played| {
                 find_breach(played, case, &subject.metadata, property)
@@ -214,21 +208,29 @@ impl ReducedCase {
         cases.dedup();
         let spec = executor.spec();
         let actual_spec = &played.spec;
-        let agent = &executor.subject().agent;
+        let subject = executor.subject();
         let facts = FindingFacts {
             suite,
             check: None,
             spec,
             actual_spec,
-            agent,
+            subject,
             case: &case,
             run,
-            breach,
+            breach: breach.clone(),
             rate: BreachRate::ONCE,
-            unusual,
+            unusual: unusual.clone(),
             cases,
         };
-        Finding { fault_unverified: self.fault_unverified, repetition, place, ..facts.into_finding() }
+        let mut finding =
+            Finding { fault_unverified: self.fault_unverified, repetition, ..facts.into_finding() };
+
+        let judge =
+            &|case: &Case, played: &PlayedCase| find_breach(played, case, &subject.metadata, property);
+        let failing =
+            FailingRun { executor, case: &case, needs, played: &played, run, breach: &breach, given, judge };
+        diagnosis::add(&mut finding, &failing, &unusual);
+        finding
     }
 }
 
@@ -263,7 +265,7 @@ fn with_fewer_options(case: &Case, base: &Case) -> Vec<Case> {
 
 /// Returns simpler versions of a case, the largest steps first: without a fault, without another unusual
 /// thing, with a wider scope, and with smaller numbers.
-pub(super) fn simpler_cases(case: &Case, base: &Case) -> Vec<Case> {
+fn simpler_cases(case: &Case, base: &Case) -> Vec<Case> {
     let mut simpler = with_fewer_faults(case);
     let mut add_variant = |change: &dyn Fn(&mut Case)| {
         let mut other = case.clone();

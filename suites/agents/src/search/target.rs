@@ -26,11 +26,13 @@ use crate::exec::substitutes::{DeviceSubstitutes, ImpostorIndex};
 use crate::model::case::Case;
 use crate::model::case_runs::{PlayedCase, RequiredRuns};
 use crate::model::cell::ReportCell;
-use crate::model::condition;
-use crate::model::coverage::{CaseCoverage, CaseKey};
+use crate::model::condition::{self, Condition};
+use crate::model::coverage::{CaseCoverage, CaseKey, SetPart};
 use crate::model::finding::Finding;
+use crate::model::harm::{Harm, Symptom};
 use crate::model::property::Property;
 use crate::model::protocol::AgentOptions;
+use crate::model::run::AgentExit;
 use crate::model::suite::Suite;
 use crate::model::verdict::{Breach, BreachClass, CheckResult};
 use crate::search::pair::TestPair;
@@ -87,31 +89,35 @@ struct PlacedFinding {
 #[derive(Clone, Debug, Eq, PartialEq)]
 pub(crate) struct BreachSignature {
     kind: BreachKind,
-    condition: BTreeSet<String>,
+    symptom: Option<Symptom>,
+    /// The same exception at the same place is one crash, whatever led there.
+    crash_site: Option<String>,
+    conditions: BTreeSet<Condition>,
 }
 
 impl BreachSignature {
+    /// Returns the signature of a breach that has not been examined, so that any of its options may matter.
     fn new(target: &HuntTarget, case: &Case, breach: &Breach) -> Self {
-        let kind = breach_kind(case, breach.property, breach.class);
-        // The same exception at the same place is one crash, whatever led there.
-        if let Some(site) = check::crash_site(breach) {
-            return BreachSignature { kind, condition: BTreeSet::from([site.to_owned()]) };
-        }
         let actual_spec =
             target.substitutes.for_case(case).unwrap_or_else(|| Arc::clone(target.substitutes.spec()));
-        let names_options = definition(breach.property).finding_key == FindingKey::Options;
-        let parts = condition::parts_for(case, &actual_spec, names_options, &target.replay_options(case));
-        BreachSignature { kind, condition: parts.into_iter().collect() }
+        let conditions = condition::parts_for(case, &actual_spec, true, &target.replay_options(case));
+        BreachSignature {
+            kind: breach_kind(case, breach.property, breach.class),
+            symptom: breach.symptom,
+            crash_site: check::crash_site(breach).map(str::to_owned),
+            conditions: conditions.into_iter().collect(),
+        }
     }
 
     fn explains(&self, other: &BreachSignature) -> bool {
-        self.kind == other.kind && self.condition.is_subset(&other.condition)
+        (self.kind, self.symptom, &self.crash_site) == (other.kind, other.symptom, &other.crash_site)
+            && (self.crash_site.is_some() || self.conditions.is_subset(&other.conditions))
     }
 }
 
-/// Returns whether findings of two classes count towards the same limit. Harmless ones must not crowd out those that fail a run.
-fn share_limit(first: BreachClass, second: BreachClass) -> bool {
-    first == second || first.is_failure() && second.is_failure()
+/// Returns whether a finding counts towards the limit for this class and harm. Mild ones must not crowd out grave ones.
+fn shares_limit(finding: &Finding, class: BreachClass, harm: Option<Harm>) -> bool {
+    if class.is_failure() { finding.harm() == harm } else { finding.class == class }
 }
 
 fn breach_kind(case: &Case, property: Property, class: BreachClass) -> BreachKind {
@@ -119,6 +125,13 @@ fn breach_kind(case: &Case, property: Property, class: BreachClass) -> BreachKin
     let is_of_any_action = matches!(class, BreachClass::Leak | BreachClass::Leftover)
         || definition(property).finding_key == FindingKey::CrashSite;
     (property, class, (!is_of_any_action).then_some(case.action))
+}
+
+/// Returns whether the agent had to succeed, and has reported a failure or has not ended.
+fn has_failed_openly(played: &PlayedCase, breaches: &[Breach]) -> bool {
+    let mut classes = breaches.iter().map(|breach| breach.class);
+    !matches!(played.run.exit, AgentExit::Code(0 | 2))
+        && classes.any(|class| matches!(class, BreachClass::Refusal | BreachClass::Crash | BreachClass::Hang))
 }
 
 /// Returns the search space of a pair, if the device can take the shape and the faults that the plan names.
@@ -371,6 +384,14 @@ impl HuntTarget {
         {
             result.is_seed = follow_ups.observe(task.position, &played.actual_case(&planned.case), played);
         }
+        // A comparison needs all cases, because the versions may differ in any of them.
+        if planned.tier == CaseTier::Set(SetPart::Healthy)
+            && self.subject.earlier.is_none()
+            && has_failed_openly(played, &breaches)
+            && let Some(set) = state.queue.set_mut()
+        {
+            set.mark_failed(&planned.case);
+        }
         if state.queue.wants_exchanges(planned) {
             result.places = Some(fault_places(&played.run));
         }
@@ -407,7 +428,7 @@ impl HuntTarget {
                 placed.position < task.position
                     && placed.property == breach.property
                     && !placed.is_of_baseline
-                    && share_limit(placed.finding.class, breach.class)
+                    && shares_limit(&placed.finding, breach.class, breach.harm())
             };
             let is_full = state.findings.iter().filter(is_earlier).count() >= MAX_FINDINGS;
             if is_full || state.known.iter().any(|known| known.explains(&signature)) {
@@ -445,6 +466,9 @@ impl HuntTarget {
         state.known.retain(|known| *known != signature);
         state.changes.remove(&breach.evidence);
         state.scores.coverage.forget(key);
+        if breach.property == Property::NoFalseOff {
+            state.scores.note_deception(case);
+        }
         if let Some(cell) = state.scores.cells.get_mut(&breach.property) {
             cell.judged = cell.judged.saturating_sub(1);
             cell.record(gap);
@@ -461,20 +485,25 @@ impl HuntTarget {
         self.space.as_ref().map(|space| space.replay_options(case)).unwrap_or_default()
     }
 
-    /// Adds a finding, unless one with its id exists. `task` is the case in which it was first seen, and
+    /// Adds a finding, unless the same one exists. `task` is the case in which it was first seen, and
     /// `smallest` the smallest case that shows it.
     pub(crate) fn add_finding(&self, task: &HuntTask, smallest: &Case, finding: Finding) {
         let Some(property) = finding.property() else { return };
-        let breach = Breach { property, class: finding.class, evidence: finding.evidence.clone() };
-        let signature = BreachSignature::new(self, smallest, &breach);
+        let signature = BreachSignature {
+            kind: breach_kind(smallest, property, finding.class),
+            symptom: finding.symptom,
+            crash_site: finding.crash_site().map(str::to_owned),
+            conditions: finding.triggers.iter().cloned().collect(),
+        };
         let is_of_baseline = task.planned.tier == CaseTier::Baseline;
         let mut state = lock(&self.state);
         // The search's own finding replaces that of the baseline, because its case may be a new one.
         if !is_of_baseline {
-            let is_replaced = |other: &PlacedFinding| other.is_of_baseline && other.finding.id == finding.id;
+            let is_replaced =
+                |other: &PlacedFinding| other.is_of_baseline && other.finding.is_same_as(&finding);
             state.findings.retain(|other| !is_replaced(other));
         }
-        if state.findings.iter().all(|other| other.finding.id != finding.id) {
+        if state.findings.iter().all(|other| !other.finding.is_same_as(&finding)) {
             state.findings.push(PlacedFinding { position: task.position, is_of_baseline, property, finding });
         }
         if !is_of_baseline {
@@ -497,8 +526,11 @@ impl HuntTarget {
         findings.sort_by_key(|found| found.position);
         for found in findings.into_iter().filter(|found| found.position <= last) {
             let Some(cell) = cells.get_mut(&found.property) else { continue };
-            let alike_count =
-                cell.findings.iter().filter(|other| share_limit(other.class, found.finding.class)).count();
+            let alike_count = cell
+                .findings
+                .iter()
+                .filter(|other| shares_limit(other, found.finding.class, found.finding.harm()))
+                .count();
             // Breaches that were examined in parallel may exceed the limit, depending on their timing.
             if alike_count < MAX_FINDINGS {
                 cell.findings.push(found.finding);
@@ -507,6 +539,7 @@ impl HuntTarget {
         if let Some(set) = queue.set() {
             coverage.missing = set.missing();
             coverage.shared = set.shared;
+            coverage.failed_actions = set.failed_actions();
             // The number of silences is not known before the healthy runs. So while a part is missing, at least one case is left.
             coverage.planned = set.size().max(coverage.played + u64::from(!coverage.missing.is_empty()));
             coverage.basics_left = coverage.planned - coverage.played;

@@ -148,7 +148,7 @@ impl FileSearch {
         let Some(file) = regular_file(file) else { return };
         if self.folders.clone().iter().any(|folder| file.starts_with(folder) && !self.is_shared(folder)) {
             self.add(&file);
-        } else if !self.own.contains(&file) && !(self.is_template && file.starts_with(&self.home)) {
+        } else if !(self.own.contains(&file) || self.is_template && file.starts_with(&self.home)) {
             self.dependencies.insert(file);
         }
     }

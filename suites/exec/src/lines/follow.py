@@ -13,6 +13,8 @@ class LineFollower:
     """It does nothing unless the variable FENCELAB_SOURCES names the files of compiled code."""
 
     CAPACITY = 1 << 20
+    # A decision that is forced more often may keep a loop from ending.
+    MOST_FORCED = 64
 
     def __init__(self) -> None:
         import sys
@@ -24,6 +26,7 @@ class LineFollower:
         for name in set(sys.modules) - there_at_start:
             del sys.modules[name]
 
+        self.forced, self.times_forced = 0, 0
         self.map_file, self.real_path = mmap.mmap, os.path.realpath
         self.codes: "dict[str, tuple[bytes, CodeType]]" = {}
         for name in filter(None, os.environ.get("FENCELAB_SOURCES", "").split("\n")):
@@ -49,17 +52,28 @@ class LineFollower:
                 self.forget_repetitions(point)
 
         def branch(value: "Any", point: int) -> "Any":
+            if self.forced and self.forces(point + 1 if value else point):
+                value = not value
             reach(point if value else point + 1)
             return value
 
         def result(value: "Any", point: int) -> "Any":
             if type(value) is str:
-                reach(point + {"on": 0, "off": 1}.get(value.lower(), 4))
+                outcome = {"on": 0, "off": 1}.get(value.lower(), 4)
             else:
-                reach(point + (2 if value is True else 3 if value is False or value is None else 4))
+                outcome = 2 if value is True else 3 if value is False or value is None else 4
+            if outcome < 4 and self.forces(point + (outcome ^ 1)):
+                return opposite(value)
+            reach(point + outcome)
             return value
 
         builtins.__fencelab_reach__, builtins.__fencelab_branch__, builtins.__fencelab_result__ = reach, branch, result
+
+    def forces(self, outcome: int) -> bool:
+        if outcome != self.forced:
+            return False
+        self.times_forced += 1
+        return self.times_forced <= self.MOST_FORCED
 
     # Makes room when the list is full: it keeps each point once, and then adds `last`.
     def forget_repetitions(self, last: int) -> None:
@@ -85,11 +99,20 @@ class LineFollower:
         """Goes on in the file of this run. What the shared libraries have run so far belongs to each run."""
         if self.codes:
             with open(".fencelab-lines", "r+b") as file:
+                # The file is empty, or names the outcome that an experiment forces.
+                self.forced = memoryview(file.read(4).ljust(4, b"\0")).cast("I")[0]
                 file.truncate(4 * self.CAPACITY)
                 points = memoryview(self.map_file(file.fileno(), 0)).cast("I")
             count = self.next_place()
             points[:count] = self.points[:count]
             self.use(points, count)
+
+
+def opposite(value: "Any") -> "Any":
+    if type(value) is not str:
+        return not value
+    other = "off" if value.lower() == "on" else "on"
+    return other.upper() if value.isupper() else other.title() if value.istitle() else other
 
 
 def hide_own_frames(error: BaseException) -> None:

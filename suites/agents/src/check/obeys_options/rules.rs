@@ -10,6 +10,7 @@ use fencelab_transcript::EventKind;
 
 use crate::check::every_action::quote_last_message;
 use crate::model::case::{Action, Case, LoginKind};
+use crate::model::harm::Symptom;
 use crate::model::metadata::AgentMetadata;
 use crate::model::property::Property;
 use crate::model::protocol::{self, standard_options};
@@ -47,8 +48,7 @@ struct RuleBreach {
     evidence: String,
 }
 
-const RULES: [fn(&OptionRun<'_>) -> RuleResult; 9] = [
-    delay_comes_first,
+const RULES: [fn(&OptionRun<'_>) -> RuleResult; 8] = [
     other_actions_are_not_delayed,
     missing_plug_follows_the_flag,
     power_wait_follows_an_order,
@@ -67,11 +67,15 @@ pub(super) fn check(case: &Case, metadata: &AgentMetadata, spec: &DeviceSpec, ru
         return result;
     }
     let context = OptionRun { case, metadata, spec, run, orders: orders(run) };
-    for outcome in RULES.iter().filter_map(|rule| rule(&context)) {
+    // Without its delay, two nodes can fence each other.
+    let of_delay = delay_comes_first(&context).map(|outcome| (outcome, Symptom::IgnoresDelay));
+    let others = RULES.iter().filter_map(|rule| Some((rule(&context)?, Symptom::IgnoresOption)));
+    for (outcome, symptom) in of_delay.into_iter().chain(others) {
         match outcome {
             Ok(()) => result = CheckResult::Held(PassEvidence::OptionsObeyed),
             Err(RuleBreach { class, evidence }) => {
-                return CheckResult::broken(Property::ObeysOptions, class, evidence);
+                let symptom = (class != BreachClass::Lie).then_some(symptom);
+                return CheckResult::broken(Property::ObeysOptions, class, evidence).with_symptom(symptom);
             }
         }
     }

@@ -6,17 +6,18 @@ use super::{dialogue, interface};
 use crate::check::advice::{AdviceRow, AgentAdvice};
 use crate::check::contract::check_contract;
 use crate::check::definition::{
-    Checker, FindingKey, FindingWording, GuessRule, PropertyDefinition, PropertyRuns, SameCause, SearchScope,
+    Checker, FindingKey, GuessRule, PropertyDefinition, PropertyRuns, SameCause, SearchScope,
 };
 use crate::check::every_action::{last_message, quote_last_message};
 use crate::check::require_contact;
 use crate::model::call_detail::CallDetail;
 use crate::model::case::{Action, Case, LoginKind};
 use crate::model::case_runs::{EarlierRuns, PlayedCase, RunClock};
+use crate::model::harm::Symptom;
 use crate::model::metadata::AgentMetadata;
 use crate::model::property::Property;
 use crate::model::run::{AgentExit, AgentRun};
-use crate::model::run_text::without_places;
+use crate::model::run_text::without_numbers;
 use crate::model::timeline::ChangeCause;
 use crate::model::verdict::{BreachClass, CheckResult, PassEvidence};
 
@@ -41,7 +42,7 @@ pub(crate) const DEFINITION: PropertyDefinition = PropertyDefinition {
             why: "The earlier version did this, and clusters rely on it.",
         },
     }],
-    wording: FindingWording::GENERAL,
+    shows_evidence_of_lies: false,
     why_no_reproducer: Some("needs the earlier version of the agent"),
 };
 
@@ -69,6 +70,7 @@ pub(super) fn check(case: &Case, played: &PlayedCase, earlier: &EarlierRuns, has
         differences.extend(interface::compare(&new, &old));
         differences.extend(interface::compare_ports(&new, &old, &played.spec));
     }
+    differences.extend(compare_fencing(case, new, old).filter(|_| !has_lied));
     differences.extend(compare_plugs(case, new, old, is_undisturbed));
     // In real time, it depends on timing when a fault acts, and so do the requests that follow.
     if is_undisturbed || is_virtual {
@@ -86,7 +88,8 @@ pub(super) fn check(case: &Case, played: &PlayedCase, earlier: &EarlierRuns, has
         _ => (class, evidence),
     });
     match graded.min_by_key(|(class, _)| *class) {
-        Some((class, evidence)) => CheckResult::broken(Property::SameBehaviour, class, evidence),
+        Some((class, evidence)) => CheckResult::broken(Property::SameBehaviour, class, evidence)
+            .with_symptom(class.is_failure().then_some(Symptom::Fails)),
         None if case.action.is_offline() => CheckResult::Held(PassEvidence::SameRuns(0)),
         None => require_contact(new, CheckResult::Held(PassEvidence::SameRuns(new.requests.len()))),
     }
@@ -157,6 +160,25 @@ fn has_worked(case: &Case, run: &AgentRun, is_undisturbed: bool) -> bool {
         && (has_reset || check_contract(case, run).is_ok())
 }
 
+/// It is worse to leave a node running because of an unknown state, even if no version can confirm the "off".
+fn compare_fencing(case: &Case, new: &AgentRun, old: &AgentRun) -> Option<RunDifference> {
+    let has_switched_off = |run: &AgentRun, plug: &str| {
+        run.target
+            .plug_changes(plug)
+            .any(|change| change.by == ChangeCause::Command && change.power == Power::Off)
+    };
+    let is_lost = |plug: &&String| {
+        has_switched_off(old, plug) && !has_switched_off(new, plug) && new.device_reported_no_state(plug)
+    };
+    let plug =
+        case.plugs().find(is_lost).filter(|_| case.action.promises_off() && case.impostor.is_none())?;
+    let evidence = format!(
+        "the earlier version switched plug {plug} off, and this one leaves it on{}",
+        quote_last_message(new)
+    );
+    Some((BreachClass::Refusal, evidence))
+}
+
 /// Compares what the agent did to the plugs.
 fn compare_plugs(case: &Case, new: &AgentRun, old: &AgentRun, is_undisturbed: bool) -> Option<RunDifference> {
     let moves = |run: &AgentRun| {
@@ -193,13 +215,4 @@ fn compare_messages(new: &AgentRun, old: &AgentRun) -> Option<RunDifference> {
         return None;
     }
     Some((BreachClass::Change, format!("its last message is {new_message}, and was {old_message}")))
-}
-
-/// Replaces each word with a digit, because messages have times, ports and tokens.
-fn without_numbers(line: &str) -> String {
-    let line = without_places(line);
-    let words = line
-        .split(' ')
-        .map(|word| if word.contains(|character: char| character.is_ascii_digit()) { "N" } else { word });
-    Vec::from_iter(words).join(" ")
 }

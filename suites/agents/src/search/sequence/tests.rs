@@ -33,6 +33,7 @@ pub(in crate::search) fn space() -> SearchSpace {
         run: fencelab_agents::run,
         environment,
         library: Vec::new(),
+        fingerprint: fencelab_exec::fingerprint::AgentFingerprint::default(),
         earlier: None,
         lines: None,
     };

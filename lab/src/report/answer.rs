@@ -1,0 +1,113 @@
+//! The answer with which every report begins: whether each agent fences safely on each device.
+
+use fencelab_suites::{Safety, SafetyVerdict};
+use maud::{Markup, html};
+
+use super::agent_label;
+use super::markdown::prose;
+use crate::terminal::{TermPainter, TextRole, harmless, wrap_text};
+
+/// The number of answers that the terminal shows without `--verbose`.
+const LISTED: usize = 4;
+/// The number of answers that fit into a comment on a pull request beside the findings.
+const LISTED_IN_MARKDOWN: usize = 60;
+
+pub(super) fn for_terminal(
+    verdicts: &[SafetyVerdict],
+    verbose: bool,
+    width: Option<u16>,
+    pen: TermPainter,
+) -> String {
+    let (listed, rest) = verdicts.split_at(if verbose { verdicts.len() } else { verdicts.len().min(LISTED) });
+    let mut text = String::new();
+    for verdict in listed {
+        let label = verdict.safety.label();
+        let line =
+            wrap_text(&harmless(&format!("{}: {label}. {}", subject(verdict), verdict.sentence)), 0, width);
+        let role = match verdict.safety {
+            Safety::Unsafe | Safety::CannotFence => TextRole::Bad,
+            Safety::Undecided => TextRole::Odd,
+            Safety::Safe => TextRole::Good,
+        };
+        text += &(line.replacen(label, &pen.paint(role, label), 1) + "\n");
+
+        if let Some(sentence) = deception(verdict).filter(|_| verbose || verdicts.len() == 1) {
+            text += &(wrap_text(&harmless(&sentence), 0, width) + "\n");
+        }
+    }
+    if !rest.is_empty() {
+        text += &format!("… and {}; --verbose has them all.\n", tally(rest));
+    }
+    text
+}
+
+pub(super) fn for_markdown(verdicts: &[SafetyVerdict]) -> String {
+    let (listed, rest) = verdicts.split_at(verdicts.len().min(LISTED_IN_MARKDOWN));
+    let mut text = String::new();
+    for verdict in listed {
+        let sentences = [Some(verdict.sentence.replace('`', "")), deception(verdict)];
+        let sentences = Vec::from_iter(sentences.into_iter().flatten()).join(" ");
+        text += &format!(
+            "**{}: {}.** {}\n\n",
+            prose(&subject(verdict)),
+            verdict.safety.label(),
+            prose(&sentences)
+        );
+    }
+    if !rest.is_empty() {
+        text += &format!("… and {}.\n\n", tally(rest));
+    }
+    text
+}
+
+pub(super) fn for_page(verdicts: &[SafetyVerdict]) -> Markup {
+    html! {
+        @if let [only] = verdicts {
+            p { (with_code(&only.sentence)) }
+            @if let Some(sentence) = deception(only) { p.faint { (sentence) } }
+        } @else if !verdicts.is_empty() {
+            dl.notes {
+                @for verdict in verdicts {
+                    dt { span.pill.(look(verdict.safety)) { (verdict.safety.label()) } }
+                    dd {
+                        b { (subject(verdict)) ". " } (with_code(&verdict.sentence))
+                        @if let Some(sentence) = deception(verdict) { " " span.faint { (sentence) } }
+                    }
+                }
+            }
+        }
+    }
+}
+
+/// Renders a text whose code stands between backticks.
+pub(super) fn with_code(text: &str) -> Markup {
+    html! { @for (index, part) in text.split('`').enumerate() { @if index % 2 == 1 { code { (part) } } @else { (part) } } }
+}
+
+/// Returns the class of an answer for the style sheet.
+pub(super) fn look(safety: Safety) -> &'static str {
+    match safety {
+        Safety::Unsafe | Safety::CannotFence => "bad",
+        Safety::Undecided => "odd",
+        Safety::Safe => "good",
+    }
+}
+
+/// Counts the answers, as in `2 UNSAFE, 5 SAFE`.
+pub(super) fn tally(verdicts: &[SafetyVerdict]) -> String {
+    let groups = verdicts.chunk_by(|left, right| left.safety == right.safety);
+    Vec::from_iter(groups.map(|group| format!("{} {}", group.len(), group[0].safety.label()))).join(", ")
+}
+
+pub(super) fn subject(verdict: &SafetyVerdict) -> String {
+    match agent_label(&verdict.agent) {
+        (name, "built-in") => format!("{name} (built-in) on {}", verdict.device),
+        (name, _) => format!("{name} on {}", verdict.device),
+    }
+}
+
+fn deception(verdict: &SafetyVerdict) -> Option<String> {
+    let names = Vec::from_iter(verdict.deceived_by.iter().map(String::as_str)).join(", ");
+    (!names.is_empty())
+        .then(|| format!("Not counted: cases in which the device itself deceived it ({names})."))
+}

@@ -1,0 +1,81 @@
+//! Lists the causes of a run for the terminal, with two lines each.
+
+use std::collections::BTreeSet;
+
+use fencelab_suites::{Excuse, Finding, Harm};
+
+use super::summary::SummaryOptions;
+use super::{agent_label, place};
+use crate::terminal::{TextRole, harmless, wrap_text};
+
+/// The number of causes that fit on a screen. The others are named by their ids.
+const LISTED: usize = 7;
+const NAMED_IDS: usize = 6;
+/// The width of the column with the harms.
+const INDENT: usize = 14;
+
+/// Renders the causes, each given by its findings. If they are too many, the excused ones give way first.
+pub(super) fn render(causes: &[Vec<&Finding>], view: SummaryOptions<'_>) -> String {
+    let mut order = Vec::from_iter(0..causes.len());
+    order.sort_by_key(|index| {
+        causes[*index].iter().all(|it| it.expected.is_some() && it.harm() != Some(Harm::Unsafe))
+    });
+    let mut rest = order.split_off(if view.verbose { order.len() } else { order.len().min(LISTED) });
+    order.sort_unstable();
+    rest.sort_unstable();
+
+    let pairs = BTreeSet::from_iter(causes.iter().flatten().map(|finding| (&finding.agent, &finding.device)));
+    let mut text = String::from_iter(order.iter().map(|index| entry(&causes[*index], pairs.len() > 1, view)));
+    let rest = Vec::from_iter(rest.iter().filter_map(|index| causes[*index].first()));
+    for group in rest.chunk_by(|left, right| left.harm() == right.harm()) {
+        let ids = Vec::from_iter(group.iter().take(NAMED_IDS).map(|finding| harmless(&finding.id))).join(" ");
+        let more = if group.len() > NAMED_IDS { " …" } else { "" };
+        text += &format!("  {:<11} {} more: {ids}{more}\n", group[0].grade(), group.len());
+    }
+
+    if let Some(command) = view.show_command
+        && let Some(first) = causes.iter().flatten().next()
+    {
+        text += &(harmless(&format!("To see one in full: {command} {}", first.id)) + "\n");
+    }
+    text
+}
+
+fn entry(findings: &[&Finding], names_pair: bool, view: SummaryOptions<'_>) -> String {
+    let SummaryOptions { width, pen, .. } = view;
+    let Some(first) = findings.first() else { return String::new() };
+    let fails = findings.iter().any(|finding| finding.expected.is_none());
+    let role = if fails || first.harm() == Some(Harm::Unsafe) { TextRole::Bad } else { TextRole::Odd };
+
+    let facts = [
+        Some(first.id.clone()),
+        names_pair.then(|| format!("{} on {}", agent_label(&first.agent).0, first.device)),
+        first.place.as_ref().map(|at| format!("{}:{}", at.file_name(), at.line)),
+        first.function.as_ref().map(|name| format!("in {name}")),
+        first.basis.filter(|_| !first.triggers.is_empty()).map(|basis| place::basis_name(basis).to_owned()),
+        mark(findings),
+        (findings.len() > 1).then(|| format!("{} findings", findings.len())),
+    ];
+    let facts = Vec::from_iter(facts.into_iter().flatten()).join(" · ");
+    format!(
+        "  {} {}\n{:INDENT$}{}\n",
+        pen.paint(role, format_args!("{:<11}", first.grade())),
+        wrap_text(&harmless(&first.title()), INDENT, width),
+        "",
+        pen.paint(TextRole::Faint, wrap_text(&harmless(&facts), INDENT, width)),
+    )
+}
+
+/// Says whether the findings of a cause are known or excused.
+pub(super) fn mark(findings: &[&Finding]) -> Option<String> {
+    let first = findings.first()?;
+    if let Some(failing) = findings.iter().find(|finding| finding.expected.is_none()) {
+        let kind = if failing.library_bug().is_some() { Excuse::LibraryBug } else { Excuse::KnownBug };
+        return failing.known.as_ref().map(|_| format!("{}, not excused", kind.label()));
+    }
+    match first.excuse? {
+        Excuse::NotWorse => None,
+        Excuse::Listed => Some(format!("expected: {}", first.expected.as_ref()?)),
+        excuse => Some(excuse.label().to_owned()),
+    }
+}

@@ -1,0 +1,169 @@
+//! Answers for each agent on each device whether it fences safely. Excused findings count like all others.
+
+use std::collections::BTreeSet;
+
+use serde::{Deserialize, Serialize};
+
+use crate::model::cell::{ReportCell, Verdict};
+use crate::model::coverage::CaseCoverage;
+use crate::model::finding::Finding;
+use crate::model::harm::{Harm, Symptom};
+use crate::model::property::Property;
+use crate::report::Report;
+
+/// The number of conditions that the sentence of a verdict names.
+const NAMED_CONDITIONS: usize = 2;
+
+/// Whether an agent fences safely on a device. The worst answer sorts first.
+#[derive(Clone, Copy, Debug, Deserialize, Eq, Ord, PartialEq, PartialOrd, Serialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Safety {
+    /// It has an unsafe finding.
+    Unsafe,
+    /// An ordinary `off` or `reboot` fails on the healthy device.
+    CannotFence,
+    /// It has no unsafe finding, but the run has not tried enough.
+    Undecided,
+    /// It has fenced, and has no unsafe finding in the complete set.
+    Safe,
+}
+
+impl Safety {
+    /// Returns the answer in a word or two.
+    pub fn label(self) -> &'static str {
+        match self {
+            Safety::Unsafe => "UNSAFE",
+            Safety::CannotFence => "CANNOT FENCE",
+            Safety::Undecided => "UNDECIDED",
+            Safety::Safe => "SAFE",
+        }
+    }
+}
+
+/// The answer for one agent on one device.
+#[derive(Clone, Debug, Deserialize, Serialize)]
+#[serde(rename_all = "kebab-case")]
+pub struct SafetyVerdict {
+    /// The label of the agent.
+    pub agent: String,
+    /// `vendor/model`.
+    pub device: String,
+    /// The answer.
+    pub safety: Safety,
+    /// The reason, in one sentence.
+    pub sentence: String,
+    /// The gravest harm of its findings.
+    pub harm: Option<Harm>,
+    /// The faults and shapes under which the device made the agent report a running node as off.
+    pub deceived_by: BTreeSet<String>,
+}
+
+impl Report {
+    /// Returns the answer for each agent on each device, the worst first.
+    pub fn verdicts(&self) -> Vec<SafetyVerdict> {
+        let of_agents = self.cells.iter().filter(|cell| cell.agent != crate::model::suite::RECORDING);
+        let pairs = BTreeSet::from_iter(of_agents.map(|cell| (cell.agent.as_str(), cell.device.as_str())));
+
+        let mut verdicts =
+            Vec::from_iter(pairs.into_iter().map(|(agent, device)| self.verdict(agent, device)));
+        verdicts.sort_by_key(|verdict| verdict.safety);
+        verdicts
+    }
+
+    fn verdict(&self, agent: &str, device: &str) -> SafetyVerdict {
+        let cells =
+            Vec::from_iter(self.cells.iter().filter(|cell| cell.agent == agent && cell.device == device));
+        let coverage = self.coverage.iter().find(|it| it.agent == agent && it.device == device);
+        let mut findings = Vec::from_iter(cells.iter().flat_map(|cell| &cell.findings));
+        findings.retain(|finding| finding.harm().is_some());
+        findings.sort_by_cached_key(|finding| finding.rank());
+        let harm = findings.first().and_then(|finding| finding.harm());
+
+        let (safety, sentence) = if harm == Some(Harm::Unsafe) {
+            (Safety::Unsafe, describe_unsafe(&findings))
+        } else if let Some(finding) = findings.iter().find(|finding| prevents_fencing(finding)) {
+            (Safety::CannotFence, format!("An ordinary `{}` fails on the healthy device.", finding.action))
+        } else if let Some(gap) = self.gap(&cells, coverage) {
+            (Safety::Undecided, format!("Nothing dangerous was found, but {gap}."))
+        } else {
+            (Safety::Safe, describe_safe(findings.first().copied()))
+        };
+
+        let deceived_by = coverage.map(|coverage| coverage.deceived_by.clone()).unwrap_or_default();
+        SafetyVerdict {
+            agent: agent.to_owned(),
+            device: device.to_owned(),
+            safety,
+            sentence,
+            harm,
+            deceived_by,
+        }
+    }
+
+    /// Returns why the run cannot call an agent safe.
+    fn gap(&self, cells: &[&ReportCell], coverage: Option<&CaseCoverage>) -> Option<&'static str> {
+        let cell_of = |property: Property| cells.iter().find(|cell| cell.check == property.name());
+        let has_fenced =
+            cell_of(Property::NoFalseOff).is_some_and(|cell| !matches!(cell.verdict, Verdict::NotRun(_)));
+
+        if cell_of(Property::SameBehaviour).is_some() {
+            Some("the run has judged only the differences from the earlier version")
+        } else if !self.fixed_set || !coverage.is_some_and(|it| it.is_complete() && !it.narrowed) {
+            Some("the run has not played the complete set of cases")
+        } else if !has_fenced {
+            Some("no case has shown that the agent fences")
+        } else if !self.troubles.is_empty() || !self.not_observed.is_empty() {
+            Some("not everything could be tested")
+        } else {
+            None
+        }
+    }
+}
+
+fn prevents_fencing(finding: &Finding) -> bool {
+    finding.symptom == Some(Symptom::Fails)
+        && finding.action.promises_off()
+        && finding.power == "on"
+        && finding.is_of(Property::EveryAction)
+        && finding.needs_nothing_unusual()
+}
+
+/// Says what the gravest symptom is, and under the condition of each of its causes.
+fn describe_unsafe(findings: &[&Finding]) -> String {
+    let Some((gravest, symptom)) = findings.first().and_then(|first| Some((first, first.symptom?))) else {
+        return String::new();
+    };
+    if gravest.triggers.is_empty() {
+        return format!("It {}, even on a healthy device.", symptom.describe());
+    }
+
+    let mut causes = BTreeSet::new();
+    let mut conditions: Vec<String> = Vec::new();
+    let mut has_more = false;
+    for finding in findings.iter().filter(|finding| finding.harm() == Some(Harm::Unsafe)) {
+        let words = finding.describe_triggers();
+        if conditions.contains(&words) {
+            continue;
+        }
+        if finding.symptom == Some(symptom)
+            && conditions.len() < NAMED_CONDITIONS
+            && causes.insert(&finding.cause)
+        {
+            conditions.push(words);
+        } else {
+            has_more = true;
+        }
+    }
+    let example = if has_more { ", for example" } else { "" };
+    format!("It {}{example} {}.", symptom.describe(), conditions.join(", and "))
+}
+
+fn describe_safe(gravest: Option<&Finding>) -> String {
+    match gravest {
+        Some(finding) if finding.harm() == Some(Harm::Unreliable) => {
+            format!("It fences safely, but not reliably: {}.", finding.title())
+        }
+        _ => "It fences safely: it switches the right node, and reports off only when the device does."
+            .to_owned(),
+    }
+}

@@ -1,0 +1,39 @@
+//! Finds the failures that a new version has accepted in exchange for being safe.
+//!
+//! An agent that took an unknown state for off, and now takes it for on, is better with a plug that is on,
+//! and worse with one that is off. No single case shows both.
+
+use crate::model::cell::ReportCell;
+use crate::model::excuse::Excuse;
+use crate::model::finding::Finding;
+use crate::model::harm::{Harm, Symptom};
+use crate::model::verdict::BreachClass;
+
+/// Turns each milder failure into a change, if an unsafe one is gone under the same conditions.
+pub(super) fn apply(cells: &mut [ReportCell]) {
+    let findings = cells.iter().flat_map(|cell| &cell.findings);
+    let gains = Vec::from_iter(findings.filter(|finding| is_gain(finding)).cloned());
+
+    for finding in cells.iter_mut().flat_map(|cell| &mut cell.findings) {
+        if !finding.may_be_price_of_safety() || !gains.iter().any(|gain| has_same_setting(gain, finding)) {
+            continue;
+        }
+        finding.evidence = format!("it is no longer unsafe here, at this price: {}", finding.evidence);
+        finding.class = BreachClass::Change;
+        finding.set_excuse(Excuse::NotWorse, None);
+        if let Some(key) = &mut finding.cause_key {
+            key.detail = finding.class.to_string();
+        }
+    }
+}
+
+fn is_gain(finding: &Finding) -> bool {
+    finding.class == BreachClass::Improvement && finding.symptom.map(Symptom::harm) == Some(Harm::Unsafe)
+}
+
+fn has_same_setting(gain: &Finding, loss: &Finding) -> bool {
+    gain.agent == loss.agent
+        && gain.device == loss.device
+        && !gain.conditions.is_empty()
+        && gain.conditions.iter().all(|condition| loss.conditions.contains(condition))
+}

@@ -1,0 +1,129 @@
+//! The campaigns that play the complete set for each agent of a release of fence-agents.
+//!
+//! Each agent's report is kept in `target/survey`, and an interrupted campaign goes on with those that are missing.
+
+mod known_bugs;
+mod safety_table;
+
+use std::path::{Path, PathBuf};
+
+use anyhow::Context;
+use fencelab_base::parallel;
+use serde_json::Value;
+
+use crate::step::{guarded, output, workspace_root};
+use crate::{newest, tools};
+
+/// One run keeps all processors busy, except while it confirms its findings in real time.
+const AGENTS_AT_ONCE: usize = 3;
+
+/// A release of fence-agents on this machine.
+struct Release {
+    folder: PathBuf,
+    /// Upstream's version, such as `4.12.1`.
+    version: String,
+    /// Whether its files are those of the package. Its agents then run on all their devices, and not only on one.
+    is_installed: bool,
+}
+
+/// One agent with the result of its run.
+struct SurveyedAgent {
+    /// All names of its program.
+    names: Vec<String>,
+    /// Its report, or `None` if no device lists it.
+    report: Option<Value>,
+}
+
+/// Writes docs/safety.md.
+pub(crate) fn safety(program: &Path) -> anyhow::Result<()> {
+    let release = Release::newest()?;
+    let page = safety_table::render(&release.version, &release.survey(program)?);
+    write("docs/safety.md", &page)
+}
+
+/// Writes the built-in list of known bugs.
+pub(crate) fn known_bugs(program: &Path) -> anyhow::Result<()> {
+    let mut list = known_bugs::BugList::default();
+    for release in [Release::installed()?, Release::newest()?] {
+        for agent in release.survey(program)? {
+            list.add(&release, &agent)?;
+        }
+    }
+    write("transcripts/corpus/expected.toml", &list.render())
+}
+
+fn write(path: &str, text: &str) -> anyhow::Result<()> {
+    std::fs::write(workspace_root().join(path), text).with_context(|| format!("cannot write {path}"))?;
+    println!("Wrote {path}.");
+    Ok(())
+}
+
+impl Release {
+    fn newest() -> anyhow::Result<Self> {
+        let version = upstream_version(&std::fs::read(newest::folder().join("version"))?);
+        Ok(Release { folder: newest::folder(), version, is_installed: false })
+    }
+
+    fn installed() -> anyhow::Result<Self> {
+        let mut query = std::process::Command::new("dpkg-query");
+        let version =
+            upstream_version(&output(query.args(["--show", "--showformat=${Version}", "fence-agents"]))?);
+        Ok(Release { folder: PathBuf::from("/usr/sbin"), version, is_installed: true })
+    }
+
+    fn survey(&self, program: &Path) -> anyhow::Result<Vec<SurveyedAgent>> {
+        let devices = newest::devices(program)?;
+        let agents = newest::distinct_agents(&self.folder)?;
+        let surveyed = parallel::map(AGENTS_AT_ONCE, agents.iter(), |names| {
+            // The name that most devices list is the one that people know.
+            let name = names.iter().rev().max_by_key(|name| newest::devices_for(name, &devices).count());
+            let pair = name.and_then(|name| Some((name, newest::devices_for(name, &devices).next()?)));
+            let report = pair.map(|(name, device)| self.report(program, name, device)).transpose()?;
+            Ok(SurveyedAgent { names: names.clone(), report })
+        });
+        surveyed.into_iter().collect()
+    }
+
+    /// Returns the report of an agent, and tests the agent first if there is none.
+    fn report(&self, program: &Path, name: &str, device: &str) -> anyhow::Result<Value> {
+        let folder = tools::target().join("survey").join(&self.version);
+        let path = folder.join(format!("{name}.json"));
+        if let Some(report) = read_finished(&path) {
+            return Ok(report);
+        }
+
+        std::fs::create_dir_all(&folder)?;
+        let mut test = guarded(program);
+        // Only findings that fail a run are confirmed in real time.
+        test.args(["test", "--no-expected", "--fail-on=unsafe", "--agent"]).arg(self.folder.join(name));
+        test.args((!self.is_installed).then_some(device));
+        let ended = test.arg("--json").arg(&path).arg("--findings").arg(folder.join("findings")).output()?;
+
+        let report = read_finished(&path)
+            .with_context(|| format!("{name} has no report:\n{}", String::from_utf8_lossy(&ended.stderr)))?;
+        println!(
+            "{name} {}: {}",
+            self.version,
+            report["verdicts"][0]["safety"].as_str().unwrap_or("not tested")
+        );
+        Ok(report)
+    }
+}
+
+fn read_finished(path: &Path) -> Option<Value> {
+    let report: Value = serde_json::from_slice(&std::fs::read(path).ok()?).ok()?;
+    let is_interrupted = items(&report["troubles"]).any(|trouble| text(trouble).starts_with("interrupted"));
+    (!is_interrupted).then_some(report)
+}
+
+fn upstream_version(of_debian: &[u8]) -> String {
+    String::from_utf8_lossy(of_debian).trim().split('-').next().unwrap_or_default().to_owned()
+}
+
+fn items(list: &Value) -> impl Iterator<Item = &Value> {
+    list.as_array().into_iter().flatten()
+}
+
+fn text(value: &Value) -> &str {
+    value.as_str().unwrap_or_default()
+}

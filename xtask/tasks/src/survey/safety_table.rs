@@ -1,0 +1,110 @@
+//! Generates docs/safety.md from the reports of a survey.
+
+use serde_json::Value;
+
+use super::{SurveyedAgent, items, text};
+
+const METHOD: &str = "\
+*Unsafe* means that a running node can count as fenced, or that a wrong node is switched. Most agents need a
+failure of the device or a mistake in the setup for that, so read the condition and
+[how real it is](report.md#how-real-a-condition-is). *Safe* means that no case of the complete set showed this.
+
+Each agent played that set on one **emulated** device, and most devices were written from manuals. An agent can
+behave differently on your hardware. `cargo xtask campaign safety` generates this page; do not edit it.
+";
+
+pub(super) fn render(version: &str, agents: &[SurveyedAgent]) -> String {
+    let reports = agents.iter().filter_map(|agent| agent.report.as_ref());
+    let mut tested = Vec::from_iter(reports.filter(|report| verdict(report).is_object()));
+    tested.sort_by_key(|report| name(report));
+
+    let mut page = format!("# Which fence agents fence safely?\n\n{}\n\n{METHOD}", summary(version, &tested));
+    page += "\n| agent | device | verdict | why |\n| --- | --- | --- | --- |\n";
+    page.extend(tested.iter().map(|report| row(report)));
+
+    let untested = agents.iter().filter(|agent| agent.report.as_ref().is_none_or(|it| verdict(it).is_null()));
+    let untested = Vec::from_iter(untested.map(|agent| agent.names.join(", "))).join(", ");
+    page += &format!("\n[Not tested](devices.md#agents-without-a-device): {untested}.\n");
+    let aliases = agents.iter().filter(|agent| agent.names.len() > 1).map(|agent| agent.names.join(", "));
+    page += &format!("\nEach of these groups is one program: {}.\n", Vec::from_iter(aliases).join("; "));
+
+    page += "\n## The unsafe causes\n";
+    for report in tested.iter().filter(|report| verdict(report)["safety"] == "unsafe") {
+        page += &format!("\n### {}\n", name(report));
+        page.extend(
+            unsafe_causes(report).map(|(cause, finding)| describe_cause(name(report), cause, finding)),
+        );
+    }
+    page
+}
+
+fn summary(version: &str, tested: &[&Value]) -> String {
+    let count = |safety: &str| tested.iter().filter(|report| verdict(report)["safety"] == safety).count();
+    let with_cause = |is_wanted: fn(&Value) -> bool| {
+        tested.iter().filter(|report| unsafe_causes(report).any(|(_, finding)| is_wanted(finding))).count()
+    };
+    format!(
+        "**{} of {} tested agents of ClusterLabs' fence-agents {version} are unsafe under some condition.** For {} of them,\n\
+         that condition is documented or was seen on hardware, and {} need none at all. Of the others, {} are safe,\n\
+         {} cannot fence their device, and {} are undecided.",
+        count("unsafe"),
+        tested.len(),
+        with_cause(|finding| finding["basis"] != "possible"),
+        with_cause(|finding| items(&finding["triggers"]).next().is_none()),
+        count("safe"),
+        count("cannot-fence"),
+        count("undecided"),
+    )
+}
+
+fn row(report: &Value) -> String {
+    let (name, verdict) = (name(report), verdict(report));
+    let answer = match text(&verdict["safety"]) {
+        "unsafe" => format!("[**unsafe**](#{name})"),
+        other => other.replace('-', " "),
+    };
+    format!(
+        "| {name} | {} | {answer} | {} |\n",
+        text(&verdict["device"]),
+        text(&verdict["sentence"]).replace('|', "\\|")
+    )
+}
+
+fn describe_cause(agent: &str, cause: &Value, finding: &Value) -> String {
+    let place = &finding["place"];
+    let line = place["line"].as_u64().map(|line| format!(" ({}:{line})", file_name(&place["path"])));
+    let basis = match text(&finding["basis"]) {
+        _ if items(&finding["triggers"]).next().is_none() => "It happens on the healthy emulated device",
+        "seen" => "The condition was seen on this product",
+        "seen-elsewhere" => "The condition was seen on another product",
+        "documented" => "The condition is documented",
+        _ => "The condition is merely possible",
+    };
+    let workaround = cause["workaround"].as_str().map(|words| format!(" To avoid it, {words}."));
+    format!(
+        "\n{}{}. {basis}.{}\n\n```sh\n{}\n```\n",
+        text(&cause["title"]),
+        line.unwrap_or_default(),
+        workaround.unwrap_or_default(),
+        text(&finding["replay"]).replace(text(&finding["agent"]), agent),
+    )
+}
+
+/// Returns each unsafe cause with its gravest finding.
+fn unsafe_causes(report: &Value) -> impl Iterator<Item = (&Value, &Value)> {
+    items(&report["causes"]).filter(|cause| cause["harm"] == "unsafe").filter_map(|cause| {
+        Some((cause, items(&report["findings"]).find(|finding| finding["id"] == cause["findings"][0])?))
+    })
+}
+
+fn verdict(report: &Value) -> &Value {
+    &report["verdicts"][0]
+}
+
+fn name(report: &Value) -> &str {
+    file_name(&verdict(report)["agent"])
+}
+
+fn file_name(path: &Value) -> &str {
+    text(path).rsplit('/').next().unwrap_or_default()
+}
