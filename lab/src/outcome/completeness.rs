@@ -23,7 +23,15 @@ pub(crate) fn describe_set(report: &Report) -> Option<String> {
     if pairs.iter().all(|pair| pair.played >= pair.planned) {
         let scope = if pairs.iter().any(|pair| pair.narrowed) { " for what the options select" } else { "" };
         let set = if sum(|pair| pair.shared) > 0 { "a set that covers the devices" } else { "the set" };
-        return Some(format!("The run is complete{scope}: all {} of {set} were judged.", cases(planned)));
+        let failed = BTreeSet::from_iter(pairs.iter().flat_map(|pair| &pair.failed_actions));
+        let note = match Vec::from_iter(failed.iter().map(|action| action.name())).join(", ") {
+            names if names.is_empty() => names,
+            names => format!(" Actions that fail on the healthy device got fewer cases: {names}."),
+        };
+        return Some(format!(
+            "The run is complete{scope}: all {} of {set} were judged.{note}",
+            cases(planned)
+        ));
     }
 
     let parts: BTreeSet<_> = pairs.iter().flat_map(|pair| &pair.missing).collect();

@@ -44,10 +44,9 @@ pub(crate) fn safety(program: &Path) -> anyhow::Result<()> {
 /// Writes the built-in list of known bugs.
 pub(crate) fn known_bugs(program: &Path) -> anyhow::Result<()> {
     let mut list = known_bugs::BugList::default();
-    for release in [Release::installed()?, Release::newest()?] {
-        for agent in release.survey(program)? {
-            list.add(&release, &agent)?;
-        }
+    let release = Release::installed()?;
+    for agent in release.survey(program)? {
+        list.add(&release, &agent)?;
     }
     write("transcripts/corpus/expected.toml", &list.render())
 }
@@ -75,9 +74,7 @@ impl Release {
         let devices = newest::devices(program)?;
         let agents = newest::distinct_agents(&self.folder)?;
         let surveyed = parallel::map(AGENTS_AT_ONCE, agents.iter(), |names| {
-            // The name that most devices list is the one that people know.
-            let name = names.iter().rev().max_by_key(|name| newest::devices_for(name, &devices).count());
-            let pair = name.and_then(|name| Some((name, newest::devices_for(name, &devices).next()?)));
+            let pair = choose_pair(names, &devices);
             let report = pair.map(|(name, device)| self.report(program, name, device)).transpose()?;
             Ok(SurveyedAgent { names: names.clone(), report })
         });
@@ -108,6 +105,14 @@ impl Release {
         );
         Ok(report)
     }
+}
+
+/// Returns the best-known of the sorted names of an agent, and its most general device.
+fn choose_pair<'a>(names: &'a [String], devices: &'a [Value]) -> Option<(&'a str, &'a str)> {
+    let most_listed = names.iter().rev().max_by_key(|name| newest::devices_for(name, devices).count())?;
+    let name = names.iter().find(|name| most_listed.starts_with(*name))?;
+    let device = newest::devices_for(name, devices).min_by_key(|id| !id.starts_with("generic/"))?;
+    Some((name, device))
 }
 
 fn read_finished(path: &Path) -> Option<Value> {

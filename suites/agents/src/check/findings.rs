@@ -9,6 +9,7 @@ use crate::model::case_runs::RequiredRuns;
 use crate::model::coverage::CaseKey;
 use crate::model::crash;
 use crate::model::finding::Finding;
+use crate::model::harm::Symptom;
 use crate::model::property::Property;
 use crate::model::suite::Suite;
 use crate::model::verdict::Breach;
@@ -34,7 +35,11 @@ impl Finding {
     /// Says what goes wrong and when, as in "`off` reports a running node as off with several plugs in one call".
     pub fn title(&self) -> String {
         let what = format!("`{}` {}", self.action, super::advice::symptom(self));
-        if self.triggers.is_empty() { what } else { format!("{what} {}", self.describe_triggers()) }
+        if self.triggers.is_empty() && !self.symptom.is_some_and(Symptom::is_about_result) {
+            what
+        } else {
+            format!("{what} {}", self.describe_triggers())
+        }
     }
 
     /// Returns whether it is a finding of the search whose case this release cannot read, and so cannot play again.

@@ -3,7 +3,6 @@
 use serde::{Deserialize, Serialize};
 
 use crate::model::call_detail::{AddressForm, CallDetail, IpFamily, PasswordStyle};
-use crate::model::case::Action;
 use crate::model::condition::Condition;
 use crate::model::excuse::LibraryBug;
 use crate::model::finding::Finding;
@@ -38,6 +37,8 @@ pub enum Topic {
     PlugNames,
     /// Characters of a password that need quoting.
     Quoting,
+    /// An earlier call has left something behind.
+    SecondCall,
     /// A required option is missing.
     MissingOption,
     /// The option of this name, with any value.
@@ -57,6 +58,7 @@ impl Topic {
                 Topic::Quoting
             }
             Condition::Call(CallDetail::Without(_)) => Topic::MissingOption,
+            Condition::Call(CallDetail::After(_)) => Topic::SecondCall,
             Condition::Call(CallDetail::Only(_)) => same_as(CallDetail::Only(IpFamily::V4)),
             Condition::Call(CallDetail::Address(AddressForm::Ipv6InBrackets)) => {
                 same_as(CallDetail::Address(AddressForm::Ipv6))
@@ -89,6 +91,12 @@ impl CauseKey {
         let evidence = finding.place.as_ref().and_then(|place| place.evidence);
         let topics = topics(symptom, evidence, &finding.triggers);
 
+        // One import defines a name for all its uses, and one bad value can break a library in many places.
+        let is_in_library = finding.place.as_ref().is_some_and(|place| place.library);
+        if evidence == Some(LineEvidence::Traceback) && (is_in_library || message.starts_with("NameError")) {
+            let message = finding.crash_site().filter(|_| !message.contains("Error")).unwrap_or(message);
+            return CauseKey { code: agent, detail: message.to_owned(), ..Self::default() };
+        }
         if let Some(place) = &finding.place {
             let (code, line) = (place.checksum.clone(), Some(place.line));
             let is_united = symptom.is_about_result()
@@ -102,15 +110,11 @@ impl CauseKey {
             };
         }
 
-        // Several plugs can go wrong in the loop that switches them, and in the sum of their states.
-        let is_united = symptom.is_about_result()
-            && topics.iter().any(Topic::is_of_setup)
-            && !(symptom == Symptom::FalseOn && topics == [Topic::Condition(Condition::SeveralPlugs)]);
-        let is_list = matches!(finding.action, Action::List | Action::ListStatus | Action::Monitor);
+        let is_united = symptom.is_about_result() && topics.iter().any(Topic::is_of_setup);
         let detail = match symptom {
             Symptom::Fails | Symptom::Crashes if topics.is_empty() => message,
             Symptom::MinorAction => finding.action.name(),
-            _ if is_list && topics.contains(&Topic::PlugNames) => "list",
+            Symptom::WrongList if topics.contains(&Topic::PlugNames) => "list",
             _ => "",
         };
         let symptom = (!is_united).then_some(symptom);

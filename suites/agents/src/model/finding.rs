@@ -333,13 +333,13 @@ impl Finding {
             && self.symptom.is_some_and(Symptom::may_come_from_caution)
     }
 
-    /// Returns the key by which findings are sorted: the gravest first, then the most real condition, and then
-    /// the most ordinary one.
+    /// Returns the key by which findings are sorted: the gravest first, then the one with the fewest
+    /// conditions, with the most real ones, and with the most ordinary ones.
     pub fn rank(&self) -> impl Ord + use<> {
         (
             self.harm().ok_or(self.class),
             self.symptom,
-            !self.needs_nothing_unusual(),
+            self.triggers.iter().filter(|trigger| !trigger.is_ordinary_call()).count(),
             // An older report does not say, so its findings stand between the real and the merely possible ones.
             self.basis.unwrap_or(ConditionBasis::Documented),
             self.triggers.iter().map(Condition::rarity).sum::<usize>(),

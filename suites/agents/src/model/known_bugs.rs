@@ -6,6 +6,7 @@ use serde::Deserialize;
 
 use crate::model::case::Action;
 use crate::model::cause_key::Topic;
+use crate::model::condition::Condition;
 use crate::model::finding::Finding;
 use crate::model::harm::Symptom;
 
@@ -27,6 +28,9 @@ struct KnownBug {
     symptom: Symptom,
     #[serde(default)]
     topics: Vec<Topic>,
+    /// The sets of conditions that have shown it, apart from the empty one.
+    #[serde(default)]
+    triggers: Vec<Vec<Condition>>,
     /// The checksum of its statement, which stays the same if the statement only moves.
     statement: Option<String>,
     actions: Vec<Action>,
@@ -45,10 +49,9 @@ impl ReleasedAgent {
         let release = self.fingerprints.iter().find(|(_, known)| *known == fingerprint);
 
         // Other code may have a new bug that resembles a known one, so it has to match more closely.
-        let bug = self
-            .bugs
-            .iter()
-            .find(|bug| bug.resembles(finding) && (release.is_some() || bug.equals(finding)))?;
+        let mut bugs = self.bugs.iter().filter(|bug| finding.symptom == Some(bug.symptom));
+        let bug =
+            bugs.find(|bug| if release.is_some() { bug.resembles(finding) } else { bug.equals(finding) })?;
         Some(match release {
             Some((release, _)) => format!("a known bug of fence-agents {release}"),
             None => format!("also known in fence-agents {}", bug.releases.join(" and ")),
@@ -58,15 +61,32 @@ impl ReleasedAgent {
 
 impl KnownBug {
     fn resembles(&self, finding: &Finding) -> bool {
-        let is_unconditional = finding.triggers.is_empty() && self.symptom.is_about_result();
         let has_same_topics = finding.cause_key.as_ref().is_some_and(|key| key.topics == self.topics);
-        finding.symptom == Some(self.symptom)
-            && has_same_topics
-            && (!is_unconditional || self.devices.contains(&finding.device))
+        let is_like = !self.topics.is_empty() || self.statement.is_some() && self.has_statement_of(finding);
+        self.is_triggered_in(finding) || has_same_topics && is_like && !finding.triggers.is_empty()
     }
 
     fn equals(&self, finding: &Finding) -> bool {
-        self.actions.contains(&finding.action)
-            && self.statement.as_ref() == finding.place.as_ref().map(|place| &place.statement)
+        self.is_triggered_in(finding)
+            && self.actions.contains(&finding.action)
+            && self.has_statement_of(finding)
+    }
+
+    fn has_statement_of(&self, finding: &Finding) -> bool {
+        self.statement.as_ref() == finding.place.as_ref().map(|place| &place.statement)
+    }
+
+    /// Returns whether the case of a finding has all that the bug needs.
+    fn is_triggered_in(&self, finding: &Finding) -> bool {
+        let is_given = |condition: &Condition| match condition {
+            Condition::Option(name, value) => finding.options.contains(&format!("{name}={value}")),
+            other => finding.conditions.contains(other),
+        };
+        let needs_nothing = if self.symptom.is_about_result() {
+            self.devices.contains(&finding.device)
+        } else {
+            !self.devices.is_empty()
+        };
+        needs_nothing || self.triggers.iter().any(|trigger| trigger.iter().all(is_given))
     }
 }

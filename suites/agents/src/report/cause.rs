@@ -75,16 +75,16 @@ fn insert_sorted(names: &mut Vec<String>, name: &String) {
 /// if they all agree on it.
 fn group_key(finding: &Finding, all: &[&mut Finding]) -> CauseKey {
     let own = finding.cause_key.clone().unwrap_or_default();
-    let is_hang = finding.symptom == Some(Symptom::Hangs);
-    let is_about_setup = own.symptom.is_none() && own.topics.iter().any(Topic::is_of_setup);
-    if own.line.is_some() || !finding.class.is_failure() || !(is_hang || is_about_setup) {
+    if own.line.is_some() || own.library_bug.is_some() || !finding.class.is_failure() {
         return own;
     }
 
-    let has_same_trouble = |other: &Finding| match other.symptom {
-        Some(Symptom::Hangs) => is_hang,
-        Some(symptom) => !is_hang && symptom.is_about_result() && other.triggers == finding.triggers,
-        None => false,
+    let is_about_setup = own.symptom.is_none() && own.topics.iter().any(Topic::is_of_setup);
+    let has_same_trouble = |other: &Finding| match (finding.symptom, other.symptom) {
+        (Some(Symptom::Hangs), Some(Symptom::Hangs)) => true,
+        _ if other.triggers != finding.triggers => false,
+        (Some(Symptom::StaysOff), Some(Symptom::FalseOn)) => true,
+        (_, symptom) => is_about_setup && symptom.is_some_and(Symptom::is_about_result),
     };
     let mut keys = all
         .iter()

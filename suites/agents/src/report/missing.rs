@@ -81,19 +81,12 @@ fn observations(
     let is_of_agent = |cell: &&ReportCell| cell.agent != RECORDING;
     let names_agents = !plan.subjects.is_empty()
         || plan.agents.iter().any(|choice| !matches!(choice, AgentChoice::Builtin | AgentChoice::Found));
-    // Recordings can be checked without an agent, and the agents may all belong to other shards.
-    let needs_agent = plan.shard == (1, 1) && plan.suites.iter().any(|suite| *suite != Suite::Regression);
-    if (names_agents || needs_agent)
+    if names_agents
         && missing.is_empty()
         && report.cells.iter().any(ReportCell::is_observed)
         && !report.cells.iter().filter(is_of_agent).any(ReportCell::is_observed)
     {
-        let why = if names_agents {
-            "nothing was observed of the agents that were named"
-        } else {
-            "no agent was tested; name one, or check only the recordings with --suite regression"
-        };
-        missing.push(why.to_owned());
+        missing.push("nothing was observed of the agents that were named".to_owned());
     }
     // Each agent may be excused from a property, but not all of them.
     if let Some(property) = plan.property

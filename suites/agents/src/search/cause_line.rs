@@ -117,8 +117,12 @@ struct Experiment<'a> {
 
 impl Experiment<'_> {
     fn run(&self) -> Option<SourcePlace> {
-        // With an unusual call, a false state may be the true one of another plug, so its line is innocent.
-        let is_about_answer = self.triggers.iter().any(|it| it.withholds_answer() || it.is_firmware());
+        // With an unusual call or firmware, a false state may be the true one of another plug, so that the
+        // line that returns it is innocent.
+        let FailingRun { case, run, .. } = *self.failing;
+        let has_asked = run.claims.iter().any(|claim| claim.plug == case.plug);
+        let is_about_answer =
+            self.triggers.iter().any(|it| it.withholds_answer() || it.is_firmware() && has_asked);
         if (is_about_answer || self.triggers.is_empty())
             && let Some(point) = self.false_state()
         {
@@ -135,7 +139,12 @@ impl Experiment<'_> {
             _ => return None,
         };
         let candidates = self.other_outcomes(&|_, _, outcome| outcome == (DecisionKind::Result, false_state));
-        candidates.into_iter().find(|other| self.passes_with(*other).is_some())
+        candidates.into_iter().find(|other| {
+            let case = Case { forced: Some(*other), ..self.failing.case.clone() };
+            let breach = self.failing.play(&case).map(|played| (self.failing.judge)(&case, &played));
+            // An agent that can never see that state may now fail honestly.
+            breach.is_some_and(|breach| breach.is_none_or(|breach| breach.symptom == Some(Symptom::Fails)))
+        })
     }
 
     /// Returns a decision that repairs the agent if it always goes as in a passing run.

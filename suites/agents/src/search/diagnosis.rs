@@ -12,6 +12,7 @@ use crate::model::cause_key::CauseKey;
 use crate::model::condition::{self, Condition};
 use crate::model::finding::Finding;
 use crate::model::harm::Symptom;
+use crate::model::property::Property;
 use crate::model::protocol::AgentOptions;
 use crate::model::run::AgentRun;
 use crate::model::verdict::Breach;
@@ -113,6 +114,9 @@ pub(crate) fn add(finding: &mut Finding, failing: &FailingRun<'_>, unusual: &Age
     let is_comparison = failing.played.earlier.is_some();
     if finding.class.is_failure() && failing.is_cheap() && !is_comparison {
         finding.triggers = needed_conditions(failing, all.clone());
+    }
+    if finding.is_of(Property::Parity) && !finding.triggers.contains(&Condition::Arguments) {
+        finding.triggers.push(Condition::Arguments);
     }
 
     // What a comparison finds is new, whatever is known about the library.

@@ -183,10 +183,27 @@ fn takes_false_flag_for_set(failing: &FailingRun<'_>, conditions: &[Condition]) 
 fn leaks_only_beside(failing: &FailingRun<'_>, words: &[&str]) -> bool {
     let run = failing.run;
     let commands = Vec::from_iter(run.children.iter().flatten().map(|command| command.join(" ")));
-    let lines = run.stdout.lines().chain(run.stderr.lines()).chain(commands.iter().map(String::as_str));
+    let records = log_records(&run.stderr);
+    let lines = run.stdout.lines().chain(records.iter().chain(&commands).map(String::as_str));
     let mut leaks = lines.filter(|line| crate::check::no_leak::has_secret(line, &run.secret)).peekable();
 
     matches!(failing.breach.symptom, Some(Symptom::SecretInArguments | Symptom::SecretInOutput))
         && leaks.peek().is_some()
         && leaks.all(|line| words.iter().any(|word| line.contains(word)))
+}
+
+/// Splits a log into its lines, but keeps together those of one answer of a console.
+fn log_records(log: &str) -> Vec<String> {
+    const LEVELS: [&str; 4] = ["DEBUG:", "INFO:", "WARNING:", "ERROR:"];
+
+    let mut records: Vec<String> = Vec::new();
+    for line in log.lines() {
+        match records.last_mut() {
+            Some(last) if last.contains("Received: ") && !LEVELS.iter().any(|level| line.contains(level)) => {
+                *last += line
+            }
+            _ => records.push(line.to_owned()),
+        }
+    }
+    records
 }

@@ -15,6 +15,29 @@ def take_shortcuts() -> None:
         load_authorities_late(sys.modules["ssl"])
     if "ptyprocess.ptyprocess" in sys.modules and sys.version_info >= (3, 8):
         spawn_without_fork(sys.modules["ptyprocess.ptyprocess"])
+    if "pycurl" in sys.modules:
+        skip_unused_authorities(sys.modules["pycurl"])
+
+
+def skip_unused_authorities(pycurl: "Any") -> None:
+    """With GnuTLS, curl parses all authorities for each connection, even if it is told to verify nothing."""
+    import os
+
+    bundle, folder = "/etc/ssl/certs/ca-certificates.crt", "/etc/ssl/certs"
+    if "GnuTLS" not in pycurl.version or not os.path.isfile(bundle):
+        return
+    base: "Any" = pycurl.Curl
+
+    class Curl(base):  # type: ignore[misc]
+        def setopt(self, option: int, value: "Any") -> None:
+            base.setopt(self, option, value)
+            if option in (pycurl.CAINFO, pycurl.CAPATH):
+                self.has_own_authorities = True
+            elif option == pycurl.SSL_VERIFYPEER and not hasattr(self, "has_own_authorities"):
+                base.setopt(self, pycurl.CAINFO, bundle if value else None)
+                base.setopt(self, pycurl.CAPATH, folder if value else None)
+
+    pycurl.Curl = Curl
 
 
 def load_authorities_late(ssl: "Any") -> None:

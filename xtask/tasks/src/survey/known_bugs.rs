@@ -23,6 +23,8 @@ struct AgentBugs {
 
 #[derive(Default)]
 struct Sightings {
+    /// Each is a list of conditions in TOML.
+    triggers: BTreeSet<String>,
     actions: BTreeSet<String>,
     devices: BTreeSet<String>,
     releases: BTreeSet<String>,
@@ -54,6 +56,8 @@ impl BugList {
             seen.releases.insert(release.version.clone());
             if items(&finding["triggers"]).next().is_none() {
                 seen.devices.insert(text(&finding["device"]).to_owned());
+            } else {
+                seen.triggers.insert(toml::Value::try_from(&finding["triggers"])?.to_string());
             }
         }
         Ok(())
@@ -78,11 +82,15 @@ impl BugList {
                 "\n[[released]]\nnames = {}\nfingerprints = {fingerprints}\nbugs = [\n",
                 list(agent.names)
             );
-            for (key, Sightings { actions, devices, releases }) in agent.bugs {
-                let devices =
-                    if devices.is_empty() { String::new() } else { format!(", devices = {}", list(devices)) };
+            for (mut entry, Sightings { triggers, actions, devices, releases }) in agent.bugs {
+                if !triggers.is_empty() {
+                    entry += &format!(", triggers = [{}]", Vec::from_iter(triggers).join(", "));
+                }
+                if !devices.is_empty() {
+                    entry += &format!(", devices = {}", list(devices));
+                }
                 file += &format!(
-                    "  {{ {key}, actions = {}{devices}, releases = {} }},\n",
+                    "  {{ {entry}, actions = {}, releases = {} }},\n",
                     list(actions),
                     list(releases)
                 );
