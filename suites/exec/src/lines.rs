@@ -256,15 +256,18 @@ impl FollowedAgent {
         env: &mut BTreeMap<String, String>,
         forced: Option<Point>,
     ) -> io::Result<()> {
-        let first_content = forced.map(|point| point.0.to_ne_bytes().to_vec());
-        std::fs::write(folder.join(TRACE_FILE), first_content.unwrap_or_default())?;
+        let trace = folder.join(TRACE_FILE);
         match &self.language {
             Language::Python { code_files, .. } => {
                 let paths = Vec::from_iter(code_files.iter().map(|file| file.display().to_string()));
                 env.insert(SOURCES_VARIABLE.to_owned(), paths.join("\n"));
-                Ok(())
+                std::fs::write(trace, forced.map(|point| point.0.to_ne_bytes().to_vec()).unwrap_or_default())
             }
-            Language::Bash => bash::prepare(folder, &folder.join(TRACE_FILE), env),
+            Language::Bash => {
+                std::fs::write(&trace, "")?;
+                let forcing = forced.and_then(|point| bash::forcing_code(point, &self.paths, &self.sources));
+                bash::prepare(folder, &trace, forcing, env)
+            }
         }
     }
 

@@ -75,7 +75,7 @@ impl DecisionKind {
     /// The outcome of a result that says nothing about a plug or a success.
     pub const OTHER_RESULT: u32 = 4;
 
-    fn outcomes(self) -> u32 {
+    pub(crate) fn outcomes(self) -> u32 {
         match self {
             DecisionKind::Branch | DecisionKind::Operand => 2,
             DecisionKind::Result => 5,

@@ -1,11 +1,13 @@
 //! Follows the commands of a bash script.
 
+mod states;
+
 use std::collections::{BTreeMap, HashMap};
 use std::io::{self, BufRead};
 use std::path::{Path, PathBuf};
 
 use crate::fingerprint;
-use crate::source::{AgentSources, Point, Statement};
+use crate::source::{AgentSources, DecisionKind, Point, Statement};
 use fencelab_base::shell::shell_quote;
 
 /// Lines that only give a script its structure. bash reports none of them.
@@ -20,11 +22,21 @@ pub(super) fn libraries(script: &Path) -> Vec<PathBuf> {
     fingerprint::sourced_files(script).into_iter().collect()
 }
 
+/// Returns the code with which the trap forces an outcome. `paths` are those of the files of `sources`.
+pub(super) fn forcing_code(forced: Point, paths: &[PathBuf], sources: &AgentSources) -> Option<String> {
+    paths.iter().zip(sources.files()).find_map(|(path, file)| states::forcing_code(file, path, forced))
+}
+
 /// Makes bash set a trap that appends the place of each command to `trace`.
 ///
 /// bash reads the file that `BASH_ENV` names before the script, so the trap is set there. Each line of the trace is
 /// `LINE FILE`, such as `12 /usr/sbin/fence_x`.
-pub(super) fn prepare(folder: &Path, trace: &Path, env: &mut BTreeMap<String, String>) -> io::Result<()> {
+pub(super) fn prepare(
+    folder: &Path,
+    trace: &Path,
+    forcing: Option<String>,
+    env: &mut BTreeMap<String, String>,
+) -> io::Result<()> {
     // The last argument leaves `$_` as it was.
     let note = format!(
         r#"builtin printf '%s %s\n%.0s' "$LINENO" "${{BASH_SOURCE[0]-}}" "$_" >>{}"#,
@@ -40,7 +52,8 @@ pub(super) fn prepare(folder: &Path, trace: &Path, env: &mut BTreeMap<String, St
     let is_frequent =
         format!("((++__fencelab_counts[LINENO + ${{#BASH_SOURCE}} * 65536] > {NOTES_PER_LINE}))");
     // A script that traces itself must not show the note.
-    let trap = shell_quote(&format!("{is_frequent} || {{ {note}; }} 2>/dev/null"));
+    let trap =
+        shell_quote(&format!("{is_frequent} || {{ {note}; }} 2>/dev/null; {}", forcing.unwrap_or_default()));
     std::fs::write(
         start,
         format!("{read_users_file}\n__fencelab_counts=(0)\nset -o functrace\ntrap {trap} DEBUG\n"),
@@ -55,7 +68,7 @@ pub(super) fn points(
 ) -> impl Iterator<Item = Point> {
     // The source file for each name in the trace, or `None` if it is no file of the agent.
     let mut files = HashMap::new();
-    trace.take(TRACE_LIMIT).lines().map_while(Result::ok).filter_map(move |text| {
+    let statements = trace.take(TRACE_LIMIT).lines().map_while(Result::ok).filter_map(move |text| {
         let (line, name) = text.split_once(' ')?;
         let file = files.entry(name.to_owned()).or_insert_with(|| {
             let real = Path::new(name).canonicalize().ok()?;
@@ -68,8 +81,9 @@ pub(super) fn points(
         let index = file.statement_at(line)?;
         // bash also reports the first line of a function that is called, which is no command.
         let statement = &file.statements[index];
-        (line <= statement.line + statement.further_lines).then(|| file.point(index))
-    })
+        (line <= statement.line + statement.further_lines).then_some((file, index))
+    });
+    statements.flat_map(|(file, index)| [file.point(index)].into_iter().chain(states::points(file, index)))
 }
 
 /// Returns the lines of a script that have a command. One that goes on in further lines is one statement.
@@ -97,13 +111,15 @@ pub(super) fn statements(text: &str) -> Vec<Statement> {
             let words = shape.split(|letter: char| !letter.is_alphanumeric() && !"_-".contains(letter));
             let texts = Vec::from_iter(words.filter(|word| !word.is_empty()).map(str::to_owned));
             let function = opened_function.clone().or_else(|| function.clone().map(|(name, _)| name));
+            let whole_shape = std::mem::take(&mut structure) + &shape;
             statements.push(Statement {
                 line,
                 further_lines: u32::try_from(shape.matches('\n').count()).unwrap_or_default(),
                 function,
                 names: texts.clone(),
                 texts,
-                shape: std::mem::take(&mut structure) + &shape,
+                decisions: states::commands(&whole_shape).map(|_| DecisionKind::Result).collect(),
+                shape: whole_shape,
                 ..Statement::default()
             });
             continue;
