@@ -3,12 +3,12 @@
 use std::ops::Range;
 use std::sync::LazyLock;
 
+use serde::Deserialize;
 use toml::Spanned;
-use toml::de::{DeTable, DeValue};
+use toml::de::{DeTable, DeValue, ValueDeserializer};
 
 use crate::basis::{Sighting, SourceBasis};
 use crate::error::suggest;
-use crate::spec::reader;
 
 /// The only table of a quirk that names no protocol.
 const SEEN_ON: &str = "seen-on";
@@ -115,7 +115,13 @@ impl Quirk {
             what: text("what")?,
             source: text("source")?,
             basis,
-            seen_on: entry.get(SEEN_ON).map(reader::read).transpose().ok()?,
+            seen_on: entry
+                .get(SEEN_ON)
+                .cloned()
+                .map(ValueDeserializer::from)
+                .map(Sighting::deserialize)
+                .transpose()
+                .ok()?,
             agent,
             face: face.get_ref(),
             keys,
