@@ -9,7 +9,7 @@ agent=${2:-$(dirname "$0")/../docs/examples/fence_mine}
 # Plays `off` with these further arguments.
 check() {
   local output status=0
-  output=$("$fencelab" test "$agent" apc/rpdu-cli --suite properties --action off --power on "$@" 2>&1) || status=$?
+  output=$("$fencelab" test "$agent" apc/rpdu-cli --suite properties --action off --power on --verbose "$@" 2>&1) || status=$?
   # The summary may be wrapped.
   case $status:$(tr -s '\n ' ' ' <<<"$output") in
     *'played in real time'*) ;;

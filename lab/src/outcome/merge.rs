@@ -219,6 +219,9 @@ mod tests {
             let mut outcome = sample::outcome(CHECK, Vec::new());
             outcome.report.cells[0].verdict = Verdict::NotRun(String::from("no case"));
             outcome.report.not_observed = sentences.map(String::from).to_vec();
+            outcome.report.coverage =
+                ["acme/pdu", "other/pdu"].map(|device| CaseCoverage::new("/opt/fence_mine", device)).to_vec();
+            outcome.report.upgrade();
             outcome
         };
         let missing_with = |other| merge(vec![missed(), other], String::new()).unwrap().report.not_observed;

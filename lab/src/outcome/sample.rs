@@ -3,19 +3,20 @@
 use std::time::Duration;
 
 use fencelab_devices::Power;
+use fencelab_suites::model::condition;
 use fencelab_suites::model::finding::AgentOutput;
 use fencelab_suites::model::timeline::PlugTimeline;
 use fencelab_suites::report::DeviceNote;
 use fencelab_suites::{
-    Action, AgentCall, BreachClass, Finding, LoginKind, OptionMode, ReachGap, Report, ReportCell,
-    ReportedState, SourceCoverage, SourcePlace, StatementCoverage, Suite, UnreachedLine, Verdict,
+    Action, AgentCall, BreachClass, Condition, Finding, LoginKind, OptionMode, ReachGap, Report, ReportCell,
+    ReportedState, SourceCoverage, SourcePlace, StatementCoverage, Suite, Symptom, UnreachedLine, Verdict,
 };
 use fencelab_transcript::{
     ActionMark, DeviceIdentity, LinkInfo, Side, Transcript, TranscriptEvent, TranscriptHeader,
 };
 use serde_json::json;
 
-use super::{RunOutcome, groups};
+use super::RunOutcome;
 
 /// Returns a false "off": the device and the agent reported plug 3 as off while it was on. Plug 1 is off, and
 /// all others are on.
@@ -38,9 +39,9 @@ pub(crate) fn finding(plugs: usize) -> Finding {
     Finding {
         confirmed: None,
         spoilt_confirmation: None,
-        symptom: Some(fencelab_suites::Symptom::FalseOff),
-        conditions: vec![fencelab_suites::Condition::Misled],
-        triggers: vec![fencelab_suites::Condition::Misled],
+        symptom: Some(Symptom::FalseOff),
+        conditions: vec![Condition::Misled],
+        triggers: vec![Condition::Misled],
         condition_sources: Vec::new(),
         cause_key: None,
         function: None,
@@ -91,6 +92,16 @@ pub(crate) fn finding(plugs: usize) -> Finding {
     }
 }
 
+/// Returns that finding with other conditions.
+pub(crate) fn finding_under(conditions: &[Condition]) -> Finding {
+    Finding {
+        condition: condition::describe(conditions),
+        conditions: conditions.to_vec(),
+        triggers: conditions.to_vec(),
+        ..finding(8)
+    }
+}
+
 /// Returns a cell that was run, with these findings.
 pub(crate) fn cell(suite: Suite, check: &str, findings: Vec<Finding>) -> ReportCell {
     let mut cell = ReportCell::new("/opt/fence_mine", "acme/pdu", suite, check);
@@ -114,7 +125,7 @@ pub(crate) fn report() -> Report {
 /// Returns the outcome of a run with one cell, whose findings are grouped by cause.
 pub(crate) fn outcome(check: &str, findings: Vec<Finding>) -> RunOutcome {
     let mut report = Report { cells: vec![cell(Suite::Properties, check, findings)], ..report() };
-    groups::assign(&mut report);
+    report.group_findings();
     RunOutcome {
         verb: "hunt",
         by: String::new(),
@@ -157,6 +168,8 @@ pub(crate) fn place() -> SourcePlace {
         library: false,
         checksum: String::from("5eed"),
         context: (1..).zip(SOURCE.map(String::from)).skip(2).collect(),
+        statement: String::new(),
+        evidence: None,
     }
 }
 

@@ -76,8 +76,7 @@ mod tests {
 
         let text = render(&outcome, Path::new("/opt"));
         let [cause, hardware, unreached] = text.lines().collect::<Vec<_>>()[..] else { panic!("{text}") };
-        let start =
-            "::error file=a%2Cline=9%3A%3Ab,line=4,title=fencelab%3A no-false-off (lie)::off by fence_mine";
+        let start = "::error file=a%2Cline=9%3A%3Ab,line=4,title=fencelab%3A no-false-off (unsafe)::off by fence_mine";
         assert!(
             cause.starts_with(start) && cause.contains(r"100%25\n::error::x%0AThe agent should"),
             "{cause}"

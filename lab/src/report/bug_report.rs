@@ -214,7 +214,7 @@ mod tests {
     fn the_text_is_whole() {
         let text = render(&sample::finding(8), &sample::report());
         for part in [
-            "# fence_mine: off reports success although the plug was never off (where the device tells what is not so)",
+            "# fence_mine: off reports a running node as off (where the device tells what is not so)",
             "fencelab test acme/pdu --agent /opt/fence_mine",
             "- at 0.002 s it says that plug 3 is off, which was not true",
             "[02 01 02]",

@@ -17,9 +17,7 @@ const INDENT: usize = 14;
 /// Renders the causes, each given by its findings. If they are too many, the excused ones give way first.
 pub(super) fn render(causes: &[Vec<&Finding>], view: SummaryOptions<'_>) -> String {
     let mut order = Vec::from_iter(0..causes.len());
-    order.sort_by_key(|index| {
-        causes[*index].iter().all(|it| it.expected.is_some() && it.harm() != Some(Harm::Unsafe))
-    });
+    order.sort_by_key(|index| gives_way(&causes[*index]));
     let mut rest = order.split_off(if view.verbose { order.len() } else { order.len().min(LISTED) });
     order.sort_unstable();
     rest.sort_unstable();
@@ -39,6 +37,11 @@ pub(super) fn render(causes: &[Vec<&Finding>], view: SummaryOptions<'_>) -> Stri
         text += &(harmless(&format!("To see one in full: {command} {}", first.id)) + "\n");
     }
     text
+}
+
+/// Returns whether a cause is left out of a full list before others: it is excused, and not unsafe.
+pub(super) fn gives_way(findings: &[&Finding]) -> bool {
+    findings.iter().all(|it| it.expected.is_some() && it.harm() != Some(Harm::Unsafe))
 }
 
 fn entry(findings: &[&Finding], names_pair: bool, view: SummaryOptions<'_>) -> String {

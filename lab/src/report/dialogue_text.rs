@@ -2,7 +2,7 @@
 
 use std::ops::Range;
 
-use fencelab_suites::Finding;
+use fencelab_suites::{Condition, Finding};
 use fencelab_transcript::Side;
 
 use super::marked_dialogue::{self, LineRole, MarkedLine};
@@ -47,6 +47,11 @@ fn first_row_and_body(message: &str) -> String {
 
 /// Returns the first marked answer of the device and the request before it, each as one row with a label.
 pub(super) fn key_exchange(finding: &Finding) -> Vec<(&'static str, String)> {
+    // No single answer explains a silence, or a plug that the agent has forgotten.
+    if finding.triggers.iter().any(|it| matches!(it, Condition::Silence | Condition::SeveralPlugs)) {
+        return Vec::new();
+    }
+
     let lines = without_headers(finding);
     let Some(index) = lines.iter().position(|line| line.is_marked() && line.side == Some(Side::Device))
     else {
@@ -56,7 +61,7 @@ pub(super) fn key_exchange(finding: &Finding) -> Vec<(&'static str, String)> {
 
     let in_one_row = |line: &MarkedLine| Vec::from_iter(line.words.split_whitespace()).join(" ");
     let answer = match &lines[index].note {
-        Some(note) => format!("{note}: {}", in_one_row(&lines[index])),
+        Some(note) => format!("{}: {}", note.trim_start_matches("says "), in_one_row(&lines[index])),
         None => in_one_row(&lines[index]),
     };
     request
@@ -167,7 +172,7 @@ mod tests {
         finding.told.clear();
         let statuses = ["200 OK"; 20].into_iter().chain(["503 Busy"]);
         finding.transcript.as_mut().unwrap().events.splice(1..3, statuses.flat_map(exchange));
-        let text = render(&finding, 24, Some(80), TermPainter::plain());
+        let text = render(&marked_dialogue::lines(&finding), 24, Some(80), TermPainter::plain());
         let marked = "  >   0.000000 device ← HTTP/1.1 503 Busy   <- an error, and no state of the plug\n  \
                       >                     Server: \\u{1b}[2J\n  >\n  >                     {}\n";
         assert!(text.contains(marked) && text.contains("\n                        Host: pdu\n"), "{text}");

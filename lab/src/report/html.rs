@@ -171,7 +171,7 @@ fn about(outcome: &RunOutcome) -> Markup {
 
 #[cfg(test)]
 mod tests {
-    use fencelab_suites::CaseCoverage;
+    use fencelab_suites::{Action, CaseCoverage};
 
     use super::*;
     use crate::outcome::sample;
@@ -179,7 +179,11 @@ mod tests {
     #[test]
     fn the_verdict_and_the_completeness_come_before_the_causes_and_the_coverage() {
         let new = Finding { place: Some(sample::place()), ..sample::finding(4) };
-        let known = Finding { expected: Some("it is known".to_owned()), ..sample::finding(4) };
+        let known = Finding {
+            action: Action::Reboot,
+            expected: Some("it is known".to_owned()),
+            ..sample::finding(4)
+        };
         let mut outcome = sample::outcome("no-false-off", vec![known, new]);
         outcome.report.sources.push(sample::source());
         assert!(render(&outcome).contains(">no search<"));
@@ -190,12 +194,12 @@ mod tests {
         let page = render(&outcome);
         let at = |words: &str| page.find(words).unwrap_or_else(|| panic!("{words:?} is missing: {page}"));
         let order = [
-            "<h1>✗ 1 finding, 1 expected",
+            "<h1>fence_mine on acme/pdu: UNSAFE",
+            ">✗ 1 finding, 1 expected",
             ">incomplete<",
             r#"id="findings""#,
             "4 | ",
-            r#"id="expected""#,
-            "it is known",
+            "expected: it is known",
             r#"id="checks""#,
             r#"id="coverage""#,
         ];

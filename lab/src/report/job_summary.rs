@@ -31,7 +31,11 @@ pub(crate) fn render(outcome: &RunOutcome) -> String {
         span(&outcome.command)
     );
     text += &unreached_lines(report);
-    text += &section(if outcome.is_comparison() { "Worse" } else { "Findings" }, &outcome.harmful_causes());
+
+    // A section is cut short, and excused causes must not push out those that fail the run.
+    let mut causes = outcome.harmful_causes();
+    causes.sort_by_key(|findings| cause_list::gives_way(findings));
+    text += &section(if outcome.is_comparison() { "Worse" } else { "Findings" }, &causes);
     text += &section(
         differences::hardware_title(report),
         &differences::groups(outcome, BreachClass::CheckOnHardware),
@@ -173,14 +177,14 @@ mod tests {
             "### Worse",
             "fails now",
             "Decided at `/opt/fence_mine:4` in read_state:\n\n```\n  3 |",
+            "(expected: it is known)",
+            "at `/opt/fence_mine:9` in read_state, in the shared library:",
             "### Check on hardware",
             "other bytes",
             "### Better",
             "works now",
             "### Changed\n",
             "\n````\nit prints\n```\n# x\n````\n",
-            "### Expected",
-            "at `/opt/fence_mine:9` in read_state, in the shared library: it is known",
             "- fence_z wrote:\n  ```\n      def (:\n      SyntaxError: invalid syntax\n  ```\n",
             "\nCoverage of fence_mine: 66 %",
         ];

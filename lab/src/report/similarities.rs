@@ -144,23 +144,22 @@ fn class_word(class: BreachClass) -> &'static str {
 
 #[cfg(test)]
 mod tests {
+    use fencelab_suites::Action;
+
     use super::*;
     use crate::outcome::sample;
 
     /// An agent that said off after an answer that named no state.
-    fn blind(condition: &str) -> Finding {
-        let mut finding = sample::finding(8);
+    fn blind(conditions: &[Condition]) -> Finding {
+        let mut finding = sample::finding_under(conditions);
         finding.told[0].power = None;
-        finding.condition = condition.to_owned();
         finding
     }
 
-    const SILENCE: &str = "where the device does not answer, or lets nobody in";
-
     #[test]
     fn what_was_taken_for_off_is_named() {
-        let error = blind("where the device answers with an error");
-        let silence = blind(SILENCE);
+        let error = blind(&[Condition::Error]);
+        let silence = blind(&[Condition::Silence]);
         assert_eq!(
             sentence(&[&error, &silence]).unwrap(),
             "In both findings, fence_mine reports \"off\" after getting no answer or an error"
@@ -176,8 +175,8 @@ mod tests {
 
     #[test]
     fn no_more_is_reported_than_each_finding_shows() {
-        let error = blind("where the device answers with an error");
-        let healthy = blind("on a healthy device");
+        let error = blind(&[Condition::Error]);
+        let healthy = blind(&[]);
         assert_eq!(
             sentence(&[&error, &healthy]).unwrap(),
             "In both findings, fence_mine reports \"off\" although the device never reported that, for example after an error"
@@ -196,17 +195,19 @@ mod tests {
 
     #[test]
     fn conditions_are_compared_by_whole_parts() {
-        let under = |condition: &str| Finding { condition: condition.to_owned(), ..sample::finding(8) };
-        let beside = |other: &str| sentence(&[&under("with delay=1"), &under(other)]).unwrap();
-        assert_eq!(beside("with delay=10"), "Both findings are lies and concern `off`");
-        assert!(beside("with a wrong password, with delay=1").ends_with("occur with delay=1"));
+        let delay = |value: &str| Condition::Option("delay".to_owned(), value.to_owned());
+        let beside = |other: &[Condition]| {
+            sentence(&[&sample::finding_under(&[delay("1")]), &sample::finding_under(other)]).unwrap()
+        };
+        assert_eq!(beside(&[delay("10")]), "Both findings are lies and concern `off`");
+        assert!(beside(&[Condition::ByName, delay("1")]).ends_with("occur with delay=1"));
     }
 
     #[test]
     fn nothing_in_common_is_no_line() {
         let lie = sample::finding(8);
-        let mut hang = sample::finding(8);
-        (hang.class, hang.action, hang.condition) = (BreachClass::Hang, Action::List, String::from(SILENCE));
+        let mut hang = sample::finding_under(&[Condition::Silence]);
+        (hang.class, hang.action) = (BreachClass::Hang, Action::List);
         assert_eq!(sentence(&[&lie, &hang]), None);
         assert_eq!(sentence(&[&lie]), None);
     }

@@ -187,7 +187,7 @@ mod tests {
             r#"<div id="source-0-2" class="half">"#,
             "&lt;b&gt;&quot;:<em>never true</em>",
             r#"<div id="source-0-3" class="never changed">"#,
-            r##"href="#0badcafe">lie 0badcafe</a></div>"##,
+            r##"href="#0badcafe">unsafe 0badcafe</a></div>"##,
         ];
         assert!(order.map(at).is_sorted(), "{:?}", order.map(at));
         assert!(!page.contains("#source-1-"), "the other version of the file has no finding");

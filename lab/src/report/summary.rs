@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 
-use fencelab_suites::{Excuse, Finding, Report, Safety, SearchEnd};
+use fencelab_suites::{Excuse, Finding, Report, Safety, SearchEnd, Suite};
 
 use super::{answer, cause_list, differences, finding_text, source_share, table, unreached};
 use crate::outcome::{RunOutcome, completeness};
@@ -46,7 +46,7 @@ pub(crate) fn render(
     // One case that passes says nothing about the safety of an agent, and its own result comes first.
     let is_search = report.trials.is_empty();
     let mut verdicts = outcome.verdicts();
-    verdicts.retain(|verdict| is_search || verdict.safety < Safety::Undecided);
+    verdicts.retain(|verdict| verdict.safety < Safety::Undecided || is_search && has_played_cases(report));
     let mut causes = outcome.harmful_causes();
     causes.retain(|findings| is_search || findings.iter().any(|finding| finding.expected.is_some()));
 
@@ -77,6 +77,11 @@ pub(crate) fn render(
     parts.join("\n")
 }
 
+/// Returns whether a run has done more than to check recordings or to refuse its fault.
+fn has_played_cases(report: &Report) -> bool {
+    report.cells.iter().any(|cell| cell.suite != Suite::Regression && cell.cases > 0)
+}
+
 fn in_full(finding: &Finding, saved: &BTreeMap<&str, PathBuf>, view: SummaryOptions<'_>) -> String {
     let mut text = finding_text::render(finding, DIALOGUE, view.width, view.pen);
     if let Some(path) = saved.get(finding.replay.as_str()) {
@@ -89,7 +94,9 @@ fn in_full(finding: &Finding, saved: &BTreeMap<&str, PathBuf>, view: SummaryOpti
 /// Renders how far the run got, and its totals.
 fn closing(outcome: &RunOutcome, failures: &[&Finding], view: SummaryOptions<'_>) -> String {
     let report = &outcome.report;
-    let is_known = |finding: &&Finding| matches!(finding.excuse, Some(Excuse::KnownBug | Excuse::LibraryBug));
+    let is_known = |finding: &&Finding| {
+        matches!(finding.excuse, Some(Excuse::Listed | Excuse::KnownBug | Excuse::LibraryBug))
+    };
     let known = "Known bugs do not fail this run. With --no-expected they do.";
     let has_real_time = report.coverage.iter().any(|coverage| !coverage.clock.real_time.is_empty());
     let sentences = [
@@ -143,9 +150,12 @@ fn search_end(report: &Report) -> Option<String> {
 
 #[cfg(test)]
 mod tests {
+    use std::time::Duration;
+
     use fencelab_suites::{
         BreachClass, CaseCoverage, ConditionBasis, Property, ReachGap, SourcePlace, Verdict,
     };
+    use fencelab_transcript::{Side, TranscriptEvent};
 
     use super::super::json;
     use super::*;
@@ -157,6 +167,9 @@ mod tests {
             let mut finding = sample::finding(12);
             (finding.id, finding.condition) = (format!("{number:08x}"), (*condition).to_owned());
             finding.told.clear();
+            if *condition == EXOTIC {
+                finding.shape = "names=nested".to_owned();
+            }
             finding.replay = String::from("fencelab test acme/pdu --suite properties --fault 'drop'");
             finding
         });
@@ -177,29 +190,82 @@ mod tests {
                 pen: TermPainter::plain(),
                 verbose,
                 show_command: Some("fencelab show"),
+                runs: "",
             },
         )
     }
 
     #[test]
-    fn the_plainest_finding_is_first_and_keeps_its_dialogue() {
+    fn the_plainest_finding_is_first_and_keeps_its_evidence() {
         let many: Vec<&str> = [EXOTIC, ERROR, SILENCE].into_iter().chain([EXOTIC; 20]).collect();
         let text = shown(&outcome(&many), false);
         let at = |words: &str| text.find(words).unwrap_or_else(|| panic!("{words:?} is missing: {text}"));
         assert!(
-            at("00000002") == 0 && at("dialogue") < at("00000001") && at("00000001") < at("00000000"),
+            ["UNSAFE", "00000002", "00000001", "00000000", "00000002 breaks"].map(at).is_sorted(),
             "{text}"
         );
-        for part in ["agent said", "true state", "agent should", "called as", "again", "(and 20 more)"] {
+        for part in ["seen", "agent should", "again", "21 findings"] {
             at(part);
         }
-        assert!(at("To see one of these in full: fencelab show 00000001\n") > at("00000000"), "{text}");
+        assert!(at("To see one in full: fencelab show 00000002\n") > at("00000000"), "{text}");
         let lines: usize = text.lines().map(|line| line.chars().count().div_ceil(80).max(1)).sum();
         assert!(lines <= 40, "{lines} lines: {text}");
         assert!(
             text.ends_with("23 findings (3 causes): 0 checks held, 1 broken; 40 cases in 0.0 s, seed 1\n"),
             "{text}"
         );
+    }
+
+    #[test]
+    fn verbose_shows_a_finding_with_its_dialogue() {
+        let text = shown(&outcome(&[ERROR]), true);
+
+        for part in ["agent said", "true state", "agent should", "called as", "again", "dialogue"] {
+            assert!(text.contains(part), "{part:?} is missing: {text}");
+        }
+    }
+
+    fn complete_run() -> RunOutcome {
+        let mut coverage = CaseCoverage::new("/opt/fence_mine", "acme/pdu");
+        (coverage.planned, coverage.played) = (40, 40);
+
+        let mut clean = outcome(&[]);
+        (clean.report.fixed_set, clean.report.coverage) = (true, vec![coverage]);
+        clean
+    }
+
+    #[test]
+    fn only_the_complete_set_can_show_that_an_agent_is_safe() {
+        let mut run = complete_run();
+        assert!(shown(&run, false).starts_with("fence_mine on acme/pdu: SAFE."));
+
+        run.report.coverage[0].narrowed = true;
+        assert!(shown(&run, false).starts_with("fence_mine on acme/pdu: UNDECIDED."));
+    }
+
+    #[test]
+    fn the_answer_names_what_has_deceived_the_agent() {
+        let mut run = complete_run();
+        run.report.coverage[0].deceived_by.insert("stale".to_owned());
+
+        assert!(shown(&run, false).contains("the device itself deceived it (stale)."));
+    }
+
+    #[test]
+    fn the_headers_of_http_are_left_out() {
+        let mut finding = Finding { told: Vec::new(), ..sample::finding(4) };
+        let exchange = [
+            (Side::Agent, "GET /plug HTTP/1.1\r\nHost: pdu\r\n\r\n"),
+            (Side::Device, "HTTP/1.1 503 Busy\r\nServer: acme\r\n\r\nlater"),
+        ];
+        let events = exchange.map(|(side, text)| TranscriptEvent::say_text(Duration::ZERO, 1, side, text));
+        finding.transcript.as_mut().unwrap().events.splice(1..3, events);
+        let outcome = sample::outcome("no-false-off", vec![finding]);
+
+        for text in [false, true].map(|verbose| shown(&outcome, verbose)) {
+            assert!(["GET /plug", "503 Busy", "later"].iter().all(|part| text.contains(part)), "{text}");
+            assert!(!text.contains("Host:") && !text.contains("Server:"), "{text}");
+        }
     }
 
     #[test]
@@ -225,13 +291,20 @@ mod tests {
             &outcome,
             &BTreeMap::new(),
             "",
-            SummaryOptions { width: None, pen: TermPainter::plain(), verbose: false, show_command: None },
+            SummaryOptions {
+                width: None,
+                pen: TermPainter::plain(),
+                verbose: true,
+                show_command: None,
+                runs: "",
+            },
         );
         for part in [
             "\n  decided at   /opt/fence_mine:4 in read_state\n                 3 |         return \"on\"\n               > 4 |     return \"off\"\n",
             "\n  condition    seen on hardware\n",
-            "lets nobody in (merely possible); at fence_mine:7 in read_state, in the shared library\n",
-            "\n  heals, no-false-off ×2 of fence_mine\n    at /opt/fence_mine:9 in read_state, in the shared library\n",
+            "00000007 · fence_mine:7 · merely possible\n",
+            "/opt/fence_mine:7 in read_state, in the shared library\n",
+            "fence_mine:9 · expected: it is known · 2 findings\n",
             "\nCoverage of fence_mine: 66 % of 3 statements",
         ] {
             assert!(text.contains(part), "{part:?} is missing: {text}");
@@ -253,7 +326,7 @@ mod tests {
         let at = |words: &str| text.find(words).unwrap_or_else(|| panic!("{words:?} is missing: {text}"));
         let order = ["/opt/fence_mine:3 was changed, and never ran", "\nCheck on hardware", "\nBetter than"];
         assert!(
-            at("Changed lines") == 0 && order.map(at).is_sorted() && !text.contains("agent said"),
+            at("Changed lines") == 0 && order.map(at).is_sorted() && !text.contains("agent should"),
             "{text}"
         );
     }
@@ -262,13 +335,13 @@ mod tests {
     fn only_a_run_that_observed_everything_says_that_all_holds() {
         let mut clean = outcome(&[]);
         assert!(shown(&clean, false).contains("\nall holds: 1 check held; "));
-        assert!(!shown(&clean, false).contains("fence_mine") && shown(&clean, true).contains("│ acme/pdu"));
+        assert!(!shown(&clean, false).contains('│') && shown(&clean, true).contains("│ acme/pdu"));
 
         let mut coverage = CaseCoverage::new("/opt/fence_mine", "acme/pdu");
         (coverage.planned, coverage.played, coverage.basics_left) = (412, 28, 384);
         coverage.missing = [fencelab_suites::SetPart::Faults].into();
         clean.report.fixed_set = true;
-        coverage.time_left = std::time::Duration::from_secs(300);
+        coverage.time_left = Duration::from_secs(300);
         clean.report.coverage = vec![coverage];
         let text = shown(&clean, false);
         let unwrapped = text.replace('\n', " ");
@@ -284,7 +357,9 @@ mod tests {
 
         let mut excused = outcome(&[ERROR]);
         excused.report.mark_expected(&|_| Some("it is known".to_owned()));
-        assert!(excused.report.holds() && shown(&excused, false).contains("\n1 expected finding: "));
+        assert!(
+            excused.report.holds() && shown(&excused, false).contains("\nunsafe, with 1 expected finding: ")
+        );
     }
 
     #[test]

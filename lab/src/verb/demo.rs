@@ -24,7 +24,7 @@ const DEVICE: &str = "apc/rpdu-cli";
 /// The actions that are recorded. The learner needs `status` to tell a question from a command.
 const RECORDED: [&str; 4] = ["monitor", "status", "off", "on"];
 
-/// With `--first` there is one finding, which the hunt prints with its dialogue. With this seed, it needs no timeout to expire.
+/// With `--first` there is one finding, which the hunt prints with its evidence. With this seed, it needs no timeout to expire.
 const HUNT: &str = "hunt ./fence_mine --device my/pdu --action off --property no-false-off \
                     --cases 100 --seed 26 --first --html report.html --json report.json";
 

@@ -1,6 +1,6 @@
 //! `compare` and `--baseline` with reports of real runs.
 
-use crate::fixture::agents::{FIX, NO_ORDER, PDU, sample_agent};
+use crate::fixture::agents::{BROKEN_MONITOR, FIX, NO_ORDER, PDU, sample_agent};
 use crate::fixture::{Exit, Fixture};
 
 #[test]
@@ -42,8 +42,7 @@ fn a_finding_is_fixed_only_when_its_case_was_played_again() {
 
 #[test]
 fn only_what_is_worse_fails_a_run_with_a_baseline() {
-    let broken_monitor = ("monitor) list_plugs >/dev/null ;;", "monitor) exit 1 ;;");
-    let fixture = Fixture::with_sample_agent(&[broken_monitor]);
+    let fixture = Fixture::with_sample_agent(&[BROKEN_MONITOR]);
     // These are the healthy runs.
     let hunt = format!("hunt ./fence_mine {PDU} --property every-action --cases 10");
     fixture.run(&format!("{hunt} --json old.json")).assert_exit(Exit::Findings).assert_prints("1 finding:");
@@ -53,7 +52,7 @@ fn only_what_is_worse_fails_a_run_with_a_baseline() {
         .assert_prints("0 new, 1 unchanged");
 
     // The same class under the same condition, in another action.
-    fixture.write_sample_agent(&[broken_monitor, ("list) list_plugs ;;", "list) exit 1 ;;")]);
+    fixture.write_sample_agent(&[BROKEN_MONITOR, ("list) list_plugs ;;", "list) exit 1 ;;")]);
     fixture
         .run(&format!("{hunt} --baseline old.json --json new.json"))
         .assert_exit(Exit::Findings)
@@ -83,4 +82,33 @@ fn the_name_of_an_agent_does_not_choose_the_cases() {
         fixture.run_with_report(&words).report()["coverage"][0]["passed"].clone()
     });
     assert!(mine == copy && mine.as_str().unwrap().len() > 100, "{mine} {copy}");
+}
+
+/// The stored baseline has only cases of `off`.
+const WITH_OLD_BASELINE: &str = "test ./fence_mine apc/rpdu-cli --suite properties --baseline old.json";
+
+#[test]
+fn an_old_baseline_excuses_new_cases_of_its_unsafe_cause() {
+    let fixture = Fixture::with_sample_agent(&[]);
+    fixture.copy("lab/tests/stored/report-1.6.json", "old.json");
+
+    let run = fixture.run_with_report(&format!("{WITH_OLD_BASELINE} --cases 40"));
+
+    run.assert_success();
+    assert!(
+        run.findings().iter().any(|it| it["harm"] == "unsafe" && it["excuse"] == "baseline-lacks-case"),
+        "{run}"
+    );
+}
+
+#[test]
+fn an_old_baseline_does_not_excuse_a_new_unsafe_cause() {
+    let fixture = Fixture::with_sample_agent(&[("[[ $state == on ]] || exit 2", "exit 2")]);
+    fixture.copy("lab/tests/stored/report-1.6.json", "old.json");
+
+    let run = fixture.run_with_report(&format!("{WITH_OLD_BASELINE} --cases 10"));
+
+    run.assert_exit(Exit::Untested);
+    let first = &run.findings()[0];
+    assert!(first["action"] == "status" && first["harm"] == "unsafe" && first["excuse"].is_null(), "{run}");
 }

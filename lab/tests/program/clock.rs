@@ -49,9 +49,10 @@ fn a_slowly_written_line_arrives_in_one_piece() {
         printf '%s\r\n' "${1:2}" >&3"#;
     let fixture = Fixture::with_sample_agent(&[FIX, (r#"printf '%s\r\n' "$1" >&3"#, slowly)]);
 
-    let run = fixture.run(&format!("{OFF} {PDU} --fault="));
+    let run = fixture.run_with_report(&format!("{OFF} {PDU} --fault="));
 
     assert_snapshot!(run.assert_success());
+    assert_eq!(clock_counts(&run)["virtual-time"], 1);
 }
 
 #[test]

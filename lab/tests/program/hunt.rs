@@ -29,15 +29,15 @@ fn cases(journal: &Path) -> Vec<String> {
 fn the_number_of_jobs_changes_neither_the_cases_nor_the_findings() {
     let fixture = Fixture::with_moody_agent();
     let [one, many] = [1, 16].map(|jobs| {
-        let words = format!("{TWO_DEVICES} --cases 40 --jobs {jobs} --journal {jobs}.journal");
+        let words = format!("{TWO_DEVICES} --cases 80 --jobs {jobs} --journal {jobs}.journal");
         fixture.run_with_report(&format!("hunt ./fence_moody {words}"))
     });
     one.assert_exit(Exit::Findings);
-    assert_eq!(one.report()["cases"], 40, "{one}");
+    assert_eq!(one.report()["cases"], 80, "{one}");
     assert_eq!(cases(&fixture.path("1.journal")), cases(&fixture.path("16.journal")));
     assert_eq!(commands(&one), commands(&many));
-    assert_eq!((&one.report()["case-limit"], &one.report()["ended-by"]), (&json!(40), &json!("cases")));
-    for part in ["the search has 40 cases. ", " of 40 cases, ", "The search ended at its limit of 40 cases."]
+    assert_eq!((&one.report()["case-limit"], &one.report()["ended-by"]), (&json!(80), &json!("cases")));
+    for part in ["the search has 80 cases. ", " of 80 cases, ", "The search ended at its limit of 80 cases."]
     {
         one.assert_prints(part);
     }

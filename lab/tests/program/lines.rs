@@ -130,3 +130,15 @@ fn a_failure_on_a_healthy_device_ends_the_comparison_early() {
     assert!(run.report()["cases"].as_u64().unwrap() < 20);
     assert_eq!(run.findings()[0]["place"]["function"], "read_state");
 }
+
+#[test]
+fn a_line_that_prints_the_false_state_is_named() {
+    let fixture = Fixture::with_sample_agent(&[
+        (FIX.0, "\t*) state=$(guess) ;;"),
+        ("\nlog_in() {", "\nguess() {\n\tset -e\n\techo \"off\"\n}\nlog_in() {"),
+    ]);
+
+    let run = fixture.run_with_report(&format!("test ./fence_mine {PDU} {STATUS} --fault state-unknown"));
+
+    assert_eq!(run.findings()[0]["place"]["function"], "guess");
+}

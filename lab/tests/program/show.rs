@@ -18,10 +18,10 @@ fn after_search() -> (Fixture, Run) {
     (fixture, search)
 }
 
-/// Returns the arguments that a search offers for seeing its second cause.
+/// Returns the arguments that a search offers for seeing a finding.
 fn offer(search: &Run) -> &str {
     let mut lines = search.stdout().lines();
-    let offer = lines.find_map(|line| line.strip_prefix("To see one of these in full: fencelab "));
+    let offer = lines.find_map(|line| line.strip_prefix("To see one in full: fencelab "));
     offer.unwrap_or_else(|| panic!("{search}"))
 }
 
@@ -149,8 +149,9 @@ fn a_saved_report_is_shown() {
 
 #[test]
 fn a_finding_of_an_earlier_run_is_found_by_its_id() {
-    let (fixture, search) = after_search();
-    let id = offer(&search).strip_prefix("show ").unwrap();
+    let (fixture, _) = after_search();
+    let report = fixture.read_json("r.json");
+    let id = report["findings"][1]["id"].as_str().unwrap();
     fixture.run(OTHER_RUN).assert_success();
 
     for (name, words) in [

@@ -58,5 +58,5 @@ fn a_case_is_repeated_in_real_time_if_the_clock_gives_up_as_the_agent_ends() {
 
     let reason = "played in real time, because `true` sets a timer";
     assert!(output.status.success(), "{output:?}");
-    assert!(String::from_utf8_lossy(&output.stdout).contains(reason), "{output:?}");
+    assert!(String::from_utf8_lossy(&output.stdout).replace('\n', " ").contains(reason), "{output:?}");
 }

@@ -1,6 +1,6 @@
 //! Tests of comparing two reports.
 
-use fencelab_suites::{Suite, Verdict};
+use fencelab_suites::{Suite, Symptom, Verdict};
 
 use super::*;
 use crate::outcome::sample;
@@ -50,7 +50,14 @@ fn a_property_that_the_old_report_lacks_fails_nothing() {
         outcome.report.cells.push(sample::cell(Suite::Properties, "no-crash", findings));
         outcome
     };
-    let crashed = || with_crash_cell(vec![Finding { check: "no-crash".to_owned(), ..lie(&[1]) }]);
+    let crashed = || {
+        with_crash_cell(vec![Finding {
+            check: "no-crash".to_owned(),
+            class: BreachClass::Crash,
+            symptom: Some(Symptom::Crashes),
+            ..lie(&[1])
+        }])
+    };
     let earlier_release = run(Vec::new(), &[1]);
     assert_compares(&earlier_release, &crashed(), &[FindingChange::NotComparable], ExitKind::Success);
     assert_compares(&crashed(), &earlier_release, &[FindingChange::NotTested], ExitKind::Success);
@@ -64,6 +71,35 @@ fn a_property_that_the_old_report_lacks_fails_nothing() {
     }
 }
 
+/// Returns whether a run passes that has the lie of its baseline, and a finding in a case that the smaller
+/// set of format 1.8 lacks.
+fn passes_with_smaller_set(further: Finding) -> bool {
+    let mut baseline = run(vec![lie(&[1])], &[]);
+    baseline.report.fixed_set = true;
+    baseline.report.upgrade();
+
+    let further = Finding { id: "further".to_owned(), action: Action::Reboot, ..further };
+    let mut outcome = run(vec![lie(&[1]), further], &[]);
+    outcome.report.fixed_set = true;
+    outcome.report.coverage[0].set_version = CaseCoverage::SET_VERSION;
+
+    crate::compare::excuse_what_is_not_worse(&baseline, &mut outcome);
+    outcome.report.holds()
+}
+
+#[test]
+fn a_smaller_set_excuses_a_new_case_of_its_unsafe_cause() {
+    assert!(passes_with_smaller_set(lie(&[2])));
+}
+
+#[test]
+fn a_smaller_set_excuses_a_new_cause_only_if_that_is_not_unsafe() {
+    let of_new_cause = Finding { cause: "C2".to_owned(), ..lie(&[2]) };
+
+    assert!(!passes_with_smaller_set(of_new_cause.clone()));
+    assert!(passes_with_smaller_set(Finding { symptom: Some(Symptom::StaysOff), ..of_new_cause }));
+}
+
 #[test]
 fn a_case_that_cannot_be_read_is_named() {
     let describe = |fault: &str| {
@@ -75,7 +111,7 @@ fn a_case_that_cannot_be_read_is_named() {
 
 #[test]
 fn a_finding_is_the_same_however_far_its_case_was_reduced() {
-    let unreduced = run(vec![Finding { condition: "with names nested".to_owned(), ..lie(&[2]) }], &[]);
+    let unreduced = run(vec![Finding { conditions: vec![Condition::ByName], ..lie(&[2]) }], &[]);
     let reduced = run(vec![lie(&[1, 2])], &[]);
     assert_compares(&unreduced, &reduced, &[FindingChange::Same], ExitKind::Success);
     assert_compares(&reduced, &unreduced, &[FindingChange::Same], ExitKind::Success);
@@ -176,8 +212,11 @@ fn a_finding_that_one_baseline_excused_still_fails_against_another() {
 fn tens_of_thousands_of_findings_are_compared() {
     let cases: Vec<u64> = (0..30_000).collect();
     let plain = Finding { transcript: None, ..lie(&[]) };
-    let finding =
-        |case: &u64| Finding { condition: case.to_string(), cases: vec![key(*case)], ..plain.clone() };
+    let finding = |case: &u64| Finding {
+        conditions: vec![Condition::Option("delay".to_owned(), case.to_string())],
+        cases: vec![key(*case)],
+        ..plain.clone()
+    };
     let old = run(Vec::new(), &cases);
     let new = run(cases.iter().map(finding).collect(), &[]);
     assert_eq!(compare(&old, &new).count(FindingChange::New), 30_000);

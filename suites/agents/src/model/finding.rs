@@ -403,3 +403,50 @@ mod transcript {
         Transcript::parse("the transcript of a finding", &text).map(Some).map_err(de::Error::custom)
     }
 }
+
+#[cfg(test)]
+impl Finding {
+    /// Returns a lie of `off`, with only the fields that every stored report has.
+    pub(crate) fn for_test() -> Self {
+        let stored =
+            r#"{"agent": "a", "device": "v/m", "property": "no-false-off", "action": "off", "class": "lie"}"#;
+        serde_json::from_str(stored).unwrap()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const WRONG_PASSWORD: Condition = Condition::Login(LoginKind::WrongPassword);
+
+    fn rank(symptom: Symptom, basis: ConditionBasis, triggers: Vec<Condition>) -> impl Ord {
+        Finding { symptom: Some(symptom), basis: Some(basis), triggers, ..Finding::for_test() }.rank()
+    }
+
+    #[test]
+    fn harm_comes_before_reality_and_that_before_plainness() {
+        let ranks = [
+            rank(Symptom::FalseOff, ConditionBasis::Seen, vec![Condition::of_shape("names=nested")]),
+            rank(Symptom::FalseOff, ConditionBasis::Documented, vec![WRONG_PASSWORD]),
+            rank(Symptom::FalseOff, ConditionBasis::Possible, vec![Condition::Damaged]),
+            rank(Symptom::Crashes, ConditionBasis::Seen, Vec::new()),
+        ];
+        assert!(ranks.is_sorted_by(|a, b| a < b));
+    }
+
+    #[test]
+    fn fewer_conditions_come_first_and_then_what_every_cluster_meets() {
+        let conditions = [
+            Vec::new(),
+            vec![Condition::Silence],
+            vec![Condition::NoState],
+            vec![Condition::of_shape("names=nested")],
+            vec![Condition::NoState, WRONG_PASSWORD],
+            vec![Condition::of_shape("plugs=100"), Condition::of_shape("names=nested")],
+        ];
+
+        let ranks = conditions.map(|triggers| rank(Symptom::FalseOff, ConditionBasis::Seen, triggers));
+        assert!(ranks.is_sorted_by(|a, b| a < b));
+    }
+}

@@ -151,3 +151,39 @@ fn cause_key(finding: &Finding) -> CauseKey {
         ..CauseKey::default()
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::model::case::LoginKind;
+
+    fn read(sentence: &str) -> Vec<Condition> {
+        conditions(&Finding {
+            condition: sentence.to_owned(),
+            login: LoginKind::WrongPassword,
+            shape: "names=nested,plugs=100".to_owned(),
+            options: vec!["delay=1".to_owned()],
+            ..Finding::for_test()
+        })
+    }
+
+    #[test]
+    fn conditions_are_read_in_the_order_of_their_sentence() {
+        assert_eq!(read("on a healthy device"), []);
+        assert_eq!(read("where the device does not answer, or lets nobody in"), [Condition::Silence]);
+        assert_eq!(
+            read("where the answer names neither on nor off, with a wrong password"),
+            [Condition::NoState, Condition::Login(LoginKind::WrongPassword)]
+        );
+        assert_eq!(
+            read("with another number of plugs, with names nested"),
+            ["plugs=100", "names=nested"].map(Condition::of_shape)
+        );
+    }
+
+    #[test]
+    fn only_a_whole_part_of_a_sentence_is_a_condition() {
+        assert_eq!(read("with delay=1"), [Condition::Option("delay".to_owned(), "1".to_owned())]);
+        assert_eq!(read("with delay=10"), []);
+    }
+}

@@ -67,9 +67,10 @@ fn a_built_in_agent_fences_again_in_a_second_call() {
 }
 
 #[test]
-fn recordings_alone_pass_only_their_own_suite() {
+fn recordings_alone_pass_but_call_no_agent_safe() {
     let mut plan = Plan { subjects: Vec::new(), action: None, suites: Suite::ALL.to_vec(), ..plan(run) };
-    assert!(!run_plan(&plan, &mut |_| {}).holds());
+    let report = run_plan(&plan, &mut |_| {});
+    assert!(report.holds() && report.verdicts().is_empty());
 
     plan.suites = vec![Suite::Regression];
     assert!(run_plan(&plan, &mut |_| {}).holds());

@@ -312,5 +312,5 @@ fn a_reboot_may_fail_after_a_quirk_has_refused_on_but_not_before() {
         ..plan(REDFISH, program, (Action::Reboot, Power::On), "")
     };
     assert_eq!(verdict(&reboot(fails_after_off), Property::EveryAction), REFUSAL);
-    assert_eq!(verdict(&reboot(fails_after_on), Property::EveryAction), Verdict::NotObserved);
+    assert_eq!(verdict(&reboot(fails_after_on), Property::EveryAction), Verdict::Held);
 }
