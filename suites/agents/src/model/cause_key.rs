@@ -53,6 +53,9 @@ impl Topic {
         match condition {
             Condition::ByName => Topic::PlugNames,
             Condition::Shape(kind, _) if kind == "names" || kind == "plugs" => Topic::PlugNames,
+            Condition::Option(name, _) if name.starts_with("snmp_") => {
+                Topic::Option("snmp_version".to_owned())
+            }
             Condition::Option(name, _) => Topic::Option(name.clone()),
             Condition::Call(CallDetail::Password(style)) if *style != PasswordStyle::NonAscii => {
                 Topic::Quoting
@@ -89,7 +92,8 @@ impl CauseKey {
             return CauseKey { code: agent, topics, detail: finding.class.to_string(), ..Self::default() };
         };
         let evidence = finding.place.as_ref().and_then(|place| place.evidence);
-        let topics = topics(symptom, evidence, &finding.triggers);
+        let function = finding.function.as_deref().filter(|_| symptom == Symptom::FalseOff);
+        let topics = topics(symptom, evidence, function.is_some(), &finding.triggers);
 
         // One import defines a name for all its uses, and one bad value can break a library in many places.
         let is_in_library = finding.place.as_ref().is_some_and(|place| place.library);
@@ -113,6 +117,7 @@ impl CauseKey {
         let is_united = symptom.is_about_result() && topics.iter().any(Topic::is_of_setup);
         let detail = match symptom {
             Symptom::Fails | Symptom::Crashes if topics.is_empty() => message,
+            Symptom::FalseOff if !is_united => function.unwrap_or_default(),
             Symptom::MinorAction => finding.action.name(),
             Symptom::WrongList if topics.contains(&Topic::PlugNames) => "list",
             _ => "",
@@ -123,10 +128,16 @@ impl CauseKey {
 }
 
 /// Returns what an agent does not cope with, given the conditions that a symptom needs.
-fn topics(symptom: Symptom, evidence: Option<LineEvidence>, triggers: &[Condition]) -> Vec<Topic> {
-    // An unknown line may handle each kind of failure in another place, if the result depends on it.
-    let unites_failures =
-        evidence.is_some() || !matches!(symptom, Symptom::FalseOff | Symptom::WrongNode | Symptom::Fails);
+fn topics(
+    symptom: Symptom,
+    evidence: Option<LineEvidence>,
+    has_function: bool,
+    triggers: &[Condition],
+) -> Vec<Topic> {
+    // Unknown code may handle each kind of failure in another place, if the result depends on it.
+    let unites_failures = evidence.is_some()
+        || has_function
+        || !matches!(symptom, Symptom::FalseOff | Symptom::WrongNode | Symptom::Fails);
     let unites_firmware = evidence.is_some() || !symptom.is_about_result();
 
     let mut topics = Vec::new();

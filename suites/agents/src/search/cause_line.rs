@@ -62,6 +62,10 @@ pub(super) fn diverging_function(failing: &FailingRun<'_>, triggers: &[Condition
         return None;
     }
 
+    if let Some(function) = with_false_status(failing, &|status| diverging_function(status, triggers)) {
+        return Some(function);
+    }
+
     let passing = passing_sibling(failing, triggers)?;
     let (trace, passing) = (failing.run.trace()?, passing.trace()?);
     let point = trace.steps.iter().find(|point| sources.is_own(**point) && !passing.reaches(**point))?;
@@ -76,6 +80,16 @@ fn passing_sibling(failing: &FailingRun<'_>, triggers: &[Condition]) -> Option<A
 /// Returns the line at which `status` goes wrong in the same circumstances, if the failing run has passed
 /// it too. The other actions act on that false state.
 fn line_of_false_status(failing: &FailingRun<'_>, triggers: &[Condition]) -> Option<SourcePlace> {
+    let place = with_false_status(failing, &|status| find(status, triggers))?;
+    let file = failing.executor.subject().followed()?.sources.files().find(|file| file.path == place.path)?;
+    failing.run.trace()?.reaches(file.point(file.statement_at(place.line)?)).then_some(place)
+}
+
+/// Plays `status` in the circumstances of an action that switches, and examines it if it reports a false state.
+fn with_false_status<T>(
+    failing: &FailingRun<'_>,
+    examine: &dyn Fn(&FailingRun<'_>) -> Option<T>,
+) -> Option<T> {
     let FailingRun { executor, case, .. } = *failing;
     let metadata = &executor.subject().metadata;
     let switches = case.action.promises_off() || case.action.final_power().is_some();
@@ -89,7 +103,7 @@ fn line_of_false_status(failing: &FailingRun<'_>, triggers: &[Condition]) -> Opt
             .filter_map(|(_, result)| result.into_breach())
             .find(|it| it.property == Property::NoFalseStatus)
     };
-    let place = [Power::On, Power::Off].into_iter().find_map(|power| {
+    [Power::On, Power::Off].into_iter().find_map(|power| {
         let case = &Case { action: Action::Status, power, ..case.clone() };
         let needs = RequiredRuns::Once;
         let played = &executor.play(case, needs, true)?;
@@ -100,11 +114,8 @@ fn line_of_false_status(failing: &FailingRun<'_>, triggers: &[Condition]) -> Opt
         if is_false_off(failing.breach.symptom) && !is_false_off(breach.symptom) {
             return None;
         }
-        find(&FailingRun { case, needs, played, run: &played.run, breach, judge, ..*failing }, triggers)
-    })?;
-
-    let file = executor.subject().followed()?.sources.files().find(|file| file.path == place.path)?;
-    failing.run.trace()?.reaches(file.point(file.statement_at(place.line)?)).then_some(place)
+        examine(&FailingRun { case, needs, played, run: &played.run, breach, judge, ..*failing })
+    })
 }
 
 /// The search for a decision whose other outcome removes a finding.

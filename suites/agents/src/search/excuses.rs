@@ -10,8 +10,11 @@ use crate::search::plan::Plan;
 /// Marks a finding as known and as excused, as far as the plan allows.
 pub(crate) fn apply(plan: &Plan, subject: &AgentUnderTest, finding: &mut Finding) {
     let list = &plan.expected;
+    // The patterns of the built-in list stand for known bugs too.
+    let mut listed = listed_reason(plan, subject, finding);
+    let by_pattern = listed.take_if(|_| list.has_released_agents() && list.is_pinned());
     let known_bug = if is_installed(plan, &subject.agent) && subject.earlier.is_none() {
-        list.recognise(subject.agent.name(), &subject.code_checksum(), finding)
+        list.recognise(subject.agent.name(), &subject.code_checksum(), finding).or(by_pattern)
     } else {
         None
     };
@@ -23,7 +26,7 @@ pub(crate) fn apply(plan: &Plan, subject: &AgentUnderTest, finding: &mut Finding
 
     // An agent that is unsafe in its everyday use must not pass because others know that.
     let may_be_known = !(finding.harm() == Some(Harm::Unsafe) && finding.needs_nothing_unusual());
-    if let Some(reason) = listed_reason(plan, subject, finding) {
+    if let Some(reason) = listed {
         finding.set_excuse(Excuse::Listed, Some(reason));
     } else if may_be_known && library_bug.is_some() && list.has_released_agents() {
         finding.set_excuse(Excuse::LibraryBug, library_bug);
