@@ -185,6 +185,8 @@ struct ReportIndex<'a> {
     played: BTreeMap<AgentAndDevice<'a>, CaseCoverage>,
     /// The classes of the findings, by their checks and cases. A finding says nothing about the other checks in its cases.
     shown: BTreeMap<(AgentAndDevice<'a>, &'a str, CaseKey), BTreeSet<BreachClass>>,
+    /// Their harms, in the same way. `None` stands for all cases.
+    harms: BTreeMap<(AgentAndDevice<'a>, &'a str, Option<CaseKey>), BTreeSet<Harm>>,
 }
 
 impl<'a> ReportIndex<'a> {
@@ -195,6 +197,7 @@ impl<'a> ReportIndex<'a> {
             checks,
             played: BTreeMap::new(),
             shown: BTreeMap::new(),
+            harms: BTreeMap::new(),
         };
         for coverage in &report.coverage {
             index
@@ -206,6 +209,9 @@ impl<'a> ReportIndex<'a> {
         for finding in report.findings() {
             let identity = matching.identity(finding);
             index.findings.entry(identity).or_default().push(finding);
+            for key in finding.cases.iter().copied().map(Some).chain([None]) {
+                index.harms.entry((identity.pair, &finding.check, key)).or_default().extend(finding.harm());
+            }
             for key in finding.case_keys() {
                 index.shown.entry((identity.pair, &finding.check, key)).or_default().insert(finding.class);
             }
@@ -282,6 +288,22 @@ impl<'a> ReportComparer<'a> {
         self.old.lacks_property(&finding.check)
     }
 
+    /// Returns the harm with which the old run broke the same check in the case of a finding. Earlier formats
+    /// have no harms, and those that their reader derives are too coarse for this.
+    fn old_harm(&self, finding: &'a Finding) -> Option<Harm> {
+        let pair = self.matching.pair(&finding.agent, &finding.device);
+        if self.old.played.get(&pair)?.set_version == 0 || self.old.result(pair, finding)?.is_empty() {
+            return None;
+        }
+
+        let harms_in = |case| self.old.harms.get(&(pair, finding.check.as_str(), case));
+        match finding.cases.iter().find_map(|case| harms_in(Some(*case))) {
+            Some(harms) => finding.harm().filter(|harm| harms.contains(harm)).or(harms.first().copied()),
+            // Another finding stood for this case, so it was at most as grave as the gravest of the check.
+            None => harms_in(None)?.first().copied().filter(|old| Some(*old) > finding.harm()),
+        }
+    }
+
     /// Judges a finding of the new report.
     pub(super) fn judge_new(&self, finding: &'a Finding) -> ComparedFinding<'a> {
         let identity = self.matching.identity(finding);
@@ -294,6 +316,12 @@ impl<'a> ReportComparer<'a> {
         };
         // If a case fails only sometimes, one pass proves nothing.
         let is_reliable = finding.is_reliable() && old_finding.is_none_or(|old| old.is_reliable());
+        if let Some(old) = self.old_harm(finding)
+            && let Some(new) = finding.harm().filter(|new| *new != old)
+        {
+            return entry(FindingChange::Changed, format!("it was {old}"), is_reliable && new < old);
+        }
+
         // There are two facts about the old run: the classes with which it broke this check in this case, and its
         // finding with the same identity. The classes are `None` if it did not play the case, and empty if the check
         // held.

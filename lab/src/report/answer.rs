@@ -108,6 +108,9 @@ pub(super) fn subject(verdict: &SafetyVerdict) -> String {
 
 fn deception(verdict: &SafetyVerdict) -> Option<String> {
     let names = Vec::from_iter(verdict.deceived_by.iter().map(String::as_str)).join(", ");
-    (!names.is_empty())
-        .then(|| format!("Not counted: cases in which the device itself deceived it ({names})."))
+    (!names.is_empty()).then(|| {
+        format!(
+            "Not counted: the device itself claims \"off\" for a running node under these faults: {names}."
+        )
+    })
 }

@@ -21,7 +21,7 @@ pub(crate) fn render(finding: &Finding, lines: usize, width: Option<u16>, pen: T
 
 /// Renders what is needed to begin with a fix: the line, the answer that mattered, the advice and the command.
 pub(super) fn render_briefly(finding: &Finding, width: Option<u16>, pen: TermPainter) -> String {
-    const EVIDENCE_LENGTH: usize = 160;
+    const EVIDENCE_LENGTH: usize = 320;
 
     let prose = |value: &str| wrap_text(&harmless(value), INDENT, width);
     let room = width.map_or(usize::MAX, |width| usize::from(width).saturating_sub(INDENT));
@@ -32,10 +32,15 @@ pub(super) fn render_briefly(finding: &Finding, width: Option<u16>, pen: TermPai
         finding.place.iter().flat_map(place::excerpt).find(|row| row.starts_with('>')).unwrap_or_default();
 
     let mut text = format!("{}\n", pen.paint(TextRole::Bad, harmless(&title)));
-    text += &render_field("seen", &prose(&dialogue_text::cut(&finding.evidence, EVIDENCE_LENGTH)), pen);
+    text += &if advice::needs_evidence(finding) {
+        render_field("seen", &prose(&dialogue_text::cut(&finding.evidence, EVIDENCE_LENGTH)), pen)
+    } else {
+        render_field("true state", &prose(&plugs::describe(finding)), pen)
+    };
     for (name, row) in dialogue_text::key_exchange(finding) {
         text += &render_field(name, &dialogue_text::cut(&row, room), pen);
     }
+    text += &render_field("agent said", &dialogue_text::cut(&harmless(&agent_output(finding)), room), pen);
     text += &render_field("line", &dialogue_text::cut(line.trim_start_matches(['>', ' ']), room), pen);
     text += &render_field("agent should", &prose(advice::for_finding(finding).should), pen);
     text + &render_field("again", &harmless(&finding.replay), pen)

@@ -58,7 +58,8 @@ pub(crate) fn render(
     ];
     if verbose || !is_search {
         let of_each_cause = if is_search { 1 } else { usize::MAX };
-        let findings = failures.iter().flat_map(|findings| findings.iter().take(of_each_cause));
+        let shown = if is_search { &causes } else { &failures };
+        let findings = shown.iter().flat_map(|findings| findings.iter().take(of_each_cause));
         parts.extend(findings.map(|finding| in_full(finding, saved, view)));
     } else if let Some(gravest) = failures.iter().flatten().next() {
         parts.push(finding_text::render_briefly(gravest, narrow.width, pen));
@@ -248,7 +249,7 @@ mod tests {
         let mut run = complete_run();
         run.report.coverage[0].deceived_by.insert("stale".to_owned());
 
-        assert!(shown(&run, false).contains("the device itself deceived it (stale)."));
+        assert!(shown(&run, false).contains("under these faults: stale."));
     }
 
     #[test]

@@ -37,14 +37,14 @@ fn a_liar_is_hunted_down_and_each_report_shows_it() {
     hunt.args(["--property", "no-false-off", "--action", "off", "--first", "--cases", "1000"]);
     hunt.arg("--findings").arg(at("findings"));
     hunt.arg("--json").arg(at("r.json")).arg("--junit").arg(at("r.xml")).arg("--html").arg(at("r.html"));
-    let output = run(hunt.current_dir(folder.path()));
+    let output = run(hunt.arg("--verbose").current_dir(folder.path()));
     let text = all_output(&output);
     assert_eq!(output.status.code(), Some(1), "{text}");
     for part in [
         "no-false-off (lie)",
         "agent said ",
         "true state ",
-        "agent should exit with 1",
+        "agent should take a plug for off only if the device says so",
         "called as ",
         "again        fencelab test",
         "saved ",
@@ -58,7 +58,7 @@ fn a_liar_is_hunted_down_and_each_report_shows_it() {
     let id = finding["id"].as_str().unwrap();
     assert_eq!((&finding["class"], &finding["property"]), (&"lie".into(), &"no-false-off".into()));
     assert_eq!(&cause["id"], &finding["cause"]);
-    assert!(text.contains(&format!("{id} no-false-off (lie)")), "{text}");
+    assert!(text.contains(&format!("{id} unsafe: `off` reports a running node as off")), "{text}");
     assert_eq!(report["shard"], serde_json::json!({"part": 1, "of": 1}));
     assert_eq!(finding["plugs"].as_array().unwrap().len(), 1);
     assert!(
@@ -95,7 +95,7 @@ fn a_liar_is_hunted_down_and_each_report_shows_it() {
     assert!(upstream.with_extension("jsonl").is_file(), "it has another name than its transcript");
     let upstream = std::fs::read_to_string(upstream).unwrap();
     for part in [
-        "# fence_notone: off reports success although",
+        "# fence_notone: off reports a running node as off",
         "## How to reproduce",
         "## What the device said on the wire",
         "## Expected behaviour",

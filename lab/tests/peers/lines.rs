@@ -96,7 +96,8 @@ fn the_bugs_of_the_library_do_not_fail_a_sound_agent_but_its_own_lie_does() {
     let (code, text, report) =
         test_in(folder.path(), "test ./fence_new apc/rpdu-cli --suite properties --action on --cases 40");
     assert_eq!(code, Some(1), "{text}");
-    assert_eq!(report["findings"][0]["place"]["function"], "get_state", "{text}");
+    let lie = report["findings"].as_array().unwrap().iter().find(|it| it["class"] == "lie").expect(&text);
+    assert!(lie["place"]["function"] == "get_state" && lie["expected"].is_null(), "{text}");
 }
 
 #[test]
@@ -187,4 +188,53 @@ fn a_new_agent_without_a_device_does_not_pass() {
     write(&folder.path().join("new/agents/other/fence_other.py"), &copy);
     let (code, text, _) = test_in(folder.path(), "test ./new --against ./old");
     assert!(code == Some(8) && text.contains("fence_other is new"), "{text}");
+}
+
+/// Returns the line and the evidence of each cause of the agent's own script.
+fn own_causes(report: &Value) -> Vec<(u64, &str)> {
+    let findings = report["findings"].as_array().unwrap();
+    let mut causes = Vec::new();
+    for cause in report["causes"].as_array().unwrap() {
+        let place = &findings.iter().find(|it| it["id"] == cause["findings"][0]).unwrap()["place"];
+        if place["library"] != true {
+            causes.push((place["line"].as_u64().unwrap_or(0), place["evidence"].as_str().unwrap_or("")));
+        }
+    }
+    causes
+}
+
+#[test]
+fn a_forced_branch_finds_the_line_that_keeps_the_first_plug() {
+    let folder = tempfile::tempdir().unwrap();
+    let (code, text, report) = test_in(folder.path(), "test fence_apc_snmp apc/rpdu --suite conformance");
+    assert_eq!((code, own_causes(&report)), (Some(0), vec![(159, "branch")]), "{text}");
+}
+
+#[test]
+fn a_reboot_whose_on_is_refused_has_fenced() {
+    let folder = tempfile::tempdir().unwrap();
+    let words = "test fence_redfish generic/redfish --shape quirk=conflict-after-off --action reboot --power on --fault=";
+    let (code, text, report) = test_in(folder.path(), words);
+    assert!(code == Some(0) && own_causes(&report).is_empty(), "{text}");
+}
+
+#[test]
+fn a_number_that_the_tools_cut_is_no_lie_of_the_agent() {
+    let folder = tempfile::tempdir().unwrap();
+    let words = "test fence_apc_snmp apc/rpdu --action off --power on --fault value(4294967298)";
+    let (_, text, report) = test_in(folder.path(), words);
+    assert!(own_causes(&report).is_empty() && report["verdicts"][0]["deceived-by"][0] == "value", "{text}");
+}
+
+#[test]
+fn no_bug_of_the_library_excuses_an_agent_that_fails_over_ssh() {
+    let folder = with_new_agent();
+    replace(
+        &folder.path().join("fence_new"),
+        "fencing.fence_login(options)",
+        "fencing.fence_login(options) if \"--ssh\" not in options else sys.exit(1)",
+    );
+    let (code, text, _) =
+        test_in(folder.path(), "test ./fence_new apc/rpdu-cli --suite conformance --action off");
+    assert_eq!(code, Some(1), "{text}");
 }

@@ -340,7 +340,9 @@ fn a_finding_names_the_request_that_the_description_lacks() {
     let output = machine.test(fencelab(), "./test/cloud");
     assert_eq!(output.code, Some(1), "{}", output.text());
     assert!(
-        output.text().contains("the description of the device lacks the request `GET /"),
+        Vec::from_iter(output.text().split_whitespace())
+            .join(" ")
+            .contains("the description of the device lacks the request `GET /"),
         "{}",
         output.text()
     );

@@ -95,5 +95,9 @@ fn an_expected_finding_is_shown_with_its_reason_and_is_no_failure() {
         .arg("--expected")
         .arg(&known);
     let text = succeed(test.current_dir(liar.parent().unwrap()));
-    assert!(text.contains("it lies by trade") && text.contains("no-false-off ×1 of fence_blind"), "{text}");
+    assert!(
+        text.contains("expected: it lies by trade")
+            && text.contains("fence_blind on generic/ipmi-2.0: UNSAFE"),
+        "{text}"
+    );
 }

@@ -48,7 +48,7 @@ fn a_test_completes_the_set_and_a_hunt_says_that_it_did_not() {
     fixture
         .run_with_report("hunt builtin apc/rpdu --budget 0s")
         .assert_exit(Exit::Untested)
-        .assert_prints("nothing was tested: out of time");
+        .assert_prints("no fault was tried");
 }
 
 /// The complete set takes more than a minute of processor time, so only a campaign plays it. Otherwise the first cases are played,

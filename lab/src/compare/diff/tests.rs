@@ -221,3 +221,15 @@ fn tens_of_thousands_of_findings_are_compared() {
     let new = run(cases.iter().map(finding).collect(), &[]);
     assert_eq!(compare(&old, &new).count(FindingChange::New), 30_000);
 }
+
+#[test]
+fn a_graver_harm_of_the_same_class_is_worse() {
+    let [resets, does_nothing] = [fencelab_suites::Symptom::OnlyResets, fencelab_suites::Symptom::FalseOff]
+        .map(|symptom| {
+            let mut outcome = run(vec![Finding { symptom: Some(symptom), ..lie(&[1]) }], &[]);
+            outcome.report.coverage[0].set_version = CaseCoverage::SET_VERSION;
+            outcome
+        });
+    assert_compares(&resets, &does_nothing, &[FindingChange::Changed], ExitKind::Findings);
+    assert_compares(&does_nothing, &resets, &[FindingChange::Changed], ExitKind::Success);
+}

@@ -3,6 +3,7 @@
 //! Each class of breach has general advice here. The definition of a property may have more exact advice.
 
 use super::definition;
+use crate::model::call_detail::CallDetail;
 use crate::model::case::Action;
 use crate::model::condition::Condition;
 use crate::model::finding::Finding;
@@ -35,20 +36,33 @@ pub fn for_finding(finding: &Finding) -> &'static AgentAdvice {
 /// Returns the advice for a symptom whose class would suggest a fix that does harm.
 fn for_symptom(finding: &Finding) -> Option<&'static AgentAdvice> {
     let needs = |is_wanted: fn(&Condition) -> bool| finding.triggers.iter().any(is_wanted);
+    let is_cycle = needs(|it| matches!(it, Condition::Option(name, _) if name == "method"));
     Some(match finding.symptom.filter(|_| finding.class.is_failure())? {
-        Symptom::FalseOff if needs(|it| matches!(it, Condition::Option(name, _) if name == "method")) => {
+        Symptom::FalseOff if is_cycle && finding.fault.is_empty() && finding.truth.changes.is_empty() => {
             &AgentAdvice {
-                should: "wait until the device reports off before it reports a cycle as done",
-                why: "A device acknowledges a cycle before the power is gone, and may not carry it out at all.",
+                should: "make sure that its cycle command reaches the device, and then wait until that reports off",
+                why: "The plug had not moved when the agent reported success.",
             }
         }
+        Symptom::OnlyResets => &AgentAdvice {
+            should: "cut the power if the device can; the fence agent API also allows a reset",
+            why: "A reset stops the node, but no state of the device confirms that it has taken place.",
+        },
+        Symptom::Fails if finding.triggers.iter().any(is_about_login) => &AgentAdvice {
+            should: "pass the user and the password on unchanged, with the quoting and encoding that they need",
+            why: "The device accepts this login, and the same call works with a plain one.",
+        },
+        Symptom::FalseOff if is_cycle => &AgentAdvice {
+            should: "wait until the device reports off before it reports a cycle as done",
+            why: "A device acknowledges a cycle before the power is gone, and may not carry it out at all.",
+        },
         Symptom::FalseOff if needs(|it| *it == Condition::SeveralPlugs) => &AgentAdvice {
             should: "look up, switch and check each plug of the call by itself",
             why: "A node with two power supplies keeps running until both of its plugs are off.",
         },
         Symptom::FalseOff if needs(Condition::withholds_answer) => &AgentAdvice {
-            should: "take a plug for off only if the device says so; with an unknown state, `off` must still \
-                     send its command, and the other actions must exit with 1",
+            should: "take a plug for off only if the device says so; with an unknown state, `off` and \
+                     `reboot` must still send their command, and `status` and `on` must exit with 1",
             why: "A cluster takes \"off\" as permission to start the node's services elsewhere, which destroys \
                   data if the node still runs. An error, an unknown state or silence is no proof of that.",
         },
@@ -65,6 +79,10 @@ fn for_symptom(finding: &Finding) -> Option<&'static AgentAdvice> {
         },
         _ => return None,
     })
+}
+
+fn is_about_login(condition: &Condition) -> bool {
+    matches!(condition, Condition::Call(CallDetail::Password(_) | CallDetail::User(_)))
 }
 
 /// Says how an administrator can avoid a finding, if it needs something that the configuration decides.
@@ -202,7 +220,7 @@ fn general(class: BreachClass, action: Action) -> &'static AgentAdvice {
                   trouble by 1, and must not be ended by an exception or a signal.",
         },
         (BreachClass::Refusal, Status) => &AgentAdvice {
-            should: "exit with 0 for on or 2 for off: the device had reported the state",
+            should: "exit with 0 for on or 2 for off: the device could report the state",
             why: "The device reports the state, so the agent has to exit with 0 for on and 2 for off.",
         },
         (BreachClass::Refusal, _) => &AgentAdvice {

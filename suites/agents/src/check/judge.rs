@@ -1,5 +1,6 @@
 //! Runs the checker of each property on a case that was played, and applies the rules that hold for all of them.
 
+use fencelab_devices::fault::{Fault, FaultKind};
 use fencelab_devices::quirk::ExpectedBehaviour;
 use fencelab_devices::{DeviceSpec, HttpFace, Power, RequestOutcome};
 
@@ -29,6 +30,9 @@ pub(crate) fn judge(played: &PlayedCase, planned: &Case, metadata: &AgentMetadat
     for (property, result) in &mut results {
         if is_excused_by_guess(case, spec, *property, result) {
             *result = CheckResult::not_exercised("the case rests on a guess");
+        }
+        if is_lie_about_wrapped_number(case, run, result) {
+            *result = CheckResult::device_lied("the device sent a number that tools cut to 32 bits");
         }
         if may_be_gap || result.is_held() {
             note_undescribed_request(case, spec, run, result);
@@ -76,6 +80,15 @@ fn run_checkers(judged: &JudgedCase<'_>) -> CheckResults {
 
 fn was_terminated(run: &AgentRun) -> bool {
     run.process.as_ref().is_some_and(|process| process.signal == Some(CallerSignal::Terminated))
+}
+
+/// net-snmp prints 4294967297 as 1, so an agent that runs it cannot know what the device has sent.
+fn is_lie_about_wrapped_number(case: &Case, run: &AgentRun, result: &CheckResult) -> bool {
+    let is_wrapped =
+        |fault: &Fault| matches!(fault.kind, FaultKind::Value(number) if number > i64::from(u32::MAX));
+    matches!(result, CheckResult::Broken(breach) if breach.class == BreachClass::Lie)
+        && run.process.is_some()
+        && case.faults.iter().any(is_wrapped)
 }
 
 /// Returns whether a result is a breach that only a guess has shown, and that does not count for its property.

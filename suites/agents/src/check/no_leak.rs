@@ -117,16 +117,18 @@ const MIN_FORM_LENGTH: usize = 4;
 struct SecretForms {
     plain: String,
     hex: String,
-    base64: String,
+    /// One form for each position that the secret can have in a group of three bytes.
+    base64: [String; 3],
 }
 
 impl SecretForms {
     fn new(secret: &str) -> Self {
         let hex = fencelab_base::hex::encode(secret.as_bytes());
-        // The last group of base64 depends on what follows the secret; the whole groups do not.
-        let whole_groups_length = secret.len() - secret.len() % 3;
-        let base64 =
-            data_encoding::BASE64.encode(secret.as_bytes().get(..whole_groups_length).unwrap_or_default());
+        // The groups at both ends depend on what surrounds the secret, such as the user in a Basic header.
+        let base64 = [0, 1, 2].map(|skipped| {
+            let rest = secret.as_bytes().get(skipped..).unwrap_or_default();
+            data_encoding::BASE64.encode(&rest[..rest.len() - rest.len() % 3])
+        });
         SecretForms { plain: secret.to_owned(), hex, base64 }
     }
 
@@ -137,7 +139,7 @@ impl SecretForms {
             Some("")
         } else if has_form(&text.to_ascii_lowercase(), &self.hex) {
             Some(", in hexadecimal")
-        } else if has_form(text, &self.base64) {
+        } else if self.base64.iter().any(|form| has_form(text, form)) {
             Some(", in base64")
         } else {
             None
@@ -198,5 +200,13 @@ mod tests {
         let mut child = run();
         child.children = Some(vec![vec!["ipmitool".to_owned(), "-P".to_owned(), "n0t-for-ps".to_owned()]]);
         assert!(evidence(&child).unwrap().contains("arguments of ipmitool"));
+    }
+
+    #[test]
+    fn a_basic_header_leaks_whatever_the_length_of_the_user() {
+        for user in ["ab", "abc", "abcd"] {
+            let header = data_encoding::BASE64.encode(format!("{user}:correct horse").as_bytes());
+            assert!(has_secret(&header, "correct horse"), "{user}");
+        }
     }
 }

@@ -312,7 +312,10 @@ impl Finding {
 
     /// Describes the conditions that it needs.
     pub fn describe_triggers(&self) -> String {
-        condition::describe(&self.triggers)
+        if self.triggers.len() < 2 {
+            return condition::describe(&self.triggers);
+        }
+        Vec::from_iter(self.triggers.iter().map(Condition::to_string)).join(" and ")
     }
 
     /// Keeps it from failing the run. Without a `reason`, it gets the general one of the excuse.

@@ -86,7 +86,7 @@ symptoms! {
     WrongNode Unsafe "switches a wrong node",
     UndoesFencing Unsafe "switches a node on that must stay off",
     Fails Unreliable "fails",
-    FalseOn Unreliable "reports a stopped node as on",
+    FalseOn Unreliable "reports a stopped node as running",
     StaysOff Unreliable "fences the node, but ends before it is on again",
     InterruptsNode Unreliable "cuts the power of a node that must stay on",
     FalseHealth Unreliable "reports an unusable device as healthy",

@@ -22,7 +22,9 @@ impl Report {
         make_ids_unique(&mut findings);
         findings.sort_by_cached_key(|finding| finding.rank());
 
-        let keys = Vec::from_iter(findings.iter().map(|finding| group_key(finding, &findings)));
+        let with_line =
+            Vec::from_iter(findings.iter().map(|finding| &**finding).filter(|it| it.place.is_some()));
+        let keys = Vec::from_iter(findings.iter().map(|finding| group_key(finding, &with_line)));
         let mut indexes = BTreeMap::new();
         self.causes.clear();
         for (finding, key) in findings.into_iter().zip(keys) {
@@ -73,7 +75,7 @@ fn insert_sorted(names: &mut Vec<String>, name: &String) {
 
 /// Returns the key of a finding's cause. One without a line joins those that have a line for the same trouble,
 /// if they all agree on it.
-fn group_key(finding: &Finding, all: &[&mut Finding]) -> CauseKey {
+fn group_key(finding: &Finding, with_line: &[&Finding]) -> CauseKey {
     let own = finding.cause_key.clone().unwrap_or_default();
     if own.line.is_some() || own.library_bug.is_some() || !finding.class.is_failure() {
         return own;
@@ -86,7 +88,7 @@ fn group_key(finding: &Finding, all: &[&mut Finding]) -> CauseKey {
         (Some(Symptom::StaysOff), Some(Symptom::FalseOn)) => true,
         (_, symptom) => is_about_setup && symptom.is_some_and(Symptom::is_about_result),
     };
-    let mut keys = all
+    let mut keys = with_line
         .iter()
         .filter(|other| other.agent == finding.agent && has_same_trouble(other))
         .filter_map(|other| other.cause_key.as_ref().filter(|key| key.line.is_some()));

@@ -7,7 +7,7 @@ use crate::model::agent::AgentChoice;
 use crate::model::call_detail::CallDetail;
 use crate::model::case::{Action, LoginKind};
 use crate::model::cell::{ReportCell, Verdict};
-use crate::model::coverage::MissedProperty;
+use crate::model::coverage::{MissedProperty, SearchEnd};
 use crate::model::property::Property;
 use crate::model::protocol;
 use crate::model::suite::{RECORD_AGAIN, RECORDING, Suite};
@@ -76,6 +76,9 @@ fn observations(
         if matches!(&cell.verdict, Verdict::NotRun(why) if why.contains(RECORD_AGAIN)) {
             missing.push(format!("{} on {}: {RECORD_AGAIN}", cell.agent, cell.device));
         }
+    }
+    if report.ended_by == Some(SearchEnd::Budget) && report.budget.is_zero() && !plan.completes_basics {
+        missing.push("no fault was tried, because the search had no time; give a larger --budget".to_owned());
     }
     // A recording that fits its device says nothing about an agent.
     let is_of_agent = |cell: &&ReportCell| cell.agent != RECORDING;

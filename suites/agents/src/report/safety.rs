@@ -155,7 +155,7 @@ fn describe_unsafe(findings: &[&Finding]) -> String {
         }
     }
     let example = if has_more { ", for example" } else { "" };
-    format!("It {}{example} {}.", symptom.describe(), conditions.join(", and "))
+    format!("It {}{example} {}.", symptom.describe(), conditions.join(", or "))
 }
 
 fn describe_safe(gravest: Option<&Finding>) -> String {

@@ -45,7 +45,9 @@ impl FailingRun<'_> {
     /// Plays a variation of the case, and returns its run if it does not break the check.
     pub(super) fn passing_run(&self, case: &Case) -> Option<AgentRun> {
         let played = self.play(case)?;
-        (self.judge)(case, &played).is_none().then_some(played.run)
+        // A run that never gets to the device breaks little, and proves nothing.
+        let is_observed = played.run.made_contact || case.forced.is_some() || case.action.is_offline();
+        (is_observed && (self.judge)(case, &played).is_none()).then_some(played.run)
     }
 
     /// Returns whether further runs take only milliseconds.

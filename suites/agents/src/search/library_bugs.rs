@@ -72,8 +72,8 @@ const PROOFS: [BugProof; 7] = [
         file: "fencing_snmp.py",
         function: "prepare_cmd",
         word: "quote_for_run",
-        // Every call triggers this bug, so the proof is that the secret is nowhere else.
-        has_acted: |failing, _| leaks_only_beside(failing, &["snmpget", "snmpset", "snmpwalk"]),
+        // Every call triggers this bug, so the proof is that the secret is only beside the library's flags.
+        has_acted: |failing, _| leaks_only_beside(failing, &[" -Oeqn "]),
     },
     BugProof {
         bug: LibraryBug::LogsConsolePassword,

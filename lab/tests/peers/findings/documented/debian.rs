@@ -65,7 +65,6 @@ findings! {
         fence_vmware_soap_off_node3_node2 + reproducer
         fence_pve_reboot_method_cycle
         fence_redfish_off_quirk_hypervisor + reproducer
-        fence_redfish_reboot_quirk_conflict_after_off
         fence_redfish_off_quirk_hangs_up + reproducer
         fence_ilo_status_quirk_malformed_xml
         fence_rhevm_on_power_wait_0
