@@ -205,7 +205,7 @@ mod tests {
             ["UNSAFE", "00000002", "00000001", "00000000", "00000002 breaks"].map(at).is_sorted(),
             "{text}"
         );
-        for part in ["seen", "agent should", "again", "21 findings"] {
+        for part in ["true state", "agent should", "again", "21 findings"] {
             at(part);
         }
         assert!(at("To see one in full: fencelab show 00000002\n") > at("00000000"), "{text}");
@@ -245,11 +245,23 @@ mod tests {
     }
 
     #[test]
+    fn a_lie_on_one_device_leaves_those_undecided_that_share_its_cases() {
+        let mut run = complete_run();
+        let mut other = outcome(&[ERROR]).report.cells.remove(0);
+        other.device = "acme/other".to_owned();
+        run.report.cells.push(other);
+        assert_eq!(run.verdicts()[1].safety, Safety::Safe);
+
+        run.report.coverage[0].shared = 1;
+        assert_eq!(run.verdicts()[1].safety, Safety::Undecided);
+    }
+
+    #[test]
     fn the_answer_names_what_has_deceived_the_agent() {
         let mut run = complete_run();
         run.report.coverage[0].deceived_by.insert("stale".to_owned());
 
-        assert!(shown(&run, false).contains("under these faults: stale."));
+        assert!(shown(&run, false).replace('\n', " ").contains("under these faults: stale."));
     }
 
     #[test]

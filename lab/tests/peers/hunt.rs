@@ -112,7 +112,7 @@ fn a_liar_is_hunted_down_and_each_report_shows_it() {
     // The replay fails again.
     let again = type_in(replay, folder.path());
     assert_eq!(again.status.code(), Some(1), "{}", all_output(&again));
-    assert!(all_output(&again).contains(&format!("{id} no-false-off (lie)")), "{}", all_output(&again));
+    assert!(all_output(&again).contains(&format!("{id} unsafe: `off`")), "{}", all_output(&again));
 }
 
 #[test]

@@ -100,6 +100,11 @@ impl Report {
         }
     }
 
+    fn is_unsafe_anywhere(&self, agent: &str) -> bool {
+        let cells = self.cells.iter().filter(|cell| cell.agent == agent);
+        cells.flat_map(|cell| &cell.findings).any(|finding| finding.harm() == Some(Harm::Unsafe))
+    }
+
     /// Returns why the run cannot call an agent safe.
     fn gap(&self, cells: &[&ReportCell], coverage: Option<&CaseCoverage>) -> Option<&'static str> {
         let cell_of = |property: Property| cells.iter().find(|cell| cell.check == property.name());
@@ -110,6 +115,8 @@ impl Report {
             Some("the run has judged only the differences from the earlier version")
         } else if !self.fixed_set || !coverage.is_some_and(|it| it.is_complete() && !it.narrowed) {
             Some("the run has not played the complete set of cases")
+        } else if coverage.is_some_and(|it| it.shared > 0 && self.is_unsafe_anywhere(&it.agent)) {
+            Some("some cases were played only on other devices, and it is unsafe on one of those")
         } else if !has_fenced {
             Some("no case has shown that the agent fences")
         } else if !self.troubles.is_empty() || !self.not_observed.is_empty() {

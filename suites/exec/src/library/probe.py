@@ -56,7 +56,7 @@ def note_modules(watch: ImportWatch, standard: "set[str]") -> None:
             watch.note("library", os.path.abspath(file))
 
 
-def note_files(watch: ImportWatch, preloaded: "set[object]") -> None:
+def note_files(watch: ImportWatch, preloaded: "set[str]") -> None:
     standard = tuple(os.path.dirname(file) + "/" for file in (os.__file__, os.path.realpath(os.__file__)))
     files = set()
     for file in watch.files - preloaded - {watch.result}:
@@ -79,10 +79,10 @@ def run(script: str, watch: ImportWatch) -> None:
     with open(script, "rb") as source:
         code = compile(source.read(), script, "exec")
 
-    preloaded: set[object] = {getattr(module, "__file__", None) for module in list(sys.modules.values())}
+    preloaded = {getattr(module, "__file__", None) or "" for module in list(sys.modules.values())}
     # Python has this since 3.8.
     if hasattr(sys, "addaudithook"):
-        sys.addaudithook(watch.audit)
+        sys.addaudithook(watch.audit)  # novermin
     sys.meta_path.insert(0, watch)
     try:
         exec(code, main)
