@@ -25,6 +25,7 @@ mod highlight;
 mod identity;
 mod input;
 mod logging;
+mod network;
 mod outcome;
 mod output;
 mod progress;

@@ -9,7 +9,7 @@ use std::process::{Command, ExitStatus, Stdio};
 
 use fencelab_secrets::{given, is_order_word};
 use fencelab_transcript::ActionMark;
-use fencelab_transcript::call::CallTemplate;
+use fencelab_transcript::call::{CallTemplate, SecretFile};
 
 use crate::RecordingProxy;
 use input::{PATIENCE, PipedOptions};
@@ -114,18 +114,21 @@ impl RecordedCommand {
         }
     }
 
-    /// Returns the secrets in the options of the command, and in the variables that it inherits. The name of its plug is none.
+    /// Returns the secrets in the options of the command, in the variables that it inherits, and in the files that
+    /// both name. The name of its plug is none.
     pub fn secrets(&self) -> Vec<String> {
         let mut words = intent::words(&self.command);
         words.extend(self.input.iter().flat_map(|input| input.text.lines().map(str::trim)));
         let mut secrets: Vec<String> = given::in_words(&words).into_iter().map(str::to_owned).collect();
         secrets.extend(self.agent_option('p', &["password", "passwd"]));
+        secrets.extend(SecretFile::secrets_of_words(&words));
         for (name, value) in std::env::vars_os() {
             let (name, value) = (name.to_string_lossy(), value.to_string_lossy());
             // These may not be meant for this command, to which a small number is more likely a plug.
             let found =
                 given::in_value(&name, &value).into_iter().filter(|secret| secret.parse::<u8>().is_err());
             secrets.extend(found.map(str::to_owned));
+            secrets.extend(SecretFile::secrets_of(&name, &value));
         }
         secrets.retain(|secret| !self.intent.has_word(secret));
         secrets

@@ -13,6 +13,7 @@
 
 mod marking;
 mod option;
+mod secret_file;
 mod secrets;
 #[cfg(test)]
 mod tests;
@@ -23,6 +24,7 @@ use std::fmt;
 use serde::{Deserialize, Serialize};
 
 pub use self::option::{CallOption, OptionForm};
+pub use self::secret_file::{PASSWORD_FILES, SecretFile};
 use crate::TranscriptHeader;
 
 /// The field of a transcript's header that holds the call.
@@ -106,11 +108,6 @@ impl CallTemplate {
     /// Returns whether a value holds this placeholder, such as `{port}`.
     pub fn holds(&self, placeholder: &str) -> bool {
         self.options.iter().any(|option| option.value.contains(placeholder))
-    }
-
-    /// Returns whether a fixed value may lead the agent to a real host: an address, or a file of settings.
-    pub fn names_other_places(&self) -> bool {
-        self.options.iter().any(CallOption::names_a_place)
     }
 
     /// Changes the value of an option, or adds the option in the form that the others have.

@@ -9,6 +9,7 @@ use std::net::{SocketAddr, TcpListener, UdpSocket};
 use std::os::fd::{AsFd, OwnedFd};
 use std::os::unix::net::UnixStream;
 use std::sync::{Arc, Mutex};
+use std::time::Duration;
 
 use fencelab_base::sync::lock;
 use rustix::net::{
@@ -17,14 +18,14 @@ use rustix::net::{
 };
 use tokio::net::{TcpSocket, TcpStream};
 
-/// The request for a TCP socket.
-const STREAM: u8 = b't';
-/// The request for a UDP socket.
-const DATAGRAM: u8 = b'u';
+/// The bit of a request that asks for UDP in place of TCP.
+const DATAGRAM: u8 = 1;
+/// The bit of a request that asks for IPv6 in place of IPv4.
+const IPV6: u8 = 2;
 /// The number of connections that may wait to be accepted.
 const BACKLOG: i32 = 128;
 
-/// The network of an endpoint. The default is that of this process; any other has only IPv4.
+/// The network of an endpoint. The default is that of this process.
 #[derive(Clone, Debug, Default)]
 pub struct Network(Option<Arc<Mutex<UnixStream>>>);
 
@@ -38,26 +39,29 @@ impl Network {
     /// Makes sockets for the process at the other end of `channel`, until that closes it.
     ///
     /// # Errors
-    /// No socket can be made or sent.
+    /// A socket cannot be sent.
     pub fn provide_sockets(mut channel: &UnixStream) -> io::Result<()> {
         let mut request = [0];
         while channel.read(&mut request)? == 1 {
-            let kind = if request == [STREAM] { SocketType::STREAM } else { SocketType::DGRAM };
-            let socket = net::socket_with(AddressFamily::INET, kind, SocketFlags::CLOEXEC, None)?;
-            let sockets = [socket.as_fd()];
+            // A kernel without IPv6 refuses one socket, and that must not end the others.
+            let socket = make_socket(request[0]).ok();
+            let sockets = Vec::from_iter(socket.iter().map(AsFd::as_fd));
             let mut space = [MaybeUninit::uninit(); rustix::cmsg_space!(ScmRights(1))];
             let mut control = SendAncillaryBuffer::new(&mut space);
-            control.push(SendAncillaryMessage::ScmRights(&sockets));
+            if !sockets.is_empty() {
+                control.push(SendAncillaryMessage::ScmRights(&sockets));
+            }
             net::sendmsg(channel, &[IoSlice::new(&request)], &mut control, SendFlags::NOSIGNAL)?;
         }
         Ok(())
     }
 
     /// Returns a new socket of the other process, or `None` if this is our own network.
-    fn foreign_socket(&self, request: u8) -> io::Result<Option<OwnedFd>> {
+    fn foreign_socket(&self, kind: SocketType, address: SocketAddr) -> io::Result<Option<OwnedFd>> {
         let Some(channel) = &self.0 else { return Ok(None) };
         let mut channel = lock(channel);
-        channel.write_all(&[request])?;
+        let protocol = if kind == SocketType::DGRAM { DATAGRAM } else { 0 };
+        channel.write_all(&[protocol | if address.is_ipv6() { IPV6 } else { 0 }])?;
         let mut space = [MaybeUninit::uninit(); rustix::cmsg_space!(ScmRights(1))];
         let mut control = RecvAncillaryBuffer::new(&mut space);
         rustix::io::retry_on_intr(|| {
@@ -67,7 +71,7 @@ impl Network {
             RecvAncillaryMessage::ScmRights(mut sockets) => sockets.next(),
             _ => None,
         });
-        socket.map(Some).ok_or_else(|| io::Error::other("the sandbox has sent no socket"))
+        socket.map(Some).ok_or_else(|| io::Error::other("the network of the agent has sent no socket"))
     }
 
     /// Listens for TCP connections in this network.
@@ -75,7 +79,9 @@ impl Network {
     /// # Errors
     /// The address cannot be bound.
     pub fn listen(&self, address: SocketAddr) -> io::Result<TcpListener> {
-        let Some(socket) = self.foreign_socket(STREAM)? else { return TcpListener::bind(address) };
+        let Some(socket) = self.foreign_socket(SocketType::STREAM, address)? else {
+            return TcpListener::bind(address);
+        };
         net::sockopt::set_socket_reuseaddr(&socket, true)?;
         net::bind(&socket, &address)?;
         net::listen(&socket, BACKLOG)?;
@@ -87,15 +93,46 @@ impl Network {
     /// # Errors
     /// The address cannot be bound.
     pub fn bind_datagrams(&self, address: SocketAddr) -> io::Result<UdpSocket> {
-        let Some(socket) = self.foreign_socket(DATAGRAM)? else { return UdpSocket::bind(address) };
+        let Some(socket) = self.foreign_socket(SocketType::DGRAM, address)? else {
+            return UdpSocket::bind(address);
+        };
         net::bind(&socket, &address)?;
         Ok(socket.into())
     }
 
-    pub(crate) async fn connect(&self, address: SocketAddr) -> io::Result<TcpStream> {
-        let Some(socket) = self.foreign_socket(STREAM)? else { return TcpStream::connect(address).await };
+    /// Returns a TCP socket of this network for an address of this family. It is not bound yet.
+    ///
+    /// # Errors
+    /// The socket cannot be made.
+    pub fn stream_socket(&self, address: SocketAddr) -> io::Result<TcpSocket> {
+        let Some(socket) = self.foreign_socket(SocketType::STREAM, address)? else {
+            return if address.is_ipv6() { TcpSocket::new_v6() } else { TcpSocket::new_v4() };
+        };
         let socket = std::net::TcpStream::from(socket);
         socket.set_nonblocking(true)?;
-        TcpSocket::from_std_stream(socket).connect(address).await
+        Ok(TcpSocket::from_std_stream(socket))
     }
+
+    /// Connects to a listener in this network, and blocks until then.
+    ///
+    /// # Errors
+    /// There is no connection within `timeout`.
+    pub fn connect_within(&self, address: SocketAddr, timeout: Duration) -> io::Result<std::net::TcpStream> {
+        let Some(socket) = self.foreign_socket(SocketType::STREAM, address)? else {
+            return std::net::TcpStream::connect_timeout(&address, timeout);
+        };
+        net::sockopt::set_socket_timeout(&socket, net::sockopt::Timeout::Send, Some(timeout))?;
+        rustix::io::retry_on_intr(|| net::connect(&socket, &address))?;
+        Ok(socket.into())
+    }
+
+    pub(crate) async fn connect(&self, address: SocketAddr) -> io::Result<TcpStream> {
+        self.stream_socket(address)?.connect(address).await
+    }
+}
+
+fn make_socket(request: u8) -> io::Result<OwnedFd> {
+    let family = if request & IPV6 == 0 { AddressFamily::INET } else { AddressFamily::INET6 };
+    let kind = if request & DATAGRAM == 0 { SocketType::STREAM } else { SocketType::DGRAM };
+    Ok(net::socket_with(family, kind, SocketFlags::CLOEXEC, None)?)
 }

@@ -53,6 +53,9 @@ pub(crate) struct ReplayRow {
     real_time: Option<String>,
     /// The last requests and their answers, unless it is as recorded.
     dialogue: Vec<String>,
+    /// Whether the agent has failed, although it did not in the recording.
+    #[serde(skip)]
+    has_failed: bool,
 }
 
 impl ReplayRow {
@@ -68,6 +71,7 @@ impl ReplayRow {
             replayed_seconds: None,
             real_time: None,
             dialogue: Vec::new(),
+            has_failed: false,
         }
     }
 
@@ -91,6 +95,7 @@ impl ReplayRow {
             row.real_time = Some(why.clone());
         }
         if result != RowResult::AsRecorded {
+            row.has_failed = !run.exit.is_success();
             for request in run.requests.iter().skip(run.requests.len().saturating_sub(KEPT_REQUESTS)) {
                 let at = request.at.saturating_sub(run.started).as_secs_f64();
                 row.dialogue.push(format!("{at:7.3} s  {} → {}", request.request, request.answer));
@@ -135,6 +140,10 @@ impl ReplayReport {
     pub(crate) fn new(folder: String, mut rows: Vec<ReplayRow>, took: Duration) -> Self {
         rows.sort_by_key(|row| row.result);
         Self { folder, rows, took, sections: Vec::new() }
+    }
+
+    pub(crate) fn has_failed_agent(&self) -> bool {
+        self.rows.iter().any(|row| row.has_failed)
     }
 
     pub(crate) fn exit(&self) -> ExitKind {

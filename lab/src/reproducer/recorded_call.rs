@@ -42,6 +42,7 @@ impl KnownCall {
     /// Returns a part of the call with the placeholders of a reproducer.
     pub(super) fn translate(text: &str) -> anyhow::Result<String> {
         ensure!(!text.contains("{password-script}"), "a reproducer runs no script for the password");
+        ensure!(!text.contains("password-file}"), "a reproducer writes no file for the password");
         ensure!(!text.contains("{path}"), "a reproducer cannot play a serial line");
         Ok(fill(
             text,

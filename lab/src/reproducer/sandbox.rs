@@ -10,7 +10,7 @@ use fencelab_devices::spec::SandboxSpec;
 use fencelab_devices::{Credentials, DeviceSpec, ReservationsFace, SbdFace};
 use fencelab_exec::plugin::is_plugin;
 use fencelab_exec::sandbox::Placeholders;
-use fencelab_exec::testability::{is_confined, sandbox_of_call};
+use fencelab_exec::testability::is_confined;
 use fencelab_exec::trust;
 use fencelab_suites::Finding;
 use fencelab_transcript::{EventKind, MessageBody, Side, Transcript};
@@ -51,7 +51,7 @@ pub(super) fn prepare(finding: &Finding, spec: &DeviceSpec, link: Link) -> anyho
     let wanted = match &spec.sandbox {
         Some(wanted) => wanted,
         None if is_confined(Path::new(&finding.agent)) => &empty,
-        None if is_plugin(Path::new(&finding.agent)) || sandbox_of_call(spec).is_some() => &empty,
+        None if is_plugin(Path::new(&finding.agent)) => &empty,
         None => return Ok(None),
     };
     ensure!(finding.impostor.is_none(), "a reproducer cannot play another device in a sandbox");

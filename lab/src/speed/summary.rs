@@ -23,6 +23,11 @@ pub(crate) fn exit(timings: &TimingFile, was_stopped: bool) -> ExitKind {
     if was_stopped || is_open { ExitKind::Untested } else { ExitKind::Success }
 }
 
+/// Returns whether an action could not be measured, as when its agent has failed.
+pub(crate) fn has_failed_row(timings: &TimingFile) -> bool {
+    timings.rows.iter().any(|row| !row.series.is_complete())
+}
+
 /// Returns the answer to what was asked: the comparison, the room, or else the longest time.
 pub(crate) fn answer(timings: &TimingFile) -> String {
     let sentences = Vec::from_iter(comparison(timings).into_iter().chain(least_room(timings)));

@@ -18,6 +18,7 @@ use super::test::TestArgs;
 use crate::control::{self, ControlState};
 use crate::corpus::CorpusArgs;
 use crate::exit::{ExitKind, OrExit, VerbError};
+use crate::network::NetworkArgs;
 use crate::output::OutputArgs;
 use crate::report::live::state_name;
 use crate::signals::{self, ShutdownSignals};
@@ -66,7 +67,12 @@ enum LabCommand {
     },
     /// Restore the node of a test when standard input ends.
     #[command(hide = true)]
-    Supervise(CorpusArgs),
+    Supervise {
+        #[command(flatten)]
+        corpus: CorpusArgs,
+        #[command(flatten)]
+        network: NetworkArgs,
+    },
     /// Serve a live page of the lab for browsers. Nothing is switched.
     #[command(after_help = "Examples:\n  fencelab lab serve --control 8080")]
     Serve {
@@ -127,6 +133,8 @@ struct LabNodeArgs {
     files: LabFileArgs,
     #[command(flatten)]
     corpus: CorpusArgs,
+    #[command(flatten)]
+    network: NetworkArgs,
 }
 
 impl LabNodeArgs {
@@ -138,6 +146,15 @@ impl LabNodeArgs {
 }
 
 pub(crate) fn run(args: LabArgs) -> Result<ExitKind, VerbError> {
+    match &args.what {
+        LabCommand::Import { .. } => {}
+        LabCommand::Check(nodes) | LabCommand::Restore { nodes, .. } | LabCommand::Serve { nodes, .. } => {
+            nodes.network.apply();
+        }
+        LabCommand::Plan(args) => args.search.given.network.apply(),
+        LabCommand::Supervise { network, .. } => network.apply(),
+    }
+
     match args.what {
         LabCommand::Import { file, output } => {
             output.check()?;
@@ -151,7 +168,7 @@ pub(crate) fn run(args: LabArgs) -> Result<ExitKind, VerbError> {
         LabCommand::Check(nodes) => check(&nodes),
         LabCommand::Plan(args) => suites::plan(&args),
         LabCommand::Restore { nodes, forget } => restore::run(&nodes, forget),
-        LabCommand::Supervise(corpus) => restore::supervise(&corpus),
+        LabCommand::Supervise { corpus, .. } => restore::supervise(&corpus),
         LabCommand::Serve { nodes, control, expose } => {
             address::check_listen_address(control.socket.ip(), expose)?;
             serve(&nodes, control)

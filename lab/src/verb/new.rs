@@ -11,43 +11,82 @@ mod login;
 mod plan;
 mod questions;
 mod recorder;
+mod requests;
 mod route;
+mod scripts;
 mod session;
 mod test_options;
 mod watch;
 
+use std::convert::Infallible;
 use std::io::{IsTerminal, Read};
 
+use fencelab_exec::isolation;
 use fencelab_transcript::call::CallTemplate;
 
 use self::agent::RealAgent;
 pub(crate) use self::args::NewArgs;
-use self::folder::DraftFolder;
+use self::folder::{DraftFolder, Notes};
 use self::plan::RecordingPlan;
 use self::questions::Questions;
 use self::recorder::Recorder;
 use crate::exit::{ExitKind, OrExit, VerbError};
+use crate::terminal::harmless_lines;
 
 /// The most bytes of options on standard input.
 const INPUT_LIMIT: u64 = 1 << 16;
 
 pub(crate) fn run(args: &NewArgs) -> Result<ExitKind, VerbError> {
+    let mut folder = None;
+    let Err(failure) = record_and_test(args, &mut folder);
+
+    // Whatever has ended the command, a plug that is not restored matters more.
+    let notes = folder.map(|folder| folder.notes).or_else(|| Notes::of_earlier_call(args));
+    let Some(warning) = notes.and_then(|notes| notes.describe_unrestored()) else { return Err(failure) };
+    Err(VerbError::new(ExitKind::Refused, format!("{:#}\n{warning}", failure.error)))
+}
+
+/// Ends as the test, and so returns only after a failure. `opened` gets the folder as soon as it has been read.
+fn record_and_test(args: &NewArgs, opened: &mut Option<DraftFolder>) -> Result<Infallible, VerbError> {
     let input = piped_options(&args.command)?;
     let mut questions = Questions::open(!input.is_empty());
-    let agent = RealAgent::new(args, &input, &mut questions)?;
-    let mut folder = DraftFolder::open(args, &agent)?;
-
-    let mut plan = RecordingPlan::new(args, &agent, &folder)?;
-    if plan.is_empty(&folder) {
-        eprintln!("{} has all recordings, so the device is not contacted.", folder.path.display());
-    } else {
-        plan.agree(args, &agent, &folder, &mut questions)?;
-        let routes = route::candidates(args, &agent, &mut questions)?;
-        session::record(&Recorder::new(args, &agent)?, routes, &plan, &mut folder)?;
+    // Ctrl-C at a question ends this process at once.
+    if questions.has_terminal()
+        && let Some(warning) = Notes::of_earlier_call(args).and_then(|notes| notes.describe_unrestored())
+    {
+        eprintln!("{}\n", harmless_lines(&warning));
     }
 
-    draft::learn(&agent, &mut folder)?;
-    Err(draft::become_test(args, &agent, &folder))
+    agree_to_network(args, &mut questions)?;
+    let agent = RealAgent::new(args, &input, &mut questions)?;
+    let folder = opened.insert(DraftFolder::open(args, &agent)?);
+
+    let mut plan = RecordingPlan::new(args, &agent, folder)?;
+    if plan.is_empty(folder) {
+        eprintln!("{} has all recordings, so the device is not contacted.", folder.path.display());
+    } else {
+        plan.agree(args, &agent, folder, &mut questions)?;
+        let routes = route::candidates(args, &agent, &mut questions)?;
+        session::record(&Recorder::new(args, &agent)?, routes, &plan, folder)?;
+    }
+
+    draft::learn(&agent, folder)?;
+    Err(draft::become_test(args, &agent, folder))
+}
+
+/// Fails unless the agent is isolated, or the user agrees. Even when it is asked for its metadata, a script may act on
+/// built-in defaults.
+fn agree_to_network(args: &NewArgs, questions: &mut Questions) -> Result<(), VerbError> {
+    if args.test.has_host_network() {
+        isolation::keep_host_network();
+    }
+
+    let question = "The agent will be started with the network of this machine, and may switch any device that it knows. \
+                    Is that safe?";
+    if isolation::is_isolated() || args.yes || questions.confirm(question, "--yes")? {
+        return Ok(());
+    }
+    Err(VerbError::new(ExitKind::Refused, "the agent was not started"))
 }
 
 /// Reads standard input if the agent has no arguments, as the agent itself would.

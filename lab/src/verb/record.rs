@@ -108,6 +108,9 @@ pub(crate) struct RecordArgs {
     /// still logs in by itself.
     #[arg(long, value_name = "FILE")]
     credentials: Option<PathBuf>,
+    /// Give the command a network that holds only the recorder, as for an agent that fencelab starts by itself.
+    #[arg(long, hide = true)]
+    isolate: bool,
     #[command(flatten)]
     identity: IdentityArgs,
     #[command(flatten)]
@@ -189,7 +192,7 @@ fn record_through_proxy(args: &RecordArgs, path: &Path) -> Result<ExitKind, Verb
     let call = command.as_ref().and_then(|command| call::PendingCall::new(args, command, link.secrets()));
     let surroundings = match (&command, &device) {
         (Some(command), RecordedDevice::At(address)) => Surroundings::new(args, command, address)?,
-        _ => Surroundings::default(),
+        _ => Surroundings::usual(args),
     };
     let has_placeholders =
         command.as_ref().is_some_and(|it| it.has_placeholder("{port}") || it.has_placeholder("{path}"));

@@ -14,8 +14,8 @@ use std::collections::BTreeSet;
 use std::path::Path;
 
 use fencelab_suites::{
-    AgentChoice, Plan, Report, ReportCell, RunForecast, RunProgress, RunWatcher, Verdict, shell_quote,
-    watch_change,
+    Action, AgentChoice, Finding, Plan, Report, ReportCell, RunForecast, RunProgress, RunWatcher, Symptom,
+    Verdict, shell_quote, watch_change,
 };
 
 use self::args::{ReportArgs, SearchArgs, missing_agents};
@@ -150,6 +150,9 @@ pub(super) fn publish(
     if outcome.report.nothing_to_test.is_none() && !outcome.report.cells.iter().any(ReportCell::is_observed) {
         terminal::print_notice(format_args!("nothing was tested: {}", why_nothing(&outcome.report)));
     }
+    if has_failed_when_healthy(&outcome.report) {
+        crate::network::print_advice();
+    }
     let Some(last) = failures.pop() else { return Ok(verdict(&outcome.report)) };
     for failure in failures {
         eprintln!("fencelab: {:#}", failure.error);
@@ -164,6 +167,18 @@ fn verdict(report: &Report) -> ExitKind {
         (false, true) => ExitKind::Success,
         (false, false) => ExitKind::Untested,
     }
+}
+
+/// Returns whether a program may have failed on a healthy device.
+fn has_failed_when_healthy(report: &Report) -> bool {
+    let is_failure = |finding: &&Finding| {
+        matches!(finding.symptom, Some(Symptom::Fails | Symptom::Hangs | Symptom::DiffersFromRecording))
+            && finding.triggers.is_empty()
+            && matches!(finding.action, Action::Status | Action::Off)
+    };
+    let is_untested = !report.troubles.is_empty() && !report.is_interrupted();
+    report.findings().iter().any(is_failure)
+        || is_untested && !report.cells.iter().any(ReportCell::is_observed)
 }
 
 /// Explains why no case was run.

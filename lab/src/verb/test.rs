@@ -148,6 +148,7 @@ pub(super) fn parse_power(text: &str) -> Result<Power, String> {
 }
 
 pub(crate) fn run(verb: TestVerb, args: &TestArgs) -> Result<ExitKind, VerbError> {
+    args.search.given.network.apply();
     args.reports.check()?;
     args.search.check()?;
     if args.hardware.is_wanted()? {

@@ -1,5 +1,7 @@
 //! A command that is given no address cannot get past the recorder. These tests need user namespaces and curl.
 
+mod agents;
+
 use std::net::TcpListener;
 
 use crate::fixture::{Exit, Fixture};

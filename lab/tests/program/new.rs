@@ -1,5 +1,7 @@
 //! `fencelab new`, with an emulated strip as the real device. Its timeline shows what was really switched.
 
+mod harmless;
+
 use std::os::unix::process::CommandExt;
 use std::process::Command;
 

@@ -20,6 +20,7 @@ mod search;
 pub use exec::agent_runner::{AgentJob, AgentRunner};
 pub use exec::discovery::{AgentError, AgentFn, AgentUnderTest, agents_for, builtin_names};
 pub use exec::stop::StopHandle;
+pub use fencelab_exec::isolation::advice as network_advice;
 pub use model::agent::{Agent, AgentChoice};
 pub use model::basis::ConditionSource;
 pub use model::call_detail::{CallDetail, CallDetails};

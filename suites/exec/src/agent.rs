@@ -26,6 +26,14 @@ pub enum Agent {
 }
 
 impl Agent {
+    /// Returns the network in which it finds its device, unless it has a sandbox. A built-in agent is part of this process.
+    ///
+    /// # Errors
+    /// The [network of agents](crate::isolation) can make no sockets.
+    pub fn network(&self) -> std::io::Result<fencelab_serve::Network> {
+        if self.is_builtin() { Ok(fencelab_serve::Network::default()) } else { crate::isolation::network() }
+    }
+
     /// The prefix of the version in the header of a transcript that a built-in agent made.
     pub const BUILTIN_PREFIX: &str = "fencelab ";
 

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::fmt;
 
+use fencelab_transcript::call::SecretFile;
 use fencelab_transcript::scan::{SHORTEST, SecretScan, given};
 
 /// The environment variables for external agents, and the values of the options that are secret.
@@ -11,6 +12,8 @@ pub struct AgentVariables {
     variables: BTreeMap<String, VariableValue>,
     /// The secret values of options, by name. Cases, and therefore reports and journals, have only placeholders for them.
     options: BTreeMap<String, String>,
+    /// The secrets in the files that options and variables name.
+    in_files: Vec<String>,
 }
 
 /// The value of one variable.
@@ -52,6 +55,11 @@ impl AgentVariables {
         format!("<{name}>")
     }
 
+    /// Notes the secrets in the file that an option or a variable names, so that they are masked.
+    pub fn hide_file(&mut self, name: &str, value: &str) {
+        self.in_files.extend(SecretFile::secrets_of(name, value));
+    }
+
     /// Puts the real values of the secret options into the input or an argument of an agent.
     pub fn fill_options(&self, text: &mut String) {
         for (name, value) in &self.options {
@@ -63,6 +71,7 @@ impl AgentVariables {
     /// leak of the password must be seen before it is masked.
     pub fn secrets(&self, others: &[&str], password: &str) -> SecretScan {
         let mut secrets = others.to_vec();
+        secrets.extend(self.in_files.iter().map(String::as_str));
         secrets.extend(self.options.iter().flat_map(|(name, value)| given::in_value(name, value)));
         for (name, VariableValue { value, is_shown }) in &self.variables {
             secrets.extend(given::in_value(name, value));

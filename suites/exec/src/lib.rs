@@ -1,7 +1,7 @@
 //! Starts other people's programs. It knows no cases, properties or verdicts.
 //!
 //! - An [`Agent`] is an installed program, or comes from a [`checkout`]. [`testability`] says what it needs.
-//! - It runs as a new [`process`] or from a [`warm`] interpreter, and in a [`sandbox`] if it needs one.
+//! - It runs as a new [`process`] or from a [`warm`] interpreter, in [`isolation`] or in a [`sandbox`].
 //! - [`lines`] follows which statements of its [`source`] it reaches.
 
 mod agent;
@@ -13,9 +13,11 @@ pub mod fingerprint;
 pub mod flaws;
 pub mod home;
 pub mod interpreter;
+pub mod isolation;
 pub mod library;
 pub mod lines;
 pub mod modules;
+mod namespaces;
 mod needs;
 mod observed;
 pub mod origin;

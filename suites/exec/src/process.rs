@@ -23,6 +23,7 @@ use tokio::time::timeout;
 
 use crate::environment::AgentVariables;
 use crate::exit::{AgentExit, OUTPUT_LIMIT};
+use crate::isolation;
 use crate::sandbox_entry::{self, SandboxId};
 
 /// How long the pipes may stay open after the whole group was killed.
@@ -43,7 +44,7 @@ pub struct ProgramCall {
     pub env: BTreeMap<String, String>,
     /// The folder it runs in, which is also its `HOME` and `TMPDIR`.
     pub folder: PathBuf,
-    /// The sandbox that it runs in, if any.
+    /// The sandbox that it runs in. Without one, it runs in [`isolation`].
     pub sandbox: Option<SandboxId>,
     /// The clock that it follows. `env` has the variables of a virtual one.
     pub clock: Clock,
@@ -122,13 +123,19 @@ async fn wait_traced(program: &ProgramCall, stdin: &str, bound: Duration) -> io:
     // passes them on.
     let without_given_args =
         |words: Vec<String>| words.strip_suffix(program.args.as_slice()).unwrap_or(&words).to_vec();
-    let children = trace.programs.map(|programs| programs.into_iter().map(without_given_args).collect());
+    // To the tracer, the agent is the first program that a helper starts.
+    let helpers = usize::from(untraced.get_program() != program.path);
+    let children =
+        trace.programs.map(|programs| programs.into_iter().skip(helpers).map(without_given_args).collect());
     Ok(ProcessOutput { children, ..finished })
 }
 
 /// Returns the command that starts a program, without its standard streams.
 pub(crate) fn command(program: &ProgramCall) -> std::process::Command {
-    let mut command = sandbox_entry::command(program.sandbox, &program.path);
+    let mut command = match program.sandbox {
+        Some(sandbox) => sandbox_entry::command(sandbox, &program.path),
+        None => isolation::command(&program.path),
+    };
     command.args(&program.args).env_clear().envs(environment(program)).current_dir(&program.folder);
     command
 }

@@ -34,18 +34,17 @@ pub(crate) fn own_program() -> PathBuf {
     format!("/proc/{}/exe", std::process::id()).into()
 }
 
-/// Returns the command that starts a program, in a sandbox if there is one. The program's arguments can be added.
-pub(crate) fn command(sandbox: Option<SandboxId>, program: impl AsRef<OsStr>) -> Command {
+/// Returns the command that starts a program in a sandbox. The program's arguments can be added.
+pub(crate) fn command(sandbox: SandboxId, program: impl AsRef<OsStr>) -> Command {
     command_with(ENTER, sandbox, program)
 }
 
 /// Like [`command`], for a warm interpreter.
-pub(crate) fn command_for_forks(sandbox: Option<SandboxId>, program: impl AsRef<OsStr>) -> Command {
+pub(crate) fn command_for_forks(sandbox: SandboxId, program: impl AsRef<OsStr>) -> Command {
     command_with(ENTER_FOR_FORKS, sandbox, program)
 }
 
-fn command_with(job: &str, sandbox: Option<SandboxId>, program: impl AsRef<OsStr>) -> Command {
-    let Some(SandboxId(keeper)) = sandbox else { return Command::new(program) };
+fn command_with(job: &str, SandboxId(keeper): SandboxId, program: impl AsRef<OsStr>) -> Command {
     let mut command = Command::new(HELPER.get().cloned().unwrap_or_else(own_program));
     command.arg(job).arg(keeper.to_string()).arg(program);
     command

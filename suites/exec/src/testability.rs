@@ -29,8 +29,8 @@ pub(crate) fn modules_of(script: &ScriptText) -> Vec<&'static ModuleNeed> {
     NEEDS.module.iter().filter(is_needed).collect()
 }
 
-/// Returns whether a program is known to send packets to addresses that it was not given, by itself or through the files that it
-/// uses. It must start only in a sandbox.
+/// Returns whether a program is known to look for a cloud and its credentials, by itself or through the files that it uses. It
+/// must start only in a sandbox, which hides them.
 #[must_use]
 pub fn is_confined(program: &Path) -> bool {
     if observed::imports_of(program).has_cloud_library {
@@ -107,14 +107,7 @@ pub(crate) fn needed_modules(program: &Path) -> Vec<&'static str> {
 /// Returns the sandbox in which an agent runs against a device, if it needs one.
 pub fn sandbox_for(agent: &Agent, spec: &DeviceSpec) -> Option<SandboxSpec> {
     let program = agent.program()?;
-    spec.sandbox.clone().or_else(|| sandbox_of_program(program)).or_else(|| sandbox_of_call(spec))
-}
-
-/// Returns a sandbox if the recorded call of a device could lead its agent to a real host.
-pub fn sandbox_of_call(spec: &DeviceSpec) -> Option<SandboxSpec> {
-    // Stand-ins for programs ignore any address.
-    let has_programs = spec.faces.iter().any(|face| !face.programs().is_empty());
-    (spec.provenance.call.as_ref()?.names_other_places() && !has_programs).then(SandboxSpec::default)
+    spec.sandbox.clone().or_else(|| sandbox_of_program(program))
 }
 
 /// Checks that the sandbox can be made which an agent needs for a device.

@@ -49,7 +49,7 @@ use crate::exit::AgentExit;
 use crate::interpreter::python_command;
 use crate::process::{self, ProcessOutput, ProcessStreams, ProgramCall};
 use crate::sandbox_entry::{self, SandboxId};
-use crate::{lines, testability};
+use crate::{isolation, lines, testability};
 
 /// The Python side, which decides what may be shared and serves the runs.
 const SERVER: &str = concat!(
@@ -223,7 +223,10 @@ impl WarmInterpreter {
         };
         // Standard output and error are pipes, as in a run, so that the interpreter sets up its streams in
         // the same way.
-        let mut command = sandbox_entry::command_for_forks(sandbox, interpreter);
+        let mut command = match sandbox {
+            Some(sandbox) => sandbox_entry::command_for_forks(sandbox, interpreter),
+            None => isolation::command(interpreter),
+        };
         command
             .args(flags)
             .args(["-c", BOOT, SERVER, &mode])

@@ -51,6 +51,9 @@ impl GuardedCall {
             Some(reason) => reason.to_string(),
             None => mask_secrets(self.end.stderr.trim().lines().last().unwrap_or_default(), device),
         };
+        // Only a program has notes about its process.
+        let advice = fencelab_suites::network_advice().filter(|_| self.end.process.is_some());
+        let why = why + &advice.map(|advice| format!(" ({advice})")).unwrap_or_default();
         Error::Unreachable(format!("cannot {doing} at {}: {why}", device.target))
     }
 }
@@ -113,10 +116,9 @@ impl DeviceAccess {
         ] {
             guarded_device.login.0.entry(key.to_owned()).and_modify(|entry| entry.clone_from(value));
         }
-        let guard = self
-            .runner
-            .runtime
-            .block_on(async { Guard::start(&guarded_device, permit, case.faults.clone()) });
+        let guard = self.runner.runtime.block_on(async {
+            Guard::start_in(&subject.agent.network()?, &guarded_device, permit, case.faults.clone())
+        });
         let guard = guard
             .map_err(|error| Error::System(format!("cannot start the guard for {}: {error}", device.name)))?;
         let origin = clock::now() - guard.now().as_secs_f64();

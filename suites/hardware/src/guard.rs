@@ -19,7 +19,7 @@ use std::time::{Duration, Instant};
 use fencelab_base::sync::lock;
 use fencelab_devices::spec::FaceTransport;
 use fencelab_devices::{Device, Fault, PowerCommand};
-use fencelab_serve::{BoundEndpoint, DeviceHandle, PtyEndpoint};
+use fencelab_serve::{BoundEndpoint, DeviceHandle, EndpointSecurity, Network, PtyEndpoint};
 use fencelab_suites::exec::arguments::TargetAddress;
 use fencelab_suites::model::run::DeviceRequest;
 use fencelab_transcript::redact::Redactor;
@@ -101,6 +101,16 @@ impl Guard {
     /// # Errors
     /// The guard cannot decode the protocol, or cannot open a socket.
     pub fn start(real: &RealDevice, permit: SwitchPermit, faults: Vec<Fault>) -> io::Result<Self> {
+        Self::start_in(&Network::default(), real, permit, faults)
+    }
+
+    /// Like [`start`](Self::start), on the loopback of the agent's network.
+    pub(crate) fn start_in(
+        network: &Network,
+        real: &RealDevice,
+        permit: SwitchPermit,
+        faults: Vec<Fault>,
+    ) -> io::Result<Self> {
         let face = &real.spec.faces[0];
         let classifier = Arc::clone(face).classifier(&real.spec.plant, &real.login);
         let classifier = classifier.ok_or_else(|| {
@@ -121,7 +131,8 @@ impl Guard {
             let host = format!("{},{}", pty.path.display(), line.unwrap_or_default());
             (TargetAddress { host, port: 0 }, None, Some(pty))
         } else {
-            let served = BoundEndpoint::share(&device, 0, SocketAddr::from((Ipv4Addr::LOCALHOST, 0)))?;
+            let address = SocketAddr::from((Ipv4Addr::LOCALHOST, 0));
+            let served = BoundEndpoint::share_in(network, &device, 0, address, &EndpointSecurity::default())?;
             let ip = face.call_back().map_or(Ipv4Addr::LOCALHOST, |call_back| call_back.group);
             let host = line.map_or(ip.to_string(), |line| format!("rfc2217://{ip},{line}"));
             (TargetAddress { host, port: served.address.port() }, Some(served), None)

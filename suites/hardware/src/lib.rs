@@ -33,7 +33,9 @@ mod supervisor;
 mod supervisor_link;
 mod witness;
 
+pub use orders::WatchedOrders;
 pub use plan::TestPlan;
+pub use protocol::is_refusal;
 pub use recovery::{LabSources, UnfinishedRun};
 pub use session::NodeSession;
 pub use status::{NodeStatus, PlugStatus, check, keep_watching};

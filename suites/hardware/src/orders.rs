@@ -10,10 +10,12 @@
 
 #[cfg(test)]
 mod tests;
+mod watched;
 
 use fencelab_devices::{Power, PowerCommand};
 use serde::{Deserialize, Serialize};
 
+pub use self::watched::WatchedOrders;
 use crate::inventory::NodeLimits;
 
 /// The seconds after which a cancellation that has failed is tried again.

@@ -61,6 +61,16 @@ pub(crate) fn for_device(device: &RealDevice) -> &'static dyn DeviceQueries {
     }
 }
 
+/// Returns whether an answer of IPMI, SNMP or HTTP proves that its request will not be carried out.
+#[must_use]
+pub fn is_refusal(answer: &MessageBody) -> bool {
+    match answer {
+        MessageBody::Object { protocol, .. } if protocol == "ipmi" => ipmi::IpmiQueries.is_refusal(answer),
+        MessageBody::Object { protocol, .. } if protocol == "snmp" => snmp::SnmpQueries.is_refusal(answer),
+        _ => redfish::RedfishQueries.is_refusal(answer),
+    }
+}
+
 /// The direct queries and agent options that the lab needs for one protocol.
 pub(crate) trait DeviceQueries {
     /// Returns texts among which the serial number must be, or `None` if there is no way to ask for it.

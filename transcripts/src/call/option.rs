@@ -1,14 +1,9 @@
 //! One option of a call, in the form in which it was written.
 
-use std::net::IpAddr;
-
 use super::CallText;
 
 /// The placeholders that a call may have.
-const PLACEHOLDERS: &str = "action authority host password password-script path plug port stand-ins user";
-
-/// Words in the name of an option whose value may lead to another host.
-const PLACE_WORDS: &str = "addr address conf config endpoint host hostname ip ipaddr proxy server uri url";
+const PLACEHOLDERS: &str = "action authority host password password-file password-script path plug port raw-password-file stand-ins user";
 
 /// The way in which an option is written.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
@@ -57,16 +52,6 @@ impl CallOption {
     /// Returns whether a word of its name is in a list that blanks separate.
     pub fn is_named(&self, list: &str) -> bool {
         self.key().to_lowercase().split('_').any(|word| list.split(' ').any(|listed| listed == word))
-    }
-
-    pub(super) fn names_a_place(&self) -> bool {
-        if self.value.contains("://") {
-            return !self.value.contains("{host}");
-        }
-        let is_path_of_url = self.is_named("uri url") && self.value.starts_with('/');
-        self.is_fixed()
-            && !is_path_of_url
-            && (self.is_named(PLACE_WORDS) || self.value.parse::<IpAddr>().is_ok())
     }
 
     /// Adds the option with this value to a call.

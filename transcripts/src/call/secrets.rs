@@ -1,14 +1,18 @@
 //! Finds the login of a call, and takes its secrets out.
 
+use std::net::IpAddr;
+
 use fencelab_secrets::names::{self, NameKind};
 use fencelab_secrets::{PLACEHOLDER, SHORTEST, given};
 
 use super::marking::replace_word;
-use super::{CallOption, CallTemplate, OptionForm};
+use super::{CallOption, CallTemplate, OptionForm, SecretFile};
 
 const PASSWORD: &str = "{password}";
 const SCRIPT: &str = "{password-script}";
 const USER_WORDS: &str = "username user login userid l uid account";
+/// Words in the name of an option whose value is an address or a file, and so no secret.
+const PLACE_WORDS: &str = "addr address conf config endpoint host hostname ip ipaddr proxy server uri url";
 
 impl CallTemplate {
     /// Returns the value of the option that is named like a user.
@@ -26,6 +30,26 @@ impl CallTemplate {
         let mut options: Vec<&CallOption> = self.options.iter().collect();
         options.sort_by_key(|option| !is_password(option));
         options.into_iter().flat_map(named_secrets).next()
+    }
+
+    /// Returns the secrets in the files that the options name. Those of files with nothing else come first.
+    pub fn secrets_in_files(&self) -> Vec<String> {
+        let mut files =
+            Vec::from_iter(self.options.iter().filter_map(|it| SecretFile::read(&it.key(), &it.value)));
+        files.sort_by_key(|file| file.placeholder.is_none());
+        files.into_iter().flat_map(|file| file.secrets).collect()
+    }
+
+    /// Puts a placeholder in place of each file that holds only one of these secrets.
+    pub fn mark_password_files(&mut self, known: &[String]) {
+        for option in &mut self.options {
+            if let Some(SecretFile { secrets, placeholder: Some(placeholder) }) =
+                SecretFile::read("password_file", &option.value)
+                && secrets.first().is_some_and(|secret| known.contains(secret))
+            {
+                option.value = placeholder;
+            }
+        }
     }
 
     /// Puts `{user}` and `{password}` in place of a login. The two may be the same word.
@@ -108,13 +132,17 @@ fn named_secrets(option: &CallOption) -> Vec<String> {
     secrets.into_iter().map(str::to_owned).collect()
 }
 
+fn is_address(option: &CallOption) -> bool {
+    option.value.contains("://") || option.is_named(PLACE_WORDS) || option.value.parse::<IpAddr>().is_ok()
+}
+
 /// Returns whether a value could be a secret, for all that the recording shows.
 fn is_unexplained(option: &CallOption, dialogue: &str) -> bool {
     let value = &option.value;
     let is_flag = option.form == OptionForm::Bare && value.starts_with('-');
     option.is_fixed()
         && !is_flag
-        && !option.names_a_place()
+        && !is_address(option)
         && !value.starts_with(['/', '.'])
         && value.parse::<u8>().is_err()
         && !dialogue.contains(value)

@@ -78,6 +78,7 @@ struct BenchTask {
 }
 
 pub(super) fn run(args: &AgentBenchArgs) -> Result<ExitKind, VerbError> {
+    args.given.network.apply();
     let _scratch = crate::scratch::ScratchFolder::start();
     args.json.iter().chain(&args.junit).chain(&args.speed.history).try_for_each(|path| check_file(path))?;
     let baseline = args.speed.read_baseline()?;
@@ -117,6 +118,9 @@ pub(super) fn run(args: &AgentBenchArgs) -> Result<ExitKind, VerbError> {
     let timings = gate.measure(&tasks, |task| task.load(&stopwatch));
 
     report(args, &timings)?;
+    if !plan.stop.is_requested() && summary::has_failed_row(&timings) {
+        crate::network::print_advice();
+    }
     Ok(summary::exit(&timings, plan.stop.is_requested()))
 }
 

@@ -3,8 +3,8 @@
 use std::net::IpAddr;
 use std::path::{Path, PathBuf};
 
-use fencelab_exec::plugin;
 use fencelab_exec::programs::find_program;
+use fencelab_exec::{isolation, plugin};
 use fencelab_suites::model::metadata::AgentMetadata;
 use fencelab_suites::{Action, Agent, AgentUnderTest, AgentVariables};
 use fencelab_transcript::call::{CallOption, CallTemplate, OptionForm};
@@ -63,8 +63,8 @@ impl RealAgent {
         agent.mark_plug(&args.plug)?;
         agent.refuse_second_values()?;
 
-        let password_option = agent.parameter(&["password", "passwd"]);
-        agent.login = Login::take_from(&mut agent.call, password_option, args, questions)?;
+        avoid_proxies(&mut agent.call, args);
+        agent.login = Login::take_from(&mut agent.call, agent.metadata.as_ref(), args, questions)?;
         Ok(agent)
     }
 
@@ -284,6 +284,17 @@ fn read_metadata(program: &Path, call: &CallTemplate, args: &NewArgs) -> Option<
 
     let agent = Agent::External(std::path::absolute(program).ok()?);
     AgentUnderTest::load(agent, &variables).ok().map(|loaded| loaded.metadata)
+}
+
+/// Keeps the proxies that the call sets with `env` from getting what is meant for the recorder.
+fn avoid_proxies(call: &mut CallTemplate, args: &NewArgs) {
+    let is_variable = |option: &CallOption| option.form == OptionForm::Variable && option.is_fixed();
+    let variables = call.options.iter().filter(|it| is_variable(it));
+    let variables = Vec::from_iter(variables.map(|it| (it.name.clone(), it.value.clone())));
+    for (name, value) in isolation::proxy_changes(&variables, "127.0.0.1", args.test.has_host_network()) {
+        call.options.retain(|option| option.form != OptionForm::Variable || option.name != name);
+        call.options.extend(value.map(|value| CallOption::new(OptionForm::Variable, &name, &value)));
+    }
 }
 
 /// Moves the arguments to standard input, as a cluster gives them. Other users cannot read them there.

@@ -43,7 +43,9 @@ pub(crate) struct NewArgs {
     /// Also try one wrong password. Some devices then lock the account.
     #[arg(long)]
     pub(super) wrong_login: bool,
-    /// A plug that does not exist, or `none`. Only its status is asked. Without it, a name is made up.
+    /// A plug that does not exist, or `none`. Without it, a name is made up.
+    ///
+    /// Its status is asked before anything is switched, to see whether the agent ignores its plug.
     #[arg(long, value_name = "NAME", value_parser = parse_plug)]
     pub(super) missing_plug: Option<String>,
     /// The state that the plugs have now, if the agent cannot read it.
@@ -61,6 +63,9 @@ pub(crate) struct NewArgs {
     /// How long a plug may take to switch after the agent has ended.
     #[arg(long, value_name = "DURATION", default_value = "20s", value_parser = duration::parse)]
     pub(super) settle: Duration,
+    /// Stop waiting for the outstanding power commands of an earlier call, because you know that they will never act.
+    #[arg(long)]
+    pub(super) forget: bool,
     /// Record everything again, and not only what is missing.
     #[arg(long)]
     pub(super) force: bool,

@@ -4,12 +4,14 @@ use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
+use fencelab_exec::isolation::WARNED_VARIABLE;
 use fencelab_suites::{Action, shell_quote};
 
 use super::agent::RealAgent;
 use super::args::NewArgs;
 use super::folder::DraftFolder;
 use crate::exit::{ExitKind, OrExit, VerbError};
+use crate::network::HOST_NETWORK;
 
 /// Learns the draft, unless the user has edited it and nothing new was recorded.
 pub(super) fn learn(agent: &RealAgent, folder: &mut DraftFolder) -> Result<(), VerbError> {
@@ -33,6 +35,14 @@ pub(super) fn learn(agent: &RealAgent, folder: &mut DraftFolder) -> Result<(), V
         return Ok(());
     }
 
+    // The draft has only the recorded plugs, so it cannot answer a request for another.
+    if let Some(warning) = folder.notes.surplus.values().next() {
+        let words = format!(
+            "ANOTHER PLUG MAY BE OFF NOW, and no draft fits the recordings. {warning}\n\
+             If one has, restore that plug yourself, and fix the agent. Otherwise follow the advice above."
+        );
+        return Err(VerbError::new(ExitKind::Findings, words));
+    }
     if !agent.has(Action::Status) {
         eprintln!(
             "The agent reads no state, so its `off` may have switched nothing, or ANOTHER PLUG. Check all \
@@ -56,6 +66,9 @@ fn unused_name(description: &Path) -> PathBuf {
 /// password. It returns only if that fails.
 pub(super) fn become_test(args: &NewArgs, agent: &RealAgent, folder: &DraftFolder) -> VerbError {
     let mut words = vec!["test".to_owned(), as_path(&agent.program), as_path(&folder.path)];
+    if args.test.has_host_network() {
+        words.push(HOST_NETWORK.to_owned());
+    }
     if std::env::var_os("PYTHONPATH").is_some() {
         words.push("--env=PYTHONPATH".to_owned());
     }
@@ -68,7 +81,10 @@ pub(super) fn become_test(args: &NewArgs, agent: &RealAgent, folder: &DraftFolde
     );
 
     let error = match std::env::current_exe() {
-        Ok(program) => Command::new(program).args(words).args(&args.test.words).exec(),
+        Ok(program) => {
+            let further = args.test.words.iter().filter(|word| *word != HOST_NETWORK);
+            Command::new(program).args(words).args(further).env(WARNED_VARIABLE, "1").exec()
+        }
         Err(error) => error,
     };
     VerbError::new(ExitKind::System, format!("cannot start the test: {error}"))

@@ -6,12 +6,15 @@ use std::path::PathBuf;
 
 use anyhow::Context;
 use fencelab_base::fnv;
-use fencelab_devices::Power;
+use fencelab_devices::{Power, PowerCommand};
+use fencelab_hardware::WatchedOrders;
 use fencelab_transcript::Transcript;
+use fencelab_transcript::call::CallTemplate;
 use serde::{Deserialize, Serialize};
 
 use super::agent::RealAgent;
 use super::args::NewArgs;
+use super::plan::describe_plug;
 use crate::exit::{ExitKind, OrExit, VerbError};
 use crate::{input, output};
 
@@ -37,17 +40,55 @@ pub(super) struct Notes {
     pub(super) rounds: BTreeMap<String, BTreeSet<String>>,
     /// The first state of each plug that may have another one now. It is saved before any power command.
     pub(super) unrestored: BTreeMap<String, Power>,
+    /// The power commands for those plugs. Each is saved before it is sent.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub(super) orders: BTreeMap<String, WatchedOrders>,
+    /// The warning for each plug whose `off` has a request that may have moved another one.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub(super) surplus: BTreeMap<String, String>,
     /// A checksum of the description as it was learnt.
     learnt: Option<u64>,
     /// Whether something was recorded since then.
     pub(super) is_stale: bool,
 }
 
+impl Notes {
+    /// Reads the notes in the folder of this command, without starting its agent.
+    pub(super) fn of_earlier_call(args: &NewArgs) -> Option<Self> {
+        let call = CallTemplate::parse(&args.command, "")?;
+        serde_json::from_slice(&fs::read(path_for(args, call.agent_name()).join(NOTES)).ok()?).ok()
+    }
+
+    /// Returns a command that would take a plug out of its first state, and has not been seen to act.
+    pub(super) fn outstanding(&self, plug: &str) -> Option<PowerCommand> {
+        self.orders.get(plug)?.outstanding_against(*self.unrestored.get(plug)?)
+    }
+
+    /// Says which plugs are not restored and what to do, if there are any.
+    pub(super) fn describe_unrestored(&self) -> Option<String> {
+        let describe = |(plug, power): (&String, &Power)| {
+            let advice = match self.outstanding(plug) {
+                Some(command) => format!(
+                    "The power command \"{command}\" is outstanding: it was sent, and may still act. WATCH THE PLUG. \
+                     The same command restores it once that has happened; a longer --settle waits for it. If you know \
+                     that it will never act, add --forget."
+                ),
+                None => "CHECK IT, AND SWITCH IT BY HAND.".to_owned(),
+            };
+            format!("NOT RESTORED: {} was {power}. {advice}", describe_plug(plug))
+        };
+        (!self.unrestored.is_empty()).then(|| Vec::from_iter(self.unrestored.iter().map(describe)).join("\n"))
+    }
+}
+
+fn path_for(args: &NewArgs, agent: &str) -> PathBuf {
+    args.output.clone().unwrap_or_else(|| PathBuf::from("my").join(agent.trim_start_matches("fence_")))
+}
+
 impl DraftFolder {
     /// Reads the folder if it exists. Nothing is written yet.
     pub(super) fn open(args: &NewArgs, agent: &RealAgent) -> Result<Self, VerbError> {
-        let usual = PathBuf::from("my").join(agent.name().trim_start_matches("fence_"));
-        let path = args.output.clone().unwrap_or(usual);
+        let path = path_for(args, agent.name());
         let source = fnv::hash_words([agent.host.as_str(), agent.name()]);
         let mut folder =
             Self { path, notes: Notes { source, port: agent.port, ..Notes::default() }, lock: None };
@@ -70,6 +111,9 @@ impl DraftFolder {
             return Err(VerbError::new(ExitKind::Refused, words));
         }
         folder.notes.port = agent.port;
+        if args.forget {
+            folder.notes.orders.clear();
+        }
         Ok(folder)
     }
 

@@ -40,6 +40,11 @@ impl Listing {
         self.0.iter().find(|row| row.id == id)?.power
     }
 
+    /// Returns the id of the first row with this state.
+    pub(super) fn first_in(&self, power: Power) -> Option<String> {
+        self.0.iter().find(|row| row.power == Some(power)).map(|row| row.id.clone())
+    }
+
     /// Describes each plug other than `switched` whose state differs in a later list.
     pub(super) fn others_moved(&self, later: &Self, switched: &str) -> Vec<String> {
         let own = self.id_of(switched).or(later.id_of(switched));

@@ -1,20 +1,18 @@
 //! Finds the login in the options of an agent, so that the recorder can decrypt the traffic and mask it.
 
-use std::process::{Command, Stdio};
-
-use fencelab_transcript::call::{CallOption, CallTemplate, OptionForm, fill};
+use fencelab_suites::model::metadata::AgentMetadata;
+use fencelab_transcript::call::{CallOption, CallTemplate, SecretFile, fill};
 use fencelab_transcript::scan::{SecretScan, given};
 
 use super::args::NewArgs;
 use super::questions::Questions;
+use super::scripts;
 use crate::credentials::file::{self, LoginFileFormat};
 use crate::credentials::variable;
-use crate::exit::{ExitKind, OrExit, VerbError};
+use crate::exit::{ExitKind, VerbError};
 
 /// It is short enough for IPMI 1.5, and long enough for SNMPv3.
 pub(super) const WRONG_PASSWORD: &str = "Wr0ng-4fencelab";
-
-const SCRIPT_OPTIONS: [&str; 2] = ["password_script", "passwd_script"];
 
 /// The variables of `record` that take the value of a standard option.
 const VARIABLES: [(&str, &str); 5] = [
@@ -36,13 +34,15 @@ pub(super) struct Login {
     pub(super) password: String,
     /// All secrets of the call, which messages must not show.
     pub(super) secrets: SecretScan,
+    /// The variables from which the stand-ins of the call's scripts print their secrets.
+    script_variables: Vec<(String, String)>,
 }
 
 impl Login {
     /// Finds the login, and leaves placeholders for it in the call.
     pub(super) fn take_from(
         call: &mut CallTemplate,
-        password_option: Option<&str>,
+        metadata: Option<&AgentMetadata>,
         args: &NewArgs,
         questions: &mut Questions,
     ) -> Result<Self, VerbError> {
@@ -50,11 +50,15 @@ impl Login {
         let stored = stored.as_ref().and_then(|logins| logins.first());
         let user = call.find_user().or_else(|| user_in_url(call)).or_else(|| stored?.get("user"));
 
+        let scripts = scripts::run_all(call, metadata)?;
+        let in_files = call.secrets_in_files();
         let password = if let Some(option) = &args.password_in {
             chosen_password(call, option)?
         } else {
-            let found = run_script(call, password_option)?
-                .or_else(|| call.find_password())
+            let found = scripts
+                .password
+                .or_else(|| call.find_password().map(content_if_file))
+                .or_else(|| in_files.first().cloned())
                 .or_else(|| stored?.get("password").or(stored?.get("community")))
                 .or_else(|| variable("FENCELAB_CONSOLE_PASSWORD"));
             if found.is_some() { found } else { ask_for_password(call, user.as_deref(), questions)? }
@@ -62,16 +66,22 @@ impl Login {
 
         let mut secrets = SecretScan::new();
         let named = call.options.iter().flat_map(|option| given::in_value(&option.key(), &option.value));
-        for secret in named.chain(password.as_deref()) {
+        let others = in_files.iter().chain(scripts.variables.iter().map(|(_, secret)| secret));
+        for secret in named.chain(password.as_deref()).chain(others.map(String::as_str)) {
             secrets = secrets.with("password", secret);
         }
         call.mark_login(user.as_deref(), password.as_deref());
-        Ok(Self { user: user.unwrap_or_default(), password: password.unwrap_or_default(), secrets })
+        Ok(Self {
+            user: user.unwrap_or_default(),
+            password: password.unwrap_or_default(),
+            secrets,
+            script_variables: scripts.variables,
+        })
     }
 
     /// Returns the variables from which `record` reads the login.
     pub(super) fn variables(&self, call: &CallTemplate, password: &str) -> Vec<(String, String)> {
-        let mut variables = Vec::new();
+        let mut variables = self.script_variables.clone();
         for protocol in ["BMC", "CONSOLE", "SNMP"] {
             variables.push((format!("FENCELAB_{protocol}_USER"), self.user.clone()));
             variables.push((format!("FENCELAB_{protocol}_PASSWORD"), password.to_owned()));
@@ -95,32 +105,14 @@ pub(super) fn value_of<'a>(call: &'a CallTemplate, names: &[&str]) -> Option<&'a
     option.map(|option| option.value.as_str())
 }
 
+/// Returns the password in the file that a value names, or else the value.
+fn content_if_file(value: String) -> String {
+    SecretFile::secrets_of("password", &value).into_iter().next().unwrap_or(value)
+}
+
 fn user_in_url(call: &CallTemplate) -> Option<String> {
     let (before, _) = call.options.iter().find_map(|option| option.value.split_once("@{host}"))?;
     Some(before.rsplit("://").next()?.split(':').next()?.to_owned())
-}
-
-/// Runs the password script. On standard input the password replaces it, so that a wrong one can be tried.
-fn run_script(call: &mut CallTemplate, password_option: Option<&str>) -> Result<Option<String>, VerbError> {
-    let Some(script) = call.options.iter_mut().rfind(|it| SCRIPT_OPTIONS.contains(&it.key().as_str())) else {
-        return Ok(None);
-    };
-
-    // The script may hold the password, so it is no argument.
-    let mut shell = Command::new("sh");
-    shell.args(["-c", r#"eval "$SCRIPT""#]).env("SCRIPT", &script.value).stdin(Stdio::null());
-    let output = shell.output().or_exit(ExitKind::Command)?;
-    let password = String::from_utf8_lossy(&output.stdout).trim_end().to_owned();
-    if !output.status.success() || password.lines().count() != 1 {
-        let words =
-            format!("the password script did not print one line ({}); try it by itself", output.status);
-        return Err(VerbError::new(ExitKind::Command, words));
-    }
-
-    if let Some(name) = password_option.filter(|_| script.form == OptionForm::Line) {
-        *script = CallOption::new(OptionForm::Line, name, &password);
-    }
-    Ok(Some(password))
 }
 
 /// Asks if any option could be a password, because one that is not known may be recorded.
@@ -158,7 +150,7 @@ fn chosen_password(call: &CallTemplate, choice: &str) -> Result<Option<String>, 
     let key = choice.trim_start_matches('-').replace('-', "_");
     let mut options = (1_usize..).zip(&call.options);
     match options.find(|(position, it)| position.to_string() == key || !key.is_empty() && it.key() == key) {
-        Some((_, option)) => Ok(Some(option.value.clone())),
+        Some((_, option)) => Ok(Some(content_if_file(option.value.clone()))),
         // The user may have typed the password itself, so the choice is not quoted.
         None => Err(VerbError::new(ExitKind::Usage, "--password-in names no option of the agent")),
     }

@@ -10,6 +10,7 @@ use super::folder::DraftFolder;
 use super::listing::parse_state;
 use super::questions::Questions;
 use crate::exit::{ExitKind, VerbError};
+use crate::protocol::LinkName;
 use crate::terminal::harmless;
 
 /// The name of the plug of a device that has only one.
@@ -48,6 +49,10 @@ impl Round {
     /// Returns whether the device is meant to refuse it.
     pub(super) fn is_trial(&self) -> bool {
         matches!(self, Self::MissingPlug | Self::WrongLogin)
+    }
+
+    fn switches(&self) -> bool {
+        matches!(self, Self::Switch(_) | Self::Disable | Self::Reboot(_))
     }
 
     fn describe(&self, first_plug: &str) -> String {
@@ -97,7 +102,11 @@ impl RecordingPlan {
         }
 
         let reads = [Action::List, Action::ListStatus, Action::Monitor].into_iter();
-        let rounds = reads.filter(|action| agent.has(*action)).map(Round::Read).collect();
+        let mut rounds = Vec::from_iter(reads.filter(|action| agent.has(*action)).map(Round::Read));
+        if agent.has(Action::Status) && !args.plug.is_empty() && args.missing_plug.as_deref() != Some("none")
+        {
+            rounds.push(Round::MissingPlug);
+        }
         let mut plan = Self { plugs: Vec::new(), rounds, state: args.state };
         for plug in args.plug.iter().map(String::as_str).chain(args.plug.is_empty().then_some(ONLY_PLUG)) {
             plan.add_plug(plug);
@@ -116,21 +125,20 @@ impl RecordingPlan {
             plan.rounds.extend(methods.is_empty().then_some(Round::Reboot(None)));
             plan.rounds.extend(methods.into_iter().map(Some).map(Round::Reboot));
         }
-        if agent.has(Action::Status) && !args.plug.is_empty() && args.missing_plug.as_deref() != Some("none")
-        {
-            plan.rounds.push(Round::MissingPlug);
-        }
         plan.rounds.extend(args.wrong_login.then_some(Round::WrongLogin));
 
-        plan.rounds.retain(|round| args.force || !folder.has_round(&round.name()));
+        // The agent may have changed, so the made-up plug is tried again before anything is switched.
+        let is_missing = |round: &Round| args.force || !folder.has_round(&round.name());
+        let will_switch = plan.rounds.iter().any(|round| round.switches() && is_missing(round));
+        plan.rounds.retain(|round| is_missing(round) || will_switch && *round == Round::MissingPlug);
         Ok(plan)
     }
 
     fn add_plug(&mut self, plug: &str) {
         if !self.plugs.iter().any(|known| known == plug) {
             self.plugs.push(plug.to_owned());
-            let before_trials = self.rounds.partition_point(|round| !round.is_trial());
-            self.rounds.insert(before_trials, Round::Switch(plug.to_owned()));
+            let before_wrong_login = self.rounds.partition_point(|round| *round != Round::WrongLogin);
+            self.rounds.insert(before_wrong_login, Round::Switch(plug.to_owned()));
         }
     }
 
@@ -206,6 +214,11 @@ impl RecordingPlan {
         }
 
         print_left_out(agent);
+        if args.link == Some(LinkName::Command) {
+            eprintln!(
+                "Its programs reach the device by themselves, so it keeps the network of this machine."
+            );
+        }
         if agent.metadata.is_none() {
             eprintln!("The agent prints no metadata, so the usual actions are tried.");
         }

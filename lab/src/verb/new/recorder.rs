@@ -10,6 +10,7 @@ use std::time::{Duration, Instant};
 
 use fencelab_base::process::{GroupId, Signal};
 use fencelab_devices::Power;
+use fencelab_exec::isolation::WARNED_VARIABLE;
 use fencelab_suites::Action;
 use fencelab_transcript::{ActionMark, EventKind, MessageBody, Side, Transcript};
 
@@ -18,6 +19,7 @@ use super::args::NewArgs;
 use super::listing::parse_state;
 use super::login::WRONG_PASSWORD;
 use super::plan::ONLY_PLUG;
+use super::requests::{self, SentRequest};
 use super::route::Route;
 use crate::exit::{ExitKind, OrExit, VerbError};
 use crate::signals::{self, ShutdownSignals};
@@ -68,6 +70,10 @@ impl RecordedCall {
             _ => return None,
         };
         self.stdout.lines().find_map(|line| line.strip_prefix("Status:")).map_or(Some(by_exit), parse_state)
+    }
+
+    pub(super) fn requests(&self) -> Vec<SentRequest> {
+        self.transcript.as_ref().map(requests::read).unwrap_or_default()
     }
 
     pub(super) fn describe_failure(&self) -> String {
@@ -176,6 +182,9 @@ impl<'a> Recorder<'a> {
         }
         if let Some(credentials) = self.args.credentials.as_ref().filter(|_| !request.has_wrong_password) {
             command.arg("--credentials").arg(credentials);
+        }
+        if !self.args.test.has_host_network() {
+            command.arg("--isolate").env(WARNED_VARIABLE, "1");
         }
         command.arg("-o").arg(file).arg("--").args(call.command(&text));
         command.envs(self.args.test.variables()).envs(login.variables(&call, password));

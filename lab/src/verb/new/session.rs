@@ -1,17 +1,23 @@
 //! Plays the rounds of a plan on the real device, and puts its plugs back however that ends.
 
+mod aim;
+mod restoring;
+
+use std::cell::Cell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
 
 use fencelab_devices::Power;
+use fencelab_exec::isolation;
 use fencelab_suites::Action;
 use fencelab_suites::draft_proof::{Observation, TRIAL};
 use fencelab_transcript::{ActionMark, Transcript, review};
 
 use super::folder::DraftFolder;
-use super::listing::Listing;
+use super::listing::{self, Listing};
 use super::plan::{ONLY_PLUG, RecordingPlan, Round, describe_plug};
 use super::recorder::{RecordedCall, Recorder, Request};
+use super::requests::{SentRequest, StatusRequests};
 use super::route::Route;
 use super::watch::Watch;
 use crate::exit::{ExitKind, VerbError};
@@ -23,7 +29,6 @@ const POLL_INTERVAL: Duration = Duration::from_secs(1);
 const UNSEEN_CHANGE: Duration = Duration::from_secs(5);
 /// The default of `--settle`.
 const USUAL_SETTLE: Duration = Duration::from_secs(20);
-const RESTORE_ATTEMPTS: usize = 2;
 
 /// Records the rounds of a plan to which the user has agreed.
 pub(super) fn record(
@@ -33,25 +38,30 @@ pub(super) fn record(
     folder: &mut DraftFolder,
 ) -> Result<(), VerbError> {
     folder.reserve()?;
-    let (route, reads_state) = find_route(recorder, &routes, plan)?;
+    let (route, first_status) = find_route(recorder, &routes, plan)?;
     eprintln!("Recording {} over {}:", route.device, route.link_name());
     let mut session = Session {
         recorder,
         plan,
         folder,
         route,
-        reads_state,
+        reads_state: first_status.is_some(),
         is_restoring: false,
         is_disabling: false,
         states: BTreeMap::new(),
         watch: None,
+        status_requests: StatusRequests::default(),
+        listed_plugs: None,
+        doubtful_plug: None,
         recordings: Vec::new(),
         warnings: BTreeSet::new(),
     };
 
-    let (trials, rounds): (Vec<&Round>, Vec<&Round>) = plan.rounds.iter().partition(|round| round.is_trial());
+    let (trials, rounds): (Vec<&Round>, Vec<&Round>) =
+        plan.rounds.iter().partition(|it| **it == Round::WrongLogin);
+    session.await_earlier_orders();
     session.restore()?;
-    session.look()?;
+    session.look(first_status.as_ref())?;
     let played = rounds.into_iter().try_for_each(|round| session.play(round));
     if let Err(unrestored) = session.restore() {
         if let Err(failure) = played {
@@ -66,12 +76,12 @@ pub(super) fn record(
     check_interrupt(recorder)
 }
 
-/// Returns the first route by which the agent reaches the device, and whether it can read a state.
+/// Returns the first route by which the agent reaches the device, and its `status` if that works.
 fn find_route(
     recorder: &Recorder<'_>,
     routes: &[Route],
     plan: &RecordingPlan,
-) -> Result<(Route, bool), VerbError> {
+) -> Result<(Route, Option<RecordedCall>), VerbError> {
     let status = recorder.agent.has(Action::Status).then_some(Action::Status);
     let mut quotation = String::new();
     let mut has_answer = false;
@@ -99,7 +109,7 @@ fn find_route(
             if may_be_redfish && transcript.canonical().contains("GET /redfish/v1") {
                 route.link = LinkName::Redfish;
             }
-            return Ok((route, action == Action::Status));
+            return Ok((route, (action == Action::Status).then_some(call)));
         }
     }
 
@@ -116,7 +126,13 @@ fn find_route(
     if plan.state.is_none() {
         words += " If it has no working `status`, give the present state: --state on, or --state off.";
     }
-    Err(VerbError::new(ExitKind::Network, words))
+    Err(VerbError::new(ExitKind::Network, words + &network_advice(recorder)))
+}
+
+/// Returns a further line for the message about a call that has failed on the real device.
+fn network_advice(recorder: &Recorder<'_>) -> String {
+    let is_isolated = isolation::is_isolated() && recorder.args.link != Some(LinkName::Command);
+    if is_isolated { format!("\nNote that {}.", isolation::ADVICE) } else { String::new() }
 }
 
 /// The same order would have to restore the plug, and its exit code would be the only sign of that.
@@ -171,6 +187,11 @@ struct Session<'a> {
     states: BTreeMap<String, Power>,
     /// The way to see all plugs, with its last result.
     watch: Option<(Watch, Listing)>,
+    status_requests: StatusRequests,
+    /// The number of plugs in the agent's list, if it has one that works.
+    listed_plugs: Option<usize>,
+    /// A made-up plug that has had the state and the requests of the first one.
+    doubtful_plug: Option<String>,
     /// The recordings of the current round, each with its action.
     recordings: Vec<(String, Transcript)>,
     /// The warnings that were printed.
@@ -182,25 +203,36 @@ impl Session<'_> {
         self.recorder.call(&self.route, request, self.is_restoring)
     }
 
-    fn order(&self, plug: &str, wanted: Power) -> RecordedCall {
-        let action = match wanted {
+    fn action_for(&self, wanted: Power) -> Action {
+        match wanted {
             Power::On if self.is_disabling => Action::Enable,
             Power::Off if self.is_disabling => Action::Disable,
             _ => order_for(wanted),
-        };
-        self.call(Request::new(action, plug))
+        }
     }
 
-    fn status(&self, plug: &str) -> RecordedCall {
-        self.call(Request::new(Action::Status, plug))
+    /// Asks for the state of a plug, which may settle an outstanding command.
+    fn status(&mut self, plug: &str) -> RecordedCall {
+        let status = self.call(Request::new(Action::Status, plug));
+        if let (Some(orders), Some(state)) = (self.folder.notes.orders.get_mut(plug), status.state()) {
+            orders.note_state(state);
+        }
+        status
     }
 
     /// Reads the first state of all plugs. A doubt about it stops the session, because it is to be restored.
-    fn look(&mut self) -> Result<(), VerbError> {
+    fn look(&mut self, first_status: Option<&RecordedCall>) -> Result<(), VerbError> {
         let first = self.plan.first_plug();
         if first != ONLY_PLUG {
-            let watch = Watch::start(self.recorder.agent, first, &|request| self.call(request));
-            self.watch = watch;
+            let listed_plugs = Cell::new(None);
+            let watch = Watch::start(self.recorder.agent, first, &|request| {
+                let call = self.call(request);
+                if request.action != Action::Status && call.exit == Some(0) {
+                    listed_plugs.set(listed_plugs.get().max(Some(listing::ids(&call.stdout).len())));
+                }
+                call
+            });
+            (self.watch, self.listed_plugs) = (watch, listed_plugs.get());
             if self.watch.is_none() {
                 eprintln!("  The agent lists no states, so other plugs cannot be watched.");
             }
@@ -209,7 +241,11 @@ impl Session<'_> {
         for plug in &self.plan.plugs {
             let given = self.states.get(plug).copied().or(self.plan.state);
             let listed = self.watch.as_ref().and_then(|(_, listing)| listing.state_of(plug));
-            let state = if self.reads_state { self.status(plug).state() } else { given };
+            let status = self.reads_state.then(|| self.status(plug));
+            if let Some((status, earlier)) = status.as_ref().zip(first_status).filter(|_| plug == first) {
+                self.status_requests = StatusRequests::new(&status.requests(), &earlier.requests());
+            }
+            let state = status.map_or(given, |status| status.state());
             let name = describe_plug(plug);
             let Some(state) = state else {
                 return Err(VerbError::new(
@@ -243,7 +279,7 @@ impl Session<'_> {
             }
             Round::Reboot(method) => self.reboot(first, method.as_deref())?,
             Round::MissingPlug | Round::WrongLogin if !self.reads_state => {}
-            Round::MissingPlug => self.try_missing_plug(first),
+            Round::MissingPlug => self.try_missing_plug(first)?,
             Round::WrongLogin => {
                 let call =
                     self.call(Request { has_wrong_password: true, ..Request::new(Action::Status, first) });
@@ -259,7 +295,15 @@ impl Session<'_> {
         }
         let actions = Vec::from_iter(recordings.iter().map(|(action, _)| action.as_str())).join(", ");
         eprintln!("  {name:14} {}", if actions.is_empty() { "(nothing to record)" } else { &actions });
-        self.folder.save_round(&name, &recordings)
+        self.folder.save_round(&name, &recordings)?;
+
+        // The round is saved first, so that a later call need not send the same command again.
+        if self.has_outstanding_cycle(first) {
+            let words =
+                format!("`reboot` of {} has failed after it had sent a command", describe_plug(first));
+            return Err(VerbError::new(ExitKind::Command, words));
+        }
+        Ok(())
     }
 
     /// Adds a call to the current round. `state` is that of its plug when it began.
@@ -314,8 +358,13 @@ impl Session<'_> {
             self.keep(status, Some(first), Observation::default());
         }
 
-        self.switch(plug, first.opposite())?;
-        self.switch(plug, first)
+        let away = self.switch(plug, first.opposite())?;
+        if plug == self.plan.first_plug() {
+            self.check_doubtful_plug(plug)?;
+        }
+        let back = self.switch(plug, first)?;
+        let (off, on) = if first == Power::On { (away, back) } else { (back, away) };
+        self.check_commands(plug, &off, &on)
     }
 
     fn known_state(&self, plug: &str) -> Result<Power, VerbError> {
@@ -325,19 +374,11 @@ impl Session<'_> {
         })
     }
 
-    /// Saves the state that is to be restored, and returns the present one, which is in doubt from now on.
-    fn note_first_state(&mut self, plug: &str) -> Result<Power, VerbError> {
-        let state = self.known_state(plug)?;
-        self.folder.notes.unrestored.entry(plug.to_owned()).or_insert(state);
-        self.folder.save_notes()?;
-        self.states.remove(plug);
-        Ok(state)
-    }
-
-    fn switch(&mut self, plug: &str, wanted: Power) -> Result<(), VerbError> {
+    /// Switches a plug, and returns the requests by which the agent has done that.
+    fn switch(&mut self, plug: &str, wanted: Power) -> Result<Vec<SentRequest>, VerbError> {
         check_interrupt(self.recorder)?;
         let before = self.note_first_state(plug)?;
-        let order = self.order(plug, wanted);
+        let order = self.send(Request::new(self.action_for(wanted), plug))?;
         // An order that failed or was interrupted may still be carried out, and must not undo the restoring.
         let status = self.wait_for(plug, wanted, self.recorder.args.settle);
         let list = self.check_others(plug)?;
@@ -352,6 +393,7 @@ impl Session<'_> {
                 words += ", although the plug has followed. An agent must then exit with 0";
             }
             words += &order.quotation;
+            words += &network_advice(self.recorder);
             return Err(VerbError::new(ExitKind::Command, words));
         }
         if state != Some(wanted) {
@@ -363,6 +405,7 @@ impl Session<'_> {
         }
 
         self.states.insert(plug.to_owned(), wanted);
+        let requests = order.requests();
         self.keep(order, Some(before), Observation::default());
         if let Some(status) = status {
             self.keep(status, state, Observation::default());
@@ -375,7 +418,7 @@ impl Session<'_> {
                 Observation { showed_off: listed == Some(Power::Off), ..Observation::default() },
             );
         }
-        Ok(())
+        Ok(requests)
     }
 
     /// Records a reboot, also one that fails or leaves the plug off. The test judges it.
@@ -385,11 +428,15 @@ impl Session<'_> {
         }
         check_interrupt(self.recorder)?;
         self.note_first_state(plug)?;
-        let order = self.call(Request { method, ..Request::new(Action::Reboot, plug) });
+        let order = self.send(Request { method, ..Request::new(Action::Reboot, plug) })?;
 
         // A device that cycles by itself may not even have begun when the agent ends.
         let settle = self.recorder.args.settle;
-        let delay = if method == Some("onoff") { Duration::ZERO } else { unseen_wait(settle) };
+        let delay = match method {
+            _ if self.has_outstanding_cycle(plug) => settle,
+            Some("onoff") => Duration::ZERO,
+            _ => unseen_wait(settle),
+        };
         let showed_off =
             self.wait_for(plug, Power::Off, delay).is_some_and(|it| it.state() == Some(Power::Off));
         let status = self.wait_for(plug, Power::On, settle);
@@ -414,7 +461,7 @@ impl Session<'_> {
     }
 
     /// Asks until the plug has this state or the time is over. Returns the last `status`, if there is one.
-    fn wait_for(&self, plug: &str, wanted: Power, limit: Duration) -> Option<RecordedCall> {
+    fn wait_for(&mut self, plug: &str, wanted: Power, limit: Duration) -> Option<RecordedCall> {
         if !self.reads_state {
             std::thread::sleep(unseen_wait(limit));
             return None;
@@ -457,85 +504,6 @@ impl Session<'_> {
         );
         Err(VerbError::new(ExitKind::Findings, words))
     }
-
-    fn try_missing_plug(&mut self, like: &str) {
-        let given = self.recorder.args.missing_plug.clone();
-        let name = given.clone().unwrap_or_else(|| made_up_name(like));
-        let call = self.status(&name);
-
-        let is_missing = match &self.watch {
-            Some((_, listing)) => listing.id_of(&name).is_none(),
-            None => given.is_some() || call.state() != Some(Power::On),
-        };
-        if is_missing {
-            self.keep(call, None, Observation::default());
-        }
-    }
-
-    /// Puts every plug back that this call or an earlier one may have switched.
-    fn restore(&mut self) -> Result<(), VerbError> {
-        if self.folder.notes.unrestored.is_empty() {
-            return Ok(());
-        }
-
-        self.is_restoring = true;
-        let mut failures = Vec::new();
-        for (plug, power) in self.folder.notes.unrestored.clone() {
-            let name = describe_plug(&plug);
-            if let Err(quotation) = self.restore_plug(&plug, power) {
-                failures.push(format!(
-                    "NOT RESTORED: {name} was {power}. CHECK IT, AND SWITCH IT BY HAND.{quotation}"
-                ));
-                continue;
-            }
-            let doubt = if self.reads_state { "" } else { " The agent cannot confirm that, so check it." };
-            eprintln!("Restored: {name} is {power}.{doubt}");
-            self.folder.notes.unrestored.remove(&plug);
-            self.states.insert(plug, power);
-        }
-        self.is_restoring = false;
-
-        let saved = self.folder.save_notes();
-        if failures.is_empty() { saved } else { Err(VerbError::new(ExitKind::Refused, failures.join("\n"))) }
-    }
-
-    /// The error is what the agent has printed.
-    fn restore_plug(&self, plug: &str, wanted: Power) -> Result<(), String> {
-        // After an unconfirmed order the status may be what is broken, so the order is sent in any case.
-        let is_confirmed = self.reads_state && self.states.get(plug) == Some(&wanted);
-        if is_confirmed && self.status(plug).state() == Some(wanted) {
-            return Ok(());
-        }
-
-        // `on` may not undo a `disable`, and `enable` may be what is broken, so both are sent.
-        if self.is_disabling && plug == self.plan.first_plug() {
-            self.order(plug, wanted);
-        }
-
-        let mut quotation = String::new();
-        for _ in 0..RESTORE_ATTEMPTS {
-            let order = self.call(Request::new(order_for(wanted), plug));
-            let status = self.wait_for(plug, wanted, self.recorder.args.settle);
-            if status.map_or(order.exit == Some(0), |status| status.state() == Some(wanted)) {
-                return Ok(());
-            }
-            quotation = order.quotation;
-        }
-        Err(quotation)
-    }
-}
-
-/// Returns a name that is unlikely to exist, in a form that the agent will pass on to the device.
-fn made_up_name(like: &str) -> String {
-    if like.bytes().all(|byte| byte.is_ascii_digit()) {
-        return "9".repeat(like.len() + 1);
-    }
-    if like.bytes().all(|byte| byte.is_ascii_hexdigit() || b"-:.".contains(&byte))
-        && like.contains(['-', ':', '.'])
-    {
-        return like.replace(|letter: char| letter.is_ascii_hexdigit(), "9");
-    }
-    "nosuchplug".to_owned()
 }
 
 #[cfg(test)]

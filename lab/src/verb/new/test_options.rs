@@ -7,8 +7,8 @@ use clap::{Arg, ArgMatches, Args, Command, FromArgMatches};
 
 use crate::verb::test::TestArgs;
 
-const PASSED_ON: &str = "action budget cases color env expected fail-on findings first html jobs json junit \
-                         lcov markdown no-expected property real-time sarif seed suite verbose";
+const PASSED_ON: &str = "action budget cases color env expected fail-on findings first host-network html jobs \
+                         json junit lcov markdown no-expected property real-time sarif seed suite verbose";
 
 /// The options for the test, as they were typed.
 #[derive(Debug, Default)]
@@ -17,6 +17,11 @@ pub(super) struct TestOptions {
 }
 
 impl TestOptions {
+    /// Returns whether the agent keeps the network of this machine, also while it is recorded.
+    pub(super) fn has_host_network(&self) -> bool {
+        self.words.iter().any(|word| word == crate::network::HOST_NETWORK)
+    }
+
     /// Returns the variables of `--env`, and `PYTHONPATH`, without which many agents do not start.
     pub(super) fn variables(&self) -> Vec<(String, String)> {
         let given = self.words.iter().filter_map(|word| word.to_str()?.strip_prefix("--env="));

@@ -52,6 +52,8 @@ impl PendingCall {
         if args.link == LinkName::Snmp {
             login.extend(command.agent_option('c', &["community"]));
         }
+        login.extend(template.secrets_in_files());
+        template.mark_password_files(&login);
         let user = template.find_user().or_else(|| known_user(args));
         let password = template.find_password().or_else(|| login.first().cloned());
         template.mark_login(user.as_deref(), password.as_deref());

@@ -58,8 +58,10 @@ impl RecordedDevice {
     ) -> Result<RecordingProxy, VerbError> {
         match self {
             Self::At(address) => {
-                let port = if args.listen.port() == 0 { address.socket.port() } else { args.listen.port() };
-                match surroundings.bind(&link, port).transpose().or_exit(ExitKind::Network)? {
+                match surroundings
+                    .bind(&link, args.listen, address.socket.port())
+                    .or_exit(ExitKind::Network)?
+                {
                     Some(socket) => RecordingProxy::start_at(
                         socket,
                         address.clone(),

@@ -1,9 +1,11 @@
-//! Leads a recorded command to the recorder: by placeholders, or else by a network that has nothing else.
+//! Leads a recorded command to the recorder: by placeholders, or by a network that has nothing else.
 
+use std::ffi::OsString;
 use std::io;
 use std::net::{Ipv4Addr, SocketAddr};
 use std::process::Command;
 
+use fencelab_exec::isolation;
 use fencelab_exec::sandbox::RecordingSandbox;
 use fencelab_exec::testability::{named_programs, refuse_confined};
 use fencelab_learn::sandbox::{FIXED_HOST, FIXED_PORT, PROXY_VARIABLES};
@@ -22,6 +24,10 @@ use crate::terminal::print_notice;
 #[derive(Default)]
 pub(super) struct Surroundings {
     sandbox: Option<RecordingSandbox>,
+    /// Whether the command is an agent that fencelab starts by itself, and so gets the network of agents.
+    is_agent: bool,
+    /// Whether the command itself names the recorder as its proxy.
+    names_proxy: bool,
     /// Whether the recorder is named as the command's HTTP proxy.
     is_proxied: bool,
     is_tls: bool,
@@ -30,6 +36,11 @@ pub(super) struct Surroundings {
 }
 
 impl Surroundings {
+    /// Returns those of a command that needs no sandbox.
+    pub(super) fn usual(args: &RecordArgs) -> Self {
+        Self { is_agent: args.isolate, ..Self::default() }
+    }
+
     /// Isolates a command that cannot know the recorder's port, or that is known to contact other hosts.
     pub(super) fn new(
         args: &RecordArgs,
@@ -43,7 +54,7 @@ impl Surroundings {
             args.command.iter().any(|word| word.to_lowercase().contains("_proxy=http://{host}"));
         if knows_port && !is_confined {
             let link_fields = if names_proxy { fixed_address(device, true) } else { Map::new() };
-            return Ok(Self { is_tls, link_fields, ..Self::default() });
+            return Ok(Self { is_tls, names_proxy, link_fields, ..Self::usual(args) });
         }
 
         let sandbox = match RecordingSandbox::start(&named_programs(&args.command), device.name.as_deref()) {
@@ -64,21 +75,34 @@ impl Surroundings {
 
         let link_fields = fixed_address(device, names_proxy || !command.has_placeholder("{host}"));
         let is_proxied = matches!(args.link, LinkName::Http | LinkName::Https | LinkName::Redfish);
-        Ok(Self { sandbox, is_proxied, is_tls, link_fields })
+        Ok(Self { sandbox, is_proxied, is_tls, names_proxy, link_fields, ..Self::usual(args) })
     }
 
+    /// Returns whether the command can reach nothing but the recorder.
     pub(super) fn is_isolated(&self) -> bool {
-        self.sandbox.is_some()
+        self.sandbox.is_some() || self.is_agent && isolation::is_isolated()
     }
 
-    /// Binds the recorder's socket in the sandbox, if there is one.
-    pub(super) fn bind(&self, link: &DeviceLink, port: u16) -> Option<io::Result<ProxySocket>> {
-        let network = self.sandbox.as_ref()?.network();
-        let address = SocketAddr::from((Ipv4Addr::LOCALHOST, port));
-        Some(match link.kind() {
-            LinkKind::Datagrams(_) => network.bind_datagrams(address).map(ProxySocket::Datagrams),
-            LinkKind::Streams(_) => network.listen(address).map(ProxySocket::Streams),
-        })
+    /// Binds the recorder's socket in the network of the command, unless that is ours. In a sandbox, it gets the port
+    /// of the device if `listen` has none.
+    pub(super) fn bind(
+        &self,
+        link: &DeviceLink,
+        listen: SocketAddr,
+        device_port: u16,
+    ) -> io::Result<Option<ProxySocket>> {
+        let (network, address) = match &self.sandbox {
+            Some(sandbox) => {
+                let port = if listen.port() == 0 { device_port } else { listen.port() };
+                (sandbox.network().clone(), SocketAddr::from((Ipv4Addr::LOCALHOST, port)))
+            }
+            None if self.is_isolated() => (isolation::network()?, listen),
+            None => return Ok(None),
+        };
+        Ok(Some(match link.kind() {
+            LinkKind::Datagrams(_) => ProxySocket::Datagrams(network.bind_datagrams(address)?),
+            LinkKind::Streams(_) => ProxySocket::Streams(network.listen(address)?),
+        }))
     }
 
     /// Returns the command that starts this program in these surroundings.
@@ -86,6 +110,7 @@ impl Surroundings {
         let program = std::env::current_exe()?;
         let mut keeper = match &self.sandbox {
             Some(sandbox) => sandbox.command(&program),
+            None if self.is_agent => isolation::command(program),
             None => Command::new(program),
         };
 
@@ -97,8 +122,25 @@ impl Surroundings {
             for name in ["no_proxy", "NO_PROXY", "all_proxy", "ALL_PROXY"] {
                 keeper.env_remove(name);
             }
+        } else if !self.names_proxy
+            && let Some(address) = recorder.address()
+        {
+            self.avoid_proxies(&mut keeper, &address.ip().to_string());
         }
         Ok(keeper)
+    }
+
+    /// A proxy that the user has set for other hosts would get the password of the device.
+    fn avoid_proxies(&self, keeper: &mut Command, recorder: &str) {
+        let as_text =
+            |(name, value): (OsString, OsString)| Some((name.into_string().ok()?, value.into_string().ok()?));
+        let variables = Vec::from_iter(std::env::vars_os().filter_map(as_text));
+        for (name, value) in isolation::proxy_changes(&variables, recorder, !self.is_agent) {
+            match value {
+                Some(value) => keeper.env(name, value),
+                None => keeper.env_remove(name),
+            };
+        }
     }
 }
 

@@ -50,6 +50,7 @@ impl FolderArgs {
         !self.agent.is_empty()
             || !self.given.option.is_empty()
             || !self.given.env.is_empty()
+            || self.given.network.host_network
             || !self.exclude.is_empty()
             || self.real_time
             || self.junit.is_some()
@@ -68,6 +69,7 @@ impl FolderArgs {
 }
 
 pub(super) fn run(args: &ReplayArgs) -> Result<ExitKind, VerbError> {
+    args.folder.given.network.apply();
     if args.no_delays && args.folder.speed.is_given() {
         return Err(VerbError::new(
             ExitKind::Usage,
@@ -176,6 +178,9 @@ fn publish(report: &ReplayReport, args: &ReplayArgs) -> Result<ExitKind, VerbErr
     let mut written = output::to_stdout(text.as_bytes());
     for (path, render) in report_files(args) {
         written = written.and(render(report).and_then(|text| output::to_file(path, text.as_bytes())));
+    }
+    if report.has_failed_agent() {
+        crate::network::print_advice();
     }
     written.map(|()| report.exit())
 }

@@ -13,6 +13,7 @@ use fencelab_suites::{Action, AgentChoice, AgentError, AgentVariables, Plan, Pro
 
 use crate::corpus::CorpusArgs;
 use crate::exit::{ExitKind, OrExit, VerbError};
+use crate::network::{HOST_NETWORK, NetworkArgs};
 use crate::output;
 use crate::terminal::ColorChoice;
 
@@ -91,6 +92,8 @@ pub(crate) struct AgentArgs {
     /// whose value is not written here.
     #[arg(long, value_name = "NAME[=VALUE]", value_parser = parse_variable)]
     pub(crate) env: Vec<AgentVariable>,
+    #[command(flatten)]
+    pub(crate) network: NetworkArgs,
 }
 
 impl AgentArgs {
@@ -102,8 +105,12 @@ impl AgentArgs {
             } else {
                 environment.set_hidden(name, value);
             }
+            environment.hide_file(name, value);
         }
-        self.option.iter().for_each(|(name, value)| drop(environment.hide_option(name, value)));
+        for (name, value) in &self.option {
+            environment.hide_option(name, value);
+            environment.hide_file(name, value);
+        }
         environment
     }
 
@@ -177,6 +184,9 @@ impl SearchArgs {
         }
         if self.real_time {
             plan.again.push(String::from("--real-time"));
+        }
+        if self.given.network.host_network {
+            plan.again.push(HOST_NETWORK.to_owned());
         }
     }
 

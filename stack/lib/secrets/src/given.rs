@@ -59,6 +59,12 @@ fn in_word<'a>(previous: &str, word: &'a str) -> Vec<&'a str> {
     in_value(name, value)
 }
 
+/// Returns whether an option names a command that prints a secret, as `password_script` does.
+#[must_use]
+pub fn is_script(name: &str) -> bool {
+    names::classify(name) == Some(NameKind::Command)
+}
+
 /// Returns whether a value whose name says nothing looks like a token, so that it can be masked without harm to other text.
 #[must_use]
 pub fn looks_like_token(value: &str) -> bool {

@@ -17,6 +17,7 @@ use fencelab_agents::Invocation;
 use fencelab_clock::{Clock, VirtualTime};
 use fencelab_devices::DeviceSpec;
 use fencelab_serve::DeviceHandle;
+use fencelab_transcript::call::SecretFile;
 use fencelab_transcript::scan::given;
 
 use self::files::RunFolder;
@@ -42,7 +43,7 @@ use fencelab_exec::process::{self, ProcessOutput, ProgramCall};
 use fencelab_exec::sandbox::{CaseSandbox, SandboxPool, SandboxedCall};
 use fencelab_exec::trust::CA_VARIABLES;
 use fencelab_exec::warm::WarmAgents;
-use fencelab_exec::{programs, testability};
+use fencelab_exec::{isolation, programs, testability};
 
 /// The environment variable whose value the password script prints.
 const PASSWORD_VARIABLE: &str = "FENCELAB_PASSWORD";
@@ -245,6 +246,7 @@ impl AgentRunner {
         let AgentJob { subject, spec, .. } = *job;
         let mut case = emulation::with_plug_names(spec, job.case);
         let mut env = subject.environment.values();
+        avoid_proxies(&mut env, &job.place.host);
 
         // Prepare the surroundings of the agent: its sandbox, and the stand-ins for its programs.
         let mut sandbox_values = None;
@@ -298,11 +300,13 @@ impl AgentRunner {
             hidden.push(value);
         }
         // The options for a real device come from the lab's file. Those for an emulated one are made up.
-        let real_secrets: Vec<&str> = if job.device.is_none() {
-            case.options.iter().flat_map(|(name, value)| given::in_value(name, value)).collect()
-        } else {
-            Vec::new()
-        };
+        let real_options = case.options.iter().filter(|_| job.device.is_none());
+        let in_files = Vec::from_iter(
+            real_options.clone().flat_map(|(name, value)| SecretFile::secrets_of(name, value)),
+        );
+        let mut real_secrets =
+            Vec::from_iter(real_options.flat_map(|(name, value)| given::in_value(name, value)));
+        real_secrets.extend(in_files.iter().map(String::as_str));
         let other_secrets = subject.environment.secrets(&real_secrets, &secret);
         hidden.extend(real_secrets);
         let mut shown_env = call.variables.clone();
@@ -311,7 +315,8 @@ impl AgentRunner {
         shown_env.extend(protocol.variables(&case));
         let mut shown = call.to_redacted_call(&subject.agent.argument(), &shown_env, &hidden);
         call.fill_secrets(&subject.environment);
-        let _terminal = self.fill_recorded_call(job, time, sandbox_values.as_ref(), &mut call, &mut env)?;
+        let _terminal =
+            self.fill_recorded_call(job, folder, time, sandbox_values.as_ref(), &mut call, &mut env)?;
         if job.sandbox.is_some() {
             // A reader may paste the command, which must not start the agent outside a sandbox.
             shown.command.splice(..0, ["fencelab", "emulate", &spec.id, "--run"].map(str::to_owned));
@@ -467,6 +472,17 @@ impl AgentRunner {
             return process::run_traced(cold, stdin, bound).await;
         }
         process::run(cold, stdin, bound).await
+    }
+}
+
+/// Changes the user's variables so that the traffic for the device goes to no proxy.
+fn avoid_proxies(env: &mut BTreeMap<String, String>, host: &str) {
+    let variables = Vec::from_iter(env.clone());
+    for (name, value) in isolation::proxy_changes(&variables, host, isolation::keeps_host_network()) {
+        match value {
+            Some(value) => env.insert(name, value),
+            None => env.remove(&name),
+        };
     }
 }
 

@@ -1,8 +1,7 @@
-//! Serves a case at `localhost` or `::1`, which it shares with the other programs of the machine, and decides when an
-//! unusual address is safe to give to an agent.
+//! Serves a case at `localhost` or `::1`, and decides when an unusual address is safe to give to an agent.
 //!
-//! An agent that misreads such an address may fall back to a default port, where a real service may listen. The form
-//! is then left out.
+//! An agent that misreads such an address may fall back to a default port. If it has the network of the machine, a real
+//! service may listen there, and the form is then left out.
 
 use std::fs;
 use std::io;
@@ -10,6 +9,7 @@ use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 
 use fencelab_devices::DeviceSpec;
 use fencelab_devices::spec::FaceTransport;
+use fencelab_exec::isolation;
 use tokio::net::TcpSocket;
 
 use super::local_network;
@@ -46,6 +46,10 @@ pub(crate) fn obstacle(
         }
         AddressForm::WithPort => {}
     }
+    if isolation::is_isolated() {
+        return None;
+    }
+
     let name = if is_stream { "tcp" } else { "udp" };
     let Ok(mut table) = fs::read_to_string(format!("/proc/net/{name}")) else {
         return Some("/proc/net does not show whether a service listens on the default port");
@@ -130,7 +134,10 @@ pub(crate) fn reserve_port(form: Option<AddressForm>, target: SocketAddr) -> io:
         return Ok(None);
     }
     let address = SocketAddr::from((Ipv6Addr::LOCALHOST, target.port()));
-    match TcpSocket::new_v6().and_then(|socket| socket.bind(address).map(|()| socket)) {
+    match isolation::network()?
+        .stream_socket(address)
+        .and_then(|socket| socket.bind(address).map(|()| socket))
+    {
         Ok(socket) => Ok(Some(socket)),
         Err(error) if error.kind() == io::ErrorKind::AddrInUse => Err(error),
         // Without IPv6, nobody can listen there.

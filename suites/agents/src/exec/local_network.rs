@@ -1,9 +1,11 @@
-//! Finds out what the network of this machine can do, so that its gaps are not blamed on an agent.
+//! Finds out what the network of agents can do, so that its gaps are not blamed on an agent.
 
 use std::fs;
 use std::io;
-use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, TcpListener, TcpStream, ToSocketAddrs, UdpSocket};
+use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, ToSocketAddrs};
 use std::time::Duration;
+
+use fencelab_exec::isolation;
 
 use crate::model::call_detail::AddressForm;
 
@@ -12,12 +14,13 @@ const PROBE_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// Tries whether a connection or a datagram reaches a socket of our own at a loopback address.
 pub(super) fn probe(address: IpAddr, is_stream: bool) -> io::Result<()> {
+    let network = isolation::network()?;
     if is_stream {
-        let listener = TcpListener::bind((address, 0))?;
-        return TcpStream::connect_timeout(&listener.local_addr()?, PROBE_TIMEOUT).map(drop);
+        let listener = network.listen((address, 0).into())?;
+        return network.connect_within(listener.local_addr()?, PROBE_TIMEOUT).map(drop);
     }
 
-    let socket = UdpSocket::bind((address, 0))?;
+    let socket = network.bind_datagrams((address, 0).into())?;
     socket.set_read_timeout(Some(PROBE_TIMEOUT))?;
     socket.send_to(&[0], socket.local_addr()?)?;
     socket.recv(&mut [0]).map(drop)
@@ -31,8 +34,12 @@ pub(super) fn resolves_to_loopback(name: &str) -> bool {
 /// Returns why a sound agent may send nothing to an address of this form, although the address works.
 ///
 /// ipmitool, and each program that resolves with `AI_ADDRCONFIG`, uses an address family only if the machine
-/// has more than the loopback address of that family.
+/// has more than the loopback address of that family. An isolated network always has.
 pub(super) fn gap(form: AddressForm) -> Option<&'static str> {
+    if isolation::is_isolated() {
+        return None;
+    }
+
     match form {
         AddressForm::Ipv6 | AddressForm::Ipv6InBrackets => {
             let table = fs::read_to_string("/proc/net/if_inet6").unwrap_or_default();

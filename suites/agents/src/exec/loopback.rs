@@ -32,7 +32,7 @@ use crate::model::connection::{ConnectionDetails, playable, without};
 use crate::model::run::AgentRun;
 use fencelab_base::sync::lock;
 use fencelab_exec::sandbox::CaseSandbox;
-use fencelab_exec::testability;
+use fencelab_exec::{isolation, testability};
 
 /// The number of runs when a case is repeated.
 const REPETITIONS: u32 = 7;
@@ -146,8 +146,12 @@ impl ProcessEnvironment {
                 )?;
                 return Ok((served, other, None));
             }
-            let served = BoundEndpoint::share_with(target, face, SocketAddr::new(address, 0), security)?;
-            let other = BoundEndpoint::share(neighbour, face, SocketAddr::new(next, served.address.port()))?;
+            let network = isolation::network()?;
+            let served =
+                BoundEndpoint::share_in(&network, target, face, SocketAddr::new(address, 0), security)?;
+            let next = SocketAddr::new(next, served.address.port());
+            let other =
+                BoundEndpoint::share_in(&network, neighbour, face, next, &EndpointSecurity::default())?;
             let reserved = local_address::reserve_port(form, served.address)?;
             Ok((served, other, reserved))
         };

@@ -197,7 +197,10 @@ impl<'a> CaseRack<'a> {
             // The agent may know its device by the port, so it is the device that moves to another one.
             let BoundEndpoint { address, ref device, face, .. } = served.target;
             let elsewhere = SocketAddr::new(address.ip(), 0);
-            served.target = served.time.block_on(async { BoundEndpoint::share(device, face, elsewhere) })?;
+            let (network, security) = (fencelab_exec::isolation::network()?, EndpointSecurity::default());
+            served.target = served
+                .time
+                .block_on(async { BoundEndpoint::share_in(&network, device, face, elsewhere, &security) })?;
             self.former_port = Some(address.port());
         }
 

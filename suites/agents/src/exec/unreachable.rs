@@ -1,10 +1,11 @@
 //! Gives an agent an address to which it cannot connect.
 
 use std::io;
-use std::net::{SocketAddr, TcpStream, UdpSocket};
+use std::net::SocketAddr;
 use std::os::fd::{AsFd, OwnedFd};
 use std::time::Duration;
 
+use fencelab_exec::isolation;
 use fencelab_exec::sandbox::CaseSandbox;
 use fencelab_serve::BoundEndpoint;
 use tokio::net::TcpSocket;
@@ -51,7 +52,7 @@ pub(super) fn redirect(
 
 fn closed_udp_port(any_port: SocketAddr) -> io::Result<(Vec<OwnedFd>, u16)> {
     // A connected socket refuses the datagrams of everybody else.
-    let socket = UdpSocket::bind(any_port)?;
+    let socket = isolation::network()?.bind_datagrams(any_port)?;
     let address = socket.local_addr()?;
     socket.connect(address)?;
     Ok((vec![socket.into()], address.port()))
@@ -70,13 +71,13 @@ fn silent_tcp_port(any_port: SocketAddr) -> io::Result<(Vec<OwnedFd>, u16)> {
 
     let mut sockets = vec![listener.into()];
     for _ in 0..=BACKLOG {
-        sockets.push(TcpStream::connect_timeout(&address, Duration::from_secs(10))?.into());
+        sockets.push(isolation::network()?.connect_within(address, Duration::from_secs(10))?.into());
     }
     Ok((sockets, address.port()))
 }
 
 fn bind(address: SocketAddr) -> io::Result<TcpSocket> {
-    let socket = if address.is_ipv4() { TcpSocket::new_v4() } else { TcpSocket::new_v6() }?;
+    let socket = isolation::network()?.stream_socket(address)?;
     socket.bind(address)?;
     Ok(socket)
 }

@@ -187,6 +187,8 @@ impl RecordedCall {
             ("username", "{user}"),
             ("password", "{password}"),
             ("password", "{password-script}"),
+            ("password", "{password-file}"),
+            ("password", "{raw-password-file}"),
         ];
         for (name, _) in carried.into_iter().filter(|(_, placeholder)| self.carries(placeholder)) {
             parameters.entry(name.to_owned()).or_default();

@@ -84,11 +84,10 @@ pub fn measure_run(
     let usual_address =
         SocketAddr::new(bind.ip(), spec.faces.get(face).map_or(0, |face| face.default_port()));
     let served = caller.runtime.block_on(async {
+        let (device, security) = (DeviceHandle::new(device), EndpointSecurity::default());
         match &mut sandbox {
-            Some(sandbox) => {
-                sandbox.serve(&DeviceHandle::new(device), face, usual_address, &EndpointSecurity::default())
-            }
-            None => BoundEndpoint::start(device, face, bind),
+            Some(sandbox) => sandbox.serve(&device, face, usual_address, &security),
+            None => BoundEndpoint::share_in(&subject.agent.network()?, &device, face, bind, &security),
         }
     });
     let served = served.map_err(|error| format!("cannot serve the device: {error}"))?;

@@ -36,6 +36,6 @@ impl RecordingSandbox {
     /// Returns the command that starts a program inside, with the folder and the variables of this process.
     #[must_use]
     pub fn command(&self, program: &Path) -> Command {
-        sandbox_entry::command(Some(self.0.id()), program)
+        sandbox_entry::command(self.0.id(), program)
     }
 }

@@ -1,12 +1,15 @@
 //! Fills in the placeholders that a recorded call keeps until its agent starts.
 
 use std::collections::BTreeMap;
-use std::io;
+use std::fs::File;
+use std::io::{self, Write};
+use std::os::unix::fs::OpenOptionsExt;
+use std::path::Path;
 
 use fencelab_exec::sandbox::Placeholders;
 use fencelab_exec::{plugin, process};
 use fencelab_serve::PtyEndpoint;
-use fencelab_transcript::call::fill;
+use fencelab_transcript::call::{PASSWORD_FILES, fill};
 
 use super::{AgentJob, AgentRunner, CaseClock, PASSWORD_VARIABLE};
 use crate::exec::arguments::AgentInput;
@@ -17,6 +20,7 @@ impl AgentRunner {
     pub(super) fn fill_recorded_call(
         &self,
         job: &AgentJob<'_>,
+        folder: &Path,
         time: &CaseClock,
         sandbox: Option<&Placeholders>,
         input: &mut AgentInput,
@@ -37,6 +41,16 @@ impl AgentRunner {
         let terminal =
             serial.map(|device| time.block_on(async { PtyEndpoint::share(device, face) })).transpose()?;
 
+        let mut files = Vec::new();
+        for (name, ending) in
+            PASSWORD_FILES.into_iter().filter(|(name, _)| call.carries(&format!("{{{name}}}")))
+        {
+            let path = folder.join(name);
+            let mut file = File::options().write(true).create(true).truncate(true).mode(0o600).open(&path)?;
+            write!(file, "{password}{ending}")?;
+            files.push((name, path.display().to_string()));
+        }
+
         let mut values = vec![
             ("host", job.place.host.clone()),
             ("port", job.place.port.to_string()),
@@ -45,6 +59,7 @@ impl AgentRunner {
             ("authority", job.authority.unwrap_or(&self.authority).display().to_string()),
             ("stand-ins", "./stand-ins".to_owned()),
         ];
+        values.extend(files);
         values.extend(terminal.as_ref().map(|terminal| ("path", terminal.path.display().to_string())));
         values.extend(sandbox.map(|sandbox| ("proxy-port", sandbox.fill("{proxy-port}"))));
 

@@ -19,13 +19,17 @@ pub(crate) fn depends_on_device(agent: &Agent, spec: &DeviceSpec) -> bool {
     agent.program().is_some_and(|program| spec.provenance.call.is_some() || plugin::is_plugin(program))
 }
 
-/// Adds the recorded variables that an agent may need even for its metadata, such as `PYTHONPATH`.
+/// Adds the recorded variables that an agent may need even for its metadata, such as `PYTHONPATH`, and the
+/// secrets in the files of its call.
 pub(super) fn add_variables(agent: &Agent, spec: &DeviceSpec, environment: &mut AgentVariables) {
+    let Some(template) = template(spec) else { return };
+    for option in &template.options {
+        environment.hide_file(&option.key(), &option.value);
+    }
     // The variables of a plugin are its options.
-    let Some(template) = template(spec).filter(|_| agent.program().is_some_and(|it| !plugin::is_plugin(it)))
-    else {
+    if agent.program().is_none_or(plugin::is_plugin) {
         return;
-    };
+    }
 
     let given = environment.values();
     for option in template.options {

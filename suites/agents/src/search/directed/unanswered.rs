@@ -53,7 +53,8 @@ fn connect_failures(spec: &DeviceSpec, subject: &AgentUnderTest) -> Vec<(&'stati
 
     if sandbox::check_support(&SandboxSpec::default()).is_ok() {
         failures.extend([("unknown-host", CallDetail::UnknownHost), ("no-route", CallDetail::NoRoute)]);
-    } else {
+    } else if !fencelab_exec::isolation::is_unavailable() {
+        // Otherwise the user has been warned that there are no user namespaces.
         static WARNING: std::sync::Once = std::sync::Once::new();
         WARNING.call_once(|| {
             tracing::warn!(

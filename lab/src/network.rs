@@ -1,0 +1,36 @@
+//! The option that gives agents the network of this machine, and the advice that names it.
+
+use clap::Args;
+use fencelab_exec::isolation;
+
+use crate::terminal::print_notice;
+
+/// The option, as another process of this program takes it.
+pub(crate) const HOST_NETWORK: &str = "--host-network";
+
+// The option of each verb that starts agents.
+#[derive(Args, Debug)]
+pub(crate) struct NetworkArgs {
+    /// Let agents use the network of this machine, if they need a service besides their device.
+    ///
+    /// Without it, an agent can reach only its device. With it, an agent that knows the address of a real device can
+    /// switch that (docs/sandbox.md).
+    #[arg(long)]
+    pub(crate) host_network: bool,
+}
+
+impl NetworkArgs {
+    /// Applies the option. No agent may have been started yet.
+    pub(crate) fn apply(&self) {
+        if self.host_network {
+            isolation::keep_host_network();
+        }
+    }
+}
+
+/// Names the option after an agent has failed on a healthy device, if agents were isolated.
+pub(crate) fn print_advice() {
+    if let Some(advice) = isolation::advice() {
+        print_notice(advice);
+    }
+}

@@ -1,0 +1,300 @@
+//! Compares the requests of recorded calls, to see what an agent has asked of the real device.
+//!
+//! It knows no word of any device. A request is a power command if `status` does not send it.
+
+use std::collections::BTreeSet;
+
+use fencelab_transcript::{EventKind, MessageBody, Side, Transcript};
+use fencelab_wire::describe::describe;
+
+use crate::dialogue::is_http;
+
+/// A word of this length with a digit is taken for an id or a time, even if two calls had the same.
+const LONG_WORD: usize = 6;
+const QUOTED_CHARS: usize = 200;
+
+/// One request of an agent.
+#[derive(Clone, Debug)]
+pub(super) struct SentRequest {
+    text: String,
+    words: Vec<String>,
+    is_refused: bool,
+}
+
+impl SentRequest {
+    fn new(text: &str) -> Self {
+        Self {
+            text: Vec::from_iter(text.split_whitespace()).join(" "),
+            words: words(text),
+            is_refused: false,
+        }
+    }
+
+    /// Returns it as an indented line for a message. The recorder has masked its secrets.
+    pub(super) fn quote(&self) -> String {
+        format!("\n  > {}", String::from_iter(self.text.chars().take(QUOTED_CHARS)))
+    }
+
+    fn has_words(&self, part: &[String]) -> bool {
+        !part.is_empty() && self.words.windows(part.len()).any(|window| window == part)
+    }
+}
+
+/// Returns the requests of a call. Of HTTP, only the first line and the body count.
+pub(super) fn read(transcript: &Transcript) -> Vec<SentRequest> {
+    let mut requests = Vec::new();
+    // A console may echo each character before the next one is typed.
+    let mut typed = String::new();
+    for event in &transcript.events {
+        let EventKind::Say { from, body } = &event.kind else { continue };
+        match (from, body) {
+            (Side::Device, _) => {
+                if let Some(SentRequest { is_refused, .. }) = requests.last_mut() {
+                    *is_refused |= fencelab_hardware::is_refusal(body);
+                }
+            }
+            (_, MessageBody::Text(text)) if is_http(event) => {
+                let first_line =
+                    text.lines().next().and_then(|line| line.rsplit_once(' ')).unwrap_or_default().0;
+                let content = text.split_once("\r\n\r\n").unwrap_or_default().1;
+                requests.push(SentRequest::new(&format!("{first_line} {content}")));
+            }
+            (_, MessageBody::Text(text)) => {
+                typed += text;
+                let end = typed.rfind(['\r', '\n']).unwrap_or(0);
+                let lines = typed[..end].split(['\r', '\n']).filter(|line| !line.trim().is_empty());
+                requests.extend(lines.map(SentRequest::new));
+                typed.drain(..end);
+            }
+            (_, MessageBody::Hex(bytes)) => {
+                let digits = Vec::from_iter(bytes.to_string().chars().filter(|it| !it.is_whitespace()));
+                requests.push(SentRequest::new(
+                    &Vec::from_iter(digits.chunks(2).map(String::from_iter)).join(" "),
+                ));
+            }
+            (_, MessageBody::Object { protocol, value }) => {
+                requests.push(SentRequest::new(&describe(protocol, value)));
+            }
+        }
+    }
+    requests.extend((!typed.trim().is_empty()).then(|| SentRequest::new(&typed)));
+    requests
+}
+
+/// The requests of `status` for a spare plug. They are empty for an agent that has none.
+#[derive(Default)]
+pub(super) struct StatusRequests {
+    /// The words of each request. One that differs between two equal calls is `None`.
+    patterns: Vec<Vec<Option<String>>>,
+    /// The words that a made-up plug does not get. One may be the device's own id of the plug.
+    ids: BTreeSet<String>,
+}
+
+impl StatusRequests {
+    /// Compares two equal calls.
+    pub(super) fn new(first: &[SentRequest], second: &[SentRequest]) -> Self {
+        let mut patterns = Vec::new();
+        for (index, request) in first.iter().enumerate() {
+            let again =
+                second.get(index).filter(|it| it.words.len() == request.words.len()).unwrap_or(request);
+            let pairs = request.words.iter().zip(&again.words);
+            patterns.push(pairs.map(|(word, other)| (word == other).then(|| word.clone())).collect());
+        }
+        Self { patterns, ids: BTreeSet::new() }
+    }
+
+    /// Learns from the `status` of a made-up plug which words name the spare one.
+    pub(super) fn note_made_up(&mut self, requests: &[SentRequest]) {
+        let own = self.patterns.iter().flatten().flatten().filter(|word| has_digit(word));
+        let ids = own.filter(|word| requests.iter().all(|request| !request.words.contains(word)));
+        self.ids = ids.cloned().collect();
+    }
+
+    /// Returns whether these are the same requests, although they were meant for this other plug.
+    pub(super) fn are_same(&self, requests: &[SentRequest], other_plug: &str) -> bool {
+        let name = words(other_plug);
+        let is_id = |word: &str| word.len() >= LONG_WORD && has_digit(word);
+        let is_same = |request: &SentRequest| {
+            self.has(request, |a, b| a == b || is_id(a) && is_id(b))
+                && (!request.has_words(&name) || self.has(request, |a, b| a == b))
+        };
+        !requests.is_empty() && requests.len() == self.patterns.len() && requests.iter().all(is_same)
+    }
+
+    /// Returns whether a call has sent a request that `status` lacks, and that the device has not refused.
+    pub(super) fn may_have_switched(&self, requests: &[SentRequest]) -> bool {
+        requests.iter().any(|request| !request.is_refused && !self.has(request, |a, b| a == b))
+    }
+
+    /// Returns two power commands of one call that differ in the plug, the one for this plug first.
+    ///
+    /// `opposite` has the requests of the opposite action. What both send is no power command.
+    pub(super) fn find_other_plug<'a>(
+        &self,
+        plug: &str,
+        call: &'a [SentRequest],
+        opposite: &[SentRequest],
+    ) -> Option<[&'a SentRequest; 2]> {
+        let mut commands = self.further(call);
+        commands.retain(|command| !command.is_refused && opposite.iter().all(|it| it.words != command.words));
+
+        let names = [words(plug)].into_iter().chain(self.ids.iter().map(|id| vec![id.clone()]));
+        for name in names.filter(|name| !name.is_empty()) {
+            for own in &commands {
+                if let Some(other) = commands.iter().find(|other| replaces_name(own, other, &name)) {
+                    return Some([own, other]);
+                }
+            }
+        }
+        None
+    }
+
+    /// Returns the further requests of `off`, if `on` has fewer and so cannot have a counterpart for each.
+    pub(super) fn find_surplus<'a>(
+        &self,
+        off: &'a [SentRequest],
+        on: &[SentRequest],
+    ) -> Vec<&'a SentRequest> {
+        let further = self.further(off);
+        if further.len() > self.further(on).len() { further } else { Vec::new() }
+    }
+
+    /// Returns the different requests that `status` does not send with any number.
+    fn further<'a>(&self, call: &'a [SentRequest]) -> Vec<&'a SentRequest> {
+        let mut seen = BTreeSet::new();
+        call.iter().filter(|request| !self.has(request, is_alike) && seen.insert(&request.words)).collect()
+    }
+
+    fn has(&self, request: &SentRequest, is_same: impl Fn(&str, &str) -> bool) -> bool {
+        self.patterns.iter().any(|pattern| {
+            let mut pairs = pattern.iter().zip(&request.words);
+            pattern.len() == request.words.len()
+                && pairs.all(|(known, word)| known.as_ref().is_none_or(|known| is_same(known, word)))
+        })
+    }
+}
+
+/// Returns whether `other` is the request `own` with something else in the place of a name.
+fn replaces_name(own: &SentRequest, other: &SentRequest, name: &[String]) -> bool {
+    if own.words.len() != other.words.len() || own.words.len() <= name.len() {
+        return false;
+    }
+
+    // Requests may be numbered. A number that happens to be the name is then no plug, and the real one is still there.
+    let may_differ_in_numbers = !other.has_words(name);
+    let starts = own.words.windows(name.len()).enumerate().filter(|(_, window)| *window == name);
+    starts.map(|(start, _)| start..start + name.len()).any(|place| {
+        let mut rest = own.words.iter().zip(&other.words).enumerate().filter(|(at, _)| !place.contains(at));
+        other.words[place.clone()] != *name
+            && rest.all(|(_, (a, b))| a == b || may_differ_in_numbers && is_alike(a, b))
+    })
+}
+
+fn is_alike(a: &str, b: &str) -> bool {
+    a == b || has_digit(a) && has_digit(b)
+}
+
+fn has_digit(word: &str) -> bool {
+    word.contains(|letter: char| letter.is_ascii_digit())
+}
+
+/// Splits a text into runs of letters and runs of digits. A long id that mixes both stays one word.
+fn words(text: &str) -> Vec<String> {
+    let mut words = Vec::new();
+    for word in text.split(|letter: char| !letter.is_alphanumeric() && letter != '*') {
+        let letters = Vec::from_iter(word.chars());
+        let runs = Vec::from_iter(letters.chunk_by(|a, b| a.is_ascii_digit() == b.is_ascii_digit()));
+        if runs.len() > 2 && word.len() >= LONG_WORD || word.chars().all(|it| it.is_ascii_hexdigit()) {
+            words.extend((!word.is_empty()).then(|| word.to_owned()));
+        } else {
+            words.extend(runs.into_iter().map(String::from_iter));
+        }
+    }
+    words
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn call(requests: &str) -> Vec<SentRequest> {
+        requests.split(';').map(SentRequest::new).collect()
+    }
+
+    fn status(requests: &str) -> StatusRequests {
+        StatusRequests::new(&call(requests), &call(requests))
+    }
+
+    fn other_plug(status: &StatusRequests, plug: &str, off: &str, on: &str) -> Option<String> {
+        status.find_other_plug(plug, &call(off), &call(on)).map(|[_, other]| other.text.clone())
+    }
+
+    #[test]
+    fn what_differs_between_equal_calls_does_not_make_a_request_another() {
+        let status =
+            StatusRequests::new(&call("GET /3?s=ab&t=1700000001"), &call("GET /3?s=cd&t=1700000001"));
+
+        assert!(status.are_same(&call("GET /3?s=ef&t=1700000002"), "99"));
+        assert!(!status.are_same(&call("GET /99?s=ef&t=1700000001"), "99"));
+        assert!(!status.are_same(&call("GET /98?s=ef&t=1700000001"), "99"));
+    }
+
+    #[test]
+    fn a_long_made_up_name_is_not_taken_for_an_id() {
+        assert!(!status("GET /vm/100234").are_same(&call("GET /vm/9999999"), "9999999"));
+    }
+
+    #[test]
+    fn only_a_request_that_status_lacks_may_switch() {
+        let status = status("1;3");
+        let mut refused = call("1;3;2");
+        refused[2].is_refused = true;
+
+        assert!(status.may_have_switched(&call("1;3;2")));
+        assert!(!status.may_have_switched(&call("1;3;1;3")));
+        assert!(!status.may_have_switched(&refused));
+    }
+
+    #[test]
+    fn a_command_for_another_plug_is_found() {
+        for (plug, read, off, on, other) in [
+            ("3", "GET /o/3", "PUT /o/3 off;PUT /o/4 off", "PUT /o/3 on", "PUT /o/4 off"),
+            ("3", "show 3", "off all;off 3", "on all;on 3", "off all"),
+            ("3", "GET /?p3", "GET /set?p3=0;GET /set?p4=0", "GET /set?p3=1", "GET /set?p4=0"),
+            ("3", "get 1.3.4.3", "set 1.3.4.3 = 2;set 1.3.4.4 = 2", "set 1.3.4.3 = 1", "set 1.3.4.4 = 2"),
+            ("web-a", "state web-a", "id 1 stop web-a;id 2 stop db-a", "id 1 start web-a", "id 2 stop db-a"),
+        ] {
+            assert_eq!(other_plug(&status(read), plug, off, on).as_deref(), Some(other));
+        }
+    }
+
+    #[test]
+    fn the_device_may_have_an_id_of_its_own_for_the_plug() {
+        let mut status = status("GET /vms;GET /vms/17");
+        status.note_made_up(&call("GET /vms"));
+
+        let other = other_plug(&status, "web", "POST /vms/17/stop;POST /vms/18/stop", "POST /vms/17/start");
+
+        assert_eq!(other.as_deref(), Some("POST /vms/18/stop"));
+    }
+
+    #[test]
+    fn confirmations_repetitions_and_polls_are_no_other_plug() {
+        for (read, off, on) in [
+            ("show 3", "off 3;YES;logout", "on 3;YES;logout"),
+            ("show 3", "shutdown 3;destroy 3", "start 3"),
+            ("id 1 show 3", "id 3 off 3;id 4 off 3;id 5 show 3", "id 3 on 3"),
+            ("show 3", "select 3;off;select 0", "select 3;on;select 0"),
+        ] {
+            assert_eq!(other_plug(&status(read), "3", off, on), None, "{off}");
+        }
+    }
+
+    #[test]
+    fn a_request_without_a_counterpart_is_surplus() {
+        let status = status("show 3");
+
+        assert_eq!(status.find_surplus(&call("off 3;cut bank"), &call("on 3")).len(), 2);
+        assert!(status.find_surplus(&call("off 3;off 3;YES;show 3"), &call("on 3;YES")).is_empty());
+    }
+}

@@ -1,0 +1,128 @@
+//! Looks at the recorded calls for signs that the agent aims at another plug than the one that it is given.
+
+use fencelab_devices::Power;
+use fencelab_suites::draft_proof::Observation;
+
+use super::Session;
+use crate::exit::{ExitKind, VerbError};
+use crate::terminal::harmless_lines;
+use crate::verb::new::plan::describe_plug;
+use crate::verb::new::recorder::RecordedCall;
+use crate::verb::new::requests::SentRequest;
+
+impl Session<'_> {
+    /// Asks for the status of a plug that does not exist. It fails if the agent answers for another one.
+    pub(super) fn try_missing_plug(&mut self, like: &str) -> Result<(), VerbError> {
+        let given = self.recorder.args.missing_plug.clone();
+        let name = given.clone().unwrap_or_else(|| made_up_name(like));
+        let call = self.status(&name);
+        let requests = call.requests();
+        self.status_requests.note_made_up(&requests);
+
+        let is_missing = match self.watch.as_ref().map(|(_, listing)| listing.id_of(&name)) {
+            Some(id) => id.is_none(),
+            None => given.is_some() || call.state() != Some(Power::On),
+        };
+        let state = self.known_state(like)?;
+        if call.state() == Some(state)
+            && self.status_requests.are_same(&requests, &name)
+            && self.may_ignore_plug(state)
+        {
+            if state == Power::On {
+                return Err(ignored_plug(like, &name, &call, "Nothing was switched."));
+            }
+            // Many agents call a missing plug off, so only the other state can decide it.
+            self.doubtful_plug = Some(name);
+        }
+
+        if is_missing {
+            self.keep(call, None, Observation::default());
+        }
+        Ok(())
+    }
+
+    /// Returns false if the device has only one machine, or the agent reports the other state for any plug.
+    fn may_ignore_plug(&mut self, state: Power) -> bool {
+        if self.listed_plugs.is_some_and(|count| count <= 1) {
+            return false;
+        }
+
+        let listed = self.watch.as_ref().and_then(|(_, listing)| listing.first_in(state.opposite()));
+        let is_told_apart = self.states.values().any(|other| *other != state)
+            || listed.is_some_and(|plug| self.status(&plug).state() == Some(state.opposite()));
+        !is_told_apart
+    }
+
+    /// Fails if a made-up plug that was off has gone on together with this one.
+    pub(super) fn check_doubtful_plug(&mut self, plug: &str) -> Result<(), VerbError> {
+        let Some(name) = self.doubtful_plug.take() else { return Ok(()) };
+        let call = self.status(&name);
+        if call.state() == Some(Power::On) {
+            return Err(ignored_plug(plug, &name, &call, "Its `on` may have started ANOTHER PLUG."));
+        }
+        Ok(())
+    }
+
+    /// Fails if `off` or `on` has also sent its command for another plug, which no list can show.
+    pub(super) fn check_commands(
+        &mut self,
+        plug: &str,
+        off: &[SentRequest],
+        on: &[SentRequest],
+    ) -> Result<(), VerbError> {
+        if self.watch.is_some() {
+            return Ok(());
+        }
+
+        for (action, call, opposite) in [("off", off, on), ("on", on, off)] {
+            if let Some([own, other]) = self.status_requests.find_other_plug(plug, call, opposite) {
+                let words = format!(
+                    "ANOTHER PLUG MAY BE {} NOW (right-plug): `{action}` of {} has sent its command for two plugs:{}{}\n\
+                     Check that plug, and restore it yourself. Then fix the agent.",
+                    action.to_uppercase(),
+                    describe_plug(plug),
+                    own.quote(),
+                    other.quote()
+                );
+                return Err(VerbError::new(ExitKind::Findings, words));
+            }
+        }
+
+        let surplus = self.status_requests.find_surplus(off, on);
+        if !plug.is_empty() && !surplus.is_empty() {
+            let words = format!(
+                "`off` of plug {plug} has sent more requests than `on`. Check that none has moved ANOTHER PLUG:{}",
+                String::from_iter(surplus.into_iter().map(SentRequest::quote))
+            );
+            eprintln!("fencelab: warning: {}", harmless_lines(&words));
+            self.folder.notes.surplus.insert(plug.to_owned(), words);
+        } else {
+            self.folder.notes.surplus.remove(plug);
+        }
+        Ok(())
+    }
+}
+
+fn ignored_plug(plug: &str, made_up: &str, status: &RecordedCall, effect: &str) -> VerbError {
+    let words = format!(
+        "THE AGENT IGNORES ITS PLUG (right-plug), so it would fence the wrong node. {effect}\n\
+         For the made-up plug {made_up}, its `status` sends the same requests as for plug {plug}, and reports on:{}\n\
+         Fix the agent, or the option that chooses its machine. If the device has only one machine, or the agent \
+         picks its plug from these answers, add --missing-plug none.",
+        String::from_iter(status.requests().iter().map(SentRequest::quote))
+    );
+    VerbError::new(ExitKind::Findings, words)
+}
+
+/// Returns a name that is unlikely to exist, in a form that the agent will pass on to the device.
+fn made_up_name(like: &str) -> String {
+    if like.bytes().all(|byte| byte.is_ascii_digit()) {
+        return "9".repeat(like.len() + 1);
+    }
+    if like.bytes().all(|byte| byte.is_ascii_hexdigit() || b"-:.".contains(&byte))
+        && like.contains(['-', ':', '.'])
+    {
+        return like.replace(|letter: char| letter.is_ascii_hexdigit(), "9");
+    }
+    "nosuchplug".to_owned()
+}

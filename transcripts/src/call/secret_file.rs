@@ -1,0 +1,182 @@
+//! Reads the secrets in a file that an option or a variable names.
+
+use std::os::unix::fs::PermissionsExt;
+use std::path::{Path, PathBuf};
+
+use fencelab_secrets::fields::{FieldFinder, TextSyntax};
+use fencelab_secrets::names::{self, NameKind};
+use fencelab_secrets::{SHORTEST, given};
+
+/// The placeholders for a file that holds only the password, each with what follows the password there. Not every
+/// agent takes both forms.
+pub const PASSWORD_FILES: [(&str, &str); 2] = [("password-file", "\n"), ("raw-password-file", "")];
+
+/// What may stand before the path.
+const PREFIXES: [&str; 3] = ["@", "file://", "file:"];
+/// The endings by which a name says that its value is a path.
+const NAME_ENDINGS: [&str; 3] = ["file", "filename", "path"];
+/// A larger file holds no login.
+const SIZE_LIMIT: u64 = 1 << 16;
+
+/// A file with secrets, as in `password_file=PATH`, `token=@PATH` or `config=PATH`.
+pub struct SecretFile {
+    /// All that must be masked. The most likely password comes first.
+    pub secrets: Vec<String>,
+    /// The value that names such a file in a template, if the file holds nothing but its first secret.
+    pub(super) placeholder: Option<String>,
+}
+
+impl SecretFile {
+    /// Reads the file that the value of an option or a variable names. Returns `None` unless it holds a secret.
+    #[must_use]
+    pub fn read(name: &str, value: &str) -> Option<Self> {
+        let prefix = PREFIXES.into_iter().find(|prefix| value.starts_with(prefix)).unwrap_or_default();
+        let path = expand_home(&value[prefix.len()..]);
+        let subject = subject_of(name);
+        // Any word may happen to be the name of a file.
+        if prefix.is_empty() && subject.is_none() && !value.contains(['/', '.']) {
+            return None;
+        }
+
+        let text = read_text(&path)?;
+        let subject = subject.unwrap_or_else(|| name.to_owned());
+        let mut secrets = named_fields(&text);
+        let mut lines = text.lines().map(str::trim).filter(|line| !line.is_empty());
+        let line = lines.next()?;
+        let is_only_line = lines.next().is_none();
+
+        let stem = path.file_stem().unwrap_or_default().to_string_lossy();
+        let is_one_word = is_only_line && !line.contains(char::is_whitespace);
+        let is_marked = !prefix.is_empty() || names::is_secret(&stem) || given::looks_like_token(line);
+        let is_user = names::classify(&subject) == Some(NameKind::User);
+        let is_secret = names::is_secret(&subject) || is_one_word && is_marked && !is_user;
+        if !secrets.is_empty() || !is_secret || line.starts_with(['#', '[', '{']) && !is_only_line {
+            return (!secrets.is_empty()).then_some(Self { secrets, placeholder: None });
+        }
+
+        // The line may be `USER:PASSWORD`, or a token of two parts.
+        let second_part = line.split_once(':').map(|(_, part)| part).filter(|part| part.len() >= SHORTEST);
+        secrets.extend([line].into_iter().chain(second_part).map(str::to_owned));
+        let (placeholder, _) = PASSWORD_FILES[usize::from(!text.ends_with('\n'))];
+        Some(Self { secrets, placeholder: is_only_line.then(|| format!("{prefix}{{{placeholder}}}")) })
+    }
+
+    /// Returns the secrets in the file that a value names, if there are any.
+    #[must_use]
+    pub fn secrets_of(name: &str, value: &str) -> Vec<String> {
+        Self::read(name, value).map(|file| file.secrets).unwrap_or_default()
+    }
+
+    /// Returns the secrets in the files that the words of a command name: `name=PATH`, `--name PATH` or `PATH`.
+    #[must_use]
+    pub fn secrets_of_words(words: &[&str]) -> Vec<String> {
+        let previous_words = [""].into_iter().chain(words.iter().copied());
+        let options = previous_words.zip(words).map(|(previous, word)| {
+            let is_option = previous.starts_with('-') && !previous.contains('=');
+            word.split_once('=').unwrap_or((if is_option { previous } else { "" }, word))
+        });
+        options.flat_map(|(name, value)| Self::secrets_of(name, value.trim().trim_matches('"'))).collect()
+    }
+}
+
+/// Returns what the file of an option holds, such as `token_` for `token_file`, if its name speaks of a file.
+fn subject_of(name: &str) -> Option<String> {
+    let lower = name.to_ascii_lowercase();
+    NAME_ENDINGS.iter().find_map(|ending| lower.strip_suffix(ending)).map(str::to_owned)
+}
+
+fn expand_home(path: &str) -> PathBuf {
+    match (path.strip_prefix("~/"), std::env::var_os("HOME")) {
+        (Some(rest), Some(home)) => Path::new(&home).join(rest),
+        _ => path.into(),
+    }
+}
+
+/// Reading a pipe would take its content from the agent. The words of a program are code, and a private key is never
+/// sent.
+fn read_text(path: &Path) -> Option<String> {
+    let metadata = path.metadata().ok().filter(|it| it.is_file() && it.len() <= SIZE_LIMIT)?;
+    let text = fencelab_base::encoding::decode_with_unix_lines(&std::fs::read(path).ok()?);
+    let is_script = text.starts_with("#!")
+        || metadata.permissions().mode() & 0o111 != 0 && text.contains('(') && text.lines().count() > 1;
+    (!is_script && !text.contains('\0') && !text.trim_start().starts_with("-----BEGIN")).then_some(text)
+}
+
+/// Returns the values that a file of settings names as secrets, passwords first.
+fn named_fields(text: &str) -> Vec<String> {
+    let mut fields = FieldFinder::new(TextSyntax::Log).find(text.as_bytes());
+    fields.sort_by_key(|field| field.kind != NameKind::Password);
+    let values = fields.iter().filter_map(|field| Some((&field.name, text.get(field.range.clone())?)));
+    let mut secrets = Vec::from_iter(values.flat_map(|(name, value)| given::in_value(name, value)));
+
+    // A netrc has only blanks between its names and values.
+    let words = Vec::from_iter(text.split_whitespace());
+    if words.first().is_some_and(|word| ["machine", "default"].contains(word)) {
+        secrets.extend(words.windows(2).filter(|pair| pair[0] == "password").map(|pair| pair[1]));
+    }
+    secrets.into_iter().map(str::to_owned).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn read(option: &str, content: &[u8]) -> Option<SecretFile> {
+        let folder = tempfile::tempdir().unwrap();
+        let path = folder.path().join("x");
+        std::fs::write(&path, content).unwrap();
+        let (name, value) = option.split_once('=').unwrap();
+        SecretFile::read(name, &value.replace("PATH", path.to_str().unwrap()))
+    }
+
+    #[test]
+    fn a_file_with_one_secret_gets_a_placeholder() {
+        for (option, content, placeholder) in [
+            ("password_file=PATH", &b"walnut\n"[..], "{password-file}"),
+            ("--passwordFile=PATH", b"\xef\xbb\xbfwalnut\r\n", "{password-file}"),
+            ("API_TOKEN_PATH=PATH", b"walnut", "{raw-password-file}"),
+            ("apikey_file=PATH", b"\xff\xfew\0a\0l\0n\0u\0t\0", "{raw-password-file}"),
+            ("credentials=PATH", b"walnut\n", "{password-file}"),
+            ("word=@PATH", b"walnut\n", "@{password-file}"),
+            ("secret=file:PATH", b"walnut\n", "file:{password-file}"),
+        ] {
+            let file = read(option, content).unwrap_or_else(|| panic!("{option}"));
+            assert_eq!(file.secrets, ["walnut"], "{option}");
+            assert_eq!(file.placeholder.as_deref(), Some(placeholder), "{option}");
+        }
+    }
+
+    #[test]
+    fn a_file_of_settings_has_the_secrets_that_it_names() {
+        for content in [
+            "[pdu]\nuser = admin\npassword = walnut\n",
+            "{\"user\": \"admin\",\n \"token\": \"walnut\"}",
+            "user: admin\npassword: walnut\n",
+            "export PDU_PASSWORD='walnut'\n",
+            "machine pdu login admin password walnut\n",
+        ] {
+            let file = read("config=PATH", content.as_bytes()).unwrap_or_else(|| panic!("{content}"));
+            assert_eq!((file.secrets[0].as_str(), file.placeholder), ("walnut", None), "{content}");
+        }
+    }
+
+    #[test]
+    fn the_password_of_a_login_is_a_secret_by_itself() {
+        assert_eq!(read("auth_file=PATH", b"admin:walnut\n").unwrap().secrets, ["admin:walnut", "walnut"]);
+    }
+
+    #[test]
+    fn other_files_hold_no_secret() {
+        for (option, content) in [
+            ("status_file=PATH", "running\n"),
+            ("user=@PATH", "admin\n"),
+            ("key_file=PATH", "-----BEGIN PRIVATE KEY-----\nMC4CAQ\n"),
+            ("tool_path=PATH", "#!/bin/sh\npassword=$1\n"),
+            ("password_file=PATH", ""),
+            ("password_file=PATH.missing", "walnut"),
+            ("password_file=/dev/zero", ""),
+        ] {
+            assert!(read(option, content.as_bytes()).is_none(), "{option}");
+        }
+    }
+}
