@@ -105,7 +105,7 @@ def check(program: Path, clone: Path, change: Change, kept: Path) -> Result:
         shutil.copytree(tree / "fencelab-report", kept, dirs_exist_ok=True)
 
     report = json.loads((kept / "report.json").read_text())
-    if any(trouble.startswith("interrupted") for trouble in report["troubles"]):
+    if any(part["reason"] == "interrupted" for part in report["untested"]):
         sys.exit(f"{change.name}: the check was interrupted; run the campaign again to go on")
 
     remarks = []

@@ -152,7 +152,7 @@ def compare(call: list[str], original: Path, slip: Slip) -> tuple[str, str]:
         if not report.exists():
             sys.exit(f"{slip}: fencelab ended with {ended.returncode} and wrote no report\n{ended.stderr}")
         found = json.loads(report.read_text())
-    if any(trouble.startswith("interrupted") for trouble in found["troubles"]):
+    if any(part["reason"] == "interrupted" for part in found["untested"]):
         sys.exit(f"{slip}: fencelab was interrupted")
     failing = [finding for finding in found["findings"] if finding["expected"] is None]
     if ended.returncode == 0:
@@ -162,7 +162,8 @@ def compare(call: list[str], original: Path, slip: Slip) -> tuple[str, str]:
         return "hardware" if failing[0]["class"] == "check-on-hardware" else "worse", failing[0]["evidence"]
     if found["troubles"]:
         # A difference that a second run did not show may be chance, so it says nothing about the slip.
-        certain = [trouble for trouble in found["troubles"] if " disagree about " not in trouble]
+        by_chance = {part["message"] for part in found["untested"] if part["reason"] == "disagreement"}
+        certain = [trouble for trouble in found["troubles"] if trouble not in by_chance]
         return ("untested", certain[0]) if certain else ("survives", found["troubles"][0])
     return ("unreached", found["unreached"][0]["gap"]) if found["unreached"] else ("untested", ended.stdout[-200:])
 

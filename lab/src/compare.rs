@@ -2,6 +2,7 @@
 
 mod baseline;
 mod diff;
+mod untested;
 
 pub(crate) use baseline::{describe_unreadable, excuse_what_is_not_worse};
 pub(crate) use diff::{ComparedFinding, FindingChange, ReportComparison, compare};

@@ -259,7 +259,7 @@ fn causes_suffix(findings: usize, causes: usize) -> String {
 
 #[cfg(test)]
 mod tests {
-    use fencelab_suites::ReachGap;
+    use fencelab_suites::{ReachGap, UntestedPart, UntestedReason};
 
     use super::*;
 
@@ -272,7 +272,7 @@ mod tests {
 
         outcome.grave_troubles.push(GraveTrouble {
             kind: TroubleKind::CutShort,
-            message,
+            part: UntestedPart::new(UntestedReason::MachineFailure, message),
             path: None,
             line: None,
         });

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use fencelab_suites::{Excuse, Finding, Verdict};
+use fencelab_suites::{Excuse, Finding, UntestedPart, UntestedReason, Verdict};
 
 use super::diff::{FindingChange, ReportComparer};
 use crate::outcome::RunOutcome;
@@ -59,10 +59,11 @@ pub(crate) fn excuse_what_is_not_worse(baseline: &RunOutcome, outcome: &mut RunO
         }
     });
     if undecided > 0 {
-        outcome.report.not_observed.push(format!(
+        let message = format!(
             "whether the baseline's agent has {} of this run; give both runs the same --cases and --seed, or renew the baseline",
             counted(undecided, "finding")
-        ));
+        );
+        outcome.report.add_not_observed(UntestedPart::new(UntestedReason::NotInBaseline, message));
     }
     undecided > 0 && !is_worse
 }

@@ -11,6 +11,7 @@ use fencelab_suites::{
 };
 
 use super::baseline::is_excused;
+use super::untested::NewTroubles;
 use crate::exit::ExitKind;
 use crate::outcome::RunOutcome;
 
@@ -130,7 +131,7 @@ struct FindingKey<'a> {
 
 /// The rules for matching the agents and devices of two reports.
 #[derive(Clone, Copy)]
-struct MatchRules {
+pub(super) struct MatchRules {
     /// Whether agents match regardless of their names. That is so if each report has one agent, such as two
     /// versions of it.
     any_agent: bool,
@@ -141,28 +142,45 @@ struct MatchRules {
 
 /// Returns an agent's name without its path, so that two versions of a package in different places count as
 /// one agent.
-fn base_name(agent: &str) -> &str {
+pub(super) fn base_name(agent: &str) -> &str {
     agent.rsplit('/').next().unwrap_or(agent)
 }
 
-/// Returns whether `name_of` gives the same name for all cells of a report.
-fn has_one_name(report: &Report, name_of: fn(&ReportCell) -> &str) -> bool {
+/// Returns whether a report is about one agent, and whether it is about one device. Those that it could not test count, too.
+fn has_one_agent_and_device(report: &Report) -> (bool, bool) {
     // The regression suite has cells for recordings, which belong to no agent.
-    let cells = report.cells.iter().filter(|cell| cell.agent != "recording");
-    cells.map(name_of).collect::<BTreeSet<_>>().len() == 1
+    let cells = || report.cells.iter().filter(|cell| cell.agent != "recording");
+    let untested = || report.untested.iter();
+    let agents = cells().map(|cell| &cell.agent).chain(untested().flat_map(|part| &part.agent));
+    let devices = cells().map(|cell| &cell.device).chain(untested().flat_map(|part| &part.device));
+    (
+        BTreeSet::from_iter(agents.map(|agent| base_name(agent))).len() == 1,
+        BTreeSet::from_iter(devices).len() == 1,
+    )
 }
 
 impl MatchRules {
     fn new(old: &Report, new: &Report) -> Self {
-        let reports = [old, new];
+        let (old_has_one_agent, old_has_one_device) = has_one_agent_and_device(old);
+        let (new_has_one_agent, new_has_one_device) = has_one_agent_and_device(new);
         Self {
-            any_agent: reports.iter().all(|report| has_one_name(report, |cell| base_name(&cell.agent))),
-            any_device: reports.iter().all(|report| has_one_name(report, |cell| &cell.device)),
+            any_agent: old_has_one_agent && new_has_one_agent,
+            any_device: old_has_one_device && new_has_one_device,
         }
     }
 
+    /// Returns the name by which an agent is matched.
+    pub(super) fn agent(self, agent: &str) -> &str {
+        if self.any_agent { "" } else { base_name(agent) }
+    }
+
+    /// Returns the name by which a device is matched.
+    pub(super) fn device(self, device: &str) -> &str {
+        if self.any_device { "" } else { device }
+    }
+
     fn pair<'a>(self, agent: &'a str, device: &'a str) -> AgentAndDevice<'a> {
-        (if self.any_agent { "" } else { base_name(agent) }, if self.any_device { "" } else { device })
+        (self.agent(agent), self.device(device))
     }
 
     fn identity(self, finding: &Finding) -> FindingKey<'_> {
@@ -411,36 +429,16 @@ pub(crate) fn compare<'a>(old: &'a RunOutcome, new: &'a RunOutcome) -> ReportCom
     let of_new_properties = findings.filter(|finding| comparer.is_of_new_property(finding));
     let new_properties = of_new_properties.map(|finding| finding.check.as_str()).collect();
 
-    let old = &old.report;
-    let new = &new.report;
-    let old_troubles: BTreeSet<String> =
-        old.troubles.iter().chain(&old.not_observed).map(|trouble| normalise_trouble(trouble)).collect();
-    let is_new = |trouble: &&String| {
-        trouble.starts_with(Report::INTERRUPTED) || !old_troubles.contains(&normalise_trouble(trouble))
-    };
-    let troubles: Vec<String> =
-        new.troubles.iter().chain(&new.not_observed).filter(is_new).cloned().collect();
-    // The trouble of an agent that cannot be run begins with its path.
-    let agents: BTreeSet<&str> =
-        old.cells.iter().filter(|cell| cell.is_observed()).map(|cell| base_name(&cell.agent)).collect();
-    let is_about_agent =
-        |trouble: &String| trouble.split_once(": ").is_some_and(|(path, _)| agents.contains(base_name(path)));
-    let has_lost_an_agent = new.troubles.iter().filter(is_new).any(is_about_agent);
+    let NewTroubles { messages, has_lost_an_agent } =
+        NewTroubles::find(&old.report, &new.report, comparer.matching);
     ReportComparison {
         entries,
-        troubles,
-        tested: new.cells.iter().any(ReportCell::is_observed),
+        troubles: messages,
+        tested: new.report.cells.iter().any(ReportCell::is_observed),
         new_properties,
         has_lost_an_agent,
         is_open,
     }
-}
-
-/// Returns the text of a trouble without folders and numbers, which differ between two runs that have the
-/// same one.
-fn normalise_trouble(trouble: &str) -> String {
-    let words = trouble.split(' ').map(base_name);
-    words.map(|word| word.replace(|c: char| c.is_ascii_digit(), "")).collect::<Vec<_>>().join(" ")
 }
 
 #[cfg(test)]

@@ -4,7 +4,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use fencelab_suites::model::expected::matches_pattern;
-use fencelab_suites::{CaseCoverage, Finding, FixedFinding, Report, ReportCell, Verdict};
+use fencelab_suites::{
+    CaseCoverage, Finding, FixedFinding, Report, ReportCell, UntestedPart, UntestedReason, Verdict,
+};
 
 use super::{RunOutcome, source_merge};
 
@@ -24,7 +26,9 @@ pub(crate) fn merge(outcomes: Vec<RunOutcome>, command: String) -> Option<RunOut
     (report.sources, report.unreached) = (sources, unreached);
     report.mended = fixed;
     forget_what_was_observed(report);
-    report.troubles.extend(missing_parts);
+    for message in missing_parts {
+        report.add_trouble(UntestedPart::new(UntestedReason::Other, message));
+    }
     report.coverage = CaseCoverage::merge(std::mem::take(&mut report.coverage));
     report.group_findings();
     merged.shard = (1, 1);
@@ -93,6 +97,7 @@ fn forget_what_was_observed(report: &mut Report) {
             });
             if is_observed {
                 report.not_observed.retain(|message| *message != missed.message);
+                report.untested.retain(|part| part.message != missed.message);
             } else {
                 coverage.missed.push(missed);
             }
@@ -122,6 +127,7 @@ fn add(merged: &mut RunOutcome, other: RunOutcome) {
     report.coverage.extend(other.report.coverage);
     add_distinct(&mut report.not_observed, other.report.not_observed);
     add_distinct(&mut report.troubles, other.report.troubles);
+    add_distinct(&mut report.untested, other.report.untested);
     add_distinct(&mut merged.grave_troubles, other.grave_troubles);
     add_distinct(&mut report.libraries, other.report.libraries);
     add_distinct(&mut report.unknown_coverage, other.report.unknown_coverage);

@@ -7,7 +7,7 @@ use std::path::Path;
 use anyhow::{Context, ensure};
 use fencelab_base::input::InputKind;
 use fencelab_base::text::read_json;
-use fencelab_suites::{Finding, GraveTrouble, Harm, Report, SafetyVerdict, Suite, Verdict};
+use fencelab_suites::{Finding, GraveTrouble, Harm, Report, SafetyVerdict, Suite, UntestedReason, Verdict};
 use serde::{Deserialize, Serialize};
 
 use super::{advice, marked_dialogue, similarities};
@@ -17,7 +17,7 @@ use crate::{input, output};
 
 /// The version of the format. The first number changes when a field changes its meaning or is removed, the
 /// second when one is added.
-const FORMAT: &str = "1.10";
+const FORMAT: &str = "1.11";
 
 /// The top level of a JSON report. Unknown fields are ignored, and those that older reports lack have a
 /// default. `verdicts`, `holds`, `cases` and `in_common` follow from the other fields, and are only for other programs.
@@ -144,12 +144,19 @@ pub(crate) fn parse(bytes: &[u8], name: &str) -> anyhow::Result<RunOutcome> {
         cell.verdict = Verdict::NotRun("no case exercised it".to_owned());
     }
     report.upgrade();
+    let mut grave_troubles = file.grave_troubles;
+    // Before format 1.11, a grave trouble has only its sentence.
+    for grave in grave_troubles.iter_mut().filter(|grave| grave.part.reason == UntestedReason::Other) {
+        if let Some(part) = report.untested.iter().find(|part| part.message == grave.part.message) {
+            grave.part = part.clone();
+        }
+    }
     Ok(RunOutcome {
         verb: if file.verb == "test" { "test" } else { "hunt" },
         by: file.by,
         shard: file.shard.map_or((1, 1), |shard| (shard.part, shard.of)),
         report,
-        grave_troubles: file.grave_troubles,
+        grave_troubles,
         missing: file.agents_not_found,
         started: file.started,
         command: file.command,

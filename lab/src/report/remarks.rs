@@ -66,7 +66,7 @@ pub(super) fn collect<'a>(outcome: &'a RunOutcome, root: &Path) -> Vec<SourceRem
     let mut remarks =
         Vec::from_iter(untested.into_iter().filter_map(|lines| for_untested_file(report, lines)));
     for trouble in report.troubles.iter().chain(&report.not_observed) {
-        let grave = outcome.grave_troubles.iter().find(|grave| grave.message == *trouble);
+        let grave = outcome.grave_troubles.iter().find(|grave| grave.part.message == *trouble);
         remarks.push(grave.map_or_else(|| for_trouble(trouble), |grave| for_grave_trouble(report, grave)));
     }
     remarks.extend(groups.filter_map(|findings| for_findings(report, &findings, root)));
@@ -171,7 +171,7 @@ fn for_grave_trouble<'a>(report: &Report, trouble: &'a GraveTrouble) -> SourceRe
     let (rule, title) = match trouble.kind {
         TroubleKind::UnusableAgent => (UNUSABLE_RULE, "an agent is unusable"),
         TroubleKind::PossiblyUnsafe => (UNCONFIRMED_RULE, "possibly unsafe"),
-        TroubleKind::CutShort => return for_trouble(&trouble.message),
+        TroubleKind::CutShort => return for_trouble(&trouble.part.message),
     };
     let path = trouble.path.as_deref();
     let changed = report.unreached.iter().find(|it| Some(it.path.as_str()) == path).map(|it| it.line);
@@ -183,7 +183,7 @@ fn for_grave_trouble<'a>(report: &Report, trouble: &'a GraveTrouble) -> SourceRe
         title: title.to_owned(),
         path,
         line,
-        ..for_trouble(&trouble.message)
+        ..for_trouble(&trouble.part.message)
     }
 }
 

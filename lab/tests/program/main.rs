@@ -59,6 +59,7 @@ mod support;
 mod terminal;
 mod texts;
 mod tool_logs;
+mod untested;
 mod verdicts;
 mod verify;
 mod verify_commands;

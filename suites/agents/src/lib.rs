@@ -45,6 +45,7 @@ pub use model::source_report::{
     UnreachedLine,
 };
 pub use model::suite::{Suite, UnknownSuite};
+pub use model::untested::{UntestedPart, UntestedReason};
 pub use model::verdict::{Breach, BreachClass, CheckResult, ObservationGap, PassEvidence};
 pub use report::{FindingCause, GraveTrouble, Report, RunResults, Safety, SafetyVerdict, TroubleKind};
 pub use runner::{

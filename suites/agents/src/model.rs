@@ -45,6 +45,7 @@ pub(crate) mod suite;
 pub mod time_limits;
 pub mod timeline;
 pub mod unrecorded;
+pub(crate) mod untested;
 pub mod value_form;
 pub mod verdict;
 

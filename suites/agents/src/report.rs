@@ -10,6 +10,7 @@ mod grave;
 mod lines;
 mod missing;
 mod old_format;
+mod old_troubles;
 mod safety;
 mod trades;
 mod unrecorded;
@@ -32,6 +33,7 @@ use crate::model::harm::Harm;
 use crate::model::origin::{LoadedLibrary, OmittedAgents};
 use crate::model::seconds;
 use crate::model::source_report::{SourceCoverage, UnknownCoverage, UnreachedLine};
+use crate::model::untested::{UntestedPart, UntestedReason};
 use crate::model::verdict::BreachClass;
 
 /// The results of a run of [`crate::run_plan`]. A stored report has these fields, and the findings of all
@@ -74,6 +76,10 @@ pub struct Report {
     /// What the user asked for and the run did not observe, such as a fault that never acted.
     #[serde(default)]
     pub not_observed: Vec<String>,
+    /// The data behind the sentences of `troubles` and `not_observed`. [`Report::upgrade`] adds it to a report
+    /// before format 1.11.
+    #[serde(default)]
+    pub untested: Vec<UntestedPart>,
     /// What was played of each agent on each device.
     #[serde(default)]
     pub coverage: Vec<CaseCoverage>,
@@ -160,7 +166,19 @@ impl Report {
 
     /// Returns whether the run was ended by a signal.
     pub fn is_interrupted(&self) -> bool {
-        self.troubles.iter().any(|trouble| trouble.starts_with(Self::INTERRUPTED))
+        self.untested.iter().any(|part| part.reason == UntestedReason::Interrupted)
+    }
+
+    /// Adds something that could not be tested, unless the report has it.
+    pub fn add_trouble(&mut self, part: UntestedPart) {
+        add_once(&mut self.troubles, part.message.clone());
+        add_once(&mut self.untested, part);
+    }
+
+    /// Adds something that was asked for and not observed, unless the report has it.
+    pub fn add_not_observed(&mut self, part: UntestedPart) {
+        add_once(&mut self.not_observed, part.message.clone());
+        add_once(&mut self.untested, part);
     }
 
     /// Returns whether a finding has left cases unplayed.
@@ -225,5 +243,11 @@ impl Report {
     /// Returns the number of cases that were run.
     pub fn cases(&self) -> u64 {
         self.cells.iter().map(|cell| cell.cases).sum()
+    }
+}
+
+fn add_once<T: PartialEq>(all: &mut Vec<T>, item: T) {
+    if !all.contains(&item) {
+        all.push(item);
     }
 }

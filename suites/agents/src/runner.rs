@@ -28,6 +28,7 @@ use crate::model::cell::totals;
 use crate::model::coverage::SearchEnd;
 use crate::model::finding::Finding;
 use crate::model::suite::Suite;
+use crate::model::untested::UntestedReason;
 use crate::report::{GraveTrouble, Report, ReportBuilder, RunResults};
 use crate::search::hunt::{self, HuntEvent};
 use crate::search::pair::{TestPair, load_pairs};
@@ -90,9 +91,9 @@ pub fn watch_change(plan: &Plan, known: &StaticResults, watcher: &mut dyn RunWat
 
     let mut results = play_plan(plan, Pass::ToTheEnd, watcher);
     results.report.took += first.report.took;
-    for trouble in first.report.troubles {
-        if !results.report.troubles.contains(&trouble) {
-            results.report.troubles.push(trouble);
+    for part in first.report.untested {
+        if first.report.troubles.contains(&part.message) {
+            results.report.add_trouble(part);
         }
     }
     for trouble in first.grave_troubles {
@@ -131,10 +132,13 @@ fn play_plan(plan: &Plan, pass: Pass, watcher: &mut dyn RunWatcher) -> RunResult
     }
     if plan.stop.is_requested() {
         let elapsed_secs = work.start.elapsed().as_secs_f64();
-        work.add_grave(GraveTrouble::cut_short(format!(
-            "{} {elapsed_secs:.1} s: what had not been tried by then is not judged",
-            Report::INTERRUPTED
-        )));
+        work.add_grave(GraveTrouble::cut_short(
+            UntestedReason::Interrupted,
+            format!(
+                "{} {elapsed_secs:.1} s: what had not been tried by then is not judged",
+                Report::INTERRUPTED
+            ),
+        ));
     }
     RunResults { report: work.build(), grave_troubles: work.grave_troubles }
 }
@@ -206,7 +210,8 @@ fn play_part(
         match ProcessEnvironment::new(plan.warm, plan.real_time) {
             Ok(processes) => Some(processes),
             Err(error) => {
-                work.add_grave(GraveTrouble::cut_short(format!("external agents were not tried: {error}")));
+                let message = format!("external agents were not tried: {error}");
+                work.add_grave(GraveTrouble::cut_short(UntestedReason::MachineFailure, message));
                 None
             }
         }
@@ -295,7 +300,7 @@ fn play_suites(
                     (pass == Pass::Brief && !pairs.is_empty()).then_some(CASES_WHEN_WORSE - 1),
                 );
                 if let Some(failure) = search.failure {
-                    work.add_grave(GraveTrouble::cut_short(failure));
+                    work.add_grave(GraveTrouble::cut_short(UntestedReason::MachineFailure, failure));
                 }
                 work.troubles.extend(search.troubles);
                 work.budget += search.budget;

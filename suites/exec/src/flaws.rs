@@ -64,7 +64,7 @@ struct ReportedFlaw {
 pub fn find_new(
     agents: &[AgentVersions],
     environment: &AgentVariables,
-    troubles: &mut Vec<String>,
+    troubles: &mut Vec<(Agent, String)>,
 ) -> Vec<CodeFlaw> {
     let mut flaws = Vec::new();
     let mut by_python: BTreeMap<Vec<String>, Vec<&AgentVersions>> = BTreeMap::new();
@@ -101,8 +101,8 @@ pub fn find_new(
     flaws
 }
 
-fn not_tested(agent: &Agent, error: &dyn Error) -> String {
-    format!("{agent}: not tested for mistakes in its source: {error}")
+fn not_tested(agent: &Agent, error: &dyn Error) -> (Agent, String) {
+    (agent.clone(), format!("{agent}: not tested for mistakes in its source: {error}"))
 }
 
 /// Returns the last line of a program's errors, or else how it has ended.

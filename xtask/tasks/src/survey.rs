@@ -143,7 +143,8 @@ fn choose_pair<'a>(names: &'a [String], devices: &'a [Value]) -> Option<(&'a str
 
 fn read_finished(path: &Path) -> Option<Value> {
     let report: Value = serde_json::from_slice(&std::fs::read(path).ok()?).ok()?;
-    let is_interrupted = items(&report["troubles"]).any(|trouble| text(trouble).starts_with("interrupted"));
+    let is_interrupted = report["ended-by"] == "interrupt"
+        || items(&report["untested"]).any(|part| part["reason"] == "interrupted");
     (!is_interrupted).then_some(report)
 }
 

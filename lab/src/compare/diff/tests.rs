@@ -189,6 +189,7 @@ fn a_newly_broken_agent_fails_but_an_unfinished_run_is_only_untested() {
     let troubled = |trouble: &str| {
         let mut outcome = run(Vec::new(), &[1]);
         outcome.report.troubles = vec![trouble.to_owned()];
+        outcome.report.upgrade();
         outcome
     };
     let broken = troubled("/b/fence_mine: no metadata after 4 s");

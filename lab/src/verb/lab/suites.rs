@@ -8,7 +8,7 @@ use fencelab_devices::Fault;
 use fencelab_hardware::access::DeviceAccess;
 use fencelab_hardware::inventory::{LabInventory, LabNode};
 use fencelab_hardware::{LabSources, NodeSession, StateStore, TestPlan};
-use fencelab_suites::{Finding, Plan, Report, Suite};
+use fencelab_suites::{Finding, Plan, Report, Suite, UntestedPart, UntestedReason};
 
 use super::printer::BackgroundPrinter;
 use super::{LabFileArgs, STATE, restore};
@@ -187,7 +187,7 @@ pub(in crate::verb) fn test(args: &TestArgs) -> Result<ExitKind, VerbError> {
 
     let mut report = report?;
     if let Err(error) = &restored {
-        report.troubles.push(error.to_string());
+        report.add_trouble(UntestedPart::new(UntestedReason::Other, error.to_string()));
     }
     let outcome = make_outcome(report);
     let exit = suite_run::publish(&outcome, Some(&args.search.findings), "", &args.reports)?;

@@ -9,7 +9,9 @@ use std::sync::Arc;
 use fencelab_devices::DeviceSpec;
 use fencelab_exec::checkout::{Checkout, CheckoutError};
 use fencelab_suites::static_checks::StaticChecks;
-use fencelab_suites::{AgentChoice, AgentVariables, GraveTrouble, OmittedAgents, Report, UnreachedLine};
+use fencelab_suites::{
+    AgentChoice, AgentVariables, GraveTrouble, OmittedAgents, Report, UnreachedLine, UntestedPart,
+};
 
 use super::args::SearchArgs;
 use crate::exit::{ExitKind, VerbError};
@@ -38,7 +40,7 @@ pub(crate) struct RunCheckouts {
     /// Why it is no error that no agent is left.
     pub(super) nothing_to_test: Option<String>,
     /// What keeps the run from passing, whatever its cases show.
-    pub(super) troubles: Vec<String>,
+    pub(super) troubles: Vec<UntestedPart>,
     /// The agents that only the earlier version has.
     pub(super) removed: Vec<GraveTrouble>,
     /// The changed lines of the agents that are left out.
@@ -200,7 +202,7 @@ impl RunCheckouts {
         let lines = Vec::from_iter(untested.flatten().chain(&self.unreached).filter(is_untested).cloned());
         report.unreached.extend(lines);
         report.omitted.extend_from_slice(&self.omitted);
-        report.troubles.extend_from_slice(&self.troubles);
+        self.troubles.iter().for_each(|trouble| report.add_trouble(trouble.clone()));
         report.unreached.sort();
         report.unreached.dedup();
         report.nothing_to_test = if self.troubles.is_empty() { self.nothing_to_test.clone() } else { None };

@@ -4,7 +4,9 @@ use std::collections::BTreeSet;
 use std::path::Path;
 
 use fencelab_exec::checkout::{Checkout, CheckoutDiff, CodeDifference};
-use fencelab_suites::{Agent, AgentChoice, GraveTrouble, Plan, Property, Suite, agents_for};
+use fencelab_suites::{
+    Agent, AgentChoice, GraveTrouble, Plan, Property, Suite, UntestedPart, UntestedReason, agents_for,
+};
 
 use super::args::SearchArgs;
 use super::blame::whole_file;
@@ -53,9 +55,12 @@ pub(super) fn add_to_plan(
         // Agents that are not tested can still be new, or have changed lines.
         for name in &chosen.left_out {
             if !earlier_names.contains(name) {
-                checkouts.troubles.push(format!(
+                let message = format!(
                     "{name} is new and is not tested, because no device lists it or it is not built; build it, and name its device by --device or add one by --corpus"
-                ));
+                );
+                checkouts
+                    .troubles
+                    .push(UntestedPart::new(UntestedReason::NewAgent, message).with_agent(name));
                 if !chosen.checkout.needs_build(name) {
                     let agent = chosen.checkout.agent(name).map_err(checkout_failure)?;
                     checkouts.unreached.extend(whole_file(&agent));
@@ -147,7 +152,7 @@ fn removal(name: &str, now: &Checkout, earlier: &Checkout) -> GraveTrouble {
     let path = earlier.source_of(name).map(|file| now.label().join(file).display().to_string());
     let reason =
         format!("{name} is only in the earlier version, so clusters that use it would lose their fencing");
-    GraveTrouble::unusable(&reason, path)
+    GraveTrouble::unusable(name, &reason, path)
 }
 
 /// Opens the version of a checkout that `--against` names.

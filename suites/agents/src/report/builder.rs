@@ -11,6 +11,7 @@ use crate::model::coverage::{CaseCoverage, SearchEnd};
 use crate::model::fault_run::FaultRun;
 use crate::model::origin::OmittedAgents;
 use crate::model::shell::shell_quote;
+use crate::model::untested::UntestedPart;
 use crate::report::{DeviceNote, GraveTrouble, Report};
 use crate::search::pair::TestPair;
 use crate::search::plan::Plan;
@@ -26,7 +27,7 @@ pub(crate) struct ReportBuilder<'a> {
     pub(crate) pairs: Vec<TestPair>,
     pub(crate) cells: Vec<ReportCell>,
     pub(crate) coverage: Vec<CaseCoverage>,
-    pub(crate) troubles: Vec<String>,
+    pub(crate) troubles: Vec<UntestedPart>,
     pub(crate) grave_troubles: Vec<GraveTrouble>,
     pub(crate) omitted: Vec<OmittedAgents>,
     pub(crate) trials: Vec<FaultRun>,
@@ -51,7 +52,7 @@ impl<'a> ReportBuilder<'a> {
     }
 
     pub(crate) fn add_grave(&mut self, trouble: GraveTrouble) {
-        self.troubles.push(trouble.message.clone());
+        self.troubles.push(trouble.part.clone());
         self.grave_troubles.push(trouble);
     }
 
@@ -122,9 +123,11 @@ impl<'a> ReportBuilder<'a> {
             strict: self.plan.strict,
             omitted: self.omitted.clone(),
             nothing_to_test: None,
-            troubles: self.troubles.clone(),
+            troubles: Vec::new(),
+            untested: Vec::new(),
             trials: self.trials.clone(),
         };
+        self.troubles.iter().for_each(|trouble| report.add_trouble(trouble.clone()));
         super::unrecorded::add(self.plan, &self.pairs, &mut report);
         report.group_findings();
         for coverage in &mut report.coverage {

@@ -4,6 +4,7 @@ use serde::{Deserialize, Serialize};
 
 use super::Report;
 use crate::model::agent::Agent;
+use crate::model::untested::{UntestedPart, UntestedReason};
 
 /// Why a trouble is grave.
 #[derive(Clone, Copy, Debug, Deserialize, Eq, PartialEq, Serialize)]
@@ -22,8 +23,9 @@ pub enum TroubleKind {
 pub struct GraveTrouble {
     /// Why it is grave.
     pub kind: TroubleKind,
-    /// Its entry in [`Report::troubles`].
-    pub message: String,
+    /// Its entry in [`Report::untested`].
+    #[serde(flatten)]
+    pub part: UntestedPart,
     /// The source file that it is about.
     pub path: Option<String>,
     /// The line there, if one is known.
@@ -32,19 +34,21 @@ pub struct GraveTrouble {
 
 impl GraveTrouble {
     /// Creates the trouble of an agent that no cluster can use.
-    pub fn unusable(reason: &str, path: Option<String>) -> Self {
+    pub fn unusable(agent: &str, reason: &str, path: Option<String>) -> Self {
         let message = format!("an agent is unusable: {reason}");
-        Self { kind: TroubleKind::UnusableAgent, message, path, line: None }
+        let part = UntestedPart::new(UntestedReason::AgentUnusable, message).with_agent(agent);
+        Self { kind: TroubleKind::UnusableAgent, part, path, line: None }
     }
 
     /// Creates the trouble of an agent that does not start.
     pub fn not_starting(agent: &Agent, error: Option<&str>) -> Self {
         let error = error.map(|error| format!(": {error}")).unwrap_or_default();
-        Self::unusable(&format!("{} does not start{error}", agent.name()), agent.source_path())
+        let reason = format!("{} does not start{error}", agent.name());
+        Self::unusable(&agent.to_string(), &reason, agent.source_path())
     }
 
-    pub(crate) fn cut_short(message: String) -> Self {
-        Self { kind: TroubleKind::CutShort, message, path: None, line: None }
+    pub(crate) fn cut_short(reason: UntestedReason, message: String) -> Self {
+        Self { kind: TroubleKind::CutShort, part: UntestedPart::new(reason, message), path: None, line: None }
     }
 }
 
@@ -60,12 +64,8 @@ pub struct RunResults {
 impl RunResults {
     /// Adds a grave trouble.
     pub fn add(&mut self, trouble: GraveTrouble) {
-        if !self.report.troubles.contains(&trouble.message) {
-            self.report.troubles.push(trouble.message.clone());
-        }
-        if !self.grave_troubles.contains(&trouble) {
-            self.grave_troubles.push(trouble);
-        }
+        self.report.add_trouble(trouble.part.clone());
+        super::add_once(&mut self.grave_troubles, trouble);
         self.report.nothing_to_test = None;
     }
 }

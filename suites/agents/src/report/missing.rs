@@ -1,6 +1,9 @@
 //! Finds what the user asked for and a run did not observe. Such a run does not pass.
 
 use std::collections::BTreeMap;
+use std::fmt::Display;
+
+use fencelab_devices::Fault;
 
 use crate::check::definition::SearchScope;
 use crate::model::agent::AgentChoice;
@@ -11,6 +14,7 @@ use crate::model::coverage::{MissedProperty, SearchEnd};
 use crate::model::property::Property;
 use crate::model::protocol;
 use crate::model::suite::{RECORD_AGAIN, RECORDING, Suite};
+use crate::model::untested::{UntestedPart, UntestedReason};
 use crate::report::Report;
 use crate::search::pair::TestPair;
 use crate::search::plan::Plan;
@@ -22,7 +26,9 @@ type MissedProperties = Vec<(Option<(String, String)>, MissedProperty)>;
 /// Adds the missing observations to a report.
 pub(crate) fn add(plan: &Plan, pairs: &[TestPair], report: &mut Report) {
     let mut missed = Vec::new();
-    report.not_observed = observations(plan, report, pairs, &mut missed);
+    for part in observations(plan, report, pairs, &mut missed) {
+        report.add_not_observed(part);
+    }
     for (pair, property) in missed {
         let mut coverage = report.coverage.iter_mut();
         let own = coverage
@@ -33,13 +39,13 @@ pub(crate) fn add(plan: &Plan, pairs: &[TestPair], report: &mut Report) {
     }
 }
 
-/// Returns a sentence for each missing observation.
+/// Returns the missing observations.
 fn observations(
     plan: &Plan,
     report: &Report,
     pairs: &[TestPair],
     missed: &mut MissedProperties,
-) -> Vec<String> {
+) -> Vec<UntestedPart> {
     // An interrupted run already reports that it is incomplete.
     if report.is_interrupted() {
         return Vec::new();
@@ -48,24 +54,28 @@ fn observations(
     for cell in &report.cells {
         cells.entry((&cell.agent, &cell.device)).or_default().push(cell);
     }
-    let unrecorded = report.coverage.iter().flat_map(|coverage| &coverage.unrecorded);
-    let mut missing = Vec::from_iter(unrecorded.filter(|it| it.fails_run).map(|it| it.message.clone()));
+    let mut missing = Vec::new();
+    for pair in &report.coverage {
+        let answers = pair.unrecorded.iter().filter(|answer| answer.fails_run);
+        missing.extend(answers.map(|answer| UntestedPart::of_invention(pair, answer)));
+    }
     for pair in pairs {
         let agent = pair.subject.agent.to_string();
         let device = pair.spec.id.as_str();
         // The other pairs belong to other shards.
         let Some(cells) = cells.get(&(agent.as_str(), device)) else { continue };
-        let reason = missing_contact(plan, report, cells)
+        let part = missing_contact(plan, report, cells)
             .or_else(|| missing_switch(plan, pair))
             .or_else(|| missing_fault(plan, report, pair))
             .or_else(|| missing_login(plan, pair));
-        if let Some(reason) = reason {
-            missing.push(format!("{agent} on {device}: {reason}"));
+        if let Some(part) = part {
+            missing.push(part);
         } else if let Some(property) = plan.property
             && let Some(reason) = missing_property(property, cells)
         {
-            let message = format!("{agent} on {device}: {reason}");
-            missing.push(message.clone());
+            let part = of_pair(UntestedReason::MissedProperty, pair, &reason).with_subject(property);
+            let message = part.message.clone();
+            missing.push(part);
             missed.push((
                 Some((agent.clone(), device.to_owned())),
                 MissedProperty { property, by_all: false, message },
@@ -74,11 +84,17 @@ fn observations(
     }
     for cell in &report.cells {
         if matches!(&cell.verdict, Verdict::NotRun(why) if why.contains(RECORD_AGAIN)) {
-            missing.push(format!("{} on {}: {RECORD_AGAIN}", cell.agent, cell.device));
+            missing.push(UntestedPart::of_pair(
+                UntestedReason::BeyondRecording,
+                &cell.agent,
+                &cell.device,
+                RECORD_AGAIN,
+            ));
         }
     }
     if report.ended_by == Some(SearchEnd::Budget) && report.budget.is_zero() && !plan.completes_basics {
-        missing.push("no fault was tried, because the search had no time; give a larger --budget".to_owned());
+        let message = "no fault was tried, because the search had no time; give a larger --budget";
+        missing.push(UntestedPart::new(UntestedReason::Other, message));
     }
     // A recording that fits its device says nothing about an agent.
     let is_of_agent = |cell: &&ReportCell| cell.agent != RECORDING;
@@ -89,7 +105,10 @@ fn observations(
         && report.cells.iter().any(ReportCell::is_observed)
         && !report.cells.iter().filter(is_of_agent).any(ReportCell::is_observed)
     {
-        missing.push("nothing was observed of the agents that were named".to_owned());
+        missing.push(UntestedPart::new(
+            UntestedReason::Other,
+            "nothing was observed of the agents that were named",
+        ));
     }
     // Each agent may be excused from a property, but not all of them.
     if let Some(property) = plan.property
@@ -99,15 +118,19 @@ fn observations(
         let of_property = || report.cells.iter().filter(|cell| cell.check == property.name());
         if !of_property().any(ReportCell::is_observed) {
             let message = not_observed(property, of_property());
-            missing.push(message.clone());
+            missing.push(UntestedPart::new(UntestedReason::MissedProperty, &message).with_subject(property));
             missed.push((None, MissedProperty { property, by_all: true, message }));
         }
     }
     missing
 }
 
-/// Returns a message if the agent ran but never contacted the device.
-fn missing_contact(plan: &Plan, report: &Report, cells: &[&ReportCell]) -> Option<String> {
+fn of_pair(reason: UntestedReason, pair: &TestPair, why: &str) -> UntestedPart {
+    UntestedPart::of_pair(reason, &pair.subject.agent.to_string(), &pair.spec.id, why)
+}
+
+/// Returns what is missing if the agent ran but never contacted the device.
+fn missing_contact(plan: &Plan, report: &Report, cells: &[&ReportCell]) -> Option<UntestedPart> {
     let first = cells.first()?;
     let coverage = report
         .coverage
@@ -127,19 +150,20 @@ fn missing_contact(plan: &Plan, report: &Report, cells: &[&ReportCell]) -> Optio
     if has_address && let Some(reason) = missing_property(Property::ReachesDevice, cells) {
         message += &format!("; {reason}");
     }
-    Some(message)
+    Some(UntestedPart::of_pair(UntestedReason::NoContact, &first.agent, &first.device, &message))
 }
 
-/// Returns a message if the run is about switching, and nothing switches in the device.
-fn missing_switch(plan: &Plan, pair: &TestPair) -> Option<String> {
+/// Returns what is missing if the run is about switching, and nothing switches in the device.
+fn missing_switch(plan: &Plan, pair: &TestPair) -> Option<UntestedPart> {
     let is_about_switching = plan.suites.iter().any(|suite| *suite != Suite::Regression)
         && plan.action.is_none_or(|action| matches!(action, Action::On | Action::Off | Action::Reboot));
+    let why = "no request switches a plug of this device, so fencing was not tested";
     (is_about_switching && !pair.spec.faces.iter().any(|face| face.can_switch()))
-        .then(|| "no request switches a plug of this device, so fencing was not tested".to_owned())
+        .then(|| of_pair(UntestedReason::NoSwitch, pair, why))
 }
 
-/// Returns a message if a fault that the user named never acted.
-fn missing_fault(plan: &Plan, report: &Report, pair: &TestPair) -> Option<String> {
+/// Returns what is missing if a fault that the user named never acted.
+fn missing_fault(plan: &Plan, report: &Report, pair: &TestPair) -> Option<UntestedPart> {
     if pair.extent.alias_of().is_some() {
         return None;
     }
@@ -153,7 +177,7 @@ fn missing_fault(plan: &Plan, report: &Report, pair: &TestPair) -> Option<String
     if plan.impostor.is_none() {
         for fault in faults {
             if let Err(why) = pair.spec.check_fault(fault) {
-                return Some(format!("the fault {fault} never acted: {why}"));
+                return Some(idle_fault(pair, fault, why));
             }
         }
     }
@@ -164,20 +188,26 @@ fn missing_fault(plan: &Plan, report: &Report, pair: &TestPair) -> Option<String
     } else {
         "nothing that the agent sent was within its scope"
     };
-    Some(format!("the fault {idle} never acted: {why}"))
+    Some(idle_fault(pair, idle, why))
 }
 
-/// Returns a message if the user has named a login that this agent cannot be given at this device.
-fn missing_login(plan: &Plan, pair: &TestPair) -> Option<String> {
+fn idle_fault(pair: &TestPair, fault: &Fault, why: impl Display) -> UntestedPart {
+    of_pair(UntestedReason::IdleFault, pair, &format!("the fault {fault} never acted: {why}"))
+        .with_subject(fault)
+}
+
+/// Returns what is missing if the user has named a login that this agent cannot be given at this device.
+fn missing_login(plan: &Plan, pair: &TestPair) -> Option<UntestedPart> {
     let (_, login, _) = plan.call;
     let is_offered = || {
         protocol::wrong_logins(&pair.spec, &pair.subject.metadata)
             .iter()
             .any(|(offered, _)| *offered == login)
     };
-    (login == LoginKind::LowPrivilege && !is_offered()).then(|| {
-        "the login had its full rights, because this agent and device have no lower privilege; try --login no-rights".to_owned()
-    })
+    let why = "the login had its full rights, because this agent and device have no lower privilege; \
+               try --login no-rights";
+    (login == LoginKind::LowPrivilege && !is_offered())
+        .then(|| of_pair(UntestedReason::NoLowPrivilege, pair, why))
 }
 
 /// Returns a message if the property that the user named applies but was not observed.

@@ -1,4 +1,4 @@
-//! Reads the data out of the sentences of a report before format 1.10. No other code parses them.
+//! Reads the data out of the sentences of a report before format 1.10. Only `old_troubles` parses others.
 
 use fencelab_devices::Power;
 
@@ -24,6 +24,7 @@ impl Report {
             let missed = self.not_observed.iter().filter_map(|message| missed_property(message, &pair));
             coverage.missed = missed.collect();
         }
+        super::old_troubles::add_data(self);
         self.group_findings();
     }
 }

@@ -18,6 +18,7 @@ use crate::model::finding::{Confirmation, Finding, SpoiltConfirmation};
 use crate::model::harm::Harm;
 use crate::model::property::Property;
 use crate::model::suite::Suite;
+use crate::model::untested::{UntestedPart, UntestedReason};
 use crate::model::verdict::BreachClass;
 use crate::report::{GraveTrouble, ReportBuilder, TroubleKind};
 use crate::search::executors;
@@ -120,13 +121,13 @@ fn withdraw(
     work: &mut ReportBuilder<'_>,
     (cell_index, index): FindingPlace,
     finding: &Finding,
-    trouble: String,
+    trouble: UntestedPart,
 ) {
     work.cells[cell_index].findings.remove(index);
     if finding.harm() == Some(Harm::Unsafe) {
         let (path, line) = finding.place.as_ref().map(|at| (at.path.clone(), at.line)).unzip();
         let path = path.or_else(|| pair_of(&work.pairs, finding)?.subject.agent.source_path());
-        work.add_grave(GraveTrouble { kind: TroubleKind::PossiblyUnsafe, message: trouble, path, line });
+        work.add_grave(GraveTrouble { kind: TroubleKind::PossiblyUnsafe, part: trouble, path, line });
     } else {
         work.troubles.push(trouble);
     }
@@ -228,23 +229,31 @@ fn was_virtual(finding: &Finding) -> bool {
     finding.repetition.as_ref().is_some_and(|repetition| repetition.was_virtual)
 }
 
-fn describe_undecided(finding: &Finding, spoilt: SpoiltConfirmation) -> String {
+fn describe_undecided(finding: &Finding, spoilt: SpoiltConfirmation) -> UntestedPart {
     let Finding { check, class, action, agent, device, evidence, replay, .. } = finding;
-    format!(
+    let message = format!(
         "{check} ({class}) in {action} by {agent} on {device} is undecided: in real time, {evidence}; \
          that did not show again, but {spoilt}; to decide, run on an idle machine: {replay}"
-    )
+    );
+    unconfirmed(finding, UntestedReason::Undecided, message)
 }
 
-fn describe_disagreement(finding: &Finding, exit: &str) -> String {
+fn describe_disagreement(finding: &Finding, exit: &str) -> UntestedPart {
     let Finding { check, class, action, agent, device, evidence, replay, .. } = finding;
     let (what, first) = if was_virtual(finding) {
         ("the two clocks disagree", "in virtual time")
     } else {
         ("two runs disagree", "beside other cases")
     };
-    format!(
+    let message = format!(
         "{what} about {check} ({class}) in {action} by {agent} on {device}: {first}, {evidence}; \
          an ordinary start in real time did not show that ({exit}); to decide, run: {replay} --real-time"
-    )
+    );
+    unconfirmed(finding, UntestedReason::Disagreement, message)
+}
+
+fn unconfirmed(finding: &Finding, reason: UntestedReason, message: String) -> UntestedPart {
+    let Finding { check, class, action, agent, device, .. } = finding;
+    let subject = format!("{check} ({class}) in {action}");
+    UntestedPart::new(reason, message).with_agent(agent).with_device(device).with_subject(subject)
 }

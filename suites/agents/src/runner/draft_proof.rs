@@ -23,6 +23,7 @@ use crate::model::case::{Action, Case};
 use crate::model::case_runs::RequiredRuns;
 use crate::model::run::{AgentExit, AgentRun};
 use crate::model::suite::Suite;
+use crate::model::untested::{UntestedPart, UntestedReason};
 use crate::search::executors;
 use crate::search::pair::TestPair;
 use crate::search::plan::Plan;
@@ -92,7 +93,7 @@ pub(super) fn run(
     plan: &Plan,
     pairs: &mut Vec<TestPair>,
     processes: Option<&ProcessEnvironment>,
-    troubles: &mut Vec<String>,
+    troubles: &mut Vec<UntestedPart>,
 ) {
     // The regression suite alone shows each difference with its dialogue.
     if plan.suites == [Suite::Regression] {
@@ -105,12 +106,13 @@ pub(super) fn run(
         }
         // A draft with a recording that cannot be read has not been loaded at all.
         if pair.spec.evidence.is_empty() && pair.spec.folder.names().iter().any(|name| name == ".new.json") {
-            troubles.push(format!(
+            let message = format!(
                 "{}: the draft cannot be proved, so {} is not judged; name its recordings in `evidence` of \
                  device.toml",
                 pair.spec.id,
                 pair.subject.agent.name()
-            ));
+            );
+            troubles.push(unproved(pair, message));
             return false;
         }
 
@@ -122,7 +124,7 @@ pub(super) fn run(
         }
 
         for (action, flaw) in &flaws {
-            troubles.push(describe(pair, &format!("`{action}`"), flaw));
+            troubles.push(describe(pair, &format!("`{action}`"), flaw).with_subject(action));
             Arc::make_mut(&mut pair.subject).metadata.actions.retain(|other| other != action);
         }
         plan.action.is_none_or(|only| !flaws.contains_key(&only))
@@ -137,12 +139,19 @@ fn needs_proof(pair: &TestPair) -> bool {
         && subject.earlier.is_none()
 }
 
-fn describe(pair: &TestPair, unjudged: &str, flaw: &str) -> String {
-    format!(
+fn describe(pair: &TestPair, unjudged: &str, flaw: &str) -> UntestedPart {
+    let message = format!(
         "{}: the draft is at fault, so {unjudged} is not judged: {flaw}. The agent's code is as it was \
          recorded; correct device.toml, or record another plug",
         pair.spec.id
-    )
+    );
+    unproved(pair, message)
+}
+
+fn unproved(pair: &TestPair, message: String) -> UntestedPart {
+    UntestedPart::new(UntestedReason::UnprovedDraft, message)
+        .with_agent(&pair.subject.agent)
+        .with_device(&pair.spec.id)
 }
 
 /// Returns the first difference of each action, or `None` if no recording is of this agent.

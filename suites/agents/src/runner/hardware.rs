@@ -25,6 +25,7 @@ use crate::model::environment::AgentVariables;
 use crate::model::finding::Finding;
 use crate::model::protocol;
 use crate::model::suite::Suite;
+use crate::model::untested::{UntestedPart, UntestedReason};
 use crate::model::verdict::CheckResult;
 use crate::report::{Report, ReportBuilder};
 use crate::runner::conformance::{self, ConformanceTask};
@@ -253,9 +254,10 @@ impl HardwareSchedule {
             }
             let Some(unjudged) = executor.take_skip_reason() else { continue };
             let (SkipReason::Case(why) | SkipReason::Rest(why)) = &unjudged;
-            work.troubles.push(format!("{} is not judged: {why}", describe_case(&task.case)));
+            work.troubles.push(self.trouble(format!("{} is not judged: {why}", describe_case(&task.case))));
             if matches!(unjudged, SkipReason::Rest(_)) {
-                work.troubles.push(format!("the run ended at case {} of {}", number + 1, self.steps.len()));
+                let message = format!("the run ended at case {} of {}", number + 1, self.steps.len());
+                work.troubles.push(self.trouble(message));
                 break;
             }
         }
@@ -266,6 +268,11 @@ impl HardwareSchedule {
         work.coverage.push(results.coverage);
         work.pairs.push(self.pair.clone());
         work.build()
+    }
+
+    fn trouble(&self, message: String) -> UntestedPart {
+        let TestPair { subject, spec, .. } = &self.pair;
+        UntestedPart::new(UntestedReason::Other, message).with_agent(&subject.agent).with_device(&spec.id)
     }
 
     /// Judges a case under a fault, and records the results in the cells.

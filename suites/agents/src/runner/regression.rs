@@ -33,6 +33,7 @@ use crate::model::cell::ReportCell;
 use crate::model::coverage::CaseCoverage;
 use crate::model::protocol;
 use crate::model::suite::{RECORD_AGAIN, REGRESSION, Suite};
+use crate::model::untested::{UntestedPart, UntestedReason};
 use crate::model::verdict::CheckResult;
 use crate::search::pair::TestPair;
 use crate::search::plan::{Plan, RunProgress};
@@ -44,7 +45,7 @@ pub(crate) fn run(
     processes: Option<&ProcessEnvironment>,
     on_progress: &mut dyn FnMut(&RunProgress),
     done: (u64, u64),
-    troubles: &mut Vec<String>,
+    troubles: &mut Vec<UntestedPart>,
 ) -> (Vec<ReportCell>, Vec<CaseCoverage>) {
     let mut results_by_pair: Vec<Mutex<(ReportCell, CaseCoverage)>> = Vec::new();
     let mut builtin = Vec::new();
@@ -77,7 +78,7 @@ pub(crate) fn run(
     }
 
     let doing = Mutex::new(String::new());
-    let failed: Mutex<BTreeSet<String>> = Mutex::default();
+    let failed: Mutex<BTreeSet<UntestedPart>> = Mutex::default();
     let work = |task: RegressionTask| {
         let (Some(pair), Some(pair_results)) = (pairs.get(task.pair), results_by_pair.get(task.pair)) else {
             return;
@@ -92,9 +93,10 @@ pub(crate) fn run(
             Err(_) if plan.stop.is_requested() => return,
             Err(why) => {
                 let label = &task.job.recorded.label;
-                let text =
-                    format!("{} on {}: {label} was not repeated: {why}", pair.subject.agent, pair.spec.id);
-                lock(&failed).insert(text);
+                let (agent, why) =
+                    (pair.subject.agent.to_string(), format!("{label} was not repeated: {why}"));
+                let part = UntestedPart::of_pair(UntestedReason::NotRepeated, &agent, &pair.spec.id, &why);
+                lock(&failed).insert(part.with_subject(label));
                 return;
             }
         };

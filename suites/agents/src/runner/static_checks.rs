@@ -18,6 +18,7 @@ use crate::model::origin::OmittedAgents;
 use crate::model::property::Property;
 use crate::model::source_report::SourcePlace;
 use crate::model::suite::Suite;
+use crate::model::untested::{UntestedPart, UntestedReason};
 use crate::model::verdict::BreachClass;
 use crate::report::{GraveTrouble, Report, RunResults, TroubleKind};
 use crate::search::plan::Plan;
@@ -50,7 +51,11 @@ impl StaticChecks {
             return results;
         }
 
-        results.flaws = flaws::find_new(&self.agents, &plan.environment, &mut results.troubles);
+        let mut unread = Vec::new();
+        results.flaws = flaws::find_new(&self.agents, &plan.environment, &mut unread);
+        for (agent, message) in unread {
+            results.troubles.push(UntestedPart::new(UntestedReason::SourceUnread, message).with_agent(agent));
+        }
         for flaw in &results.flaws {
             let Some(mut found) = finding(&flaw.agent, BreachClass::Crash, &flaw.message, flaw.place.clone())
             else {
@@ -82,7 +87,7 @@ impl StaticChecks {
 pub struct StaticResults {
     flaws: Vec<CodeFlaw>,
     findings: Vec<Finding>,
-    troubles: Vec<String>,
+    troubles: Vec<UntestedPart>,
     unusable: Vec<GraveTrouble>,
     omitted: Vec<OmittedAgents>,
     /// The agents whose metadata is asked for only if no case does that.
@@ -101,7 +106,8 @@ impl StaticResults {
             self.check_metadata(plan, &versions);
         }
         if plan.stop.is_requested() && !run.report.is_interrupted() {
-            run.add(GraveTrouble::cut_short(format!("{} the last case", Report::INTERRUPTED)));
+            let message = format!("{} the last case", Report::INTERRUPTED);
+            run.add(GraveTrouble::cut_short(UntestedReason::Interrupted, message));
         }
 
         for trouble in self.unusable {
@@ -110,7 +116,7 @@ impl StaticResults {
                 run.add(trouble);
             }
         }
-        run.report.troubles.extend(self.troubles);
+        self.troubles.into_iter().for_each(|trouble| run.report.add_trouble(trouble));
         run.report.omitted.extend(self.omitted);
         add_findings(self.findings, command, &mut run.report);
     }

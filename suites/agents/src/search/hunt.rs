@@ -22,6 +22,7 @@ use crate::model::fault_run::FaultRun;
 use crate::model::finding::Finding;
 use crate::model::harm::Symptom;
 use crate::model::suite::Suite;
+use crate::model::untested::{UntestedPart, UntestedReason};
 use crate::model::verdict::{Breach, CheckResult};
 use crate::search::evidence;
 use crate::search::excuses;
@@ -94,7 +95,7 @@ pub(crate) enum HuntEvent<'a> {
 pub(crate) struct HuntResults {
     pub(crate) cells: Vec<ReportCell>,
     pub(crate) coverage: Vec<CaseCoverage>,
-    pub(crate) troubles: Vec<String>,
+    pub(crate) troubles: Vec<UntestedPart>,
     /// How the machine has failed to play cases, if it has.
     pub(crate) failure: Option<String>,
     pub(crate) trials: Vec<FaultRun>,
@@ -366,7 +367,7 @@ impl HuntState<'_> {
         })
     }
 
-    fn troubles(&self) -> Vec<String> {
+    fn troubles(&self) -> Vec<UntestedPart> {
         let mut troubles = Vec::new();
         if self.ended_by() == SearchEnd::Budget && self.targets.iter().any(HuntTarget::may_lack_findings) {
             troubles.push(
@@ -376,7 +377,7 @@ impl HuntState<'_> {
         if let Some(failure) = self.journal.as_ref().and_then(Journal::failure) {
             troubles.push(failure);
         }
-        troubles
+        troubles.into_iter().map(|message| UntestedPart::new(UntestedReason::Other, message)).collect()
     }
 
     /// Ends a case. If the search has a last position, it ends too as soon as all cases up to that position have ended.

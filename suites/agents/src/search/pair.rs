@@ -18,6 +18,7 @@ use crate::model::finding::Finding;
 use crate::model::metadata::AgentMetadata;
 use crate::model::origin::OmittedAgents;
 use crate::model::protocol;
+use crate::model::untested::{UntestedPart, UntestedReason};
 use crate::search::plan::Plan;
 use fencelab_exec::sandbox;
 use fencelab_exec::testability::{self, MissingNeed};
@@ -66,14 +67,14 @@ impl TestExtent {
 pub(crate) fn load_pairs(
     plan: &Plan,
     works: &WorkCheck<'_>,
-    troubles: &mut Vec<String>,
+    troubles: &mut Vec<UntestedPart>,
     omitted: &mut Vec<OmittedAgents>,
 ) -> Vec<TestPair> {
     let loaded = load_agents(plan);
     let mut pairs: Vec<TestPair> = Vec::new();
     for spec in &plan.devices {
         let agents = agents_for(spec, &plan.agents).unwrap_or_else(|error| {
-            troubles.push(error.to_string());
+            troubles.push(UntestedPart::new(UntestedReason::Other, error.to_string()));
             Vec::new()
         });
         let first_of_device = pairs.len();
@@ -95,10 +96,9 @@ pub(crate) fn load_pairs(
                         LoadFailure::Machine(reason) => format!("{agent}: not tested: {reason}"),
                         LoadFailure::Agent(why) => why,
                     };
-                    // The error is reported once, however many devices the agent was chosen for.
-                    if !troubles.contains(&why) {
-                        troubles.push(why);
-                    }
+                    let part = UntestedPart::new(UntestedReason::AgentNotLoaded, why).with_agent(&agent);
+                    let fails_everywhere = for_device.is_none() && subject.is_err();
+                    troubles.push(if fails_everywhere { part } else { part.with_device(&spec.id) });
                     continue;
                 }
             };
@@ -122,7 +122,6 @@ pub(crate) fn load_pairs(
             ends_run_if_worse: false,
         }));
     }
-    troubles.dedup();
     pairs
 }
 

@@ -11,6 +11,7 @@ use fencelab_learn::verify::{Comparison, DifferenceWeight, WeightedDifference, v
 use super::actions::{TRIAL, find_recorded_actions};
 use crate::model::cell::{ReportCell, Verdict};
 use crate::model::suite::{RECORDING, Suite};
+use crate::model::untested::{UntestedPart, UntestedReason};
 use crate::model::verdict::{CheckResult, PassEvidence};
 use crate::search::pair::TestPair;
 use crate::search::plan::Plan;
@@ -20,7 +21,7 @@ use crate::search::plan::Plan;
 pub(crate) fn check_recordings(
     plan: &Plan,
     pairs: &[TestPair],
-    troubles: &mut Vec<String>,
+    troubles: &mut Vec<UntestedPart>,
 ) -> Vec<ReportCell> {
     let repeated: BTreeSet<(&str, String)> = pairs
         .iter()
@@ -82,7 +83,7 @@ impl<'a> CheckedEvidence<'a> {
     /// Judges the transcript, and returns its cell. Returns `None` if it fits and an agent repeats it, because it has a cell then.
     ///
     /// Any difference from the description fails. A transcript without switching passes only if another one of the device shows it.
-    fn into_cell(self, any_shows_switching: bool, troubles: &mut Vec<String>) -> Option<ReportCell> {
+    fn into_cell(self, any_shows_switching: bool, troubles: &mut Vec<UntestedPart>) -> Option<ReportCell> {
         let Self { name, mut cell, comparison, is_repeated } = self;
         let weights = [DifferenceWeight::Switching, DifferenceWeight::Identity, DifferenceWeight::Detail];
         let differences: Vec<&WeightedDifference> = comparison
@@ -93,12 +94,14 @@ impl<'a> CheckedEvidence<'a> {
             cell.cases = 1;
             cell.judged = 1;
             cell.verdict = Verdict::Fail;
-            troubles.push(format!(
+            let message = format!(
                 "{}: the description does not fit the recording in {} places, first {name}{}: {first}",
                 cell.device,
                 differences.iter().map(|difference| difference.count).sum::<usize>(),
                 first.line.map_or_else(String::new, |line| format!(":{line}")),
-            ));
+            );
+            let part = UntestedPart::new(UntestedReason::RecordingDiffers, message);
+            troubles.push(part.with_device(&cell.device).with_subject(name));
             return Some(cell);
         }
         let why = match comparison {
@@ -114,7 +117,9 @@ impl<'a> CheckedEvidence<'a> {
             Ok(comparison) => format!("switching was not compared: {}", comparison.gaps.join("; ")),
             Err(why) => why,
         };
-        troubles.push(format!("{}: {name} cannot be checked: {why}", cell.device));
+        let message = format!("{}: {name} cannot be checked: {why}", cell.device);
+        let part = UntestedPart::new(UntestedReason::RecordingUnchecked, message);
+        troubles.push(part.with_device(&cell.device).with_subject(name));
         cell.verdict = Verdict::NotRun(why);
         Some(cell)
     }

@@ -118,9 +118,9 @@ impl<'a> JobLoader<'a> {
         let mut troubles = Vec::new();
         // The replay itself shows whether an agent works without what it seems to lack.
         let pair = load_pairs(&plan, &|_, _| true, &mut troubles, &mut Vec::new()).pop();
-        let subject = pair
-            .map(|pair| pair.subject)
-            .ok_or_else(|| troubles.pop().unwrap_or_else(|| "the agent was not loaded".to_owned()));
+        let subject = pair.map(|pair| pair.subject).ok_or_else(|| {
+            troubles.pop().map_or_else(|| "the agent was not loaded".to_owned(), |it| it.message)
+        });
 
         self.loaded.push(LoadedCaller {
             agent: agent.clone(),
