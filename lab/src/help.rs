@@ -6,7 +6,7 @@
 mod short;
 
 use clap::error::ErrorKind;
-use clap::{Command, CommandFactory, FromArgMatches};
+use clap::{ArgMatches, Command, CommandFactory, FromArgMatches};
 
 use crate::cli::Cli;
 use crate::credentials::arguments;
@@ -30,10 +30,10 @@ const MAX_WIDTH: u16 = 100;
 const HEAD: &str = "{about-with-newline}\n{usage-heading} {usage}\n\n";
 
 /// Parses the command line. For `--help` or an error, it prints the text and exits.
-pub(crate) fn parse() -> Cli {
+pub(crate) fn parse() -> (Cli, ArgMatches) {
     let width = terminal::width().map_or(MAX_WIDTH, |width| width.min(MAX_WIDTH));
     let mut command = command(width);
-    let mut matches = command.try_get_matches_from_mut(std::env::args_os()).unwrap_or_else(|error| {
+    let matches = command.try_get_matches_from_mut(std::env::args_os()).unwrap_or_else(|error| {
         let is_help = matches!(
             error.kind(),
             ErrorKind::DisplayHelp | ErrorKind::DisplayHelpOnMissingArgumentOrSubcommand
@@ -51,7 +51,8 @@ pub(crate) fn parse() -> Cli {
         eprintln!("{}", masked.trim_end());
         std::process::exit(error.exit_code())
     });
-    Cli::from_arg_matches_mut(&mut matches).unwrap_or_else(|error| error.format(&mut command).exit())
+    let cli = Cli::from_arg_matches(&matches).unwrap_or_else(|error| error.format(&mut command).exit());
+    (cli, matches)
 }
 
 /// Returns the command line with its help laid out for `width`.

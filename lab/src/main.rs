@@ -56,9 +56,9 @@ fn main() -> ExitCode {
     if let Some(exit) = verb::record::plugin::run_if_asked() {
         return exit;
     }
-    let cli = help::parse();
+    let (cli, matches) = help::parse();
     let flight_recorder = logging::start(&cli.verb);
-    match cli::run(cli.verb) {
+    match output::check_reports(&matches).and_then(|()| cli::run(cli.verb)) {
         Ok(exit) => {
             if exit == exit::ExitKind::Success
                 && let Some(recorder) = flight_recorder

@@ -15,6 +15,7 @@ use std::path::Path;
 
 use fencelab_base::encoding::{DecodedText, decode};
 use fencelab_base::input::InputKind;
+use fencelab_transcript::scan::given;
 
 use crate::exit::{ExitKind, VerbError};
 use crate::output;
@@ -60,6 +61,17 @@ impl LoginEntry {
     pub(crate) fn error(&self, what: &str) -> VerbError {
         VerbError::new(ExitKind::Input, format!("{}: {what}; {}", self.place, self.hint))
     }
+}
+
+/// Returns whether a text is a list of settings with a login among them, as for a protocol, a lab or an agent.
+pub(crate) fn holds_logins(text: &str) -> bool {
+    let is_login = |line: &str| {
+        let key = line.split('=').next().unwrap_or_default().trim_end().to_lowercase();
+        ALL_KEYS.contains(&key.as_str()) || !given::in_words(&[line]).is_empty()
+    };
+    let mut lines =
+        text.lines().map(str::trim).filter(|line| !line.is_empty() && !line.starts_with(['#', '[']));
+    lines.clone().all(|line| line.contains('=')) && lines.any(is_login)
 }
 
 /// Reads the logins of a file. The error texts never hold a value.

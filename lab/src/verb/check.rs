@@ -3,7 +3,6 @@
 mod rehearsal;
 
 use std::io::IsTerminal;
-use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 
 use anyhow::Context;
@@ -57,24 +56,8 @@ struct JsonReport<'a> {
     report: &'a CheckReport,
 }
 
-/// Refuses an output file that cannot be written, or that is one of the inputs under any name.
-fn check_outputs(args: &CheckArgs) -> Result<(), VerbError> {
-    let identity = |path: &Path| path.metadata().ok().map(|file| (file.dev(), file.ino()));
-    let inputs: Vec<_> = args.corosync.iter().chain(&args.files).filter_map(|path| identity(path)).collect();
-    for path in args.json.iter().chain(&args.html) {
-        if identity(path).is_some_and(|file| inputs.contains(&file)) {
-            return Err(VerbError::new(
-                ExitKind::Refused,
-                format!("{} is an input; choose another name", path.display()),
-            ));
-        }
-        output::check_writable(path, true)?;
-    }
-    Ok(())
-}
-
 pub(crate) fn run(args: &CheckArgs) -> Result<ExitKind, VerbError> {
-    check_outputs(args)?;
+    args.json.iter().chain(&args.html).try_for_each(|path| output::check_writable(path, true))?;
     let names: Vec<_> = args.files.iter().map(|path| source_name(path)).collect();
     let source = if names.is_empty() { "this node".to_owned() } else { names.join(", ") };
     let input = read_input(args, &source).or_exit(ExitKind::Input)?;

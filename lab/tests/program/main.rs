@@ -23,6 +23,7 @@ mod fabrics;
 mod fixture;
 mod hardware;
 mod hunt;
+mod kept_inputs;
 mod known_bugs;
 mod learn;
 mod leftovers;

@@ -5,6 +5,7 @@
 
 mod cib;
 mod commands;
+mod content;
 mod corosync;
 mod crm;
 mod draft;
@@ -32,6 +33,7 @@ use std::path::{Path, PathBuf};
 use fencelab_cib::Element;
 
 use crate::{InputGaps, LogCollector};
+pub use content::{ClusterText, FileStart};
 use draft::InputDraft;
 use paste::TextContent;
 use report::ReportFiles;

@@ -43,7 +43,7 @@ pub use fencelab_cib::load::AGENT_FOLDER;
 pub use finding::{CheckFinding, FindingKind, Severity};
 pub use fix::FixCommands;
 pub use gaps::InputGaps;
-pub use input::{CheckInput, InputError, InputReader};
+pub use input::{CheckInput, ClusterText, FileStart, InputError, InputReader};
 pub use log::{
     CauseKind, FencingOutcome, FencingStep, LogCollector, LogLine, LoggedCause, LoggedFencing, StepKind,
 };

@@ -18,7 +18,7 @@ use super::pcs::json;
 use super::pcs::listing::PcsListing;
 use super::{InputError, corosync, indirect, sbd, stream, words, xml};
 use crate::gaps::ConfigPart;
-pub(super) use lines::PastedLine;
+pub(super) use lines::{PastedLine, has_time};
 
 /// The limit on a text that is held in memory. Of a longer one, the lines of logs do not count.
 const PASTE_BYTES_MAX: usize = 8 << 20;

@@ -80,7 +80,7 @@ pub(super) fn is_omission(text: &str) -> bool {
 }
 
 /// Returns whether a line begins with a time, as those of all logs do.
-pub(super) fn has_time(text: &str) -> bool {
+pub(in crate::input) fn has_time(text: &str) -> bool {
     pattern!(r"^.{0,16}\d\d:\d\d:\d\d[ .+,Z\]-]").is_match(text)
 }
 

@@ -1,0 +1,174 @@
+//! Recognises what an existing file holds: an earlier report, something that a user gives to fencelab, or neither.
+
+use std::fmt;
+use std::fs::File;
+use std::io::Read;
+use std::os::unix::fs::FileTypeExt;
+use std::path::Path;
+use std::sync::LazyLock;
+
+use fencelab_base::encoding::to_utf8;
+use fencelab_base::input::packed_file_error;
+use fencelab_check::{ClusterText, FileStart};
+use fencelab_recorder::import;
+use fencelab_transcript::TranscriptReader;
+use regex::Regex;
+
+use crate::credentials;
+
+/// How the reports of all verbs begin, but for JSON: a page, JUnit, a drawing, Markdown and lcov.
+static REPORT_START: LazyLock<Regex> = LazyLock::new(|| {
+    let start = r"^\s*(?:(?i:<!doctype html)|(?:<\?xml[^>]*>\s*)?<(?:testsuites?|svg)\b|## (?:\S+ )?fencelab\b|TN:|SF:)";
+    Regex::new(start).expect("the pattern is valid")
+});
+
+/// The members of which each report in JSON has one at its top level.
+const REPORT_MEMBERS: [&str; 6] = ["format", "answer", "fabric", "replay", "ocf_report", "runs"];
+
+/// What a file holds.
+#[derive(Clone, Copy, Debug, Eq, PartialEq)]
+pub(super) enum FileContent {
+    Report,
+    Input(UserInput),
+    Other,
+}
+
+/// Something that a user has made or saved, and that no run of fencelab can write again.
+#[derive(Clone, Copy, Debug, Eq, PartialEq)]
+pub(super) enum UserInput {
+    Cluster(ClusterText),
+    Archive,
+    FlightRecorder,
+    Transcript,
+    Recording,
+    Device,
+    Settings,
+    Credentials,
+    Agent,
+    Disk,
+}
+
+impl fmt::Display for UserInput {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(match self {
+            Self::Cluster(ClusterText::Cib) => "a CIB",
+            Self::Cluster(ClusterText::Configuration) | Self::Settings => "a configuration",
+            Self::Cluster(ClusterText::Log) | Self::FlightRecorder => "a log",
+            Self::Archive => "packed files",
+            Self::Transcript => "a transcript",
+            Self::Recording => "a recording",
+            Self::Device => "a device",
+            Self::Credentials => "credentials",
+            Self::Agent => "an agent or another program",
+            Self::Disk => "the data of a disk",
+        })
+    }
+}
+
+impl FileContent {
+    /// Looks at the start of a file. A pipe is not opened, because that would end its reader or wait for a writer.
+    pub(super) fn of(path: &Path) -> Self {
+        let Ok(metadata) = path.metadata() else { return Self::Other };
+        if metadata.file_type().is_block_device() {
+            return Self::Input(UserInput::Disk);
+        }
+        if !metadata.is_file() || metadata.len() == 0 {
+            return Self::Other;
+        }
+
+        match File::open(path).and_then(FileStart::read) {
+            Ok(FileStart::Bytes(start)) => Self::from_start(path, &start),
+            Ok(FileStart::Archive) => Self::Input(UserInput::Archive),
+            // No report is packed, and logs often are.
+            Err(_) if is_packed(path) => Self::Input(UserInput::Archive),
+            Err(_) => Self::Other,
+        }
+    }
+
+    fn from_start(path: &Path, start: &[u8]) -> Self {
+        let text = to_utf8(start);
+        let text = String::from_utf8_lossy(&text);
+        if TranscriptReader::new("", text.as_bytes()).is_ok() {
+            return Self::Input(UserInput::Transcript);
+        }
+        // Reports quote logs, commands and dialogues, so they are recognised before those.
+        if REPORT_START.is_match(&text) || is_json_report(&text) {
+            return Self::Report;
+        }
+
+        let name = path.canonicalize().unwrap_or_else(|_| path.to_owned());
+        recognise_input(&name, start, &text).map_or(Self::Other, Self::Input)
+    }
+}
+
+fn recognise_input(path: &Path, start: &[u8], text: &str) -> Option<UserInput> {
+    if is_agent(path, text) {
+        return Some(UserInput::Agent);
+    }
+    if path.ends_with("device.toml") {
+        return Some(UserInput::Device);
+    }
+    if text.starts_with("-----BEGIN ") || credentials::file::holds_logins(text) {
+        return Some(UserInput::Credentials);
+    }
+    if let Some(kind) = ClusterText::recognise(start) {
+        return Some(UserInput::Cluster(kind));
+    }
+    // By its name, so that a file with a mistake in it is kept, too.
+    if has_extension(path, &["toml", "yaml", "yml"])
+        || text.parse::<toml::Table>().is_ok_and(|it| !it.is_empty())
+    {
+        return Some(UserInput::Settings);
+    }
+    if import::recognise(start).is_ok() {
+        return Some(UserInput::Recording);
+    }
+    fencelab_blackbox::parse(start).map(|_| UserInput::FlightRecorder)
+}
+
+/// The right to execute says nothing: every file has it on some file systems, and a source in a checkout lacks it.
+fn is_agent(path: &Path, text: &str) -> bool {
+    let has_agent_name = path.file_name().is_some_and(|name| name.to_string_lossy().starts_with("fence_"));
+    text.starts_with("#!")
+        || text.starts_with("\x7fELF")
+        || has_extension(path, &["py", "sh", "pl"])
+        || has_agent_name && path.extension().is_none()
+}
+
+fn has_extension(path: &Path, extensions: &[&str]) -> bool {
+    path.extension().is_some_and(|own| extensions.iter().any(|extension| own == *extension))
+}
+
+fn is_packed(path: &Path) -> bool {
+    const MAGIC_BYTES: u64 = 8;
+    let mut magic = Vec::new();
+    let read = File::open(path).and_then(|file| file.take(MAGIC_BYTES).read_to_end(&mut magic));
+    read.is_ok() && packed_file_error(&magic).is_some()
+}
+
+/// Returns whether a text begins like one of our reports in JSON. It may be cut anywhere.
+fn is_json_report(text: &str) -> bool {
+    /// Notes whether the members that could be read include one of a report.
+    struct MemberSearch<'a>(&'a mut bool);
+
+    impl<'de> serde::de::Visitor<'de> for MemberSearch<'_> {
+        type Value = ();
+
+        fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+            f.write_str("an object")
+        }
+
+        fn visit_map<A: serde::de::MapAccess<'de>>(self, mut members: A) -> Result<(), A::Error> {
+            while let Some(name) = members.next_key::<String>()? {
+                *self.0 |= REPORT_MEMBERS.contains(&name.as_str());
+                members.next_value::<serde::de::IgnoredAny>()?;
+            }
+            Ok(())
+        }
+    }
+
+    let mut is_report = false;
+    let mut json = serde_json::Deserializer::from_str(text);
+    let _ = serde::Deserializer::deserialize_map(&mut json, MemberSearch(&mut is_report));
+    is_report
+}

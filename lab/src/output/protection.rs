@@ -1,0 +1,176 @@
+//! Keeps reports from replacing what a user gives to fencelab.
+//!
+//! A report replaces its file without `--force`, and `--json` is a switch in some verbs, so `--json cib.xml` is an easy slip.
+//! The rule reads the parsed command line, which makes it hold for every verb before that starts.
+
+use std::ffi::OsStr;
+use std::os::unix::fs::MetadataExt;
+use std::path::{Path, PathBuf};
+
+use clap::ArgMatches;
+use clap::parser::ValueSource;
+use fencelab_suites::shell_quote;
+
+use super::content::{FileContent, UserInput};
+use crate::credentials::arguments;
+use crate::exit::{ExitKind, VerbError};
+
+/// The options that name a report in any verb, each with the usual extension of its file.
+const REPORT_OPTIONS: [(&str, &str); 8] = [
+    ("json", "json"),
+    ("html", "html"),
+    ("junit", "xml"),
+    ("markdown", "md"),
+    ("sarif", "sarif"),
+    ("lcov", "lcov"),
+    ("svg", "svg"),
+    ("history", "json"),
+];
+
+/// The names of files that the caller has opened for this program to write to.
+const OPEN_FILES: [&str; 5] = ["-", "/dev/stdout", "/dev/stderr", "/dev/fd", "/proc/self/fd"];
+
+/// A report that the command line asks for.
+struct ReportTarget<'a> {
+    option: &'static str,
+    extension: &'static str,
+    path: &'a Path,
+}
+
+/// Refuses a command line in which a report would replace an input of this or of another command.
+pub(crate) fn check_reports(root: &ArgMatches) -> Result<(), VerbError> {
+    let Some((verb, mut matches)) = root.subcommand() else { return Ok(()) };
+    while let Some((_, inner)) = matches.subcommand() {
+        matches = inner;
+    }
+
+    for (option, extension) in REPORT_OPTIONS {
+        if let Ok(Some(path)) = matches.try_get_one::<PathBuf>(option)
+            && !OPEN_FILES.iter().any(|name| path.starts_with(name))
+        {
+            ReportTarget { option, extension, path }.check(verb, matches)?;
+        }
+    }
+    Ok(())
+}
+
+impl ReportTarget<'_> {
+    fn check(&self, verb: &str, matches: &ArgMatches) -> Result<(), VerbError> {
+        let content = FileContent::of(self.path);
+        if matches.ids().any(|id| self.is_read_by(id.as_str(), matches, content)) {
+            return Err(self.refusal("is an input of this command", false));
+        }
+
+        let FileContent::Input(input) = content else { return Ok(()) };
+        Err(self.refusal(&format!("holds {input}"), is_operand_of(verb, input)))
+    }
+
+    /// Returns whether an argument names the report's file as an input.
+    fn is_read_by(&self, id: &str, matches: &ArgMatches, content: FileContent) -> bool {
+        let is_path = matches.try_get_many::<PathBuf>(id).is_ok();
+        let is_report = content == FileContent::Report;
+        let is_input = match id {
+            // A run may renew its own baseline.
+            "baseline" => !(is_report && self.option == "json"),
+            "exclude" => false,
+            _ if REPORT_OPTIONS.iter().any(|(option, _)| *option == id) => false,
+            // A word such as the name of an action may be that of an earlier report by chance.
+            _ => is_path || !is_report,
+        };
+        if !is_input || matches.value_source(id) != Some(ValueSource::CommandLine) {
+            return false;
+        }
+
+        let mut values = matches.try_get_raw(id).ok().flatten().into_iter().flatten();
+        values.any(|value| is_same_file(Path::new(value), self.path) || is_passed_on(value, self.path))
+    }
+
+    fn refusal(&self, why: &str, is_operand: bool) -> VerbError {
+        let (path, option) = (self.path.display(), self.option);
+        let command = self.corrected_command(is_operand);
+        let words =
+            format!("{path} {why}, and --{option} would replace it; you may have meant:\n  {command}");
+        VerbError::new(ExitKind::Refused, words)
+    }
+
+    /// Returns this command with a free name for the report. An operand that the option has swallowed follows that name.
+    fn corrected_command(&self, is_operand: bool) -> String {
+        let flag = format!("--{}", self.option);
+        let joined = format!("{flag}={}", self.path.display());
+        let mut words = vec!["fencelab".to_owned()];
+        let mut given = arguments::masked();
+        while let Some(word) = given.next() {
+            if word != flag && word != joined {
+                words.push(word);
+                continue;
+            }
+
+            words.extend([flag.clone(), self.free_name()]);
+            if word == flag {
+                words.extend(given.next().filter(|_| is_operand));
+            }
+        }
+        Vec::from_iter(words.iter().map(|word| shell_quote(word))).join(" ")
+    }
+
+    fn free_name(&self) -> String {
+        let stem = if self.option == "history" { "history" } else { "report" };
+        let mut name = format!("{stem}.{}", self.extension);
+        let mut number = 1;
+        while Path::new(&name).exists() {
+            number += 1;
+            name = format!("{stem}-{number}.{}", self.extension);
+        }
+        name
+    }
+}
+
+/// Returns whether a verb takes such a file without an option, so that the user has probably meant it as one.
+fn is_operand_of(verb: &str, input: UserInput) -> bool {
+    match input {
+        UserInput::Cluster(_) | UserInput::Archive => verb == "check",
+        UserInput::Agent | UserInput::Device => matches!(verb, "test" | "hunt" | "bench" | "ocf"),
+        _ => false,
+    }
+}
+
+/// Returns whether a value such as `password_file=FILE` or `password=@FILE` hands this file to an agent.
+fn is_passed_on(value: &OsStr, path: &Path) -> bool {
+    let Some((_, file)) = value.to_str().and_then(|value| value.split_once('=')) else { return false };
+    is_same_file(Path::new(file.strip_prefix('@').unwrap_or(file)), path)
+}
+
+fn is_same_file(one: &Path, other: &Path) -> bool {
+    let (Ok(one), Ok(other)) = (one.metadata(), other.metadata()) else { return false };
+    one.is_file() && (one.dev(), one.ino()) == (other.dev(), other.ino())
+}
+
+#[cfg(test)]
+mod tests {
+    use clap::{Command, CommandFactory};
+
+    use super::*;
+
+    /// Returns the options of a command and its subcommands whose help says that they write a file, and that need no `--force`.
+    fn writing_options(command: &Command) -> Vec<String> {
+        let has_force = command.get_arguments().any(|argument| argument.get_id() == "force");
+        let own = command.get_arguments().filter(|argument| {
+            let help = argument.get_help().map(ToString::to_string).unwrap_or_default();
+            let takes_file = argument.get_value_names().is_some_and(|names| names[0] == "FILE");
+            !has_force && takes_file && (help.starts_with("Write") || help.starts_with("Draw"))
+        });
+        let own = own.map(|argument| argument.get_id().to_string());
+        own.chain(command.get_subcommands().flat_map(writing_options)).collect()
+    }
+
+    #[test]
+    fn every_option_that_writes_a_report_is_known() {
+        let mut written = writing_options(&crate::cli::Cli::command());
+        written.sort();
+        written.dedup();
+
+        let mut known = REPORT_OPTIONS.map(|(option, _)| option);
+        known.sort_unstable();
+        assert_eq!(written, known);
+    }
+}
