@@ -70,8 +70,8 @@ impl ReportTarget<'_> {
         let is_path = matches.try_get_many::<PathBuf>(id).is_ok();
         let is_report = content == FileContent::Report;
         let is_input = match id {
-            // A run may renew its own baseline.
-            "baseline" => !(is_report && self.option == "json"),
+            // A run may renew its own baseline, and `merge` may add to a report.
+            _ if is_report && self.option == "json" => false,
             "exclude" => false,
             _ if REPORT_OPTIONS.iter().any(|(option, _)| *option == id) => false,
             // A word such as the name of an action may be that of an earlier report by chance.

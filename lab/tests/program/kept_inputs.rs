@@ -118,13 +118,23 @@ fn an_input_of_the_same_command_is_kept_under_any_name() {
     fs::hard_link(fixture.path("old.json"), fixture.path("hard")).unwrap();
 
     for line in [
-        "compare old.json old.json --json soft",
+        "compare old.json old.json --html soft",
         "merge old.json --html hard",
         "test ./fence_mine --baseline old.json --html old.json",
         "test ./fence_mine --option password_file=secret --json ./secret",
     ] {
         fixture.run(line).assert_exit(Exit::Refused).assert_prints("is an input of this command");
     }
+}
+
+#[test]
+fn merge_may_add_to_one_of_its_reports() {
+    let fixture = Fixture::new();
+    fixture.copy("lab/tests/stored/report-1.6.json", "all.json");
+
+    fixture.run("merge all.json --json all.json");
+
+    assert_eq!(fixture.read_json("all.json")["format"], "1.11");
 }
 
 #[test]
