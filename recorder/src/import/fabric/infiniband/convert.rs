@@ -1,5 +1,7 @@
 //! Converts InfiniBand and RoCE packets into events.
 
+use std::time::Duration;
+
 use etherparse::{LaxNetSlice, LaxSlicedPacket, TransportSlice};
 use fencelab_transcript::{Map, Side};
 use fencelab_wire::infiniband::aeth::AckSyndrome;
@@ -47,7 +49,7 @@ impl PacketConverter for InfiniBandConverter<'_> {
             Err(malformed) => return self.malformed(packet, &frame, *malformed, warnings),
         };
         if !is_management(transport) {
-            let value = self.describe_packet(&frame, transport);
+            let value = self.describe_packet(packet.time, &frame, transport);
             return self.push_event(packet, &frame, frame.carrier.body(), value, None);
         }
         match Mad::parse(transport.unpadded_payload())
@@ -78,7 +80,7 @@ impl<'a> InfiniBandConverter<'a> {
             port: known.port,
             gids: &known.gids,
             sessions: SessionTable::new(|agent, device| details(&known.gids, agent, device)),
-            sequences: PsnTracker::default(),
+            sequences: PsnTracker::new(),
             management: ManagementState::default(),
         }
     }
@@ -131,7 +133,7 @@ impl<'a> InfiniBandConverter<'a> {
     }
 
     /// Describes a packet that is not a management datagram.
-    fn describe_packet(&mut self, frame: &TransportFrame, transport: &Transport) -> Value {
+    fn describe_packet(&mut self, time: Duration, frame: &TransportFrame, transport: &Transport) -> Value {
         let bth = &transport.bth;
         let mut value = json!({"op": bth.opcode.to_string()});
         value["qp"] = qp(bth.destination);
@@ -158,7 +160,8 @@ impl<'a> InfiniBandConverter<'a> {
         if let Some(reth) = &transport.extended.reth {
             value["message"] = reth.length.into();
         }
-        match self.sequences.check((frame.ends.from, frame.ends.to), bth) {
+        let ends = (frame.ends.from, frame.ends.to);
+        match self.sequences.check(ends, time, transport, payload_bytes(frame, transport)) {
             SequenceCheck::Next => {}
             SequenceCheck::Again => value["retransmit"] = true.into(),
             SequenceCheck::Gap(missing) => value["gap"] = missing.into(),
