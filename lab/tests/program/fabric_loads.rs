@@ -47,6 +47,16 @@ fn a_pause_is_kept() {
     assert!(replayed["runtime_s"].as_f64().unwrap() >= 0.25, "{replayed}");
 }
 
+#[test]
+fn requests_and_replies_wait_for_each_other() {
+    let fixture = Fixture::new();
+    let turns = [(0.0, "agent"), (0.001, "device"), (0.003, "agent"), (0.004, "device")];
+    write_load(&fixture, &turns.map(|(at, from)| (at, from, "Write Only", 1024)));
+    let [_, replayed] = replay(&fixture);
+    assert_eq!(replayed["received"], 4.0);
+    assert_eq!(fixture.read_json("out.json")["recorded"]["waiting_messages"], 3);
+}
+
 /// Records with a dumpcap that refuses, and a tcpdump that runs this script.
 fn record(fixture: &Fixture, tcpdump: &str) -> Run {
     fixture.write_program("dumpcap", "#!/bin/sh\necho 'no permission' >&2; exit 1\n");

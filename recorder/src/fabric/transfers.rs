@@ -1,6 +1,6 @@
 //! Extracts the messages from node to node in RDMA, IP and encrypted traffic.
 
-use std::collections::{BTreeMap, HashMap};
+use std::collections::{BTreeMap, HashMap, VecDeque};
 use std::net::SocketAddr;
 use std::time::Duration;
 
@@ -27,6 +27,10 @@ pub struct Transfer {
     pub kind: TransferKind,
     /// Its size without headers.
     pub bytes: u32,
+    /// When the bytes of a read had come, if the capture shows it.
+    pub answered: Option<Duration>,
+    /// Its session in the transcript.
+    pub session: u32,
 }
 
 /// The messages of a transcript.
@@ -89,6 +93,8 @@ pub struct TransferCollector {
     connections: BTreeMap<Connection, RequestPackets>,
     /// The payload of a full packet in each session.
     mtus: HashMap<u32, u32>,
+    /// When reads ended, by the session and the node that reads.
+    read_ends: HashMap<(u32, usize), VecDeque<Duration>>,
 }
 
 impl TransferCollector {
@@ -120,14 +126,22 @@ impl TransferCollector {
             return Some(());
         }
         let (from, to) = self.ends(event.session, side, value)?;
-        self.found.messages.push(Transfer { at: event.at, from, to, kind: TransferKind::Send, bytes });
+        self.found.messages.push(Transfer {
+            at: event.at,
+            from,
+            to,
+            kind: TransferKind::Send,
+            bytes,
+            answered: None,
+            session: event.session,
+        });
         self.found.end = event.at;
         Some(())
     }
 
     /// Takes a packet of InfiniBand's transport. Returns `None` if it cannot be read.
     fn take_rdma(&mut self, event: &TranscriptEvent, side: Side, value: &Value) -> Option<()> {
-        use TransportOperation::{ReadResponseFirst, ReadResponseMiddle, WriteFirst};
+        use TransportOperation as O;
 
         let opcode = rdma::opcode(value["op"].as_str()?)?;
         match opcode.service {
@@ -137,12 +151,15 @@ impl TransferCollector {
             TransportService::Rd | TransportService::Unknown(_) => return None,
         }
 
-        if matches!(opcode.operation, WriteFirst | ReadResponseFirst | ReadResponseMiddle) {
+        if matches!(opcode.operation, O::WriteFirst | O::ReadResponseFirst | O::ReadResponseMiddle) {
             let bytes = number(value, "bytes")?;
             let mtu = self.mtus.entry(event.session).or_insert(bytes);
             *mtu = bytes.min(*mtu);
         }
         self.found.end = event.at;
+        if matches!(opcode.operation, O::ReadResponseLast | O::ReadResponseOnly | O::AtomicAcknowledge) {
+            self.take_read_end(event, side);
+        }
         if opcode.is_response() {
             return Some(());
         }
@@ -155,6 +172,16 @@ impl TransferCollector {
         let is_again = value.get("retransmit").is_some();
         self.connections.entry(connection).or_default().add(number(value, "psn")?, is_again, packet);
         Some(())
+    }
+
+    /// Takes the last packet of a read. It adds no node, because the capture may lack the request.
+    fn take_read_end(&mut self, event: &TranscriptEvent, side: Side) {
+        let Some(SessionEnds { agent, device: Some(device) }) = self.sessions.get(&event.session) else {
+            return;
+        };
+        if let Some(reader) = self.nodes.get(if side == Side::Agent { device } else { agent }) {
+            self.read_ends.entry((event.session, *reader)).or_default().push_back(event.at);
+        }
     }
 
     /// Returns the numbers of the sender and the receiver.
@@ -174,7 +201,7 @@ impl TransferCollector {
     }
 
     /// Returns the messages of all events.
-    pub fn end(self) -> Transfers {
+    pub fn end(mut self) -> Transfers {
         let mut found = Transfers { nodes: self.nodes.len(), ..self.found };
         for (Connection { session, from, to, .. }, packets) in self.connections {
             for message in packets.into_messages(self.mtus.get(&session).copied().unwrap_or(MTU_MAX)) {
@@ -185,10 +212,18 @@ impl TransferCollector {
                     to,
                     kind: message.kind,
                     bytes: message.bytes(),
+                    answered: None,
+                    session,
                 });
             }
         }
         found.messages.sort_by_key(|message| message.at);
+
+        // Reads end in the order in which they began.
+        for read in found.messages.iter_mut().filter(|message| message.kind == TransferKind::Read) {
+            let Some(ends) = self.read_ends.get_mut(&(read.session, read.from)) else { continue };
+            read.answered = std::iter::from_fn(|| ends.pop_front()).find(|end| *end >= read.at);
+        }
         found
     }
 }

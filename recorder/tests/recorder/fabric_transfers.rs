@@ -22,6 +22,7 @@ const WRITE_FIRST: u8 = 6;
 const WRITE_LAST: u8 = 8;
 const READ: u8 = 12;
 const READ_RESPONSE_MIDDLE: u8 = 14;
+const READ_RESPONSE_ONLY: u8 = 16;
 
 /// Returns the messages in packets that are a millisecond apart. Cutting the packets off must change nothing.
 fn transfers(fabric: FabricProtocol, link: u32, all: &[Vec<u8>]) -> Transfers {
@@ -119,6 +120,22 @@ fn a_send_that_lacks_packets_is_incomplete_but_a_write_states_its_size() {
 fn a_queue_pair_may_be_used_again_with_lower_numbers() {
     let found = rdma([rc(SEND_ONLY, 0x70_0000, None, 1), rc(SEND_ONLY, 5, None, 2)]);
     assert_eq!(summary(&found), [(0, Send, 1), (1, Send, 2)]);
+}
+
+#[test]
+fn a_queue_pair_may_be_used_again_with_the_same_numbers() {
+    let found =
+        rdma([(0, 1), (1, 1), (0, 2), (1, 2), (1, 2)].map(|(psn, bytes)| rc(SEND_ONLY, psn, None, bytes)));
+    assert_eq!(summary(&found), [(0, Send, 1), (1, Send, 1), (2, Send, 2), (3, Send, 2)]);
+}
+
+#[test]
+fn a_read_ends_with_its_response() {
+    let request = |psn| udp(A, B, 4791, &rc(READ, psn, Some(8), 0));
+    let response = udp(B, A, 4791, &rc(READ_RESPONSE_ONLY, 1, None, 12));
+    let found = transfers(FabricProtocol::InfiniBand, link::RAW, &[request(1), request(2), response]);
+    let ends: Vec<_> = found.messages.iter().map(|message| message.answered).collect();
+    assert_eq!(ends, [Some(Duration::from_millis(2)), None]);
 }
 
 fn tcp((sequence, bytes): (u32, usize)) -> Vec<u8> {

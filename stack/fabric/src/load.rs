@@ -14,7 +14,9 @@ use std::sync::atomic::{AtomicBool, Ordering};
 pub use locks::{LockLoad, LockResult};
 pub use one_sided::{OneSidedLoad, OneSidedResult, OneSidedTest};
 pub use pingpong::{PairRole, PingPongLoad, PingPongResult};
-pub use replay::{RecordedTransfer, ReplayEvent, ReplayLoad, ReplayResult};
+pub use replay::{
+    RecordedTransfer, ReplayEvent, ReplayLoad, ReplayResult, SendRule, TransferStep, send_rules,
+};
 pub use ring::{DefectCounts, OfferedLoad, RecordedMessage, RingEvent, RingLoad, RingResult};
 pub use status::RingNodeStatus;
 pub use stream::{StreamLoad, StreamResult};

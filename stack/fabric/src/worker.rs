@@ -158,7 +158,7 @@ impl NodeWorker {
                 Ok(NodeAnswer::Stopped(status?.map(Box::new)))
             }
             NodeOrder::PrepareReplay(load) => {
-                self.replay = Some(ReplayRun::new(load));
+                self.replay = Some(ReplayRun::new(&load));
                 Ok(NodeAnswer::Done(measure::now()))
             }
             NodeOrder::Replay(start) => {

@@ -7,7 +7,7 @@ use fencelab_fabric::bench::{
 use super::{format_number, name};
 
 /// The figures that are shown, with short titles. The page draws the first ones that a replay has.
-const SHOWN: [(&str, &str); 11] = [
+const SHOWN: [(&str, &str); 12] = [
     ("transfer_p50_us", "delay p50 us"),
     ("rtt_avg_us", "round trip us"),
     ("rotation_p50_us", "rotation p50 us"),
@@ -19,6 +19,7 @@ const SHOWN: [(&str, &str); 11] = [
     ("rotation_p99_us", "rotation p99 us"),
     ("retransmits", "resent"),
     ("transport_retransmits", "packets resent"),
+    ("runtime_s", "seconds"),
 ];
 
 pub(super) const TITLE: &str = "The replay beside the recording";
@@ -34,7 +35,11 @@ pub(super) fn case(tested: &TransportResults) -> Option<&MeasuredCase> {
 /// Returns the figures that one of these transports has, each with its short title.
 pub(super) fn figures(transports: &[&TransportResults]) -> Vec<(&'static FigureDefinition, &'static str)> {
     let cases: Vec<_> = transports.iter().copied().filter_map(case).collect();
-    let measured = SHOWN.into_iter().filter(|(name, _)| cases.iter().any(|case| case.median(name).is_some()));
+    // A ring runs for a fixed time.
+    let has = |case: &MeasuredCase, name| {
+        case.median(name).is_some() && (name != "runtime_s" || case.load == LoadKind::Replay)
+    };
+    let measured = SHOWN.into_iter().filter(|(name, _)| cases.iter().any(|case| has(case, name)));
     measured.filter_map(|(name, title)| Some((figure(name)?, title))).collect()
 }
 
@@ -69,6 +74,13 @@ fn row(name: String, values: impl Iterator<Item = Option<f64>>) -> Vec<String> {
 pub(super) fn notes(report: &FabricReport) -> Vec<String> {
     let Some(recorded) = &report.recorded else { return Vec::new() };
     let mut notes = recorded.notes.clone();
+    if recorded.waiting_messages > 0 {
+        notes.push(format!(
+            "Messages that wait for a request or a reply, as the recorded times suggest: {}. So the duration \
+             and the rates are estimates, which leave out the time that every recorded reply took.",
+            recorded.waiting_messages
+        ));
+    }
     if recorded.nodes != report.settings.nodes {
         notes.push(format!(
             "The recording has {} nodes, and the replay {}.",
@@ -79,8 +91,12 @@ pub(super) fn notes(report: &FabricReport) -> Vec<String> {
     for tested in &report.transports {
         let Some(case) = case(tested) else { continue };
         if case.values("lost").iter().any(|lost| *lost > 0.0) {
-            notes
-                .push(format!("{}: messages were lost, and the delay counts only the others.", name(tested)));
+            let stalls =
+                if recorded.waiting_messages > 0 { " The duration includes the waits for them." } else { "" };
+            notes.push(format!(
+                "{}: messages were lost, and the delay counts only the others.{stalls}",
+                name(tested)
+            ));
         }
         if case.median("transfer_p50_us").is_some_and(|delay| delay < report.clock_error_us) {
             notes.push(format!("{}: the delay is below the error of the nodes' clocks.", name(tested)));

@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use fencelab_fabric::bench::RecordedFigures;
-use fencelab_fabric::load::{OfferedLoad, RecordedMessage, RecordedTransfer};
+use fencelab_fabric::load::{OfferedLoad, RecordedMessage, RecordedTransfer, send_rules};
 use fencelab_recorder::fabric::{
     Counter, LoadMessage, Statistics, TransferCollector, TransferKind, Transfers, load_of_events,
 };
@@ -159,6 +159,8 @@ impl RecordedTraffic {
                 to,
                 bytes: message.bytes as usize,
                 is_read: message.kind == TransferKind::Read,
+                answered: message.answered.map(|at| at.saturating_sub(start).as_secs_f64()),
+                connection: message.session,
             }));
         }
 
@@ -178,6 +180,7 @@ impl RecordedTraffic {
         }
 
         let mut figures = new_figures(self.name_of_transfers(), nodes, &values);
+        figures.waiting_messages = send_rules(&schedule).iter().filter(|rule| rule.awaits_arrival()).count();
         self.add_notes_on_transfers(&mut figures);
         (OfferedLoad::Transfers(schedule), figures)
     }
@@ -226,7 +229,7 @@ impl RecordedTraffic {
 
 fn new_figures(traffic: &str, nodes: usize, values: &[(&str, f64)]) -> RecordedFigures {
     let figures = values.iter().map(|(name, value)| ((*name).to_owned(), *value)).collect();
-    RecordedFigures { traffic: traffic.to_owned(), nodes, figures, notes: Vec::new() }
+    RecordedFigures { traffic: traffic.to_owned(), nodes, figures, ..RecordedFigures::default() }
 }
 
 fn note_count(figures: &mut RecordedFigures, count: usize, what: &str) {

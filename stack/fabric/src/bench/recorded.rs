@@ -13,6 +13,9 @@ pub struct RecordedFigures {
     pub nodes: usize,
     /// Figures by their names, see [`FIGURES`](super::FIGURES).
     pub figures: BTreeMap<String, f64>,
+    /// The number of messages that the replay sends only after another has arrived. Before version 1.10 it is 0.
+    #[serde(default)]
+    pub waiting_messages: usize,
     /// Sentences about how the replay differs from the recorded traffic.
     pub notes: Vec<String>,
 }

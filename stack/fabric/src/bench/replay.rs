@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 use super::report::{LoadKind, RunFigures};
 use super::session::BenchSession;
 use super::subject::BenchSubject;
-use crate::load::{RecordedTransfer, ReplayEvent, ReplayLoad, ReplayResult, longest_piece};
+use crate::load::{RecordedTransfer, ReplayEvent, ReplayLoad, ReplayResult, longest_piece, send_rules};
 use crate::measure::LatencyHistogram;
 use crate::node_group::NodeGroup;
 use crate::order::{NodeAnswer, NodeOrder};
@@ -30,7 +30,7 @@ pub(super) fn measure(
         session.link(subject, longest_piece(transfers))?;
         let is_reliable = session.report.results_mut(subject).guarantees.is_some_and(|it| it.reliable);
         let silence = if is_reliable { RELIABLE_SILENCE_LIMIT } else { SILENCE_LIMIT };
-        distribute(&mut session.group, transfers)?;
+        distribute(&mut session.group, transfers, is_reliable)?;
         play(&mut session.group, transfers, silence)?;
         stop(&mut session.group)
     })?;
@@ -43,11 +43,10 @@ pub(super) fn measure(
 }
 
 /// Gives each node its messages. Reading a long list takes time, so the start is a separate order.
-fn distribute(group: &mut NodeGroup, transfers: &[RecordedTransfer]) -> Result<(), Error> {
+fn distribute(group: &mut NodeGroup, transfers: &[RecordedTransfer], is_reliable: bool) -> Result<(), Error> {
+    let rules = send_rules(transfers);
     for own in 0..group.count() {
-        let numbered = (0..).zip(transfers.iter().copied());
-        let transfers = numbered.filter(|(_, transfer)| transfer.from == own || transfer.to == own).collect();
-        let load = ReplayLoad { own, clock: group.clock(own), transfers };
+        let load = ReplayLoad::new(own, group.clock(own), is_reliable, transfers, &rules);
         group.order(own, &NodeOrder::PrepareReplay(load))?;
         group.answer(own, ANSWER_LIMIT, |answer| matches!(answer, NodeAnswer::Done(_)).then_some(()))?;
     }

@@ -19,7 +19,7 @@ use crate::transport::{
 };
 
 /// The version of the report's format. Another major number is an incompatible format.
-const VERSION: &str = "1.9";
+const VERSION: &str = "1.10";
 
 /// The results of one benchmark, with its settings and machines.
 #[derive(Clone, Debug, Deserialize, PartialEq, Serialize)]
