@@ -77,6 +77,35 @@ fn a_rate_that_busy_processors_limit_is_undecided() {
         with_reports(&before, &changed(before.clone(), "stream", "megabytes_per_s", |rate| rate / 2.0));
     folder.run(&format!("{COMPARE} --junit out.xml")).assert_success().assert_prints("UNDECIDED");
     assert_eq!(folder.read("out.xml").matches("<skipped").count(), 2);
+
+    let strict = folder.run(&format!("{COMPARE} --strict --junit out.xml"));
+    strict.assert_exit(Exit::Untested).assert_prints("UNDECIDED");
+    assert!(folder.read("out.xml").contains("<error message=\"UNDECIDED"));
+}
+
+#[test]
+fn strict_changes_no_decided_comparison() {
+    let strict = format!("{COMPARE} --strict");
+    let faster = changed(limited_link(), "stream", "megabytes_per_s", |rate| rate * 2.0);
+    with_reports(&limited_link(), &limited_link()).run(&strict).assert_success();
+    with_reports(&limited_link(), &faster).run(&strict).assert_success();
+    with_reports(&faster, &limited_link()).run(&strict).assert_exit(Exit::Findings);
+}
+
+#[test]
+fn strict_needs_a_baseline_that_is_judged() {
+    let folder = with_reports(&Value::Null, &limited_link());
+    folder.copy(data("tools/qperf-unified-bits.txt"), "qperf.txt");
+    folder.run("bench fabric --report now.json --baseline qperf.txt --strict").assert_exit(Exit::Usage);
+}
+
+#[test]
+fn a_baseline_whose_replay_did_not_wait_is_named() {
+    let mut before = limited_link();
+    before["recorded"] = json!({"traffic": "IP", "nodes": 2, "figures": {}, "notes": []});
+    let mut now = before.clone();
+    now["recorded"]["waiting_messages"] = 199.into();
+    with_reports(&before, &now).run(COMPARE).assert_success().assert_prints("did not wait for replies");
 }
 
 #[test]

@@ -29,6 +29,9 @@ pub(crate) struct BaselineComparison {
     /// Every figure that both reports have.
     #[serde(skip)]
     pub(super) details: Vec<FigureComparison>,
+    /// Whether noise must not hide the answer.
+    #[serde(skip)]
+    is_strict: bool,
 }
 
 /// The comparison of one key figure of one transport.
@@ -55,14 +58,15 @@ struct ComparedSide<'a> {
 }
 
 impl BaselineComparison {
-    pub(crate) fn new(before: &FabricReport, now: &FabricReport) -> Self {
+    pub(crate) fn new(before: &FabricReport, now: &FabricReport, is_strict: bool) -> Self {
         let mut comparison = Self {
             verdict: FabricChange::Undecided,
             figures: Vec::new(),
             not_compared: Vec::new(),
             refused: None,
-            notes: baseline_notes(before),
+            notes: baseline_notes(before, now),
             details: Vec::new(),
+            is_strict,
         };
         match bench::compare(before, now) {
             Ok(details) => comparison.details = details,
@@ -128,8 +132,13 @@ impl BaselineComparison {
     }
 
     /// Returns whether everything could be compared, with whatever result.
-    pub(crate) fn is_complete(&self) -> bool {
+    fn is_complete(&self) -> bool {
         !self.figures.is_empty() && self.not_compared.is_empty()
+    }
+
+    /// Returns whether it is undecided in a way that must not pass.
+    pub(crate) fn lacks_answer(&self) -> bool {
+        self.verdict == FabricChange::Undecided && (self.is_strict || !self.is_complete())
     }
 
     fn count(&self, verdict: FabricChange) -> usize {
@@ -183,12 +192,18 @@ fn is_added(before: &FabricReport, new: &TransportResults) -> bool {
         .any(|old| old.kind == new.kind && old.waiting == new.waiting && old.has_figures())
 }
 
-fn baseline_notes(before: &FabricReport) -> Vec<String> {
+fn baseline_notes(before: &FabricReport, now: &FabricReport) -> Vec<String> {
     let mut notes = Vec::new();
     if matches!(before.fabric.as_str(), "1.4" | "1.5" | "1.6" | "1.7") {
         notes.push(format!(
             "The baseline has format {}. Since 1.8 the bench can reach more bandwidth on the same link, so renew it.",
             before.fabric
+        ));
+    }
+    let waits = |report: &FabricReport| report.recorded.as_ref().map(|it| it.waiting_messages > 0);
+    if (waits(before), waits(now)) == (Some(false), Some(true)) {
+        notes.push(String::from(
+            "The baseline's replay did not wait for replies. Its delays may include queues that this one avoids, so renew it.",
         ));
     }
     if busy_warning(before).is_some() {

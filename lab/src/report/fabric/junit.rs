@@ -8,10 +8,10 @@ use super::comparison::BaselineComparison;
 use crate::exit::{ExitKind, OrExit, VerbError};
 
 pub(crate) fn render(comparison: &BaselineComparison) -> Result<String, VerbError> {
-    let overall = if comparison.is_complete() || comparison.verdict == FabricChange::Worse {
-        status(comparison.verdict)
-    } else {
+    let overall = if comparison.lacks_answer() {
         TestCaseStatus::non_success(NonSuccessKind::Error)
+    } else {
+        status(comparison.verdict)
     };
     let text = format!("{} {}", comparison.headline(), comparison.reasons().join(" "));
 

@@ -45,7 +45,7 @@ Examples:
 
 Exit codes: 0 every transport named in --transport was measured (without that option, those that the machine lacks are skipped); \
 1 the fabric is worse than the baseline, or --check has found something; 4 the baseline cannot be compared; 5 a transport or a node failed, or none of the default transports could be measured; 8 a transport \
-named in --transport or a network named in --network was not measured, a part has no counterpart in the baseline, or SIGINT or SIGTERM interrupted the bench. What was measured is always reported and written.";
+named in --transport or a network named in --network was not measured, a part has no counterpart in the baseline, the comparison is undecided with --strict, or SIGINT or SIGTERM interrupted the bench. What was measured is always reported and written.";
 
 /// Options of `bench fabric`.
 #[derive(Args, Debug)]
@@ -141,6 +141,9 @@ pub(crate) struct FabricArgs {
     /// or qperf is only shown beside ours. Give it once for each file.
     #[arg(long, value_name = "FILE")]
     baseline: Vec<PathBuf>,
+    /// End with 8 if noise leaves the comparison with the baseline undecided. Without it, that ends with 0.
+    #[arg(long, requires = "baseline")]
+    strict: bool,
     /// Measure nothing: show this JSON report, or compare it with --baseline.
     #[arg(long, value_name = "FILE", conflicts_with_all = ["check", "quick", "transport", "parts", "load", "node", "hosts"])]
     report: Option<PathBuf>,
@@ -164,8 +167,8 @@ pub(crate) struct FabricArgs {
 /// Over what the load of a recorded cluster goes.
 #[derive(Args, Debug)]
 pub(crate) struct ReplayLoadArgs {
-    /// Send what the nodes of a recorded cluster sent over these transports, each message at its time. `bench fabric --load` does the
-    /// same with all options of the bench.
+    /// Send what the nodes of a recorded cluster sent over these transports. Streams keep their pace, and requests wait for their
+    /// replies. `bench fabric --load` does the same with all options of the bench.
     #[arg(long, value_name = "NAMES", value_delimiter = ',', value_parser = parse_transports, help_heading = "A cluster's load")]
     pub(crate) transport: Vec<TransportGroup>,
     /// The address of a node on another machine, where `fencelab bench node` runs. Give it once for each node; without it, all nodes are
@@ -368,9 +371,11 @@ impl ReportFiles {
 
 fn read_baseline(args: &FabricArgs) -> Result<FabricBaseline, VerbError> {
     let baseline = FabricBaseline::read(&args.baseline)?;
-    if args.junit.is_some() && baseline.report.is_none() {
-        let words =
-            "--junit needs a report of `bench fabric` as --baseline: other tools' figures are not judged";
+    if (args.junit.is_some() || args.strict) && baseline.report.is_none() {
+        let option = if args.strict { "--strict" } else { "--junit" };
+        let words = format!(
+            "{option} needs a report of `bench fabric` as --baseline: other tools' figures are not judged"
+        );
         return Err(VerbError::new(ExitKind::Usage, words));
     }
     Ok(baseline)
@@ -378,7 +383,7 @@ fn read_baseline(args: &FabricArgs) -> Result<FabricBaseline, VerbError> {
 
 fn show_stored(args: &FabricArgs, path: &Path) -> Result<ExitKind, VerbError> {
     let files = ReportFiles::from_args(args)?;
-    publish(&mut read_report(path)?, read_baseline(args)?, &files, TermPainter::stdout(args.color))
+    publish(&mut read_report(path)?, read_baseline(args)?, &files, args)
 }
 
 /// Prints and writes the results, and returns the exit code of their comparison with the baseline.
@@ -386,14 +391,15 @@ fn publish(
     report: &mut FabricReport,
     baseline: FabricBaseline,
     files: &ReportFiles,
-    pen: TermPainter,
+    args: &FabricArgs,
 ) -> Result<ExitKind, VerbError> {
     let has_tools = !baseline.tools.is_empty();
     if has_tools {
         report.other_tools = baseline.tools;
     }
-    let comparison = baseline.report.map(|before| BaselineComparison::new(&before, report));
+    let comparison = baseline.report.map(|before| BaselineComparison::new(&before, report, args.strict));
 
+    let pen = TermPainter::stdout(args.color);
     let printed =
         output::to_stdout(render::terminal(report, comparison.as_ref(), pen, terminal::width()).as_bytes());
     files.write(report, comparison.as_ref())?;
@@ -408,7 +414,7 @@ fn publish(
                          pairs and the way of waiting must be the same, and either both or neither must be emulated";
             Err(VerbError::new(ExitKind::Refused, words))
         }
-        Some(comparison) if !comparison.is_complete() => Ok(ExitKind::Untested),
+        Some(comparison) if comparison.lacks_answer() => Ok(ExitKind::Untested),
         _ => Ok(ExitKind::Success),
     }
 }
@@ -441,7 +447,7 @@ fn measure(args: &FabricArgs, recorded: Option<RecordedLoad>) -> Result<ExitKind
     progress.end();
     let mut report = measured.map_err(to_failure)?;
     report.recorded = recorded_figures;
-    let compared = publish(&mut report, baseline, &files, pen);
+    let compared = publish(&mut report, baseline, &files, args);
     if report.interrupted {
         return compared;
     }
