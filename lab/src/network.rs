@@ -1,4 +1,8 @@
-//! The option that gives agents the network of this machine, and the advice that names it.
+//! The option that gives agents the network of this machine, the advice that names it, and proxies.
+
+use std::ffi::OsString;
+use std::net::IpAddr;
+use std::process::Command;
 
 use clap::Args;
 use fencelab_exec::isolation;
@@ -25,6 +29,20 @@ impl NetworkArgs {
         if self.host_network {
             isolation::keep_host_network();
         }
+    }
+}
+
+/// Lets a command reach one of our servers directly. A proxy that the user has set for other hosts would get the
+/// password of the device, and might pass a power command on.
+pub(crate) fn avoid_proxies(command: &mut Command, server: IpAddr, may_use_others: bool) {
+    let as_text =
+        |(name, value): (OsString, OsString)| Some((name.into_string().ok()?, value.into_string().ok()?));
+    let variables = Vec::from_iter(std::env::vars_os().filter_map(as_text));
+    for (name, value) in isolation::proxy_changes(&variables, &server.to_string(), may_use_others) {
+        match value {
+            Some(value) => command.env(name, value),
+            None => command.env_remove(name),
+        };
     }
 }
 

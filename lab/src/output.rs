@@ -13,7 +13,7 @@ use fencelab_base::input::InputKind;
 use fencelab_serve::authority_certificate;
 use fencelab_transcript::Error;
 
-pub(crate) use self::protection::check_reports;
+pub(crate) use self::protection::{check_reports, check_reports_against};
 use crate::exit::{ExitKind, OrExit, VerbError};
 
 /// Writes to standard output.

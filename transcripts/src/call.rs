@@ -14,6 +14,7 @@
 mod marking;
 mod option;
 mod secret_file;
+mod secret_settings;
 mod secrets;
 #[cfg(test)]
 mod tests;
@@ -108,6 +109,12 @@ impl CallTemplate {
     /// Returns whether a value holds this placeholder, such as `{port}`.
     pub fn holds(&self, placeholder: &str) -> bool {
         self.options.iter().any(|option| option.value.contains(placeholder))
+    }
+
+    /// Returns whether all options that take the password call it a token, as `api_token` does.
+    pub fn has_only_token(&self) -> bool {
+        let mut holders = self.options.iter().filter(|option| option.value.contains("{password}")).peekable();
+        holders.peek().is_some() && holders.all(|option| option.key().to_ascii_lowercase().contains("token"))
     }
 
     /// Changes the value of an option, or adds the option in the form that the others have.

@@ -12,6 +12,8 @@ use fencelab_base::input::packed_file_error;
 use fencelab_check::{ClusterText, FileStart};
 use fencelab_recorder::import;
 use fencelab_transcript::TranscriptReader;
+use fencelab_transcript::call::SecretFile;
+use fencelab_transcript::scan::given;
 use regex::Regex;
 
 use crate::credentials;
@@ -105,7 +107,7 @@ fn recognise_input(path: &Path, start: &[u8], text: &str) -> Option<UserInput> {
     if is_agent(path, text) {
         return Some(UserInput::Agent);
     }
-    if path.ends_with("device.toml") {
+    if path.ends_with("device.toml") || path.ends_with(".new.json") {
         return Some(UserInput::Device);
     }
     if text.starts_with("-----BEGIN ") || credentials::file::holds_logins(text) {
@@ -115,13 +117,19 @@ fn recognise_input(path: &Path, start: &[u8], text: &str) -> Option<UserInput> {
         return Some(UserInput::Cluster(kind));
     }
     // By its name, so that a file with a mistake in it is kept, too.
-    if has_extension(path, &["toml", "yaml", "yml"])
+    if has_extension(path, &["toml", "yaml", "yml", "conf", "cfg", "cf", "ini"])
         || text.parse::<toml::Table>().is_ok_and(|it| !it.is_empty())
     {
         return Some(UserInput::Settings);
     }
     if import::recognise(start).is_ok() {
         return Some(UserInput::Recording);
+    }
+    // Logs and recordings may have a password too, so this comes late.
+    let names_script =
+        text.lines().any(|line| line.split_once('=').is_some_and(|(name, _)| given::is_script(name)));
+    if names_script || !SecretFile::secrets_of("config", &path.to_string_lossy()).is_empty() {
+        return Some(UserInput::Credentials);
     }
     fencelab_blackbox::parse(start).map(|_| UserInput::FlightRecorder)
 }
@@ -132,7 +140,7 @@ fn is_agent(path: &Path, text: &str) -> bool {
     text.starts_with("#!")
         || text.starts_with("\x7fELF")
         || has_extension(path, &["py", "sh", "pl"])
-        || has_agent_name && path.extension().is_none()
+        || has_agent_name && path.extension().is_none_or(|extension| extension == "in")
 }
 
 fn has_extension(path: &Path, extensions: &[&str]) -> bool {

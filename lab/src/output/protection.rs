@@ -3,7 +3,7 @@
 //! A report replaces its file without `--force`, and `--json` is a switch in some verbs, so `--json cib.xml` is an easy slip.
 //! The rule reads the parsed command line, which makes it hold for every verb before that starts.
 
-use std::ffi::OsStr;
+use std::ffi::{OsStr, OsString};
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 
@@ -49,6 +49,23 @@ pub(crate) fn check_reports(root: &ArgMatches) -> Result<(), VerbError> {
             && !OPEN_FILES.iter().any(|name| path.starts_with(name))
         {
             ReportTarget { option, extension, path }.check(verb, matches)?;
+        }
+    }
+    Ok(())
+}
+
+/// Refuses a report that would replace a file which the options of an agent name. `words` are options of this
+/// command, each as `--name=value`.
+pub(crate) fn check_reports_against(words: &[OsString], agent_options: &str) -> Result<(), VerbError> {
+    for (option, extension) in REPORT_OPTIONS {
+        let flag = format!("--{option}=");
+        let mut paths = words.iter().filter_map(|word| word.to_str()?.strip_prefix(&flag)).map(Path::new);
+        let is_named =
+            |path: &&Path| agent_options.lines().any(|line| is_passed_on(line.trim().as_ref(), path));
+        if let Some(path) = paths.find(is_named) {
+            return Err(
+                ReportTarget { option, extension, path }.refusal("is an input of this command", false)
+            );
         }
     }
     Ok(())

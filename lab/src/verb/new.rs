@@ -49,6 +49,7 @@ pub(crate) fn run(args: &NewArgs) -> Result<ExitKind, VerbError> {
 /// Ends as the test, and so returns only after a failure. `opened` gets the folder as soon as it has been read.
 fn record_and_test(args: &NewArgs, opened: &mut Option<DraftFolder>) -> Result<Infallible, VerbError> {
     let input = piped_options(&args.command)?;
+    crate::output::check_reports_against(&args.test.words, &input)?;
     let mut questions = Questions::open(!input.is_empty());
     // Ctrl-C at a question ends this process at once.
     if questions.has_terminal()
@@ -92,19 +93,19 @@ fn agree_to_network(args: &NewArgs, questions: &mut Questions) -> Result<(), Ver
 /// Reads standard input if the agent has no arguments, as the agent itself would.
 fn piped_options(command: &[String]) -> Result<String, VerbError> {
     let has_arguments = CallTemplate::agent_position(command).is_none_or(|at| at + 1 < command.len());
-    let mut input = String::new();
     if has_arguments || std::io::stdin().is_terminal() {
-        return Ok(input);
+        return Ok(String::new());
     }
 
+    let mut input = Vec::new();
     let mut stdin = std::io::stdin().take(INPUT_LIMIT);
-    stdin.read_to_string(&mut input).or_exit(ExitKind::Input)?;
+    stdin.read_to_end(&mut input).or_exit(ExitKind::Input)?;
     if stdin.limit() == 0 {
         return Err(VerbError::new(
             ExitKind::Input,
             "standard input is too long for the options of an agent",
         ));
     }
-    // Some editors begin a file with a byte order mark, which would hide the first option from all checks.
-    Ok(input.replace('\u{feff}', ""))
+    // Joined files may have a byte order mark before any option, which would hide it from all checks.
+    Ok(fencelab_base::encoding::decode_with_unix_lines(&input).replace('\u{feff}', ""))
 }

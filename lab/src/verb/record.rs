@@ -111,6 +111,9 @@ pub(crate) struct RecordArgs {
     /// Give the command a network that holds only the recorder, as for an agent that fencelab starts by itself.
     #[arg(long, hide = true)]
     isolate: bool,
+    /// Make this file if nothing was sent to the device. Without a transcript, `new` could not tell that from a lost answer.
+    #[arg(long, hide = true, value_name = "FILE")]
+    unsent_marker: Option<PathBuf>,
     #[command(flatten)]
     identity: IdentityArgs,
     #[command(flatten)]
@@ -145,6 +148,13 @@ const ACTIONS: [&str; 11] = [
     "disable",
     "enable",
 ];
+
+impl RecordArgs {
+    fn mark_unsent(&self) {
+        // Without the file, the command only counts as outstanding.
+        let _ = self.unsent_marker.as_ref().map(std::fs::File::create);
+    }
+}
 
 pub(crate) fn run(args: RecordArgs) -> Result<ExitKind, VerbError> {
     address::check_listen_address(args.listen.ip(), args.expose)?;
@@ -234,6 +244,9 @@ fn record_through_proxy(args: &RecordArgs, path: &Path) -> Result<ExitKind, Verb
     let summary = proxy.finish().or_exit(ExitKind::System)?;
     let ended = ended.or_exit(ExitKind::Command)?;
     if summary.from_device == 0 {
+        if summary.to_device == 0 && summary.warnings.is_empty() {
+            args.mark_unsent();
+        }
         let nothing = outcome::EmptyRecording {
             device: &device.to_string(),
             place: &place,

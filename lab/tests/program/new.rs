@@ -26,10 +26,16 @@ struct Site {
 
 impl Site {
     fn new() -> Self {
+        Self::with_strip(&[])
+    }
+
+    /// Returns a site whose strip has these changes of its description.
+    fn with_strip(changes: &[(&str, &str)]) -> Self {
         let fixture = Fixture::new();
         fixture.write_program("fence_web", AGENT);
         fixture.copy("docs/examples/strip/device.toml", "strip/device.toml");
         fixture.edit("strip/device.toml", "0.5s", "0s");
+        changes.iter().for_each(|(old, new)| fixture.edit("strip/device.toml", old, new));
 
         let mut emulate = fixture.command("emulate ./strip --port 0 --control 127.0.0.1:0");
         let mut strip = ServingProgram::start(emulate.env("FENCELAB_PASSWORD", PASSWORD));

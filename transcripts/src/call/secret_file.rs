@@ -3,9 +3,10 @@
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 
-use fencelab_secrets::fields::{FieldFinder, TextSyntax};
 use fencelab_secrets::names::{self, NameKind};
 use fencelab_secrets::{SHORTEST, given};
+
+use super::secret_settings;
 
 /// The placeholders for a file that holds only the password, each with what follows the password there. Not every
 /// agent takes both forms.
@@ -33,32 +34,31 @@ impl SecretFile {
         let prefix = PREFIXES.into_iter().find(|prefix| value.starts_with(prefix)).unwrap_or_default();
         let path = expand_home(&value[prefix.len()..]);
         let subject = subject_of(name);
-        // Any word may happen to be the name of a file.
-        if prefix.is_empty() && subject.is_none() && !value.contains(['/', '.']) {
-            return None;
-        }
-
         let text = read_text(&path)?;
+        let mut secrets = secret_settings::find(&text);
+
+        // Any word may happen to be the name of a file, so only what that calls a secret is one.
+        let names_file = !prefix.is_empty() || subject.is_some() || value.contains(['/', '.']);
         let subject = subject.unwrap_or_else(|| name.to_owned());
-        let mut secrets = named_fields(&text);
-        let mut lines = text.lines().map(str::trim).filter(|line| !line.is_empty());
-        let line = lines.next()?;
-        let is_only_line = lines.next().is_none();
+        let all_lines = Vec::from_iter(text.lines().map(str::trim).filter(|line| !line.is_empty()));
+        let (line, is_only_line) = (*all_lines.first()?, all_lines.len() == 1);
 
         let stem = path.file_stem().unwrap_or_default().to_string_lossy();
         let is_one_word = is_only_line && !line.contains(char::is_whitespace);
         let is_marked = !prefix.is_empty() || names::is_secret(&stem) || given::looks_like_token(line);
         let is_user = names::classify(&subject) == Some(NameKind::User);
-        let is_secret = names::is_secret(&subject) || is_one_word && is_marked && !is_user;
-        if !secrets.is_empty() || !is_secret || line.starts_with(['#', '[', '{']) && !is_only_line {
+        let is_secret = names_file && (names::is_secret(&subject) || is_one_word && is_marked && !is_user);
+        if !secrets.is_empty() || !is_secret || !is_only_line && text.trim_start().starts_with(['[', '{']) {
             return (!secrets.is_empty()).then_some(Self { secrets, placeholder: None });
         }
 
-        // The line may be `USER:PASSWORD`, or a token of two parts.
-        let second_part = line.split_once(':').map(|(_, part)| part).filter(|part| part.len() >= SHORTEST);
-        secrets.extend([line].into_iter().chain(second_part).map(str::to_owned));
+        // Of a user and a password, the password comes last.
+        let lines = all_lines.into_iter().filter(|line| is_only_line || !line.starts_with('#'));
+        secrets.extend(lines.rev().flat_map(parts_of).map(str::to_owned));
+        secrets.dedup();
         let (placeholder, _) = PASSWORD_FILES[usize::from(!text.ends_with('\n'))];
-        Some(Self { secrets, placeholder: is_only_line.then(|| format!("{prefix}{{{placeholder}}}")) })
+        let placeholder = is_only_line.then(|| format!("{prefix}{{{placeholder}}}"));
+        (!secrets.is_empty()).then_some(Self { secrets, placeholder })
     }
 
     /// Returns the secrets in the file that a value names, if there are any.
@@ -92,29 +92,27 @@ fn expand_home(path: &str) -> PathBuf {
     }
 }
 
+/// Returns a line of a secret file, and the parts of it that an agent may send alone. The line may have quotes, or be
+/// `USER:PASSWORD`, `ID=TOKEN` or `Bearer TOKEN`.
+fn parts_of(line: &str) -> impl Iterator<Item = &str> {
+    let ends = [':', '=', ' ', '\t'].into_iter().filter_map(|sign| Some(line.split_once(sign)?.1));
+    let parts = [line].into_iter().chain(ends).map(secret_settings::unquote);
+    [line].into_iter().chain(parts.filter(|part| part.len() >= SHORTEST))
+}
+
 /// Reading a pipe would take its content from the agent. The words of a program are code, and a private key is never
 /// sent.
 fn read_text(path: &Path) -> Option<String> {
     let metadata = path.metadata().ok().filter(|it| it.is_file() && it.len() <= SIZE_LIMIT)?;
     let text = fencelab_base::encoding::decode_with_unix_lines(&std::fs::read(path).ok()?);
-    let is_script = text.starts_with("#!")
+
+    // A file of variables for a shell may begin like a script.
+    let is_setting = |line: &str| line.contains('=') && !line.contains(['$', '(', '`']);
+    let mut statements =
+        text.lines().map(str::trim).filter(|line| !line.is_empty() && !line.starts_with('#'));
+    let is_script = text.starts_with("#!") && !statements.all(is_setting)
         || metadata.permissions().mode() & 0o111 != 0 && text.contains('(') && text.lines().count() > 1;
     (!is_script && !text.contains('\0') && !text.trim_start().starts_with("-----BEGIN")).then_some(text)
-}
-
-/// Returns the values that a file of settings names as secrets, passwords first.
-fn named_fields(text: &str) -> Vec<String> {
-    let mut fields = FieldFinder::new(TextSyntax::Log).find(text.as_bytes());
-    fields.sort_by_key(|field| field.kind != NameKind::Password);
-    let values = fields.iter().filter_map(|field| Some((&field.name, text.get(field.range.clone())?)));
-    let mut secrets = Vec::from_iter(values.flat_map(|(name, value)| given::in_value(name, value)));
-
-    // A netrc has only blanks between its names and values.
-    let words = Vec::from_iter(text.split_whitespace());
-    if words.first().is_some_and(|word| ["machine", "default"].contains(word)) {
-        secrets.extend(words.windows(2).filter(|pair| pair[0] == "password").map(|pair| pair[1]));
-    }
-    secrets.into_iter().map(str::to_owned).collect()
 }
 
 #[cfg(test)]
@@ -154,9 +152,40 @@ mod tests {
             "user: admin\npassword: walnut\n",
             "export PDU_PASSWORD='walnut'\n",
             "machine pdu login admin password walnut\n",
+            "# rack 4\nmachine pdu login admin password walnut\n",
+            "password = walnut  # rack 4\n",
+            "user admin\npassword walnut\n",
+            "defVersion 2c\ndefCommunity walnut\n",
+            "token: >-\n  walnut\n",
+            "url = https://admin:walnut@pdu/\n",
+            "user = \"admin:walnut\"\n",
+            "#!/bin/sh\nPDU_PASSWORD=walnut\n",
         ] {
             let file = read("config=PATH", content.as_bytes()).unwrap_or_else(|| panic!("{content}"));
             assert_eq!((file.secrets[0].as_str(), file.placeholder), ("walnut", None), "{content}");
+        }
+    }
+
+    #[test]
+    fn a_setting_is_secret_with_all_its_blanks_and_signs() {
+        for password in ["correct horse battery", "Wal;nut,77&x", "wal #nut"] {
+            let file = read("config=PATH", format!("[pdu]\npassword = {password}\n").as_bytes()).unwrap();
+            assert!(file.secrets.iter().any(|secret| secret == password), "{password}");
+        }
+    }
+
+    #[test]
+    fn a_secret_file_may_have_more_than_its_secret() {
+        for content in [
+            "# rack 4\nwalnut\n",
+            "admin\nwalnut\n",
+            "\"walnut\"",
+            "Bearer walnut",
+            "root@pam!id=walnut",
+            "pdu walnut",
+        ] {
+            let file = read("token_file=PATH", content.as_bytes()).unwrap_or_else(|| panic!("{content}"));
+            assert!(file.secrets.iter().any(|secret| secret == "walnut"), "{content}");
         }
     }
 

@@ -50,7 +50,7 @@ impl Login {
         let stored = stored.as_ref().and_then(|logins| logins.first());
         let user = call.find_user().or_else(|| user_in_url(call)).or_else(|| stored?.get("user"));
 
-        let scripts = scripts::run_all(call, metadata)?;
+        let scripts = scripts::run_all(call, metadata, args.test.variables())?;
         let in_files = call.secrets_in_files();
         let password = if let Some(option) = &args.password_in {
             chosen_password(call, option)?

@@ -57,6 +57,8 @@ pub(super) struct RecordedCall {
     /// It is `None` unless the device has answered and the agent has ended by itself.
     pub(super) exit: Option<i32>,
     pub(super) stdout: String,
+    /// Whether the agent has ended without sending anything, as for an action that it lacks.
+    pub(super) is_unsent: bool,
     /// The last lines of the agent and the recorder, masked and indented.
     pub(super) quotation: String,
 }
@@ -98,6 +100,10 @@ impl RecordedCall {
             _ => None,
         })
     }
+}
+
+fn unsent_marker(transcript: &Path) -> std::path::PathBuf {
+    transcript.with_extension("unsent")
 }
 
 /// The caller of the agent. From its creation on, signals are only counted.
@@ -148,9 +154,11 @@ impl<'a> Recorder<'a> {
         let transcript = Transcript::load(&file).ok();
         // There is no file if the device did not answer.
         let _ = std::fs::remove_file(&file);
+        let is_unsent = std::fs::remove_file(unsent_marker(&file)).is_ok();
 
         let quotation = self.quote(&format!("{stdout}\n{stderr}"), transcript.is_some());
-        let mut call = RecordedCall { action: request.action, transcript, exit: None, stdout, quotation };
+        let mut call =
+            RecordedCall { action: request.action, transcript, exit: None, is_unsent, stdout, quotation };
         let exit = call.marks().find_map(|mark| mark.exit);
         if request.is_for_all_plugs() {
             call.marks().for_each(|mark| mark.plug = None);
@@ -186,6 +194,7 @@ impl<'a> Recorder<'a> {
         if !self.args.test.has_host_network() {
             command.arg("--isolate").env(WARNED_VARIABLE, "1");
         }
+        command.arg("--unsent-marker").arg(unsent_marker(file));
         command.arg("-o").arg(file).arg("--").args(call.command(&text));
         command.envs(self.args.test.variables()).envs(login.variables(&call, password));
 

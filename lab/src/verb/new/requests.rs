@@ -18,6 +18,9 @@ const QUOTED_CHARS: usize = 200;
 pub(super) struct SentRequest {
     text: String,
     words: Vec<String>,
+    /// All of it but its numbers, with header fields and signs. A command may stand in those alone.
+    shape: String,
+    is_answered: bool,
     is_refused: bool,
 }
 
@@ -26,6 +29,8 @@ impl SentRequest {
         Self {
             text: Vec::from_iter(text.split_whitespace()).join(" "),
             words: words(text),
+            shape: shape(text),
+            is_answered: false,
             is_refused: false,
         }
     }
@@ -40,7 +45,7 @@ impl SentRequest {
     }
 }
 
-/// Returns the requests of a call. Of HTTP, only the first line and the body count.
+/// Returns the requests of a call. The words of HTTP are those of the first line and the body.
 pub(super) fn read(transcript: &Transcript) -> Vec<SentRequest> {
     let mut requests = Vec::new();
     // A console may echo each character before the next one is typed.
@@ -49,7 +54,8 @@ pub(super) fn read(transcript: &Transcript) -> Vec<SentRequest> {
         let EventKind::Say { from, body } = &event.kind else { continue };
         match (from, body) {
             (Side::Device, _) => {
-                if let Some(SentRequest { is_refused, .. }) = requests.last_mut() {
+                if let Some(SentRequest { is_answered, is_refused, .. }) = requests.last_mut() {
+                    *is_answered = true;
                     *is_refused |= fencelab_hardware::is_refusal(body);
                 }
             }
@@ -57,7 +63,10 @@ pub(super) fn read(transcript: &Transcript) -> Vec<SentRequest> {
                 let first_line =
                     text.lines().next().and_then(|line| line.rsplit_once(' ')).unwrap_or_default().0;
                 let content = text.split_once("\r\n\r\n").unwrap_or_default().1;
-                requests.push(SentRequest::new(&format!("{first_line} {content}")));
+                requests.push(SentRequest {
+                    shape: shape(text),
+                    ..SentRequest::new(&format!("{first_line} {content}"))
+                });
             }
             (_, MessageBody::Text(text)) => {
                 typed += text;
@@ -86,6 +95,7 @@ pub(super) fn read(transcript: &Transcript) -> Vec<SentRequest> {
 pub(super) struct StatusRequests {
     /// The words of each request. One that differs between two equal calls is `None`.
     patterns: Vec<Vec<Option<String>>>,
+    shapes: BTreeSet<String>,
     /// The words that a made-up plug does not get. One may be the device's own id of the plug.
     ids: BTreeSet<String>,
 }
@@ -100,7 +110,8 @@ impl StatusRequests {
             let pairs = request.words.iter().zip(&again.words);
             patterns.push(pairs.map(|(word, other)| (word == other).then(|| word.clone())).collect());
         }
-        Self { patterns, ids: BTreeSet::new() }
+        let shapes = first.iter().chain(second).map(|request| request.shape.clone()).collect();
+        Self { patterns, shapes, ids: BTreeSet::new() }
     }
 
     /// Learns from the `status` of a made-up plug which words name the spare one.
@@ -123,25 +134,41 @@ impl StatusRequests {
 
     /// Returns whether a call has sent a request that `status` lacks, and that the device has not refused.
     pub(super) fn may_have_switched(&self, requests: &[SentRequest]) -> bool {
-        requests.iter().any(|request| !request.is_refused && !self.has(request, |a, b| a == b))
+        let only_reads =
+            |request: &SentRequest| self.has(request, |a, b| a == b) && self.shapes.contains(&request.shape);
+        requests.iter().any(|request| !request.is_refused && !only_reads(request))
     }
 
-    /// Returns two power commands of one call that differ in the plug, the one for this plug first.
-    ///
-    /// `opposite` has the requests of the opposite action. What both send is no power command.
+    /// Returns whether the only request of a call that `status` lacks is its last, and the device has accepted it.
+    pub(super) fn ends_with_only_command(&self, requests: &[SentRequest]) -> bool {
+        requests.split_last().is_some_and(|(last, earlier)| {
+            last.is_answered
+                && self.may_have_switched(std::slice::from_ref(last))
+                && !self.may_have_switched(earlier)
+        })
+    }
+
+    /// Returns the requests of a call that neither `status` nor the opposite action sends: its power commands.
+    pub(super) fn commands(&self, call: &[SentRequest], opposite: &[SentRequest]) -> Vec<SentRequest> {
+        let mut commands = self.further(call);
+        commands.retain(|command| !command.is_refused && opposite.iter().all(|it| it.words != command.words));
+        commands.into_iter().cloned().collect()
+    }
+
+    /// Returns one of the `commands` for this plug, and the request of a call that is the same for another plug.
     pub(super) fn find_other_plug<'a>(
         &self,
         plug: &str,
+        commands: &'a [SentRequest],
         call: &'a [SentRequest],
-        opposite: &[SentRequest],
     ) -> Option<[&'a SentRequest; 2]> {
-        let mut commands = self.further(call);
-        commands.retain(|command| !command.is_refused && opposite.iter().all(|it| it.words != command.words));
+        let mut sent = self.further(call);
+        sent.retain(|request| !request.is_refused);
 
         let names = [words(plug)].into_iter().chain(self.ids.iter().map(|id| vec![id.clone()]));
         for name in names.filter(|name| !name.is_empty()) {
-            for own in &commands {
-                if let Some(other) = commands.iter().find(|other| replaces_name(own, other, &name)) {
+            for own in commands {
+                if let Some(other) = sent.iter().find(|other| replaces_name(own, other, &name)) {
                     return Some([own, other]);
                 }
             }
@@ -160,7 +187,7 @@ impl StatusRequests {
     }
 
     /// Returns the different requests that `status` does not send with any number.
-    fn further<'a>(&self, call: &'a [SentRequest]) -> Vec<&'a SentRequest> {
+    pub(super) fn further<'a>(&self, call: &'a [SentRequest]) -> Vec<&'a SentRequest> {
         let mut seen = BTreeSet::new();
         call.iter().filter(|request| !self.has(request, is_alike) && seen.insert(&request.words)).collect()
     }
@@ -180,13 +207,15 @@ fn replaces_name(own: &SentRequest, other: &SentRequest, name: &[String]) -> boo
         return false;
     }
 
-    // Requests may be numbered. A number that happens to be the name is then no plug, and the real one is still there.
-    let may_differ_in_numbers = !other.has_words(name);
+    // An id or a setting may happen to be the name. The real one is then still there, unless it ends a path of numbers.
+    let lacks_name = !other.has_words(name);
+    let follows_number =
+        |start: usize| own.words[..start].last().is_some_and(|word| word.parse::<u64>().is_ok());
     let starts = own.words.windows(name.len()).enumerate().filter(|(_, window)| *window == name);
-    starts.map(|(start, _)| start..start + name.len()).any(|place| {
+    let starts = starts.map(|(start, _)| start).filter(|start| lacks_name || follows_number(*start));
+    starts.map(|start| start..start + name.len()).any(|place| {
         let mut rest = own.words.iter().zip(&other.words).enumerate().filter(|(at, _)| !place.contains(at));
-        other.words[place.clone()] != *name
-            && rest.all(|(_, (a, b))| a == b || may_differ_in_numbers && is_alike(a, b))
+        other.words[place.clone()] != *name && rest.all(|(_, (a, b))| a == b || lacks_name && is_alike(a, b))
     })
 }
 
@@ -196,6 +225,13 @@ fn is_alike(a: &str, b: &str) -> bool {
 
 fn has_digit(word: &str) -> bool {
     word.contains(|letter: char| letter.is_ascii_digit())
+}
+
+/// Returns a text without the words that may be ids or times.
+fn shape(text: &str) -> String {
+    let letters = Vec::from_iter(text.chars());
+    let pieces = letters.chunk_by(|a, b| a.is_alphanumeric() == b.is_alphanumeric());
+    pieces.filter(|piece| piece.len() == 1 || !piece.iter().any(char::is_ascii_digit)).flatten().collect()
 }
 
 /// Splits a text into runs of letters and runs of digits. A long id that mixes both stays one word.
@@ -226,7 +262,8 @@ mod tests {
     }
 
     fn other_plug(status: &StatusRequests, plug: &str, off: &str, on: &str) -> Option<String> {
-        status.find_other_plug(plug, &call(off), &call(on)).map(|[_, other]| other.text.clone())
+        let commands = status.commands(&call(off), &call(on));
+        status.find_other_plug(plug, &commands, &call(off)).map(|[_, other]| other.text.clone())
     }
 
     #[test]
@@ -256,10 +293,16 @@ mod tests {
     }
 
     #[test]
+    fn a_command_may_differ_from_a_status_only_in_a_sign() {
+        assert!(status("3?").may_have_switched(&call("3-")));
+    }
+
+    #[test]
     fn a_command_for_another_plug_is_found() {
         for (plug, read, off, on, other) in [
             ("3", "GET /o/3", "PUT /o/3 off;PUT /o/4 off", "PUT /o/3 on", "PUT /o/4 off"),
             ("3", "show 3", "off all;off 3", "on all;on 3", "off all"),
+            ("3", "show 3", "off 4;off 3", "off 4;on 3", "off 4"),
             ("3", "GET /?p3", "GET /set?p3=0;GET /set?p4=0", "GET /set?p3=1", "GET /set?p4=0"),
             ("3", "get 1.3.4.3", "set 1.3.4.3 = 2;set 1.3.4.4 = 2", "set 1.3.4.3 = 1", "set 1.3.4.4 = 2"),
             ("web-a", "state web-a", "id 1 stop web-a;id 2 stop db-a", "id 1 start web-a", "id 2 stop db-a"),
@@ -284,6 +327,7 @@ mod tests {
             ("show 3", "off 3;YES;logout", "on 3;YES;logout"),
             ("show 3", "shutdown 3;destroy 3", "start 3"),
             ("id 1 show 3", "id 3 off 3;id 4 off 3;id 5 show 3", "id 3 on 3"),
+            ("show 3", "off 3 force=0;off 3 force=3", "on 3"),
             ("show 3", "select 3;off;select 0", "select 3;on;select 0"),
         ] {
             assert_eq!(other_plug(&status(read), "3", off, on), None, "{off}");

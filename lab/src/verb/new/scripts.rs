@@ -22,15 +22,21 @@ pub(super) struct ScriptOutputs {
 }
 
 /// Runs each script of a call once, and replaces it by its output or by a program that prints that.
+///
+/// A script gets these `variables` and those of the call, as it would from the agent.
 pub(super) fn run_all(
     call: &mut CallTemplate,
     metadata: Option<&AgentMetadata>,
+    mut variables: Vec<(String, String)>,
 ) -> Result<ScriptOutputs, VerbError> {
+    let own = call.options.iter().filter(|option| option.form == OptionForm::Variable && option.is_fixed());
+    variables.extend(own.map(|option| (option.name.clone(), option.value.clone())));
+
     let mut outputs = ScriptOutputs::default();
     for option in call.options.iter_mut().filter(|option| given::is_script(&option.key())) {
         let key = option.key();
         let is_password = PASSWORD_SCRIPTS.contains(&key.as_str());
-        let secret = match run(&option.value) {
+        let secret = match run(&option.value, &variables) {
             Ok(secret) => secret,
             Err(error) if is_password => return Err(error),
             // The agent may know better how to call a script that is not standard.
@@ -59,9 +65,10 @@ pub(super) fn run_all(
     Ok(outputs)
 }
 
-fn run(script: &str) -> Result<String, VerbError> {
+fn run(script: &str, variables: &[(String, String)]) -> Result<String, VerbError> {
     // The script may hold the password, so it is no argument.
     let mut shell = Command::new("sh");
+    shell.envs(variables.iter().cloned());
     shell.args(["-c", r#"eval "$SCRIPT""#]).env("SCRIPT", script).stdin(Stdio::null());
     let output = shell.output().or_exit(ExitKind::Command)?;
     let secret = String::from_utf8_lossy(&output.stdout).trim_end().to_owned();

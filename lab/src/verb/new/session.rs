@@ -38,6 +38,16 @@ pub(super) fn record(
     folder: &mut DraftFolder,
 ) -> Result<(), VerbError> {
     folder.reserve()?;
+    let needs_sandbox = |route: &Route| !route.call.holds("{port}") && !route.call.holds("{path}");
+    if recorder.args.test.has_host_network()
+        && recorder.args.link != Some(LinkName::Command)
+        && routes.iter().all(needs_sandbox)
+    {
+        print_notice(
+            "warning: --host-network has no effect, because the agent takes no port and so is recorded in a sandbox",
+        );
+    }
+
     let (route, first_status) = find_route(recorder, &routes, plan)?;
     eprintln!("Recording {} over {}:", route.device, route.link_name());
     let mut session = Session {
@@ -51,6 +61,7 @@ pub(super) fn record(
         states: BTreeMap::new(),
         watch: None,
         status_requests: StatusRequests::default(),
+        commands: BTreeMap::new(),
         listed_plugs: None,
         doubtful_plug: None,
         recordings: Vec::new(),
@@ -188,6 +199,8 @@ struct Session<'a> {
     /// The way to see all plugs, with its last result.
     watch: Option<(Watch, Listing)>,
     status_requests: StatusRequests,
+    /// The power commands that `off` and `on` have sent for each plug.
+    commands: BTreeMap<String, Vec<SentRequest>>,
     /// The number of plugs in the agent's list, if it has one that works.
     listed_plugs: Option<usize>,
     /// A made-up plug that has had the state and the requests of the first one.
@@ -393,13 +406,17 @@ impl Session<'_> {
                 words += ", although the plug has followed. An agent must then exit with 0";
             }
             words += &order.quotation;
-            words += &network_advice(self.recorder);
+            words += &self.describe_commands(plug, &order);
+            if !self.reads_state || state != Some(wanted) {
+                words += &network_advice(self.recorder);
+            }
             return Err(VerbError::new(ExitKind::Command, words));
         }
         if state != Some(wanted) {
             let words = format!(
                 "`{action}` reported success on the real device, but `status` does not show {name} as {wanted}. \
-                 Fix the agent, or give a slow device more time with --settle"
+                 Fix the agent, or give a slow device more time with --settle.{}",
+                self.describe_commands(plug, &order)
             );
             return Err(VerbError::new(ExitKind::Findings, words));
         }
@@ -410,7 +427,11 @@ impl Session<'_> {
         if let Some(status) = status {
             self.keep(status, state, Observation::default());
         }
-        if let Some(list) = list {
+        if let Some(mut list) = list {
+            // The marks of a list name no plug, and the learner cannot know which row has changed.
+            for mark in list.marks().filter(|mark| mark.phase == ActionMark::BEGIN) {
+                mark.before.insert(plug.to_owned(), wanted.to_string().into());
+            }
             let listed = self.watch.as_ref().and_then(|(_, listing)| listing.state_of(plug));
             self.keep(
                 list,
@@ -432,15 +453,20 @@ impl Session<'_> {
 
         // A device that cycles by itself may not even have begun when the agent ends.
         let settle = self.recorder.args.settle;
+        let requests = order.requests();
+        let has_own_command =
+            self.status_requests.may_have_switched(&requests) && !self.has_known_command(plug, &requests);
         let delay = match method {
             _ if self.has_outstanding_cycle(plug) => settle,
             Some("onoff") => Duration::ZERO,
+            _ if has_own_command => settle,
             _ => unseen_wait(settle),
         };
         let showed_off =
             self.wait_for(plug, Power::Off, delay).is_some_and(|it| it.state() == Some(Power::Off));
         let status = self.wait_for(plug, Power::On, settle);
         self.check_others(plug)?;
+        self.check_aim(plug, Action::Reboot, &requests)?;
 
         let Some(state) = status.as_ref().map_or(Some(Power::On), RecordedCall::state) else {
             let words = format!("`status` of {} fails after `reboot`", describe_plug(plug));

@@ -61,6 +61,9 @@ pub(super) fn run(args: &RecordArgs, path: &Path) -> Result<ExitKind, VerbError>
     let summary = recorder.finish(&site, &mut writer).or_exit(ExitKind::System)?;
     let ended = ended.or_exit(ExitKind::Command)?;
     if summary.from_device == 0 {
+        if summary.clients == 0 {
+            args.mark_unsent();
+        }
         let why =
             if summary.clients == 0 { args.link.facts().if_silent } else { "the program has never ended" };
         return Err(VerbError::new(

@@ -1,6 +1,5 @@
 //! Leads a recorded command to the recorder: by placeholders, or by a network that has nothing else.
 
-use std::ffi::OsString;
 use std::io;
 use std::net::{Ipv4Addr, SocketAddr};
 use std::process::Command;
@@ -17,6 +16,7 @@ use fencelab_transcript::Map;
 
 use super::{RecordArgs, authority};
 use crate::exit::{ExitKind, VerbError};
+use crate::network::avoid_proxies;
 use crate::protocol::LinkName;
 use crate::terminal::print_notice;
 
@@ -125,22 +125,9 @@ impl Surroundings {
         } else if !self.names_proxy
             && let Some(address) = recorder.address()
         {
-            self.avoid_proxies(&mut keeper, &address.ip().to_string());
+            avoid_proxies(&mut keeper, address.ip(), !self.is_agent);
         }
         Ok(keeper)
-    }
-
-    /// A proxy that the user has set for other hosts would get the password of the device.
-    fn avoid_proxies(&self, keeper: &mut Command, recorder: &str) {
-        let as_text =
-            |(name, value): (OsString, OsString)| Some((name.into_string().ok()?, value.into_string().ok()?));
-        let variables = Vec::from_iter(std::env::vars_os().filter_map(as_text));
-        for (name, value) in isolation::proxy_changes(&variables, recorder, !self.is_agent) {
-            match value {
-                Some(value) => keeper.env(name, value),
-                None => keeper.env_remove(name),
-            };
-        }
     }
 }
 

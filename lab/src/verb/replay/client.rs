@@ -162,6 +162,9 @@ async fn command(
         return Err(VerbError::new(ExitKind::Usage, "no command is given after `--`"));
     };
     let mut command = tokio::process::Command::new(program);
+    if let Some(address) = place.address() {
+        crate::network::avoid_proxies(command.as_std_mut(), address.ip(), true);
+    }
     hide_ssh_settings(&mut command)
         .context("cannot make a home for the command")
         .or_exit(ExitKind::System)?;

@@ -87,6 +87,23 @@ fn a_refused_command_is_not_outstanding() {
 }
 
 #[test]
+fn an_action_that_fails_before_it_connects_has_no_outstanding_command() {
+    let site = Site::new();
+    site.fixture.edit("fence_web", "reboot) switch off", "reboot) exit 1; switch off");
+
+    site.run(AGREED).assert_success().assert_prints("Restored: plug 3 is on.");
+}
+
+#[test]
+fn a_cycle_that_the_device_has_accepted_is_done_even_if_the_agent_fails() {
+    let cycle = "[[face.http.request]]\nmatch = 'POST /cycle/(?<plug>\\d+)'\norders = \"reset\"\n\n[[face.http.request]]\nmatch = 'GET /outlets'";
+    let site = Site::with_strip(&[("[[face.http.request]]\nmatch = 'GET /outlets'", cycle)]);
+    site.fixture.edit("fence_web", "reboot) switch off", "reboot) ask POST /cycle/$plug; exit 1; switch off");
+
+    site.run(AGREED).assert_prints("Restored: plug 3 is on.").assert_never_prints("NOT RESTORED");
+}
+
+#[test]
 fn the_command_of_a_failed_reboot_is_outstanding_and_is_not_sent_again() {
     let site = Site::new();
 
@@ -147,14 +164,39 @@ fn a_command_for_another_plug_is_quoted_and_not_sent_again() {
 
     let run = site.run_misbehaving("AFTER", "off", "put 4 off");
 
-    run.assert_exit(Exit::Findings).assert_prints("ANOTHER PLUG MAY BE OFF NOW");
+    run.assert_exit(Exit::Findings).assert_prints("ANOTHER PLUG MAY HAVE MOVED");
     run.assert_prints(r#"> PUT /outlets/4 {"power": "OFF"}"#).assert_never_prints("draft");
     assert_eq!(site.switched(), "3 off, 4 off, 3 on");
 }
 
+#[test]
+fn a_reboot_that_switches_another_plug_is_quoted() {
+    let run = Site::without_list(&[]).run_misbehaving("AFTER", "reboot", "put 4 off");
+
+    run.assert_exit(Exit::Findings).assert_prints("`reboot` of plug 3 has sent a command for another plug");
+}
+
+#[test]
+fn the_commands_of_an_off_that_misses_its_plug_are_quoted() {
+    let run = Site::without_list(&[]).run_misbehaving("BEFORE", "off", "put 4 off; exit");
+
+    run.assert_prints("Check that none has moved ANOTHER PLUG:").assert_prints("> PUT /outlets/4");
+}
+
+#[test]
+fn a_report_does_not_replace_a_file_that_the_piped_options_name() {
+    let site = Site::new();
+    site.fixture.write("secret", PASSWORD);
+
+    site.run_agent(&format!("{AGREED} --json secret"), "<<END\npassword_file=./secret\nEND")
+        .assert_exit(Exit::Refused);
+
+    assert_eq!(site.fixture.read("secret"), PASSWORD);
+}
+
 /// Returns a site whose agent takes `word`, and sends the password that this code makes of it in each URL.
 fn with_password_in_urls(code: &str) -> Site {
-    let site = Site::new();
+    let site = Site::with_strip(&[(r"\d+)'", r"\d+)\?x=\S+'"), ("/outlets'", r"/outlets\?x=\S+'")]);
     let agent =
         AGENT.replace("word) password=$value", &format!("word | word_file | token_file) password=$({code})"));
     let agent = agent
@@ -195,6 +237,8 @@ fn a_password_in_a_file_of_settings_reaches_no_other() {
 fn a_password_from_a_file_reaches_no_report() {
     let site = with_password_in_urls(r#"cat "$value""#);
     site.fixture.write("secret", PASSWORD);
+    // On a strip that takes no query the agent fails, so the report has its dialogue.
+    site.fixture.copy("docs/examples/strip/device.toml", "strip/device.toml");
     let option = format!("--option token_file={}", site.fixture.path_text("secret"));
 
     let run = site.fixture.run_with_report(&format!("test ./fence_web ./strip {SHORT_TEST} {option} -v"));

@@ -26,13 +26,13 @@ pub fn proxy_changes(
     }
 
     let value_of = |wanted: &str| variables.iter().find(|(name, value)| name == wanted && !value.is_empty());
-    let hosts = match EXEMPTIONS.into_iter().find_map(value_of) {
+    let hosts_for = |name: &str| match value_of(name).or_else(|| EXEMPTIONS.into_iter().find_map(value_of)) {
         // Clients take a star for all hosts only if it stands alone.
         Some((_, hosts)) if hosts == "*" => hosts.clone(),
         Some((_, hosts)) => format!("{hosts},{host}"),
         None => host.to_owned(),
     };
-    EXEMPTIONS.map(|name| (name.to_owned(), Some(hosts.clone()))).into()
+    EXEMPTIONS.map(|name| (name.to_owned(), Some(hosts_for(name)))).into()
 }
 
 #[cfg(test)]
@@ -61,6 +61,7 @@ mod tests {
             "no_proxy=pdu,127.0.0.1 NO_PROXY=pdu,127.0.0.1"
         );
         assert_eq!(changes("http_proxy=p no_proxy=*", true), "no_proxy=* NO_PROXY=*");
+        assert_eq!(changes("ftp_proxy=p no_proxy=a NO_PROXY=*", true), "no_proxy=a,127.0.0.1 NO_PROXY=*");
         assert_eq!(changes("no_proxy=pdu", true), "");
     }
 }

@@ -1,6 +1,7 @@
 //! Looks at the recorded calls for signs that the agent aims at another plug than the one that it is given.
 
 use fencelab_devices::Power;
+use fencelab_suites::Action;
 use fencelab_suites::draft_proof::Observation;
 
 use super::Session;
@@ -9,6 +10,9 @@ use crate::terminal::harmless_lines;
 use crate::verb::new::plan::describe_plug;
 use crate::verb::new::recorder::RecordedCall;
 use crate::verb::new::requests::SentRequest;
+
+/// The most requests that a message quotes.
+const QUOTED_LIMIT: usize = 12;
 
 impl Session<'_> {
     /// Asks for the status of a plug that does not exist. It fails if the agent answers for another one.
@@ -70,24 +74,15 @@ impl Session<'_> {
         off: &[SentRequest],
         on: &[SentRequest],
     ) -> Result<(), VerbError> {
+        let mut commands = self.status_requests.commands(off, on);
+        commands.extend(self.status_requests.commands(on, off));
+        self.commands.insert(plug.to_owned(), commands);
         if self.watch.is_some() {
             return Ok(());
         }
 
-        for (action, call, opposite) in [("off", off, on), ("on", on, off)] {
-            if let Some([own, other]) = self.status_requests.find_other_plug(plug, call, opposite) {
-                let words = format!(
-                    "ANOTHER PLUG MAY BE {} NOW (right-plug): `{action}` of {} has sent its command for two plugs:{}{}\n\
-                     Check that plug, and restore it yourself. Then fix the agent.",
-                    action.to_uppercase(),
-                    describe_plug(plug),
-                    own.quote(),
-                    other.quote()
-                );
-                return Err(VerbError::new(ExitKind::Findings, words));
-            }
-        }
-
+        self.check_aim(plug, Action::Off, off)?;
+        self.check_aim(plug, Action::On, on)?;
         let surplus = self.status_requests.find_surplus(off, on);
         if !plug.is_empty() && !surplus.is_empty() {
             let words = format!(
@@ -100,6 +95,46 @@ impl Session<'_> {
             self.folder.notes.surplus.remove(plug);
         }
         Ok(())
+    }
+
+    /// Fails if a call has sent one of the known commands of its plug for another one, and no list can show that.
+    pub(super) fn check_aim(
+        &self,
+        plug: &str,
+        action: Action,
+        call: &[SentRequest],
+    ) -> Result<(), VerbError> {
+        let commands = self.commands.get(plug).filter(|_| self.watch.is_none());
+        let found = commands.and_then(|commands| self.status_requests.find_other_plug(plug, commands, call));
+        let Some([own, other]) = found else { return Ok(()) };
+
+        let words = format!(
+            "ANOTHER PLUG MAY HAVE MOVED (right-plug): `{action}` of {} has sent a command for another plug:{}\n\
+             The same command for its own plug is:{}\n\
+             Check that plug, and restore it yourself. Then fix the agent.",
+            describe_plug(plug),
+            other.quote(),
+            own.quote()
+        );
+        Err(VerbError::new(ExitKind::Findings, words))
+    }
+
+    /// Returns further lines for the message about a call that has failed. Its commands may have hit another plug.
+    pub(super) fn describe_commands(&self, plug: &str, call: &RecordedCall) -> String {
+        let requests = call.requests();
+        let sent = self.status_requests.further(&requests);
+        if self.watch.is_some() || plug.is_empty() || sent.is_empty() || !self.reads_state {
+            return String::new();
+        }
+        let quotes = String::from_iter(sent.into_iter().take(QUOTED_LIMIT).map(SentRequest::quote));
+        format!("\nIt has sent these requests. Check that none has moved ANOTHER PLUG:{quotes}")
+    }
+
+    /// Returns whether a call has sent a command that `off` or `on` of this plug has sent too.
+    pub(super) fn has_known_command(&self, plug: &str, call: &[SentRequest]) -> bool {
+        self.commands
+            .get(plug)
+            .is_some_and(|known| self.status_requests.commands(known, call).len() < known.len())
     }
 }
 

@@ -37,11 +37,17 @@ impl Session<'_> {
         }
 
         let call = self.call(request);
+        let requests = call.requests();
         let is_harmless =
-            call.transcript.is_some() && !self.status_requests.may_have_switched(&call.requests());
+            call.is_unsent || call.transcript.is_some() && !self.status_requests.may_have_switched(&requests);
         // A reboot may be over before `status` is asked, and without `status` no command can be seen.
-        let is_taken_as_done = call.exit == Some(0) && (command == PowerCommand::Cycle || !self.reads_state);
-        if is_harmless || is_taken_as_done {
+        let has_succeeded = call.exit == Some(0) && (command == PowerCommand::Cycle || !self.reads_state);
+        // An agent that fails after it has left the cycle to the device waits for no `off` that may still come.
+        let is_own_cycle = command == PowerCommand::Cycle
+            && self.commands.contains_key(request.plug)
+            && !self.has_known_command(request.plug, &requests)
+            && self.status_requests.ends_with_only_command(&requests);
+        if is_harmless || has_succeeded || is_own_cycle {
             self.orders_of(request.plug).dismiss_last();
         }
         Ok(call)
