@@ -66,7 +66,7 @@ pub use face::{
 };
 pub use fault::Fault;
 pub use load::{DeviceSummary, ParsedDescription};
-pub use origin::{AnswerOrigin, Draft, Invention, KnownRefusals, LoginPart};
+pub use origin::{AnswerOrigin, Draft, Invention, KnownRefusals, LeftOut, LoginPart};
 pub use plant::{
     AccessChange, BootDevice, BootOverride, DiskAccess, Plant, Plug, PlugDelays, Power, PowerCause,
     PowerChange, PowerCommand, SignalPulse,

@@ -90,6 +90,7 @@ impl DeviceSpec {
                 draft: None,
                 unchecked_login: Vec::new(),
                 unconfirmed: Vec::new(),
+                left_out: Vec::new(),
                 call: None,
             },
             evidence: Vec::new(),

@@ -68,6 +68,44 @@ pub enum LoginPart {
     Password,
 }
 
+/// A kind of case that a draft cannot judge. It is an entry of `left-out`.
+#[derive(Clone, Copy, Debug, Deserialize, Eq, Ord, PartialEq, PartialOrd, Serialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum LeftOut {
+    /// The plugs that were not switched during the recording.
+    OtherPlugs,
+    /// Wrong logins, and the end of sessions.
+    Login,
+    /// The action `list`.
+    List,
+    /// The action `list-status`.
+    ListStatus,
+}
+
+impl LeftOut {
+    /// Returns its name in `device.toml`.
+    #[must_use]
+    pub fn name(self) -> &'static str {
+        match self {
+            Self::OtherPlugs => "other-plugs",
+            Self::Login => "login",
+            Self::List => "list",
+            Self::ListStatus => "list-status",
+        }
+    }
+
+    /// Returns it as a part of a sentence.
+    #[must_use]
+    pub fn describe(self) -> &'static str {
+        match self {
+            Self::OtherPlugs => "other plugs",
+            Self::Login => "wrong logins",
+            Self::List => "`list`",
+            Self::ListStatus => "`list-status`",
+        }
+    }
+}
+
 /// The refusals whose wording a description or a standard gives.
 #[derive(Clone, Copy, Debug, Default, Eq, PartialEq)]
 pub struct KnownRefusals {

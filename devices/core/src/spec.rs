@@ -93,6 +93,8 @@ pub struct DeviceProvenance {
     pub unchecked_login: Vec<LoginPart>,
     /// The faults that have a source in general, but none for this product.
     pub unconfirmed: Vec<crate::fault::FaultKind>,
+    /// The kinds of cases that a draft cannot judge.
+    pub left_out: Vec<crate::LeftOut>,
     /// How its agent was called when it was recorded.
     pub call: Option<CallTemplate>,
 }

@@ -31,6 +31,17 @@ pub struct LearnOptions {
     pub firmware: Option<String>,
     /// The names of further plugs, for a console or a web server whose recordings do not list them.
     pub plugs: Vec<String>,
+    /// The words from which the agent reads the state of a web server's plug, if an experiment has shown them.
+    pub state_words: Option<StateWords>,
+}
+
+/// The texts by which a device shows the power of a plug.
+#[derive(Clone, Debug, Eq, PartialEq)]
+pub struct StateWords {
+    /// The text while it is on.
+    pub on: String,
+    /// The text while it is off.
+    pub off: String,
 }
 
 /// A learnt device: its draft, the notes about it, and the result of checking it.

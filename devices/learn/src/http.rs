@@ -20,6 +20,7 @@ mod refusals;
 mod response;
 mod rows;
 mod rule;
+pub(crate) mod table;
 pub(crate) mod tree;
 mod unconfirmed;
 mod write;
@@ -110,7 +111,7 @@ pub(super) fn learn(
     options: &LearnOptions,
 ) -> Result<LearnedDevice, LearnError> {
     let (recordings, refusals) = read(transcripts);
-    let found = plugs::find(&recordings)?;
+    let found = plugs::find(&recordings, options.state_words.as_ref())?;
     let user =
         transcripts.iter().find_map(|named| named.transcript.header.extra.get("call")?["user"].as_str());
     let login = LearntLogin::new(&found, &refusals, user);
@@ -119,11 +120,7 @@ pub(super) fn learn(
     login.describe(&found, &refusals, &mut notes);
     let model = HttpModel::new(&found, &options.plugs, recordings.len(), &mut notes);
     LearnError::limit(model.plugs.len())?;
-    let links = || transcripts.iter().map(|named| &named.transcript.header.link);
-    let service = RecordedService {
-        is_plain: links().all(|link| link.protocol == "http"),
-        port: links().find_map(|link| link.port),
-    };
+    let service = RecordedService::of(transcripts);
     let tables = write::tables(&found, &model, &login, &refusals, service, &mut notes);
     let draft_text = |lists_evidence: bool| {
         let mut text = description::head(transcripts);

@@ -5,10 +5,13 @@
 //! of recorded objects. Notes say how certain each result is and what is unknown. Every recorded request is
 //! also sent to the learnt device, and the answers are compared. `docs/internals/learning.md` explains its decisions.
 //!
+//! Such a draft is a template, which generalises to other plugs. A [`RecordedTable`] is the draft that does not.
+//!
 //! The core (`story`, `knowledge`, `follow`) knows exchanges of fields and marked actions, but no protocol. Each
 //! protocol's module converts its transcripts into that common model, and writes the results as its endpoint.
 
 mod agent_reports;
+mod amendments;
 mod answer_times;
 mod audit;
 mod call;
@@ -32,6 +35,7 @@ mod ribcl;
 pub mod sandbox;
 mod snmp;
 mod story;
+mod table;
 mod timing;
 mod trial;
 pub mod verify;
@@ -42,11 +46,15 @@ use std::sync::Arc;
 use fencelab_devices::protocol::console::replay as console_replay;
 use fencelab_devices::spec::DeviceSpec;
 
-pub use device::{EvidenceCheck, LearnOptions, LearnedDevice, NamedTranscript, RECORDED, holds_device};
+pub use amendments::TriedState;
+pub use device::{
+    EvidenceCheck, LearnOptions, LearnedDevice, NamedTranscript, RECORDED, StateWords, holds_device,
+};
 pub use difference::AnswerDifference;
 pub use error::LearnError;
 pub use note::{Certainty, LearnNote};
 pub use story::EvidenceLine;
+pub use table::{RecordedTable, StatePlace};
 
 use device::evidence_name;
 
@@ -65,14 +73,19 @@ pub fn learn(transcripts: &[NamedTranscript], options: &LearnOptions) -> Result<
         }
     }
     let mut learned = best_draft(&answer_times::without_invented(transcripts), options)?;
-    answer_times::add(&mut learned, transcripts);
-    call::add(&mut learned, transcripts);
-    sandbox::add(&mut learned, transcripts);
+    add_surroundings(&mut learned, transcripts);
     let is_missing = |plug: &&String| learned.spec.plant.plugs.iter().all(|(name, _)| name != *plug);
     match options.plugs.iter().find(is_missing) {
         Some(plug) => Err(LearnError::NoSuchPlug(plug.clone())),
         None => Ok(learned),
     }
+}
+
+/// Adds what all drafts take over unchanged: the answer times, the call of the agent, and its sandbox.
+fn add_surroundings(learned: &mut LearnedDevice, transcripts: &[NamedTranscript]) {
+    answer_times::add(learned, transcripts);
+    call::add(learned, transcripts);
+    sandbox::add(learned, transcripts);
 }
 
 /// Learns from the marks as they are. If that fails, the agent's `status` may have a wrong exit code.

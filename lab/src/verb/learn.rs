@@ -1,20 +1,21 @@
 //! `fencelab learn TRANSCRIPT... -o FOLDER`: makes an emulated device from recordings.
 
-use std::collections::{BTreeMap, BTreeSet};
+mod report;
+
+use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 use anyhow::anyhow;
 use clap::Args;
 use fencelab_devices::spec::PLUG_LIMIT;
-use fencelab_learn::{self as learn, LearnError, LearnOptions, LearnedDevice, NamedTranscript};
+use fencelab_learn::{self as learn, LearnError, LearnOptions, NamedTranscript};
+use fencelab_suites::draft_choice::{ChosenDraft, DraftKind, learn_with_agent};
 
+use self::report::{report, report_proved};
 use crate::exit::{ExitKind, OrExit, VerbError};
 use crate::input;
-use crate::output;
-use crate::terminal::{harmless_lines, print_notice};
-
-/// The most differences that are printed.
-const SHOWN_MAX: usize = 20;
+use crate::network::NetworkArgs;
+use crate::terminal::print_notice;
 
 const EXAMPLES: &str = "\
 Examples:
@@ -50,6 +51,15 @@ pub(crate) struct LearnArgs {
     /// All plugs of a console or a web server whose recordings do not list them: names and ranges, such as `1-8` or `a,b`.
     #[arg(long, value_name = "PLUGS", value_delimiter = ',', value_parser = plug_range)]
     plugs: Vec<PlugNames>,
+    /// The path of the recorded agent, for a console or a web server. It is run on the draft to find where it reads the state. If
+    /// it does not work on the learnt template, the draft is a table of the recorded answers.
+    #[arg(long, value_name = "PATH")]
+    agent: Option<PathBuf>,
+    /// With --agent, also show the differences that mislead no agent, such as those of an uptime.
+    #[arg(long, requires = "agent")]
+    verbose: bool,
+    #[command(flatten)]
+    network: NetworkArgs,
 }
 
 /// The names that one part of `--plugs` stands for.
@@ -88,13 +98,38 @@ pub(crate) fn run(args: LearnArgs) -> Result<ExitKind, VerbError> {
     let mut known = BTreeSet::new();
     let plugs =
         args.plugs.iter().flat_map(|names| &names.0).filter(|plug| known.insert(*plug)).cloned().collect();
-    let learned = learn::learn(&named, &LearnOptions { vendor, model, firmware, plugs })
-        .map_err(|error| VerbError::new(ExitKind::Input, with_commands(&error, &named)))?;
+    let options = LearnOptions { vendor, model, firmware, plugs, state_words: None };
+
+    args.network.apply();
+    let chosen = match &args.agent {
+        Some(agent) => learn_with_agent(&find_agent(agent)?, &named, &options),
+        None => {
+            learn::learn(&named, &options).map(|learned| ChosenDraft { learned, kind: DraftKind::Unproved })
+        }
+    };
+    let ChosenDraft { learned, kind } =
+        chosen.map_err(|error| VerbError::new(ExitKind::Input, with_commands(&error, &named)))?;
     learned
         .replace(&args.output, &named)
         .map_err(|error| anyhow!("cannot write {}: {error}", args.output.display()))
         .or_exit(ExitKind::System)?;
-    report(&args.output, &learned)
+
+    let is_brief = args.agent.is_some() && !args.verbose;
+    if kind == DraftKind::Unproved {
+        return report(&args.output, &learned, is_brief);
+    }
+    report_proved(&args.output, &learned, kind, is_brief)?;
+    Ok(ExitKind::Success)
+}
+
+fn find_agent(path: &Path) -> Result<PathBuf, VerbError> {
+    if !path.is_file() {
+        return Err(VerbError::new(
+            ExitKind::Input,
+            format!("{} is no file; give --agent the path of the agent", path.display()),
+        ));
+    }
+    std::path::absolute(path).or_exit(ExitKind::Input)
 }
 
 /// Reads a transcript, or imports a walk in another format as one.
@@ -165,67 +200,6 @@ pub(super) fn with_commands(error: &LearnError, named: &[NamedTranscript]) -> St
         command("off"),
         command("on")
     )
-}
-
-/// A difference between a recorded and a learnt answer, with the number of times that it occurs.
-struct RepeatedDifference<'a> {
-    difference: &'a learn::AnswerDifference,
-    count: usize,
-}
-
-/// Returns each difference once. Those that concern power come first.
-fn distinct_differences(differences: &[learn::AnswerDifference]) -> Vec<RepeatedDifference<'_>> {
-    let (grave, remarks): (Vec<_>, Vec<_>) = differences.iter().partition(|difference| difference.power);
-    let mut distinct: Vec<RepeatedDifference<'_>> = Vec::new();
-    let mut indexes = BTreeMap::new();
-    for difference in grave.into_iter().chain(remarks) {
-        let key = (difference.request.as_str(), difference.recorded.as_str(), difference.learnt.as_str());
-        let index: usize = *indexes.entry(key).or_insert(distinct.len());
-        match distinct.get_mut(index) {
-            Some(repeated) => repeated.count += 1,
-            None => distinct.push(RepeatedDifference { difference, count: 1 }),
-        }
-    }
-    distinct
-}
-
-/// Prints what was learnt, how sure that is, and how the learnt device answers what was recorded.
-fn report(folder: &Path, learned: &LearnedDevice) -> Result<ExitKind, VerbError> {
-    // These lines quote the recordings.
-    let print = |line: String| output::line(harmless_lines(&line));
-    for note in &learned.notes {
-        print(note.to_string())?;
-    }
-    let proof = &learned.proof;
-    for reason in &proof.excluded {
-        print(format!("not compared: {reason}"))?;
-    }
-    let shown = distinct_differences(&proof.differences);
-    for RepeatedDifference { difference, count } in shown.iter().take(SHOWN_MAX) {
-        let word = if difference.power { "wrong" } else { "differs" };
-        let times = if *count > 1 { format!(" ({count} times)") } else { String::new() };
-        print(format!("{word}{times}: {difference}"))?;
-    }
-    if shown.len() > SHOWN_MAX {
-        output::line(format_args!("and {} more differences", shown.len() - SHOWN_MAX))?;
-    }
-
-    let name = folder.display();
-    output::line(format_args!(
-        "proof: {} of {} recorded requests are answered as recorded",
-        proof.agreed, proof.asked
-    ))?;
-    for played in &proof.played {
-        print(format!("proof: {played}"))?;
-    }
-    if proof.serves() {
-        output::line(format_args!("{name} is ready: `fencelab emulate {name}` serves it"))?;
-        return Ok(ExitKind::Success);
-    }
-    output::line(format_args!(
-        "{name} does not do all that was recorded: see the lines that begin with `wrong`, and correct {name}/device.toml"
-    ))?;
-    Ok(ExitKind::Findings)
 }
 
 #[cfg(test)]

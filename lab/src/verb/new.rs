@@ -71,7 +71,7 @@ fn record_and_test(args: &NewArgs, opened: &mut Option<DraftFolder>) -> Result<I
         session::record(&Recorder::new(args, &agent)?, routes, &plan, folder)?;
     }
 
-    draft::learn(&agent, folder)?;
+    draft::learn(args, &agent, folder)?;
     Err(draft::become_test(args, &agent, folder))
 }
 

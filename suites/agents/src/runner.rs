@@ -5,6 +5,7 @@ mod aim;
 pub mod clocks;
 mod confirmation;
 mod conformance;
+pub mod draft_choice;
 pub mod draft_proof;
 mod forecast;
 pub mod hardware;

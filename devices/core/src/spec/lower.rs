@@ -52,6 +52,7 @@ pub(crate) fn provenance(
         draft: None,
         unchecked_login: file.device.unchecked_login.clone(),
         unconfirmed,
+        left_out: raw.left_out.clone(),
         call: file.call.clone(),
     })
 }

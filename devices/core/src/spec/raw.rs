@@ -82,6 +82,8 @@ pub(crate) struct Provenance {
     pub(crate) learnt: bool,
     #[serde(default)]
     pub(crate) unconfirmed: Vec<SpannedText>,
+    #[serde(default, rename = "left-out")]
+    pub(crate) left_out: Vec<crate::LeftOut>,
 }
 
 /// The table `[plant]`.

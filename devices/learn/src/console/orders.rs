@@ -59,12 +59,12 @@ pub(super) fn classify(
     steps: &mut ClassifiedSteps<'_>,
 ) -> Result<ConsoleOrders, LearnError> {
     let mut runs = runs(read, steps);
-    let mut signs = signs::find(&mut runs);
+    let mut signs = signs::find(&mut runs, None);
     // If no word follows the power, the device may list only the plugs that are on.
     let shows_presence = signs.is_empty();
     if shows_presence {
         runs.iter_mut().for_each(read_presence);
-        signs = signs::find(&mut runs);
+        signs = signs::find(&mut runs, None);
     }
     let Some(sign) = signs.first() else {
         let found = unconfirmed::orders(&runs).ok_or_else(|| steps.no_status())?;

@@ -26,6 +26,8 @@ pub(super) const ASSUMED_PROMPT: &str = "Password: ";
 pub(super) struct ConsoleEvidence {
     /// The carriers of the console, in order of appearance.
     pub(super) carriers: Vec<ConsoleCarrier>,
+    /// Whether all were recorded as plain TCP, in which a byte of telnet's negotiation would be text.
+    pub(super) is_raw: bool,
     /// The unusual port on which the client insists, by the name of its carrier.
     pub(super) fixed_ports: BTreeMap<&'static str, u16>,
     pub(super) visits: Vec<ParsedSession>,
@@ -127,7 +129,8 @@ pub(super) fn split(output: &str) -> (&str, &str) {
 
 /// Reads all transcripts.
 pub(super) fn read(transcripts: &[NamedTranscript]) -> Result<ConsoleEvidence, LearnError> {
-    let mut read = ConsoleEvidence::default();
+    let is_raw = transcripts.iter().all(|named| named.transcript.header.link.protocol == "raw");
+    let mut read = ConsoleEvidence { is_raw, ..ConsoleEvidence::default() };
     for (file, named) in transcripts.iter().enumerate() {
         let name: Arc<str> = Arc::from(named.name.as_str());
         let Some(carrier) = ConsoleCarrier::from_protocol(&named.transcript.header.link.protocol) else {

@@ -4,7 +4,9 @@ use std::fmt::Write as _;
 
 use fencelab_transcript::redact::PLACEHOLDER;
 
-use crate::console::model::{BootState, ConsoleModel, LearnedCommand, LearnedMode, PLUG, PlugTable};
+use crate::console::model::{
+    BootState, ConsoleModel, LearnedCommand, LearnedLogin, LearnedMode, PLUG, PlugTable,
+};
 use crate::console::read::ConsoleEvidence;
 use crate::console::template::{AnswerPart, LineTemplate, TemplatePiece, TextPadding};
 use crate::description;
@@ -60,18 +62,8 @@ impl ConsoleWriter<'_> {
 
     fn face(&self, text: &mut String, read: &ConsoleEvidence) {
         let found = self.found;
-        let carriers: Vec<&str> = read.carriers.iter().map(|carrier| carrier.name()).collect();
-        let _ = writeln!(text, "\n[face.console]\nover = [{}]", list(carriers));
-        for (carrier, port) in &read.fixed_ports {
-            let _ = writeln!(text, "port.{carrier} = {port}");
-        }
-        if read.manner.eol != "\r\n" {
-            let _ = writeln!(text, "eol = {}", quoted(read.manner.eol));
-        }
-        if let Some(line) = read.line {
-            let _ = writeln!(text, "line = \"{line}\"");
-        }
-        let _ = writeln!(text, "echo = {}", read.manner.echo);
+        text.push_str("\n[face.console]\n");
+        text.push_str(&line_keys(read));
         let (on, off) = &found.words;
         let mut words = format!("on = {}, off = {}", quoted(on), quoted(off));
         for (key, word) in ["turning-off", "turning-on"].into_iter().zip(&found.turning) {
@@ -80,45 +72,13 @@ impl ConsoleWriter<'_> {
             }
         }
         let _ = writeln!(text, "words = {{ {words} }}");
-        if let Some(login) = found.login.as_ref().filter(|login| !login.greeting.is_empty()) {
-            let _ = writeln!(text, "greeting = {}", quoted(&literal(&login.greeting)));
-        }
+        text.push_str(&greeting_key(found.login.as_ref()));
         let welcome = self.answer_template(&found.welcome, "plug");
         if !welcome.is_empty() {
             let _ = writeln!(text, "welcome = {}", block(&welcome));
         }
-        self.login(text, read);
+        text.push_str(&login_table(found.login.as_ref(), read));
         self.plug_columns(text);
-    }
-
-    /// Writes the table `[face.console.login]`, if the console has a login.
-    fn login(&self, text: &mut String, read: &ConsoleEvidence) {
-        if let Some(login) = &self.found.login {
-            text.push_str("\n[face.console.login]\n");
-            if let Some(user) = &login.user {
-                let _ = writeln!(text, "user = {}", quoted(&literal(user)));
-            }
-            let _ = writeln!(text, "password = {}", quoted(&literal(&login.password)));
-            if !login.mask.is_empty() {
-                let _ = writeln!(text, "mask = {}", quoted(&login.mask));
-            }
-            if let Some((refusal, hangs_up)) = &read.refusals.login {
-                let _ = writeln!(text, "refused = {}", quoted(&literal(refusal)));
-                if *hangs_up {
-                    text.push_str("tries = 1\n");
-                }
-            }
-            // The lab's own user may log in, as well as the recorded ones.
-            let names = login.names.iter().map(String::as_str).filter(|name| *name != "lab");
-            let names: Vec<&str> = std::iter::once("lab").chain(names).collect();
-            let _ = writeln!(text, "users = [{}]", list(names));
-            let asks = read.visits.iter().any(|visit| {
-                visit.carrier == fencelab_devices::ConsoleCarrier::Ssh && !visit.login.is_empty()
-            });
-            if asks {
-                text.push_str("asks-over-ssh = true\n");
-            }
-        }
     }
 
     /// Writes the table `[face.console.plug]`, with the fixed texts of each plug's row in each list.
@@ -388,6 +348,59 @@ impl ConsoleWriter<'_> {
     }
 }
 
+/// Returns the keys of `[face.console]` that say how clients reach it, and how it ends and echoes lines.
+pub(super) fn line_keys(read: &ConsoleEvidence) -> String {
+    let mut text = format!("over = [{}]\n", list(read.carriers.iter().map(|carrier| carrier.name())));
+    if read.is_raw {
+        text.push_str("negotiates = false\n");
+    }
+    for (carrier, port) in &read.fixed_ports {
+        let _ = writeln!(text, "port.{carrier} = {port}");
+    }
+    if read.manner.eol != "\r\n" {
+        let _ = writeln!(text, "eol = {}", quoted(read.manner.eol));
+    }
+    if let Some(line) = read.line {
+        let _ = writeln!(text, "line = \"{line}\"");
+    }
+    let _ = writeln!(text, "echo = {}", read.manner.echo);
+    text
+}
+
+/// Returns the key `greeting`, if the console says anything before its login.
+pub(super) fn greeting_key(login: Option<&LearnedLogin>) -> String {
+    let greeting = login.map(|login| &login.greeting).filter(|greeting| !greeting.is_empty());
+    greeting.map(|greeting| format!("greeting = {}\n", quoted(&literal(greeting)))).unwrap_or_default()
+}
+
+/// Returns the table `[face.console.login]`, if the console has a login.
+pub(super) fn login_table(login: Option<&LearnedLogin>, read: &ConsoleEvidence) -> String {
+    let Some(login) = login else { return String::new() };
+    let mut text = "\n[face.console.login]\n".to_owned();
+    if let Some(user) = &login.user {
+        let _ = writeln!(text, "user = {}", quoted(&literal(user)));
+    }
+    let _ = writeln!(text, "password = {}", quoted(&literal(&login.password)));
+    if !login.mask.is_empty() {
+        let _ = writeln!(text, "mask = {}", quoted(&login.mask));
+    }
+    if let Some((refusal, hangs_up)) = &read.refusals.login {
+        let _ = writeln!(text, "refused = {}", quoted(&literal(refusal)));
+        if *hangs_up {
+            text.push_str("tries = 1\n");
+        }
+    }
+
+    // The lab's own user may log in, as well as the recorded ones.
+    let names = login.names.iter().map(String::as_str).filter(|name| *name != "lab");
+    let _ = writeln!(text, "users = [{}]", list(std::iter::once("lab").chain(names)));
+    let is_ssh = |carrier| carrier == fencelab_devices::ConsoleCarrier::Ssh;
+    if read.visits.iter().any(|visit| is_ssh(visit.carrier) && !visit.login.is_empty()) {
+        text.push_str("asks-over-ssh = true\n");
+    }
+    text
+}
+
 fn has_roster_row(part: &AnswerPart) -> bool {
     match part {
         AnswerPart::Line(line) => line.contains(&TemplatePiece::RosterRow),
@@ -397,7 +410,7 @@ fn has_roster_row(part: &AnswerPart) -> bool {
 }
 
 /// Returns the pattern of a line. In one such as `login admin ********`, the user and the password may be any.
-fn with_any_login(line: &str) -> String {
+pub(super) fn with_any_login(line: &str) -> String {
     let Some((before, behind)) = line.split_once(PLACEHOLDER) else { return regex::escape(line) };
     let command = before
         .strip_suffix(' ')
@@ -416,12 +429,12 @@ fn padding_filter(fill: TextPadding) -> String {
     }
 }
 
-fn name(mode: usize) -> String {
+pub(super) fn name(mode: usize) -> String {
     if mode == 0 { "top".to_owned() } else { format!("mode-{}", mode + 1) }
 }
 
 /// Returns a control character as `device.toml` writes it.
-fn key(pattern: &str) -> Option<String> {
+pub(super) fn key(pattern: &str) -> Option<String> {
     let mut chars = pattern.chars();
     let c = chars.next().filter(|c| c.is_ascii_control() && *c != PLUG)?;
     if chars.next().is_some() {

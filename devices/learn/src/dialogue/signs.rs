@@ -8,6 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::words::{self, AnswerWord, WordPosition, usual_meaning};
 use super::{MarkedRun, RunStep};
+use crate::device::StateWords;
 use crate::story::ActionGoal;
 use fencelab_devices::Power;
 
@@ -112,8 +113,8 @@ impl<'a> PowerSign<'a> {
     }
 }
 
-/// Finds the signs, and notes in each step what it shows.
-pub(crate) fn find<'a>(runs: &mut [MarkedRun<'a>]) -> Vec<PowerSign<'a>> {
+/// Finds the signs, and notes in each step what it shows. If the words are `known`, no others count.
+pub(crate) fn find<'a>(runs: &mut [MarkedRun<'a>], known: Option<&StateWords>) -> Vec<PowerSign<'a>> {
     // Collect what the marks say about each answer, by plug and request.
     let mut facts: BTreeMap<(&str, usize), Vec<AnswerFact<'_, 'a>>> = BTreeMap::new();
     for run in runs.iter().filter(|run| run.act.goal != ActionGoal::Other) {
@@ -140,7 +141,7 @@ pub(crate) fn find<'a>(runs: &mut [MarkedRun<'a>]) -> Vec<PowerSign<'a>> {
         }
     }
     let mut signs: Vec<PowerSign<'a>> =
-        facts.iter().filter_map(|((plug, key), facts)| best_sign(plug, *key, facts)).collect();
+        facts.iter().filter_map(|((plug, key), facts)| best_sign(plug, *key, facts, known)).collect();
 
     // The state of a job also changes from `running` to another word, but each action asks for a new job. So
     // if a plug has a sign in a request that several actions make, its other signs are dropped.
@@ -203,7 +204,12 @@ fn known_power(run: &MarkedRun<'_>, is_last: bool, is_repeated: bool) -> Option<
 }
 
 /// Returns the most trustworthy sign in the answers to one request.
-fn best_sign<'a>(plug: &'a str, key: usize, facts: &[AnswerFact<'_, 'a>]) -> Option<PowerSign<'a>> {
+fn best_sign<'a>(
+    plug: &'a str,
+    key: usize,
+    facts: &[AnswerFact<'_, 'a>],
+    known: Option<&StateWords>,
+) -> Option<PowerSign<'a>> {
     let sample = facts
         .iter()
         .filter(|fact| fact.known.is_some())
@@ -215,7 +221,9 @@ fn best_sign<'a>(plug: &'a str, key: usize, facts: &[AnswerFact<'_, 'a>]) -> Opt
     let absent: BTreeSet<WordPosition> = absences.iter().map(|sign| sign.position).collect();
     let places = sample.words.iter().filter(varies).filter(|word| !absent.contains(&word.position));
     let signs = places.filter_map(|word| sign_at(plug, key, facts, word.position));
-    signs.chain(absences).min_by_key(|sign| {
+    let is_possible =
+        |sign: &PowerSign<'_>| known.is_none_or(|words| words.on == sign.on && words.off == sign.off);
+    signs.chain(absences).filter(is_possible).min_by_key(|sign| {
         let mut line = sample.words.iter().filter(|word| word.position.0 == sign.position.0);
         // Of two words that follow the power, the one with transitional states is the one that agents wait for.
         let states: BTreeSet<&str> = facts.iter().filter_map(|fact| fact.word(sign.position)).collect();

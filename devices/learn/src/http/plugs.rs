@@ -11,6 +11,7 @@ use super::page::PageLayout;
 use super::rows::{self, ListSearch, PlugRow};
 use super::rule::RequestText;
 use super::{MarkedRecording, further_states, plug_name, unconfirmed};
+use crate::device::StateWords;
 use crate::dialogue::causes::{self, FoundOrders};
 use crate::dialogue::listing::{self, ListLayout};
 use crate::dialogue::signs::{self, PowerSign};
@@ -108,13 +109,16 @@ pub(super) fn content(exchange: &ParsedExchange) -> &str {
 }
 
 /// Finds the readings and the orders.
-pub(super) fn find(recordings: &[MarkedRecording]) -> Result<HttpFindings<'_>, LearnError> {
+pub(super) fn find<'a>(
+    recordings: &'a [MarkedRecording],
+    known: Option<&StateWords>,
+) -> Result<HttpFindings<'a>, LearnError> {
     let acts = || recordings.iter().flat_map(|marked| &marked.acts);
     let first_act = acts().min_by_key(|act| act.is_reading).ok_or(LearnError::NoMarks)?;
     LearnError::limit(acts().map(plug_name).collect::<BTreeSet<_>>().len())?;
     let mut steps = steps(recordings);
     let mut runs = runs(&steps);
-    let mut signs = signs::find(&mut runs);
+    let mut signs = signs::find(&mut runs, known);
     let uses = |sign: &PowerSign<'_>| {
         steps.iter().filter(|step| step.key == sign.key && step.plug() == Some(sign.plug)).count()
     };

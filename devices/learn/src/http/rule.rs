@@ -17,6 +17,7 @@ use serde_json::Value;
 use super::xml_pattern;
 use crate::description::{quoted, toml_pattern};
 use crate::dialogue::words;
+use crate::table::volatile::{ECHO, ECHO_PATTERN};
 use fencelab_devices::Credentials;
 use fencelab_devices::protocol::http::proofs::is_volatile;
 use fencelab_devices::protocol::http::{form_fields, line};
@@ -27,6 +28,9 @@ const STAMP: &str = "734003328";
 const USER: &str = "zqUserqz";
 const PASSWORD: &str = "zqPasswordqz";
 const SECRET: &str = "zqSecretqz";
+
+/// The start of the group for the id of a call of JSON-RPC.
+pub(super) const CALL_GROUP: &str = "(?<call>";
 
 /// The number of digits from which a number is taken for a time or a random number, with which pages avoid caches.
 const STAMP_DIGITS: usize = 10;
@@ -250,6 +254,7 @@ impl PatternWriter<'_> {
         regex::escape(text)
             .replace(PLUG, &format!("(?<plug>{})", self.plug))
             .replace(STAMP, r"[\d.]+")
+            .replace(ECHO, ECHO_PATTERN)
             .replace(USER, "(?<user>.*?)")
             .replace(PASSWORD, "(?<password>.*?)")
             .replace(SECRET, ".*?")
@@ -259,7 +264,7 @@ impl PatternWriter<'_> {
     fn table<'k>(members: impl Iterator<Item = (&'k str, Option<String>)>) -> Option<String> {
         let mut sorted = BTreeMap::new();
         for (name, value) in members {
-            let varies = [PLUG, STAMP, USER, PASSWORD, SECRET].iter().any(|token| name.contains(token));
+            let varies = [PLUG, STAMP, ECHO, USER, PASSWORD, SECRET].iter().any(|token| name.contains(token));
             if varies || name.ends_with('?') || sorted.insert(name, value?).is_some() {
                 return None;
             }
@@ -283,7 +288,7 @@ impl PatternWriter<'_> {
                 let is_call = name == "id" && value.is_u64() && members.contains_key("method");
                 (
                     name.as_str(),
-                    if is_call { Some(r"'(?<call>\d+)'".to_owned()) } else { self.member(name, value) },
+                    if is_call { Some(format!(r"'{CALL_GROUP}\d+)'")) } else { self.member(name, value) },
                 )
             })),
             Value::Array(_) => self.value(json),
@@ -309,7 +314,7 @@ impl PatternWriter<'_> {
             Value::String(text) => Some(self.pattern(text)),
             Value::Bool(_) => Some(text),
             Value::Number(number)
-                if number.is_i64() && ![PLUG, STAMP].iter().any(|token| text.contains(token)) =>
+                if number.is_i64() && ![PLUG, STAMP, ECHO].iter().any(|token| text.contains(token)) =>
             {
                 Some(text)
             }

@@ -15,6 +15,7 @@ use super::refusals::Refusals;
 use super::response::ResponseWriter;
 use super::rule::RequestText;
 use crate::description::{list, quoted};
+use crate::device::NamedTranscript;
 use crate::escape::escape_controls;
 use crate::follow::OrderEffect;
 use crate::note::{Certainty, LearnNote};
@@ -28,13 +29,21 @@ const ANY_NAME: &str = "[-.0-9A-Z_a-z]+";
 /// How the recorded client has reached the server.
 #[derive(Clone, Copy)]
 pub(super) struct RecordedService {
-    pub(super) is_plain: bool,
-    pub(super) port: Option<u16>,
+    is_plain: bool,
+    port: Option<u16>,
 }
 
 impl RecordedService {
+    pub(super) fn of(transcripts: &[NamedTranscript]) -> Self {
+        let links = || transcripts.iter().map(|named| &named.transcript.header.link);
+        Self {
+            is_plain: links().all(|link| link.protocol == "http"),
+            port: links().find_map(|link| link.port),
+        }
+    }
+
     /// Returns its keys. Some agents know only one port.
-    fn keys(self) -> String {
+    pub(super) fn keys(self) -> String {
         match self.port {
             None | Some(0 | 80 | 443) => format!("plain = {}\n", self.is_plain),
             Some(port) => format!("plain = {}\nport = {port}\n", self.is_plain),

@@ -11,6 +11,7 @@ mod learn_lists;
 mod learn_programs;
 mod learn_ribcl;
 mod learn_serial;
+mod learn_tables;
 mod learn_web;
 mod learn_web_calls;
 #[path = "../../../core/tests/devices/support/mod.rs"]

@@ -4,6 +4,7 @@ use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
+use fencelab_devices::DeviceSpec;
 use fencelab_exec::isolation::WARNED_VARIABLE;
 use fencelab_suites::{Action, shell_quote};
 
@@ -14,7 +15,7 @@ use crate::exit::{ExitKind, OrExit, VerbError};
 use crate::network::HOST_NETWORK;
 
 /// Learns the draft, unless the user has edited it and nothing new was recorded.
-pub(super) fn learn(agent: &RealAgent, folder: &mut DraftFolder) -> Result<(), VerbError> {
+pub(super) fn learn(args: &NewArgs, agent: &RealAgent, folder: &mut DraftFolder) -> Result<(), VerbError> {
     let description = folder.description();
     if folder.is_edited() {
         if !folder.notes.is_stale {
@@ -26,9 +27,21 @@ pub(super) fn learn(agent: &RealAgent, folder: &mut DraftFolder) -> Result<(), V
         eprintln!("The draft is learnt again. Your edited one is now {}.", copy.display());
     }
 
+    // Only the recorded agent can prove a table, and the user may have changed it since.
+    let leaves_out =
+        || DeviceSpec::load(folder.path.as_path()).is_ok_and(|spec| !spec.provenance.left_out.is_empty());
+    if !folder.notes.is_stale && leaves_out() {
+        return Ok(());
+    }
+
     eprintln!("\nLearning the draft:");
     let mut learn = Command::new(std::env::current_exe().or_exit(ExitKind::System)?);
     learn.args(["learn", "--force", "-o"]).arg(&folder.path).args(folder.recordings()?);
+    // A table would take a request for another plug for a part of `off`.
+    if folder.notes.surplus.is_empty() {
+        learn.arg("--agent").arg(&agent.program).envs(args.test.variables()).env(WARNED_VARIABLE, "1");
+        learn.args(args.test.words.iter().filter(|word| *word == HOST_NETWORK || *word == "--verbose"));
+    }
     let status = learn.stdin(Stdio::null()).status().or_exit(ExitKind::System)?;
     folder.note_learnt()?;
     if status.success() {

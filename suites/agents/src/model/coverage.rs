@@ -15,6 +15,7 @@ use crate::model::suite::Suite;
 use crate::model::unrecorded::{UnjudgedCases, UnrecordedAnswer};
 use crate::model::verdict::BreachClass;
 use fencelab_base::fnv;
+use fencelab_devices::LeftOut;
 
 /// A checksum of everything that defines a case, except the agent and the device. It is the same in every run and release.
 #[derive(Clone, Copy, Debug, Deserialize, Eq, Ord, PartialEq, PartialOrd, Serialize)]
@@ -198,6 +199,9 @@ pub struct CaseCoverage {
     /// What has to be recorded for these cases to be judged.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub unrecorded: BTreeSet<UnrecordedAnswer>,
+    /// The kinds of cases that its draft cannot judge.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub left_out: BTreeSet<LeftOut>,
     /// The column whose names the agent was given for the plugs, if it did not get those in `[plant]`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub plugs_by: Option<String>,
@@ -303,6 +307,7 @@ impl CaseCoverage {
         self.made_contact |= other.made_contact;
         self.unjudged.add(other.unjudged.sorted());
         self.unrecorded.append(&mut other.unrecorded);
+        self.left_out.append(&mut other.left_out);
         self.plugs_by = self.plugs_by.take().or(other.plugs_by);
         self.passed.append(&mut other.passed);
         for (key, breaches) in other.broken {

@@ -80,7 +80,7 @@ impl Report {
         findings.sort_by_cached_key(|finding| finding.rank());
         let harm = findings.first().and_then(|finding| finding.harm());
 
-        let (safety, sentence) = if harm == Some(Harm::Unsafe) {
+        let (safety, mut sentence) = if harm == Some(Harm::Unsafe) {
             (Safety::Unsafe, describe_unsafe(&findings))
         } else if let Some(finding) = findings.iter().find(|finding| finding.prevents_fencing()) {
             (Safety::CannotFence, describe_failure(finding))
@@ -89,6 +89,12 @@ impl Report {
         } else {
             (Safety::Safe, describe_safe(findings.first().copied()))
         };
+
+        let left_out =
+            Vec::from_iter(coverage.iter().flat_map(|it| &it.left_out).map(|part| part.describe()));
+        if !left_out.is_empty() {
+            sentence += &format!(" The draft leaves out {}.", left_out.join(", "));
+        }
 
         let deceived_by = coverage.map(|coverage| coverage.deceived_by.clone()).unwrap_or_default();
         SafetyVerdict {

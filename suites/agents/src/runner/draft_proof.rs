@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 use std::sync::Arc;
 
-use fencelab_devices::Power;
+use fencelab_devices::{LeftOut, Power};
 use fencelab_exec::fingerprint::AgentFingerprint;
 use fencelab_transcript::TranscriptHeader;
 use fencelab_transcript::call::CallTemplate;
@@ -33,10 +33,10 @@ pub use super::regression::TRIAL;
 
 const CHECKSUM: &str = "agent-checksum";
 const OBSERVED: &str = "observed";
-const MODULE_PATH: &str = "PYTHONPATH";
+pub(super) const MODULE_PATH: &str = "PYTHONPATH";
 
 /// Without these actions, no case can be judged.
-const ESSENTIAL: [Action; 3] = [Action::Status, Action::Off, Action::On];
+pub(super) const ESSENTIAL: [Action; 3] = [Action::Status, Action::Off, Action::On];
 
 /// With this seed, the plugs that a case does not name have their recorded states.
 const AS_RECORDED: u64 = 0;
@@ -95,6 +95,13 @@ pub(super) fn run(
     processes: Option<&ProcessEnvironment>,
     troubles: &mut Vec<UntestedPart>,
 ) {
+    for pair in pairs.iter_mut().filter(|pair| !pair.spec.provenance.left_out.is_empty()) {
+        let is_left_out = |action: &Action| {
+            left_out_as(*action).is_some_and(|it| pair.spec.provenance.left_out.contains(&it))
+        };
+        Arc::make_mut(&mut pair.subject).metadata.actions.retain(|action| !is_left_out(action));
+    }
+
     // The regression suite alone shows each difference with its dialogue.
     if plan.suites == [Suite::Regression] {
         return;
@@ -116,7 +123,9 @@ pub(super) fn run(
             return false;
         }
 
-        let flaws = find_flaws(plan, pair, processes).unwrap_or_default();
+        let mut episodes = find_recorded_actions(&Plan::new(Vec::new()), pair).unwrap_or_default();
+        episodes.retain(|episode| is_recorded_agent(pair, &episode.transcript.header));
+        let flaws = find_flaws(plan, pair, processes, episodes).unwrap_or_default();
         let essential = ESSENTIAL.iter().find_map(|action| flaws.get(action));
         if let Some(flaw) = essential {
             troubles.push(describe(pair, pair.subject.agent.name(), flaw));
@@ -129,6 +138,15 @@ pub(super) fn run(
         }
         plan.action.is_none_or(|only| !flaws.contains_key(&only))
     });
+}
+
+/// Returns the entry of `left-out` that stands for an action.
+pub(super) fn left_out_as(action: Action) -> Option<LeftOut> {
+    match action {
+        Action::List => Some(LeftOut::List),
+        Action::ListStatus => Some(LeftOut::ListStatus),
+        _ => None,
+    }
 }
 
 fn needs_proof(pair: &TestPair) -> bool {
@@ -154,15 +172,14 @@ fn unproved(pair: &TestPair, message: String) -> UntestedPart {
         .with_device(&pair.spec.id)
 }
 
-/// Returns the first difference of each action, or `None` if no recording is of this agent.
-fn find_flaws(
+/// Repeats recorded actions, and returns the first difference of each. It is `None` if the agent cannot be run.
+pub(super) fn find_flaws(
     plan: &Plan,
     pair: &TestPair,
     processes: Option<&ProcessEnvironment>,
+    mut episodes: Vec<RecordedAction>,
 ) -> Option<BTreeMap<Action, String>> {
     let as_recorded = Plan::new(Vec::new());
-    let mut episodes = find_recorded_actions(&as_recorded, pair).ok()?;
-    episodes.retain(|episode| is_recorded_agent(pair, &episode.transcript.header));
     episodes.retain(|it| ESSENTIAL.contains(&it.action) || plan.action.is_none_or(|only| only == it.action));
 
     // A recorded failure may be that of a wrong password or of a plug that does not exist.
@@ -193,7 +210,7 @@ fn find_flaws(
 }
 
 /// The first state comes from the marks, because the draft's reading of the dialogue is what is in question.
-fn healthy_case(plan: &Plan, pair: &TestPair, episode: &RecordedAction) -> Case {
+pub(super) fn healthy_case(plan: &Plan, pair: &TestPair, episode: &RecordedAction) -> Case {
     let mut case = recorded_case(plan, &pair.spec, &pair.spec, &pair.subject, episode);
     case.plug = pair.spec.plant.naming.plug(&case.plug).clone();
     case.seed = AS_RECORDED;

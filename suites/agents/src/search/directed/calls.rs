@@ -102,7 +102,10 @@ fn accounts(base: &Case, spec: &DeviceSpec, subject: &AgentUnderTest) -> Vec<Cal
     ];
     let mut spellings = Vec::new();
     for (style, kind, script_kind) in passwords {
-        if !is_given(&plain.password) {
+        // A device gives out its tokens itself, and they have no such characters (RFC 6750, 2.1).
+        if !is_given(&plain.password)
+            || subject.metadata.call.as_ref().is_some_and(|call| call.template.has_only_token())
+        {
             break;
         }
         let detail = [CallDetail::Password(style)];

@@ -1,0 +1,138 @@
+//! Adds to a draft what experiments with its agent have shown.
+
+use std::collections::BTreeSet;
+use std::fmt::Write as _;
+use std::sync::Arc;
+
+use fencelab_devices::{LeftOut, Power};
+
+use crate::description::{list, quoted};
+use crate::device::{LearnedDevice, NamedTranscript, StateWords};
+use crate::dialogue::words::usual_meaning;
+use crate::table::acts_of;
+
+/// The faces whose states are words in a text.
+const TEXT_FACES: [&str; 2] = ["http", "console"];
+/// The name of the state that no agent knows.
+const UNKNOWN: &str = "unknown";
+
+/// A further state for a draft.
+#[derive(Clone, Debug, Eq, PartialEq)]
+pub struct TriedState {
+    /// The text in the place of the state.
+    pub shows: String,
+    /// Whether the rest of each answer is that of a plug that is on. Otherwise the state is neither on nor off.
+    pub is_on: bool,
+}
+
+impl TriedState {
+    /// Returns its name in faults.
+    #[must_use]
+    pub fn name(&self) -> String {
+        let words =
+            self.shows.split(|letter: char| !letter.is_alphanumeric()).filter(|word| !word.is_empty());
+        if self.is_on { "tried".to_owned() } else { Vec::from_iter(words).join("-").to_lowercase() }
+    }
+}
+
+impl StateWords {
+    /// Returns whether they plainly mean the opposite. The marks come from the agent, which then has it wrong.
+    #[must_use]
+    pub fn are_swapped(&self) -> bool {
+        usual_meaning(&self.on) == Some(Power::Off) && usual_meaning(&self.off) == Some(Power::On)
+    }
+
+    /// Returns a third value of the same type, if the states are no words. A word would break an answer in JSON.
+    #[must_use]
+    pub fn third_value(&self) -> Option<String> {
+        let (on, off) = (self.on.as_str(), self.off.as_str());
+        if let (Ok(on), Ok(off)) = (on.parse::<u32>(), off.parse::<u32>()) {
+            return (7..).find(|number| ![on, off].contains(number)).map(|number| number.to_string());
+        }
+        (on.parse::<bool>().is_ok() && off.parse::<bool>().is_ok()).then(|| "null".to_owned())
+    }
+}
+
+impl LearnedDevice {
+    /// Returns the words for on and off, if the draft is a console or a web server.
+    #[must_use]
+    pub fn state_words(&self) -> Option<StateWords> {
+        let (_, face) = self.text_face()?;
+        let word = |power: &str| Some(face.get("words")?.get(power)?.as_str()?.to_owned());
+        Some(StateWords { on: word("on")?, off: word("off")? })
+    }
+
+    /// Returns the lists that the draft answers wrongly, or `None` if it gets anything else about the power wrong.
+    #[must_use]
+    pub fn wrong_lists(&self, transcripts: &[NamedTranscript]) -> Option<Vec<LeftOut>> {
+        let grave = self.proof.differences.iter().filter(|difference| difference.power);
+        let is_in_list = |file: &str| {
+            let named = transcripts.iter().find(|named| named.name == file);
+            named.map(acts_of).is_some_and(|acts| !acts.is_empty() && acts.iter().all(|act| act.is_listing()))
+        };
+        let all_in_lists = grave.clone().all(|difference| is_in_list(&difference.place.file));
+        all_in_lists.then(|| Vec::from_iter(grave.take(1).map(|_| LeftOut::ListStatus)))
+    }
+
+    /// Says in the description which cases it cannot judge.
+    pub fn leave_out(&mut self, parts: &[LeftOut]) {
+        let parts = BTreeSet::from_iter(parts.iter().copied());
+        self.toml =
+            with_provenance(&self.toml, "left-out", &Vec::from_iter(parts.iter().map(|part| part.name())));
+        Arc::make_mut(&mut self.spec).provenance.left_out = parts.into_iter().collect();
+    }
+
+    /// Returns the description with further states. None has a source, so their findings are merely possible.
+    #[must_use]
+    pub fn with_states(&self, states: &[TriedState]) -> String {
+        let (Some((face_name, face)), Some(words)) = (self.text_face(), self.state_words()) else {
+            return self.toml.clone();
+        };
+        let third = words.third_value();
+        if states.is_empty() && third.is_none() {
+            return self.toml.clone();
+        }
+
+        let mut tables = String::new();
+        let mut add = |name: &str, means: &str, shows: &str, source: &str| {
+            let [name, shows] = [name, shows].map(quoted);
+            let _ = writeln!(
+                tables,
+                "\n[[face.{face_name}.state]]\nname = {name}\nmeans = \"{means}\"\nseen = [{{ shows = {shows} }}]\n\
+                 source = \"{source}\""
+            );
+        };
+        if face.get("state").is_none() {
+            add("power-on", "on", &words.on, "the recordings");
+            add("power-off", "off", &words.off, "the recordings");
+        }
+        // The fault `state-unknown` shows the first state that is neither on nor off.
+        add(UNKNOWN, "neither", third.as_deref().unwrap_or("Unknown"), "made up");
+
+        let mut faults = vec![format!("state({UNKNOWN})")];
+        for state in states.iter().filter(|state| state.name() != UNKNOWN) {
+            add(
+                &state.name(),
+                if state.is_on { "on" } else { "neither" },
+                &state.shows,
+                "a constant of the agent",
+            );
+            faults.push(format!("state({})", state.name()));
+        }
+        with_provenance(&self.toml, "unconfirmed", &faults) + &tables
+    }
+
+    fn text_face(&self) -> Option<(&'static str, toml::Value)> {
+        let description: toml::Table = self.toml.parse().ok()?;
+        TEXT_FACES.into_iter().find_map(|name| Some((name, description.get("face")?.get(name)?.clone())))
+    }
+}
+
+/// Adds a list to the key `provenance`, unless it is empty.
+fn with_provenance(description: &str, key: &str, values: &[impl AsRef<str>]) -> String {
+    const START: &str = "\nprovenance = { ";
+    if values.is_empty() {
+        return description.to_owned();
+    }
+    description.replacen(START, &format!("{START}{key} = [{}], ", list(values.iter().map(AsRef::as_ref))), 1)
+}

@@ -1,0 +1,305 @@
+//! A draft that guesses nothing: each request gets the whole answer that it got at the same power.
+//!
+//! It has only the recorded plug, and knows no word and no format. A power command is the request at which the
+//! recorded `off` and `on` part. Where an answer shows the state is left to an experiment with the agent, which gets
+//! [mixtures](StatePlace::Mixed) of the answers for on and off.
+
+mod answers;
+mod commands;
+mod places;
+pub(crate) mod volatile;
+mod write;
+
+use std::collections::BTreeSet;
+use std::ops::Range;
+use std::path::Path;
+use std::time::Duration;
+
+use fencelab_devices::protocol::console::replay as console_replay;
+use fencelab_devices::spec::DeviceSpec;
+use fencelab_devices::{LeftOut, Power};
+
+use self::answers::RowAnswers;
+pub(crate) use self::commands::find as find_commands;
+use self::places::AnswerPlace;
+use crate::device::{EvidenceCheck, LearnOptions, LearnedDevice, NamedTranscript, StateWords};
+use crate::error::LearnError;
+use crate::follow::{DelayBounds, OrderEffect};
+use crate::note::{Certainty, LearnNote};
+use crate::story::{self, ActionGoal, AgentAction, EvidenceLine};
+use crate::trial::Trial;
+use crate::{console, description, http, timing};
+
+/// The name of the plug of a device whose marks name none.
+const ONLY_PLUG: &str = "system";
+
+/// The recorded answers of one plug, by request and power.
+pub struct RecordedTable {
+    plug: String,
+    /// The recordings that it was made from.
+    transcripts: Vec<NamedTranscript>,
+    face: TableFace,
+    rows: Vec<TableRow>,
+    /// The places in which the answers to a `status` differ between on and off, each with its row.
+    places: Vec<(usize, AnswerPlace)>,
+    delays: [(Power, DelayBounds); 2],
+    left_out: Vec<LeftOut>,
+}
+
+/// What a draft knows about the place of the state in its answers.
+#[derive(Clone, Debug)]
+pub enum StatePlace {
+    /// Nothing. Faults can only choose between the whole answers.
+    Unknown,
+    /// It is an experiment: while the plug is on, these places have their text for off.
+    Mixed(Range<usize>),
+    /// The agent reads the state at this place.
+    At(usize),
+}
+
+/// The recordings of one protocol, reduced to what a table needs.
+pub(crate) struct TableDialogue {
+    pub(crate) face: TableFace,
+    pub(crate) requests: Vec<TableRequest>,
+    pub(crate) calls: Vec<TableCall>,
+}
+
+/// The parts of a description that depend on the protocol.
+pub(crate) struct TableFace {
+    /// The key in `[face]`.
+    pub(crate) name: &'static str,
+    /// Further lines of `[device]`.
+    pub(crate) device_keys: &'static str,
+    /// The lines of the face, which may end with tables.
+    pub(crate) keys: String,
+    /// The text before the rows of each mode. A protocol without modes has one.
+    pub(crate) modes: Vec<String>,
+    /// The heading of each row.
+    pub(crate) row_heading: &'static str,
+    /// The texts that stand for variables in answers, each with its template.
+    pub(crate) variables: Vec<(&'static str, &'static str)>,
+    /// Whether the real device has a login that the table does not check.
+    pub(crate) has_unchecked_login: bool,
+}
+
+/// A request in one mode.
+pub(crate) struct TableRequest {
+    pub(crate) mode: usize,
+    /// The lines that match it, and those of its answer that are the same at each power.
+    pub(crate) keys: String,
+    /// The request as people know it.
+    pub(crate) label: String,
+    /// Whether its protocol means it to change nothing, as a GET.
+    pub(crate) is_safe: bool,
+    /// The further requests without which it has no effect, in their order.
+    pub(crate) confirmations: Vec<usize>,
+}
+
+/// One marked action with its exchanges.
+pub(crate) struct TableCall {
+    pub(crate) act: AgentAction,
+    pub(crate) exchanges: Vec<TableExchange>,
+}
+
+/// A recorded request with its answer.
+pub(crate) struct TableExchange {
+    /// The index of the request.
+    pub(crate) row: usize,
+    pub(crate) at: Duration,
+    pub(crate) answer: TableAnswer,
+    /// Whether the client may have hung up before the end of the answer.
+    pub(crate) may_be_cut: bool,
+}
+
+/// A recorded answer.
+#[derive(Clone)]
+pub(crate) struct TableAnswer {
+    /// Its status, in HTTP.
+    pub(crate) status: Option<u16>,
+    pub(crate) text: String,
+    pub(crate) place: EvidenceLine,
+}
+
+struct TableRow {
+    request: TableRequest,
+    answers: RowAnswers,
+    role: RowRole,
+}
+
+/// What a request does to the power.
+#[derive(Clone, Copy, Eq, PartialEq)]
+enum RowRole {
+    /// An action that only reads has it too.
+    Reads,
+    /// It is a power command, or its last confirmation.
+    Orders(OrderEffect),
+    /// It is a power command that still needs a confirmation.
+    Asks,
+    Unknown,
+}
+
+impl RecordedTable {
+    /// Returns the tables that the recordings allow, the simplest first. A console has several, because its prompts
+    /// may or may not tell its menus apart.
+    ///
+    /// There is none for other protocols than consoles and plain HTTP, and none unless `status` has seen a plug both
+    /// on and off.
+    #[must_use]
+    pub fn candidates(transcripts: &[NamedTranscript]) -> Vec<Self> {
+        let Some(plug) = switched_plug(transcripts) else { return Vec::new() };
+        let mut used = crate::answer_times::without_invented(transcripts).into_owned();
+        used.retain(|named| {
+            let is_about_plug = |act: &AgentAction| act.plug.is_none() || act.plug == plug;
+            Trial::of(named).is_none() && acts_of(named).iter().all(is_about_plug)
+        });
+
+        let name = plug.as_deref().unwrap_or(ONLY_PLUG);
+        let speaks =
+            |names: &[&str]| used.iter().all(|it| names.contains(&&*it.transcript.header.link.protocol));
+        let dialogues = if crate::redfish::is_spoken_in(&used) || crate::ribcl::is_spoken_in(&used) {
+            Vec::new()
+        } else if speaks(&["http", "https"]) {
+            vec![http::table::read(&used, name)]
+        } else if speaks(console_replay::NAMES) {
+            console::table::read(&used, name)
+        } else {
+            Vec::new()
+        };
+        dialogues.into_iter().filter_map(|dialogue| Self::new(dialogue, plug.as_deref(), &used)).collect()
+    }
+
+    fn new(dialogue: TableDialogue, plug: Option<&str>, transcripts: &[NamedTranscript]) -> Option<Self> {
+        let TableDialogue { face, requests, calls } = dialogue;
+        let mut left_out = vec![LeftOut::List, LeftOut::ListStatus];
+        left_out.extend(plug.map(|_| LeftOut::OtherPlugs));
+        left_out.extend(face.has_unchecked_login.then_some(LeftOut::Login));
+
+        let plug = plug.unwrap_or(ONLY_PLUG);
+        let statuses = || calls.iter().filter(|call| call.act.goal == ActionGoal::Status);
+        let has_seen = |power| statuses().any(|call| call.act.found(plug) == Some(power));
+        if !has_seen(Power::On) || !has_seen(Power::Off) {
+            return None;
+        }
+
+        let roles = commands::roles(&calls, &requests, plug)?;
+        let answers = answers::by_row(&calls, &roles, plug);
+        let rows = requests.into_iter().zip(answers).zip(roles);
+        let rows = Vec::from_iter(rows.map(|((request, answers), role)| TableRow { request, answers, role }));
+
+        let asked = BTreeSet::from_iter(statuses().flat_map(|call| &call.exchanges).map(|it| it.row));
+        let places =
+            asked.into_iter().flat_map(|row| rows[row].answers.places().into_iter().map(move |it| (row, it)));
+        Some(Self {
+            plug: plug.to_owned(),
+            transcripts: transcripts.to_vec(),
+            face,
+            places: places.collect(),
+            delays: [Power::Off, Power::On].map(|power| (power, delay(&calls, &rows, power))),
+            rows,
+            left_out,
+        })
+    }
+
+    /// Returns the number of places in which the answers to a `status` differ between on and off.
+    #[must_use]
+    pub fn place_count(&self) -> usize {
+        self.places.len()
+    }
+
+    /// Returns the texts of a place, unless it is empty at one power.
+    #[must_use]
+    pub fn words_at(&self, place: usize) -> Option<StateWords> {
+        let (row, place) = self.places.get(place)?;
+        let RowAnswers::ByPower { on, off } = &self.rows[*row].answers else { return None };
+        let (on, off) = (on.text[place.on.clone()].to_owned(), off.text[place.off.clone()].to_owned());
+        (!on.is_empty() && !off.is_empty() && on != off).then_some(StateWords { on, off })
+    }
+
+    /// Writes the table as a draft.
+    ///
+    /// # Errors
+    /// A recorded request cannot be described.
+    pub fn draft(&self, state: &StatePlace, options: &LearnOptions) -> Result<LearnedDevice, LearnError> {
+        let tables = write::tables(self, state);
+        let text = |lists_evidence: bool| {
+            let mut text = description::head(&self.transcripts);
+            description::device(&mut text, &self.transcripts, options, lists_evidence, None);
+            text + self.face.device_keys + &tables
+        };
+        let spec = DeviceSpec::parse(Path::new("device.toml"), &text(false), Path::new("."))
+            .map_err(LearnError::Broken)?;
+
+        let notes = self.notes(state);
+        let mut learned =
+            LearnedDevice { toml: text(true), recorded: None, notes, proof: EvidenceCheck::default(), spec };
+        learned.leave_out(&self.left_out);
+        crate::add_surroundings(&mut learned, &self.transcripts);
+        Ok(learned)
+    }
+
+    fn notes(&self, state: &StatePlace) -> Vec<LearnNote> {
+        let words = if let StatePlace::At(place) = state { self.words_at(*place) } else { None };
+        let mut notes = vec![match words {
+            Some(StateWords { on, off }) => {
+                let text = format!("the agent reads {on:?} as on, and {off:?} as off");
+                LearnNote::new(Certainty::Certain, "status", text)
+            }
+            None => {
+                let text =
+                    "no single place of an answer tells the agent the state, so no third state is tried";
+                LearnNote::new(Certainty::Unknown, "status", text)
+            }
+        }];
+
+        for row in &self.rows {
+            let RowRole::Orders(effect) = row.role else { continue };
+            let text = format!("`{}` {}", row.request.label, effect.describe());
+            notes
+                .push(LearnNote::new(Certainty::Certain, "orders", text).with_evidence(row.answers.source()));
+        }
+        notes.extend(self.delays.iter().map(|(power, delay)| timing::note(timing::switching(*power), delay)));
+        notes.sort_by_key(|note| note.certainty);
+        notes
+    }
+}
+
+pub(crate) fn acts_of(named: &NamedTranscript) -> Vec<AgentAction> {
+    story::acts(&named.name.as_str().into(), &named.transcript)
+}
+
+/// Returns the plug that was switched off first. The inner `None` stands for a device with one plug.
+fn switched_plug(transcripts: &[NamedTranscript]) -> Option<Option<String>> {
+    let mut acts = transcripts.iter().flat_map(acts_of);
+    acts.find(|act| act.goal == ActionGoal::Power(Power::Off) && act.has_succeeded()).map(|act| act.plug)
+}
+
+/// Returns how long a command takes to act. An agent asks until it sees the new state, so all its readings but the
+/// last have shown the old one.
+fn delay(calls: &[TableCall], rows: &[TableRow], power: Power) -> DelayBounds {
+    let mut bounds = DelayBounds::default();
+    let order = RowRole::Orders(OrderEffect::from_power(power));
+    for call in calls.iter().filter(|call| call.act.goal == ActionGoal::Power(power)) {
+        let mut exchanges = call.exchanges.iter().skip_while(|it| rows[it.row].role != order);
+        let Some(command) = exchanges.next() else { continue };
+
+        let shows_power = |row: &TableRow| row.role == RowRole::Reads && row.answers.follows_power();
+        let mut readings = Vec::from_iter(exchanges.filter(|it| shows_power(&rows[it.row])));
+        let polled = readings.last().map(|last| last.row);
+        readings.retain(|reading| Some(reading.row) == polled);
+        for (index, reading) in readings.iter().enumerate() {
+            let is_last = index + 1 == readings.len();
+            bounds.add_reading(reading.at.saturating_sub(command.at), &reading.answer.place, is_last);
+        }
+    }
+    bounds
+}
+
+/// Returns the power that the plug had when an action began, if the marks or its result say so.
+fn power_before(act: &AgentAction, plug: &str) -> Option<Power> {
+    let marked = act.before.iter().find(|(name, _)| name == plug).map(|(_, power)| *power);
+    match act.goal {
+        ActionGoal::Status => act.found(plug),
+        ActionGoal::Power(wanted) => marked.or(Some(wanted.opposite())),
+        ActionGoal::Cycle | ActionGoal::Other => marked,
+    }
+}

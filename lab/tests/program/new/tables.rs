@@ -1,0 +1,94 @@
+//! `fencelab new` asks the agent where it reads the state, and judges it on the recorded answers if no template fits.
+
+use serde_json::json;
+
+use super::{AGREED, PASSWORD, Site};
+use crate::fixture::{Exit, Run};
+
+const TABLE: &str = "the agent works on a table of the recorded answers";
+
+impl Site {
+    /// Returns a site whose agent puts a random word into each URL.
+    fn with_random_words() -> Self {
+        let site = Self::with_strip(&[(r"\d+)'", r"\d+)\?r=\w+'"), ("/outlets'", r"/outlets\?r=\w+'")]);
+        site.fixture.edit("fence_web", "$1 $2 HTTP", "$1 $2?r=x${RANDOM}y$RANDOM HTTP");
+        site
+    }
+
+    fn test_off(&self, options: &str) -> Run {
+        let case = "--suite properties --action off --power on --plug 3";
+        self.fixture.run_with_report(&format!("test ./fence_web my/web {case} {options}"))
+    }
+}
+
+#[test]
+fn a_table_gives_a_verdict_that_says_what_is_left_out() {
+    let site = Site::with_random_words();
+
+    site.run(AGREED).assert_success().assert_prints(TABLE);
+
+    let run = site.fixture.run_with_report("test ./fence_web my/web --suite conformance --suite regression");
+    run.assert_success().assert_prints("The draft leaves out other plugs");
+    assert_eq!(
+        run.report()["coverage"][0]["left-out"],
+        json!(["other-plugs", "login", "list", "list-status"])
+    );
+    site.assert_no_file_has_the_password();
+}
+
+#[test]
+fn a_false_off_is_found_on_a_table() {
+    let site = Site::with_random_words();
+    site.run(AGREED).assert_success();
+    site.test_off("--fault state-unknown").assert_success();
+
+    site.fixture.edit("fence_web", "\nswitch() {", &format!("\n{UNLESS_ON}\nswitch() {{"));
+
+    site.test_off("--fault state-unknown").assert_exit(Exit::Findings);
+}
+
+/// A function by which the agent takes any other word than `ON` for off.
+const UNLESS_ON: &str = r#"is() { ask GET "/outlets/$plug"; if [[ $answer == *'"ON"'* ]]; then [ $1 = on ]; else [ $1 = off ]; fi; }"#;
+
+#[test]
+fn a_table_has_no_answer_for_another_plug() {
+    let site = Site::with_random_words();
+    site.run(AGREED).assert_success();
+
+    site.fixture.edit("fence_web", r#"put "$plug" "$1""#, r#"put 4 "$1""#);
+
+    site.run(AGREED).assert_exit(Exit::Untested).assert_prints("PUT /outlets/4");
+}
+
+#[test]
+fn a_third_state_is_shown_where_the_agent_reads_it() {
+    let relay = r#"say   = '{"relay": "{{ "shut" if plug.power == "on" else "free" }}", "id""#;
+    let site = Site::with_strip(&[(r#"say   = '{"id""#, relay)]);
+    let by_relay = UNLESS_ON.replace(r#""ON""#, r#""shut""#);
+    site.fixture.edit("fence_web", "\nswitch() {", &format!("\n{by_relay}\nswitch() {{"));
+
+    site.run(AGREED).assert_success();
+
+    site.test_off("--fault state-unknown").assert_exit(Exit::Findings);
+}
+
+#[test]
+fn a_constant_that_the_agent_takes_for_off_is_a_possible_state() {
+    let site = Site::new();
+    let suspended =
+        r#"if [[ $answer == *'"PAUSED"'* ]]; then [ $1 = off ]; else [[ $answer == *"\"${1^^}\""* ]]; fi; }"#;
+    site.fixture.edit("fence_web", r#"[[ $answer == *"\"${1^^}\""* ]]; }"#, suspended);
+
+    site.run(AGREED).assert_prints(r#"the agent also takes "PAUSED" for off"#);
+
+    site.test_off("--fault state(paused)").assert_exit(Exit::Findings).assert_prints("merely possible");
+}
+
+#[test]
+fn options_may_be_saved_in_utf_16() {
+    let site = Site::new();
+    let options = format!("\u{feff}username=lab\r\npassword={PASSWORD}\r\n");
+    site.fixture.write("options.txt", Vec::from_iter(options.encode_utf16().flat_map(u16::to_le_bytes)));
+
+    site.run_agent(AGREED, "< options.txt").assert_success();
+}
