@@ -41,6 +41,7 @@ pub mod redact;
 pub mod review;
 mod saver;
 pub mod scan;
+pub mod setup;
 mod text;
 mod transcript;
 pub mod turns;

@@ -59,6 +59,8 @@ pub struct Device {
     has_idle_limits: bool,
     contacts: u64,
     logins: u32,
+    /// The number of handshakes of TLS or SSH that have begun.
+    handshakes: usize,
 }
 
 /// The number of requests that have reached a device.
@@ -109,6 +111,7 @@ impl Device {
             has_idle_limits: true,
             contacts: 0,
             logins: 0,
+            handshakes: 0,
             credentials: Arc::new(credentials.clone()),
         }
     }

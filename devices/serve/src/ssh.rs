@@ -136,6 +136,7 @@ async fn serve_connection(
 ) {
     // Send each keystroke at once.
     let _ = stream.set_nodelay(true);
+    pump.wait_for_handshake().await;
     let (inside, outside) = duplex(BUFFER_SIZE);
     let session = async {
         let ended = match run_stream(config, inside, client).await {

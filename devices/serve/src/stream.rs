@@ -83,6 +83,14 @@ impl StreamPump {
         self.device.clock.timeout(if has_limits { limit } else { Duration::MAX }, work).await
     }
 
+    /// Waits as long as the device needs for a handshake of TLS or SSH.
+    pub(super) async fn wait_for_handshake(&self) {
+        let time = self.device.lock().begin_handshake(self.face);
+        if !time.is_zero() {
+            self.device.clock.sleep(time).await;
+        }
+    }
+
     /// Returns whether the device prompts for the login itself.
     pub(super) fn prompts_for_login(&self) -> bool {
         self.device.lock().prompts_for_login(self.face)

@@ -75,6 +75,7 @@ pub(super) async fn converse(
     handshakes: Arc<HandshakeLog>,
 ) {
     let _ = stream.set_nodelay(true);
+    pump.wait_for_handshake().await;
     let mut buffer = vec![0; READ_SIZE];
     // The decrypted input that the device has not got yet.
     let mut plain = Vec::new();

@@ -9,7 +9,7 @@ mod web_proxy;
 
 use std::io;
 use std::net::{SocketAddr, TcpListener};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use fencelab_transcript::Map;
 use tokio::net::TcpStream;
@@ -75,6 +75,7 @@ async fn accept(
 /// Connects one client to the device, and relays until the end.
 async fn serve(client: TcpStream, device: DeviceAddress, carrier: StreamCarrier, reporters: ReporterFactory) {
     let _client = reporters.register_client();
+    let accepted = Instant::now();
     let upstream = match TcpStream::connect(device.socket).await {
         Ok(upstream) => upstream,
         Err(error) => {
@@ -92,11 +93,11 @@ async fn serve(client: TcpStream, device: DeviceAddress, carrier: StreamCarrier,
     }
     match carrier {
         StreamCarrier::Http => http::relay_plain(client, upstream, &device, reporters).await,
-        StreamCarrier::Https => tls::relay(client, upstream, &device, reporters).await,
+        StreamCarrier::Https => tls::relay(client, upstream, &device, accepted, reporters).await,
         StreamCarrier::Raw | StreamCarrier::Telnet | StreamCarrier::Serial(_) => {
             let reporter = reporters.open(Map::new());
             relay::relay(client, upstream, reporter).await;
         }
-        StreamCarrier::Ssh(identity) => ssh::relay(client, upstream, identity, reporters).await,
+        StreamCarrier::Ssh(identity) => ssh::relay(client, upstream, identity, accepted, reporters).await,
     }
 }

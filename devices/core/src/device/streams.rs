@@ -11,6 +11,16 @@ use crate::fault::RequestKind;
 use crate::interpreter::session::SERIAL_PEER;
 
 impl Device {
+    /// Notes that a client has begun a handshake of TLS or SSH, and returns how long it has to wait for the device.
+    pub fn begin_handshake(&mut self, face: usize) -> Duration {
+        let time = self.spec.faces.get(face).map(|face| face.handshake_time(self.handshakes));
+        self.handshakes = self.handshakes.saturating_add(1);
+        let time = self.pace.stretch(time.unwrap_or_default());
+        // A client that gives up meanwhile has found the device all the same.
+        self.contacts += u64::from(!time.is_zero());
+        time
+    }
+
     /// Connects a client to a stream endpoint. Over SSH, `user` is the user that [`admits`](Self::admits) has
     /// accepted.
     ///

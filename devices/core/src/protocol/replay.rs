@@ -1,6 +1,7 @@
 //! Strict replay of one transcript, whatever its protocol.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use fencelab_transcript::{EventKind, Transcript};
 use fencelab_wire::serial::Line;
@@ -9,7 +10,7 @@ use super::command::recorded;
 use crate::credentials::Credentials;
 use crate::face::{DynFace, RandomSource};
 use crate::plant::Power;
-use crate::replay::{ReplaySupport, Timeline};
+use crate::replay::{ReplaySupport, Timeline, handshake};
 use crate::spec::ConsoleCarrier;
 use crate::spec::{DeviceSpec, FaceSpec, FaceTransport, StandInProgram};
 use crate::time::{Pace, has_measured_times};
@@ -66,6 +67,10 @@ impl FaceSpec for ReplayFace {
 
     fn replay_pace(&self, wanted: Pace) -> Option<Pace> {
         Some(if has_measured_times(&self.transcript) { wanted } else { Pace::INSTANT })
+    }
+
+    fn handshake_time(&self, earlier: usize) -> Duration {
+        handshake::of_connection(&self.transcript, earlier)
     }
 
     fn transport(&self) -> FaceTransport {

@@ -1,8 +1,9 @@
-//! Measures the logins of IPMI and SNMPv3, which a replay makes afresh.
+//! Measures the logins of IPMI and SNMPv3 and the handshakes of TLS and SSH, which a replay makes afresh.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use fencelab_transcript::setup::SetupTimes;
 use fencelab_transcript::{EventKind, MessageBody, Side, Transcript};
 use serde_json::Value;
 
@@ -26,4 +27,14 @@ pub(crate) fn step_time(transcript: &Transcript, step_of: fn(&Value) -> Option<u
 
     let steps = u32::try_from(times.len()).ok()?;
     times.into_values().filter_map(median).sum::<Duration>().checked_div(steps)
+}
+
+/// Returns the time for a handshake of TLS or SSH after this number of earlier ones. One beyond the recorded
+/// ones takes their median.
+pub(crate) fn of_connection(transcript: &Transcript, earlier: usize) -> Duration {
+    let times = Vec::from_iter(transcript.events.iter().filter_map(|event| match &event.kind {
+        EventKind::Open(details) => Some(SetupTimes::from_details(details).handshake),
+        _ => None,
+    }));
+    times.get(earlier).copied().or_else(|| median(times)).unwrap_or_default()
 }

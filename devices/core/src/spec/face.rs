@@ -100,6 +100,11 @@ pub trait FaceSpec: Any + Debug + Send + Sync {
         None
     }
 
+    /// Returns how long the handshake of TLS or SSH takes, after this number of earlier ones.
+    fn handshake_time(&self, _earlier: usize) -> Duration {
+        Duration::ZERO
+    }
+
     /// Gives a new plant what the endpoint shows of it from the start, apart from the power.
     fn prepare_plant(&self, _plant: &mut Plant) {}
 

@@ -25,7 +25,11 @@ fn ssh(recording: &ProxyRecording, user: &str, options: &[&str], command: &[&str
 
 fn opens(events: &[TranscriptEvent]) -> Vec<Value> {
     let open = |event: &TranscriptEvent| match &event.kind {
-        EventKind::Open(details) => Some(Value::Object(details.clone())),
+        EventKind::Open(details) => {
+            // The times of the set-up differ from run to run.
+            let steady = details.iter().filter(|(name, _)| !["handshake", "login"].contains(&name.as_str()));
+            Some(Value::Object(steady.map(|(name, value)| (name.clone(), value.clone())).collect()))
+        }
         _ => None,
     };
     events.iter().filter_map(open).collect()

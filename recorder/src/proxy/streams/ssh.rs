@@ -10,9 +10,10 @@ mod login;
 mod message;
 mod signature;
 mod transport;
+mod waits;
 
 use std::io;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use fencelab_transcript::{Map, Side};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
@@ -23,6 +24,7 @@ use crate::link::console::SshIdentity;
 use channels::ChannelTable;
 use login::{LoginState, MessageAction};
 use transport::{SshRole, SshTransport};
+use waits::{DeviceWaits, SetupStep};
 
 /// How long one side has to take the last messages of the other.
 const CLOSE_TIMEOUT: Duration = Duration::from_secs(1);
@@ -31,22 +33,30 @@ const BACKLOG_MAX: usize = 1 << 20;
 /// The room that is made for each read.
 const READ_BYTES: usize = 16_384;
 
-/// Relays between one client and its device until one of them ends the connection.
+/// Relays between one client and its device until one of them ends the connection. `accepted` is when the
+/// client has connected.
 pub(super) async fn relay(
     client: TcpStream,
     device: TcpStream,
     identity: Option<SshIdentity>,
+    accepted: Instant,
     reporters: ReporterFactory,
 ) {
     let mut client = SshSide { socket: client, transport: SshTransport::new(SshRole::Server) };
     let mut device = SshSide { socket: device, transport: SshTransport::new(SshRole::Client) };
     let mut login = LoginState::new(identity);
     let mut channels = ChannelTable::new(reporters.clone());
+    let mut waits = DeviceWaits::new(accepted);
     let (by, error) = 'relaying: loop {
         let (side, moved) = tokio::select! {
             moved = client.move_bytes() => (Side::Agent, moved),
             moved = device.move_bytes() => (Side::Device, moved),
         };
+        if matches!(moved, Ok(ByteFlow::Received)) {
+            waits.note(Instant::now(), side, setup_step(&device.transport, &login));
+            channels.note_setup(waits.times());
+        }
+
         for sender in [Side::Device, Side::Agent] {
             let client = &mut client.transport;
             let device = &mut device.transport;
@@ -77,6 +87,13 @@ pub(super) async fn relay(
     let _ = tokio::time::timeout(CLOSE_TIMEOUT, async { tokio::join!(client.close(), device.close()) }).await;
 }
 
+fn setup_step(device: &SshTransport, login: &LoginState) -> SetupStep {
+    if !device.is_established() {
+        return SetupStep::KeyExchange;
+    }
+    if login.is_accepted || !login.secrets.is_empty() { SetupStep::Login } else { SetupStep::BeforeLogin }
+}
+
 /// Passes on the messages that have arrived from one side.
 fn pass(
     side: Side,
@@ -104,6 +121,12 @@ fn pass(
     Ok(())
 }
 
+/// The direction in which the socket of one side has moved bytes.
+enum ByteFlow {
+    Received,
+    Sent,
+}
+
 /// The socket and the SSH transport of one side.
 struct SshSide {
     socket: TcpStream,
@@ -112,20 +135,23 @@ struct SshSide {
 
 impl SshSide {
     /// Sends or receives some bytes. Nothing is lost if it is cancelled.
-    async fn move_bytes(&mut self) -> io::Result<()> {
+    async fn move_bytes(&mut self) -> io::Result<ByteFlow> {
         let (mut reader, mut writer) = self.socket.split();
         let SshTransport { input, output, .. } = &mut self.transport;
         input.reserve(READ_BYTES);
         let has_room = input.len() < BACKLOG_MAX;
         tokio::select! {
-            read = reader.read_buf(input), if has_room => if read? == 0 {
-                return Err(io::Error::new(io::ErrorKind::UnexpectedEof, "the connection was closed"));
+            read = reader.read_buf(input), if has_room => match read? {
+                0 => Err(io::Error::new(io::ErrorKind::UnexpectedEof, "the connection was closed")),
+                _ => Ok(ByteFlow::Received),
             },
             // After a failed write there may still be messages to read, and reading reports the end.
-            written = writer.write(output), if !output.is_empty() => drop(output.drain(..written.unwrap_or(output.len()))),
+            written = writer.write(output), if !output.is_empty() => {
+                output.drain(..written.unwrap_or(output.len()));
+                Ok(ByteFlow::Sent)
+            },
             else => std::future::pending().await,
         }
-        Ok(())
     }
 
     async fn close(mut self) -> io::Result<()> {

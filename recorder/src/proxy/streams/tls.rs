@@ -2,9 +2,10 @@
 //! certificate of the lab, and the device's certificate is not checked.
 
 use std::io;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use fencelab_transcript::Map;
+use fencelab_transcript::setup::SetupTimes;
 use fencelab_wire::tls::{self, OldServer, OldVersion, ServerCertificate, TlsSession};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
@@ -23,11 +24,12 @@ const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(20);
 /// The TLS settings for the client of an old device, because such a client may insist on an old version.
 const OLD: OldServer = OldServer { version: OldVersion::Tls12, rsa_bits: 2048 };
 
-/// Relays one connection to its end.
+/// Relays one connection to its end. `accepted` is when the client has connected.
 pub(super) async fn relay(
     mut client: TcpStream,
     device: TcpStream,
     address: &DeviceAddress,
+    accepted: Instant,
     reporters: ReporterFactory,
 ) {
     let (device, is_old) = match connect(device, address.name.as_deref()).await {
@@ -37,6 +39,9 @@ pub(super) async fn relay(
                 .refuse(Map::new(), format!("the device does not speak TLS 1.2 or 1.3: {error}"));
         }
     };
+    let mut details = Map::new();
+    SetupTimes { handshake: accepted.elapsed(), ..SetupTimes::default() }.write_to(&mut details);
+
     let Some(route) = WebRoute::accept(&mut client, address, true, &reporters).await else { return };
     let client = match accept(client, &route.names(), is_old).await {
         Ok(client) => client,
@@ -45,7 +50,7 @@ pub(super) async fn relay(
             return reporters.refuse(Map::new(), format!("the client breaks off TLS: {error}; {hint}"));
         }
     };
-    http::relay(client, device, &route, reporters.open(Map::new())).await;
+    http::relay(client, device, &route, reporters.open(details)).await;
 }
 
 /// Completes the client's handshake. `is_old` says that the device has needed older TLS, so that the client gets it too.

@@ -329,7 +329,11 @@ impl ConsolePlayer {
         );
         let mut replies = vec![FaceReply::new(connection.end.open(), Duration::ZERO, RequestKind::Session)];
         replies.retain(|reply| !reply.bytes.is_empty());
-        replies.extend(self.recorded_replies(step, &connection, 0));
+        // The transport has let the client in at once, so the greeting waits for the time of the login.
+        let login_time = self.script.sessions[connection.session].login_time;
+        for reply in self.recorded_replies(step, &connection, 0) {
+            replies.push(FaceReply { delay: reply.delay.saturating_add(login_time), ..reply });
+        }
         if !has_ended(&replies) {
             self.connections.insert(peer, self.client_after(step, connection));
         }

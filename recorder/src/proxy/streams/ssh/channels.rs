@@ -3,6 +3,7 @@
 use std::collections::VecDeque;
 use std::io;
 
+use fencelab_transcript::setup::SetupTimes;
 use fencelab_transcript::{Map, Side};
 
 use super::super::recording::{ReporterFactory, StreamReporter};
@@ -16,6 +17,8 @@ use super::message::{
 pub(super) struct ChannelTable {
     reporters: ReporterFactory,
     open: Vec<SshChannel>,
+    /// Whether a session has begun. The set-up of the connection is over then.
+    has_session: bool,
 }
 
 /// The state of one channel, and its recording once a shell or a command runs.
@@ -26,6 +29,8 @@ struct SshChannel {
     device_number: u32,
     /// The fields of its `open`.
     details: Map,
+    /// The set-up of the connection, if this is its first session.
+    setup: SetupTimes,
     /// The extra fields of its `close`.
     outcome: Map,
     /// For each request that the device has yet to answer, whether it starts the session.
@@ -38,7 +43,15 @@ struct SshChannel {
 
 impl ChannelTable {
     pub(super) fn new(reporters: ReporterFactory) -> Self {
-        Self { reporters, open: Vec::new() }
+        Self { reporters, open: Vec::new(), has_session: false }
+    }
+
+    /// Gives the first session the time that the device has taken so far.
+    pub(super) fn note_setup(&mut self, times: SetupTimes) {
+        self.has_session |= self.open.iter().any(|channel| channel.reporter.is_some());
+        if let (Some(first), false) = (self.open.first_mut(), self.has_session) {
+            first.setup = times;
+        }
     }
 
     /// Takes a message before it is passed on.
@@ -119,7 +132,9 @@ impl SshChannel {
         login: &LoginState,
     ) -> Option<&StreamReporter> {
         if self.is_requested && self.reporter.is_none() {
-            let reporter = self.reporter.insert(reporters.open(self.details.clone()));
+            let mut details = self.details.clone();
+            self.setup.write_to(&mut details);
+            let reporter = self.reporter.insert(reporters.open(details));
             login.secrets.iter().for_each(|secret| reporter.add_secret(secret.clone()));
         }
         self.reporter.as_ref()

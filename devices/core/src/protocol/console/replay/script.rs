@@ -6,6 +6,7 @@ use std::ops::Range;
 use std::time::Duration;
 
 use fencelab_transcript::redact::PLACEHOLDER;
+use fencelab_transcript::setup::SetupTimes;
 use fencelab_transcript::turns::split_at_pauses;
 use fencelab_transcript::{EventKind, Map, MessageBody, Side, Transcript, TranscriptEvent};
 use fencelab_wire::http::{CredentialKind, values};
@@ -43,6 +44,8 @@ pub struct ConsoleRecording {
     pub(super) settings: Option<Line>,
     /// The line and the time of its opening.
     pub(super) opened: (usize, Duration),
+    /// How long the login over SSH has taken before that.
+    pub(super) login_time: Duration,
     /// The number of keystrokes after which the device disconnected.
     pub hung_up: Option<usize>,
     /// Whether the client disconnected.
@@ -170,6 +173,7 @@ impl ConsoleScript {
             settings: details.get("line").and_then(|settings| settings.as_str()?.parse().ok()),
             keys: self.keys,
             opened: (line, event.at),
+            login_time: SetupTimes::from_details(details).login,
             last_received: event.at,
             ..ConsoleRecording::default()
         });
