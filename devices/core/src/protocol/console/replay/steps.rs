@@ -50,9 +50,13 @@ impl ConsolePlace {
             return Self { prompt: begun.clone(), screen: begun };
         }
 
-        let prompt = output.rsplit(['\r', '\n']).next().unwrap_or_default().trim().to_owned();
-        Self { prompt, screen: wording::without_values(output.strip_prefix(line).unwrap_or(output)) }
+        let screen = wording::without_values(output.strip_prefix(line).unwrap_or(output));
+        Self { prompt: last_line(output), screen }
     }
+}
+
+fn last_line(output: &str) -> String {
+    output.rsplit(['\r', '\n']).next().unwrap_or_default().trim().to_owned()
 }
 
 impl ConsoleStep {
@@ -78,13 +82,22 @@ fn session_steps(index: usize, session: &ConsoleRecording) -> Vec<ConsoleStep> {
     let mut steps: Vec<ConsoleStep> = Vec::new();
     let mut is_leaving = false;
     for end in (0..=session.strokes.len()).filter(|end| ends_step(session, *end)) {
-        let (start, place) =
-            steps.last().map(|last| (last.strokes.end, last.leads_to.clone())).unwrap_or_default();
+        let start = steps.last().map_or(0, |last| last.strokes.end);
         let keys = &session.strokes[start..end];
         let content = session.text(start..end);
         let output = String::from_utf8_lossy(&session.output_after(end)).into_owned();
-
         let has_login = end <= name_end || keys.iter().any(|stroke| stroke.key == ReplayKey::Secret);
+
+        // A serial line does not greet. It has shown its prompt to the last client, and shows it again now.
+        if let [opening] = steps.as_mut_slice()
+            && session.outputs_after(0).is_empty()
+            && !has_login
+            && !output.is_empty()
+        {
+            opening.leads_to.prompt = last_line(&output);
+        }
+
+        let place = steps.last().map(|last| last.leads_to.clone()).unwrap_or_default();
         let leads_to = place.after(&content, &output);
         // A serial line never hangs up, and elsewhere the client may do so first.
         let is_closed = session.hung_up == Some(end)
