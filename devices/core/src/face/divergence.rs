@@ -79,6 +79,10 @@ pub struct ReplayOutcome {
     pub further: usize,
     /// The number of recorded reads and logins that did not come.
     pub skipped: usize,
+    /// If the client has not read the power after its first power command: until when the recording does not show
+    /// that the plug has followed. It never does if the next command came before that.
+    #[serde(skip)]
+    pub unchecked_until: Option<Duration>,
 }
 
 impl ReplayOutcome {

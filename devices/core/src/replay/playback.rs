@@ -41,6 +41,11 @@ pub(crate) struct Playback {
     next: usize,
     /// The first request after the last command, and when that command came.
     since: (usize, Duration),
+    /// The plug of the last command, by its index, and the state to which that command leads.
+    goal: Option<(usize, Power)>,
+    /// The goal of the command before it, if the client has not waited for that. The recorded client has, so the
+    /// recorded answers still show a state that the plug has never reached.
+    missed_goal: Option<(usize, Power)>,
     /// When the last request came.
     now: Duration,
     outcome: ReplayOutcome,
@@ -53,6 +58,8 @@ impl Playback {
             timeline,
             next: 0,
             since: (0, Duration::ZERO),
+            goal: None,
+            missed_goal: None,
             now: Duration::ZERO,
             outcome: ReplayOutcome::default(),
         }
@@ -97,6 +104,7 @@ impl Playback {
         if context.repeats && count > 0 && is_over && self.next_fixed().is_none() && matches(0) {
             self.is_played.fill(false);
             (self.next, self.since) = (0, (0, now));
+            (self.goal, self.missed_goal) = (None, None);
         }
 
         let fixed = self.next_fixed();
@@ -183,16 +191,45 @@ impl Playback {
         if self.purpose(index) == Purpose::Command {
             self.since = (self.since.0.max(index + 1), now);
         }
+        self.note_check(now, index, context.pace);
         self.move_plug(now, index, context);
     }
 
-    fn move_plug(&self, now: Duration, index: usize, context: &mut FaceContext<'_>) {
+    /// Notes whether the client looks at the result of its first power command, as the recorded one did.
+    fn note_check(&mut self, now: Duration, index: usize, pace: Pace) {
+        let Timeline { requests, effects, .. } = &self.timeline;
+        let is_switching = !effects[index].moves.is_empty();
+        if is_switching && self.goal.is_none() {
+            let mut later = self.timeline.until_command(index + 1).map(|read| &requests[read]);
+            let read = later.find(|read| read.purpose == Purpose::Read && read.answer.is_some());
+            let shown_after = read.map(|read| read.end().saturating_sub(requests[index].at));
+            self.outcome.unchecked_until = shown_after.map(|after| now.saturating_add(pace.stretch(after)));
+            return;
+        }
+
+        let Some(until) = self.outcome.unchecked_until.filter(|until| *until != Duration::MAX) else {
+            return;
+        };
+        if is_switching {
+            self.outcome.unchecked_until = (now < until).then_some(Duration::MAX);
+        } else if requests[index].purpose == Purpose::Read {
+            self.outcome.unchecked_until = None;
+        }
+    }
+
+    fn move_plug(&mut self, now: Duration, index: usize, context: &mut FaceContext<'_>) {
         let effect = &self.timeline.effects[index];
         let place = effect.plug.as_deref().and_then(|name| context.plant.index(name)).unwrap_or(0);
         let Some(plug) = context.plant.plugs().get(place) else { return };
         let name = plug.name().to_owned();
 
-        let steps: Vec<(Duration, Power)> = match self.timeline.requests[index].shows {
+        if let Some(&(_, power)) = effect.moves.last() {
+            let is_missed =
+                |goal: &(usize, Power)| *goal == (place, power.opposite()) && plug.power() == power;
+            self.missed_goal = self.goal.replace((place, power)).filter(is_missed);
+        }
+
+        let mut steps: Vec<(Duration, Power)> = match self.timeline.requests[index].shows {
             Some(power) if power != plug.power() => vec![(now, power)],
             // Without delays, a later change waits for the read that shows it.
             _ => (effect.moves.iter())
@@ -200,6 +237,7 @@ impl Playback {
                 .map(|(after, power)| (now.saturating_add(context.pace.stretch(*after)), *power))
                 .collect(),
         };
+        steps.retain(|(_, power)| self.missed_goal != Some((place, *power)));
         if !steps.is_empty() {
             context.plant.schedule(now, &name, &steps, PowerCause::Request(context.log.next_number()));
         }

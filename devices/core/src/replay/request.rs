@@ -74,7 +74,7 @@ impl RecordedRequest {
         self.is_parallel && self.at < other.end() && other.at < self.end()
     }
 
-    fn end(&self) -> Duration {
+    pub(super) fn end(&self) -> Duration {
         self.at.saturating_add(self.took.unwrap_or_default())
     }
 }

@@ -87,6 +87,21 @@ impl Timeline {
             .any(|(request, effect)| request.line == line && effect.is_early)
     }
 
+    /// Returns the states that the recording shows for its plugs, each with its time and the plug if that is named.
+    /// They come in the order of their times, and a state may repeat the one before it.
+    #[must_use]
+    pub fn power_changes(&self) -> Vec<(Duration, Option<&str>, Power)> {
+        let mut changes = Vec::new();
+        for (request, effect) in self.requests.iter().zip(&self.effects) {
+            let shown = request.shows.map(|power| (Duration::ZERO, power));
+            for (after, power) in shown.iter().chain(&effect.moves) {
+                changes.push((request.at.saturating_add(*after), effect.plug.as_deref(), *power));
+            }
+        }
+        changes.sort_by_key(|(at, ..)| *at);
+        changes
+    }
+
     /// Returns the median time of each kind of answer. A kind that was not recorded takes that of all.
     #[must_use]
     pub fn answer_times(timelines: &[Self]) -> AnswerTimes {
