@@ -64,7 +64,7 @@ impl AgentInput {
         let text = recorded.as_ref().map(RecordedInput::text).unwrap_or_default();
         let variables = text.env.iter().filter_map(|word| word.split_once('='));
         let variables = variables.map(|(name, value)| (name.to_owned(), value.to_owned())).collect();
-        if metadata.is_called_verbatim() {
+        if metadata.call.as_ref().is_some_and(|call| call.is_verbatim || call.keeps_words) {
             let stdin = text.input.into_iter().map(|line| line + "\n").collect();
             return AgentInput { args: text.arguments, stdin, variables, plain_value: None };
         }
@@ -255,7 +255,7 @@ fn apply_value_form(
 }
 
 /// Returns the command-line arguments for one option.
-fn argument(metadata: &AgentMetadata, key: &str, value: &str) -> Vec<String> {
+pub(super) fn argument(metadata: &AgentMetadata, key: &str, value: &str) -> Vec<String> {
     let parameter = metadata.parameters.get(key);
     let long =
         parameter.and_then(|parameter| parameter.long.clone()).unwrap_or_else(|| key.replace('_', "-"));

@@ -5,6 +5,7 @@
 
 use fencelab_transcript::call::{self, CallText, OptionForm};
 
+use super::arguments::argument;
 use super::pacemaker::OptionPairs;
 use crate::model::account::Account;
 use crate::model::case::{Action, Case, LoginKind};
@@ -58,7 +59,26 @@ impl<'a> RecordedInput<'a> {
         }
 
         let values: Vec<_> = self.values.iter().map(|(name, value)| (*name, value.as_str())).collect();
-        template.fill(&values)
+        let mut text = template.fill(&values);
+        if self.call.keeps_words {
+            self.add_other_options(&mut text);
+        }
+        text
+    }
+
+    /// Appends the options in which the case differs from the recorded words. Of two values, the last one counts.
+    fn add_other_options(&self, text: &mut CallText) {
+        let printed = &self.call.printed;
+        for (name, value) in &self.case.options {
+            if !printed.parameters.contains_key(name) || self.call.value_of(name).as_ref() == Some(value) {
+                continue;
+            }
+            if text.input.is_empty() {
+                text.arguments.extend(argument(printed, name, value));
+            } else {
+                text.input.push(format!("{name}={value}"));
+            }
+        }
     }
 
     /// Turns the standard options of a case into the agent's own.

@@ -41,6 +41,8 @@ pub struct RecordedCall {
     pub(crate) printed: AgentMetadata,
     /// Whether the call is repeated word for word, because no metadata says how else it could be written.
     pub(crate) is_verbatim: bool,
+    /// Whether a replay repeats it word for word although there is metadata. Further options then follow the words.
+    pub(crate) keeps_words: bool,
     pub(crate) is_plugin: bool,
     /// Whether the agent is another installed one, which only has the same options as the recorded one.
     pub(crate) is_other_agent: bool,

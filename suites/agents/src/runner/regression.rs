@@ -9,6 +9,7 @@
 //! marks and no agent.
 
 mod actions;
+mod call;
 mod evidence;
 mod job;
 mod loader;

@@ -13,6 +13,7 @@ use fencelab_transcript::call::{PASSWORD_FILES, fill};
 
 use super::{AgentJob, AgentRunner, CaseClock, PASSWORD_VARIABLE};
 use crate::exec::arguments::AgentInput;
+use crate::model::shell::shell_quote;
 
 impl AgentRunner {
     /// Completes the input and the variables of a run. Returns the terminal of a serial line, which must
@@ -28,7 +29,8 @@ impl AgentRunner {
     ) -> io::Result<Option<PtyEndpoint>> {
         let Some(call) = &job.subject.metadata.call else { return Ok(None) };
         let password = job.account.for_login(job.case.login).password;
-        if call.carries("{password-script}") {
+        let is_own_script = call.carries("{password-script}");
+        if is_own_script || call.keeps_words && call.template.holds("{password-script}") {
             env.insert(PASSWORD_VARIABLE.to_owned(), password.clone());
         }
         if call.is_plugin {
@@ -51,11 +53,14 @@ impl AgentRunner {
             files.push((name, path.display().to_string()));
         }
 
+        // An agent with the standard option runs the script in a shell, and TMPDIR may contain a blank.
+        let script = self.script.display().to_string();
+        let script = if is_own_script { script } else { shell_quote(&script) };
         let mut values = vec![
             ("host", job.place.host.clone()),
             ("port", job.place.port.to_string()),
             ("password", password),
-            ("password-script", self.script.display().to_string()),
+            ("password-script", script),
             ("authority", job.authority.unwrap_or(&self.authority).display().to_string()),
             ("stand-ins", "./stand-ins".to_owned()),
         ];

@@ -17,7 +17,7 @@ use crate::search::plan::Plan;
 pub const TRIAL: &str = "trial";
 
 /// The options that decide when an agent sends what. Any agent gets them as they were recorded.
-const PACING_OPTIONS: [&str; 8] = [
+pub(super) const PACING_OPTIONS: [&str; 8] = [
     "delay",
     "disable_timeout",
     "login_timeout",
@@ -135,7 +135,8 @@ pub(crate) fn find_recorded_actions(plan: &Plan, pair: &TestPair) -> Result<Vec<
     Ok(episodes)
 }
 
-/// Returns the case that repeats an action at `stage_spec`, which is the device or a replay of it.
+/// Returns the case that repeats an action at `stage_spec`, which is the device or a replay of it. Its options are
+/// inferred from the device and from the recorded session.
 pub(crate) fn recorded_case(
     plan: &Plan,
     spec: &DeviceSpec,

@@ -3,11 +3,12 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use fencelab_devices::DeviceSpec;
 use fencelab_devices::time::Pace;
+use fencelab_devices::{DeviceSpec, Power, recorded_timeline};
 use fencelab_transcript::Transcript;
 
 use super::actions::{RecordedAction, recorded_case};
+use super::call::OwnCall;
 use crate::exec::discovery::AgentUnderTest;
 use crate::exec::loopback::ProcessEnvironment;
 use crate::model::case::Case;
@@ -37,11 +38,19 @@ pub struct ReplaySettings {
     pub watches_programs: bool,
     /// Whether the agent is told that the fencing daemon runs it.
     pub as_service: bool,
+    /// Whether the options are inferred although the call is known, as they were for an older baseline.
+    pub infers_options: bool,
 }
 
 impl Default for ReplaySettings {
     fn default() -> Self {
-        Self { slowdown: 1.0, options: BTreeMap::new(), watches_programs: false, as_service: false }
+        Self {
+            slowdown: 1.0,
+            options: BTreeMap::new(),
+            watches_programs: false,
+            as_service: false,
+            infers_options: false,
+        }
     }
 }
 
@@ -65,6 +74,11 @@ impl ReplayJob {
         }
     }
 
+    /// Returns whether the agent gets the call of the transcript.
+    pub(crate) fn has_own_call(&self) -> bool {
+        OwnCall::of(self).is_some()
+    }
+
     pub(super) fn play(
         &self,
         plan: &Plan,
@@ -77,10 +91,21 @@ impl ReplayJob {
             Counterpart::Description => Arc::clone(&self.device),
         };
         let mut case = recorded_case(plan, &self.device, &stage, &self.subject, &self.recorded);
-        case.options.extend(settings.options.clone());
+        let mut given = plan.options.clone();
+        given.extend(settings.options.clone());
+        let subject = match OwnCall::of(self) {
+            Some(call) if counterpart == Counterpart::Replay && !settings.infers_options => {
+                case.options = call.options(&given);
+                call.subject(&given)
+            }
+            _ => {
+                case.options.extend(settings.options.clone());
+                Arc::clone(&self.subject)
+            }
+        };
         case.as_service = settings.as_service;
 
-        let executor = executors::for_agent(processes, stage, Arc::clone(&self.subject), &plan.stop)
+        let executor = executors::for_agent(processes, stage, subject, &plan.stop)
             .ok_or("external agents cannot be run here")?;
         let runs =
             if settings.watches_programs { RequiredRuns::WithToolsWatched } else { RequiredRuns::Once };
@@ -93,6 +118,12 @@ impl ReplayJob {
         let mut replay = Arc::unwrap_or_clone(replay.map_err(|error| error.to_string())?);
         replay.sandbox.clone_from(&self.device.sandbox);
         replay.provenance.call.clone_from(&self.device.provenance.call);
+        // A plug of unknown state begins on, which would hide how long an `on` has to wait for it.
+        if self.recorded.action.final_power() == Some(Power::On)
+            && recorded_timeline(&self.recorded.transcript).is_some_and(|it| !it.power_changes().is_empty())
+        {
+            replay.plant.plugs.iter_mut().for_each(|(_, power)| *power = Power::Off);
+        }
         Ok(Arc::new(replay))
     }
 }
