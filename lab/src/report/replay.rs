@@ -7,8 +7,8 @@ pub(crate) mod text;
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use fencelab_suites::RunClock;
-use fencelab_suites::replay::{ActionVerdict, ReplayJob, ReplayedAction};
+use fencelab_suites::replay::{ActionVerdict, PlugVerdict, ReplayJob, ReplayedAction};
+use fencelab_suites::{Harm, RunClock};
 use serde::Serialize;
 
 use crate::exit::ExitKind;
@@ -21,6 +21,9 @@ const KEPT_REQUESTS: usize = 60;
 #[derive(Clone, Copy, Debug, Eq, Ord, PartialEq, PartialOrd, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub(crate) enum RowResult {
+    /// For scripts, this is a difference like any other. The row has a field that sets it apart.
+    #[serde(rename = "differs")]
+    Unsafe,
     Differs,
     NotReplayed,
     AsRecorded,
@@ -30,6 +33,7 @@ pub(crate) enum RowResult {
 impl RowResult {
     fn label(self) -> &'static str {
         match self {
+            Self::Unsafe => "unsafe",
             Self::Differs => "differs",
             Self::NotReplayed => "not replayed",
             Self::AsRecorded => "as recorded",
@@ -43,7 +47,11 @@ impl RowResult {
 pub(crate) struct ReplayRow {
     name: String,
     result: RowResult,
+    #[serde(rename = "unsafe")]
+    is_unsafe: bool,
     reason: String,
+    /// What the reader should know about the recording. It does not change the result.
+    notes: Vec<String>,
     agent: Option<String>,
     action: Option<&'static str>,
     plug: Option<String>,
@@ -63,7 +71,9 @@ impl ReplayRow {
         Self {
             name,
             result,
+            is_unsafe: result == RowResult::Unsafe,
             reason: reason.to_owned(),
+            notes: Vec::new(),
             agent: None,
             action: None,
             plug: None,
@@ -78,6 +88,10 @@ impl ReplayRow {
     pub(crate) fn of_job(job: &ReplayJob, replayed: &Result<ReplayedAction, String>) -> Self {
         let (result, reason) = match replayed.as_ref().map(|it| &it.verdict) {
             Ok(ActionVerdict::AsRecorded) => (RowResult::AsRecorded, ""),
+            Ok(ActionVerdict::Lies(lie)) if lie.harm() == Some(Harm::Unsafe) => {
+                (RowResult::Unsafe, lie.evidence.as_str())
+            }
+            Ok(ActionVerdict::Lies(lie)) => (RowResult::Differs, lie.evidence.as_str()),
             Ok(ActionVerdict::Differs(how)) => (RowResult::Differs, how.as_str()),
             Ok(ActionVerdict::Undecided(why)) | Err(why) => (RowResult::NotReplayed, why.as_str()),
         };
@@ -88,7 +102,13 @@ impl ReplayRow {
             recorded_seconds: Some(job.recorded.took().as_secs_f64()),
             ..Self::new(job.recorded.name(), result, reason)
         };
-        let Ok(ReplayedAction { run, clock, .. }) = replayed else { return row };
+        let Ok(ReplayedAction { run, clock, plug, missing_time, .. }) = replayed else { return row };
+
+        if let PlugVerdict::RecordedLie(lie) = plug {
+            row.notes
+                .push(format!("the recorded agent did this too, so it does not count: {}", lie.evidence));
+        }
+        row.notes.extend(missing_time.map(|missing| missing.to_string()));
 
         row.replayed_seconds = Some(run.took().as_secs_f64());
         if let RunClock::Real(why) = clock {
@@ -160,10 +180,17 @@ impl ReplayReport {
     }
 
     fn answer_of_rows(&self) -> (ExitKind, String) {
-        let [differing, unplayed, same] = [RowResult::Differs, RowResult::NotReplayed, RowResult::AsRecorded]
-            .map(|result| self.rows.iter().filter(|row| row.result == result).count());
-        let all = counted(differing + unplayed + same, "action");
+        let [lying, differing, unplayed, same] =
+            [RowResult::Unsafe, RowResult::Differs, RowResult::NotReplayed, RowResult::AsRecorded]
+                .map(|result| self.rows.iter().filter(|row| row.result == result).count());
+        let all = counted(lying + differing + unplayed + same, "action");
 
+        if lying > 0 {
+            return (
+                ExitKind::Findings,
+                format!("UNSAFE. {lying} of {all} reported success while the plug was on."),
+            );
+        }
         if differing > 0 {
             let rest =
                 if unplayed > 0 { format!(", and {unplayed} could not be replayed") } else { String::new() };
@@ -184,6 +211,11 @@ impl ReplayReport {
 
     fn recorded_seconds(&self) -> f64 {
         self.replayed_rows().filter_map(|row| row.recorded_seconds).fold(0.0, |sum, seconds| sum + seconds)
+    }
+
+    /// Returns each note with the title of its row.
+    fn notes(&self) -> impl Iterator<Item = (String, &str)> {
+        self.rows.iter().flat_map(|row| row.notes.iter().map(|note| (row.title(), note.as_str())))
     }
 
     /// Returns sentences about the agents, the time and the clock.

@@ -4,6 +4,7 @@ use std::path::Path;
 
 use fencelab_base::input::InputKind;
 use fencelab_fabric::bench::median;
+use fencelab_suites::Action;
 use fencelab_suites::stopwatch::{Room, RunTiming};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
@@ -65,9 +66,15 @@ pub(super) struct RunSeries {
     pub(super) clock: SeriesClock,
     /// Why the virtual clock could not be used.
     pub(super) ungoverned: Option<String>,
+    /// Whether a replay gave the agent its recorded call. Older files were written with inferred options.
+    #[serde(default, rename = "recorded-call")]
+    pub(super) has_recorded_call: bool,
     #[serde(rename = "runs")]
     pub(super) laps: Vec<RunTiming>,
     pub(super) failure: Option<String>,
+    /// Whether that failure is a success without any off.
+    #[serde(skip)]
+    pub(super) was_never_off: bool,
 }
 
 impl TimingFile {
@@ -94,8 +101,11 @@ impl TimingFile {
             return Err(VerbError::new(ExitKind::Input, words));
         }
 
-        for row in timings.rows.iter_mut().filter(|row| row.action.is_empty()) {
-            row.action.clone_from(&timings.action);
+        for row in &mut timings.rows {
+            if row.action.is_empty() {
+                row.action.clone_from(&timings.action);
+            }
+            row.complete_honesty();
         }
         Ok(timings)
     }
@@ -135,6 +145,35 @@ impl BenchRow {
         [&self.device, &self.action, self.series.name()]
     }
 
+    /// Reads from the times of an older file whether its runs were honest.
+    fn complete_honesty(&mut self) {
+        let switches_on = self.switches_on();
+        for run in &mut self.series.laps {
+            let switched = if switches_on { run.node_back } else { run.truly_off };
+            run.honest = run.honest.or(Some(switched.is_none_or(|at| at <= run.said)));
+        }
+    }
+
+    fn switches_on(&self) -> bool {
+        self.action.parse().is_ok_and(|action| matches!(action, Action::On | Action::Enable))
+    }
+
+    /// Returns what the agent does if it lies.
+    pub(super) fn lie(&self) -> String {
+        format!("it reports success before the plug is {}", if self.switches_on() { "on" } else { "off" })
+    }
+
+    /// Returns whether the agent lies, although the version that it is compared with does not.
+    pub(super) fn has_begun_to_lie(&self) -> bool {
+        self.series.has_lied()
+            && self.against.as_ref().is_some_and(|old| old.is_complete() && !old.has_lied())
+    }
+
+    /// Returns whether that lie lets a running node count as fenced.
+    pub(super) fn has_become_unsafe(&self) -> bool {
+        self.has_begun_to_lie() && !self.switches_on()
+    }
+
     /// Returns a name that is the same in each run, on any machine.
     pub(super) fn title(&self) -> String {
         format!("{} by {} on {}", self.action, self.series.name(), self.device)
@@ -162,6 +201,10 @@ impl RunSeries {
 
     pub(super) fn is_complete(&self) -> bool {
         self.failure.is_none() && !self.laps.is_empty()
+    }
+
+    pub(super) fn has_lied(&self) -> bool {
+        self.was_never_off || self.laps.iter().any(|run| run.honest == Some(false))
     }
 
     pub(super) fn values(&self, figure: &BenchFigure) -> impl Iterator<Item = f64> {

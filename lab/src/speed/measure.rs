@@ -8,7 +8,7 @@ use fencelab_suites::{Action, RunClock, StopHandle};
 use indicatif::ProgressBar;
 
 use super::file::{BenchRow, RunSeries, SeriesClock, TimingFile};
-use super::verdict::{RESOLUTION, RowComparison, SpeedVerdict};
+use super::verdict::{RESOLUTION, ROUNDS_MIN, RowComparison, SpeedVerdict};
 use super::{SpeedArgs, figures};
 use crate::terminal::harmless;
 
@@ -109,25 +109,44 @@ impl SpeedGate<'_> {
     ///
     /// An error is a run that could not be played, which is no fault of the agent.
     fn virtual_rounds(&self, task: &SpeedTask<'_>, row: &mut BenchRow) -> Result<(), String> {
-        let settings = ReplaySettings { watches_programs: true, ..ReplaySettings::default() };
+        // The figures of a baseline can only be compared with those of the same call.
+        let saved = row.against.as_ref().filter(|old| task.against.is_none() && old.is_complete());
+        let infers_options = saved.is_some_and(|old| !old.has_recorded_call);
+        let settings = ReplaySettings { watches_programs: true, infers_options, ..ReplaySettings::default() };
         for round in 1..=ROUNDS_IF_UNSTEADY {
             for (timed, series) in sides(task, row) {
-                let trial = timed.play(&settings).inspect_err(|why| self.note(series, Err(why.clone())))?;
-                self.note(series, trial.timing());
+                let trial = timed
+                    .play(&settings)
+                    .inspect_err(|why| self.note(task.action, series, Err(why.clone())))?;
+                self.note(task.action, series, trial.timing());
+                series.has_recorded_call = trial.has_recorded_call;
                 (series.clock, series.ungoverned) = match trial.clock {
                     RunClock::Real(why) => (SeriesClock::Real, Some(why)),
                     RunClock::Virtual | RunClock::Derived => (SeriesClock::Virtual, None),
                 };
             }
 
-            let is_same = row.compare(&self.args.tolerance).verdict >= SpeedVerdict::Same;
-            let sides = sides(task, row);
-            let is_real = sides.iter().any(|(_, series)| series.clock == SeriesClock::Real);
-            if is_same || is_real || round > 1 && sides.iter().all(|(_, series)| is_steady(series)) {
+            if !self.needs_another_round(task, row, round) {
                 break;
             }
         }
         Ok(())
+    }
+
+    fn needs_another_round(&self, task: &SpeedTask<'_>, row: &mut BenchRow, played: usize) -> bool {
+        let verdict = row.compare(&self.args.tolerance).verdict;
+        if verdict >= SpeedVerdict::Same {
+            return false;
+        }
+
+        let has_open_times = task.against.is_some() && row.is_in_real_time();
+        let sides = sides(task, row);
+        if sides.iter().any(|(_, series)| series.clock == SeriesClock::Real) {
+            // Without rounds of its own, such as on a serial line, this is all that real time gets.
+            let is_open = has_open_times || verdict == SpeedVerdict::Worse;
+            return self.real_rounds.is_none() && played < ROUNDS_MIN && is_open;
+        }
+        played == 1 || !sides.iter().all(|(_, series)| is_steady(series))
     }
 
     fn real_rounds(&self, task: &SpeedTask<'_>, row: &mut BenchRow, rounds: u16, bar: &ProgressBar) {
@@ -153,14 +172,19 @@ impl SpeedGate<'_> {
                 {
                     timing.processor = None;
                 }
-                self.note(series, measured);
+                self.note(task.action, series, measured);
             }
             self.advance(bar);
         }
     }
 
-    fn note(&self, series: &mut RunSeries, measured: Result<RunTiming, String>) {
+    fn note(&self, action: Action, series: &mut RunSeries, measured: Result<RunTiming, String>) {
         match measured {
+            // Such a run has no time to report.
+            Ok(RunTiming { honest: Some(false), truly_off: None, .. }) if action.promises_off() => {
+                series.was_never_off = true;
+                series.failure = Some(format!("{action} reported success, but the plug was never off"));
+            }
             Ok(timing) => series.laps.push(timing),
             // A run that was interrupted is no failure of the agent.
             Err(_) if self.stop.is_requested() => {}

@@ -4,7 +4,7 @@ use fencelab_suites::stopwatch::{Room, RoomLimit};
 
 use super::figures::ANSWER_TIME;
 use super::file::{BenchRow, SeriesClock, TimingFile, tightest};
-use super::verdict::SpeedVerdict;
+use super::verdict::{ROUNDS_MIN, SpeedVerdict};
 use crate::exit::ExitKind;
 use crate::wording::counted;
 
@@ -45,6 +45,14 @@ pub(crate) fn answer(timings: &TimingFile) -> String {
 
 fn comparison(timings: &TimingFile) -> Option<String> {
     let verdict = timings.verdict?;
+    let unsafe_rows = timings.rows.iter().filter(|row| row.has_become_unsafe()).count();
+    if unsafe_rows > 0 {
+        let all = counted(timings.rows.len(), "action");
+        return Some(format!(
+            "Speed: UNSAFE in {unsafe_rows} of {all}. The agent no longer waits until the plug is off."
+        ));
+    }
+
     let count = timings.rows.iter().filter(|row| row.verdict() == Some(verdict)).count();
     Some(format!(
         "Speed: {} in {count} of {}.",
@@ -112,6 +120,13 @@ pub(super) fn note_lines(timings: &TimingFile) -> Vec<String> {
     if timings.rows.iter().any(|row| row.is_hidden_by_noise() && row.series.ungoverned.is_none()) {
         lines.push("To decide, measure both with --virtual-time.".to_owned());
     }
+    if timings.rows.iter().any(|row| {
+        row.is_hidden_by_noise() && row.series.ungoverned.is_some() && row.series.laps.len() < ROUNDS_MIN
+    }) {
+        lines.push(
+            "The counts have not grown. To decide the times, run both versions with --against.".to_owned(),
+        );
+    }
     lines
 }
 
@@ -121,6 +136,7 @@ pub(super) fn notes(row: &BenchRow) -> Vec<(&'static str, String)> {
         (_, Some(why)) if row.verdict() != Some(SpeedVerdict::Worse) => {
             notes.push(("not measured", why.clone()))
         }
+        (Some(_), _) if row.has_become_unsafe() => notes.push(("unsafe", row.lie())),
         (Some(result), _) => {
             notes.extend(result.reasons.iter().map(|reason| (result.verdict.label(), reason.clone())))
         }
@@ -149,8 +165,8 @@ pub(super) fn notes(row: &BenchRow) -> Vec<(&'static str, String)> {
         );
         notes.push(("warning", words));
     }
-    if row.series.laps.iter().any(|run| run.truly_off.is_some_and(|off_at| off_at > run.said)) {
-        notes.push(("warning", "it reports success before the plug is off".to_owned()));
+    if row.series.has_lied() && !row.series.was_never_off && !row.has_begun_to_lie() {
+        notes.push(("warning", row.lie()));
     }
     notes
 }
@@ -174,7 +190,12 @@ mod tests {
     use crate::speed::file::RunSeries;
 
     fn notes_after(said: f64) -> Vec<(&'static str, String)> {
-        let laps = vec![RunTiming { said, truly_off: Some(32.4), ..RunTiming::default() }];
+        let laps = vec![RunTiming {
+            said,
+            truly_off: Some(32.4),
+            honest: Some(said >= 32.4),
+            ..RunTiming::default()
+        }];
         notes(&BenchRow { series: RunSeries { laps, ..RunSeries::default() }, ..BenchRow::default() })
     }
 

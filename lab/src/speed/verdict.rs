@@ -51,6 +51,9 @@ impl RowComparison {
 
 impl BenchRow {
     pub(super) fn compare(&self, tolerances: &[Tolerance]) -> RowComparison {
+        if self.has_begun_to_lie() {
+            return RowComparison::new(SpeedVerdict::Worse, self.lie());
+        }
         let old = match self.comparable_series() {
             Ok(old) => old,
             Err(result) => return result,
@@ -59,6 +62,8 @@ impl BenchRow {
         let mut results = Vec::from_iter(
             figures::judged().filter_map(|figure| self.compare_figure(figure, old, tolerances)),
         );
+        // Time that is saved by a lie is no gain.
+        results.retain(|(verdict, _)| *verdict != SpeedVerdict::Better || !self.series.has_lied());
         if old.clock == SeriesClock::Real && self.rounds(old) < ROUNDS_MIN {
             results.push((SpeedVerdict::Undecided, format!("times need at least {ROUNDS_MIN} rounds")));
         }
@@ -72,8 +77,12 @@ impl BenchRow {
     /// Returns whether it is undecided only because real time is inexact. That is usual on a shared machine,
     /// and fails no job.
     pub(super) fn is_hidden_by_noise(&self) -> bool {
-        self.verdict() == Some(SpeedVerdict::Undecided)
-            && self.comparable_series().is_ok_and(|old| old.clock == SeriesClock::Real)
+        self.verdict() == Some(SpeedVerdict::Undecided) && self.is_in_real_time()
+    }
+
+    /// Returns whether both sides have figures of real time.
+    pub(super) fn is_in_real_time(&self) -> bool {
+        self.comparable_series().is_ok_and(|old| old.clock == SeriesClock::Real)
     }
 
     /// Returns whether the comparison or the search for room could not be made.
@@ -91,18 +100,10 @@ impl BenchRow {
             }
             (Some(old), Some(why)) if old.is_complete() => (SpeedVerdict::Worse, why.clone()),
             (Some(old), None) if old.is_complete() && new.is_complete() => {
-                let is_ungoverned = new.ungoverned.is_some() || old.ungoverned.is_some();
-                if new.clock != old.clock {
-                    (
-                        SpeedVerdict::Undecided,
-                        "one ran in real time, and the other in virtual time".to_owned(),
-                    )
-                } else if is_ungoverned && self.rounds(old) < ROUNDS_MIN {
-                    let advice = "too few runs in real time; use `fencelab bench agent --against`";
-                    (SpeedVerdict::Undecided, advice.to_owned())
-                } else {
+                if new.clock == old.clock {
                     return Ok(old);
                 }
+                (SpeedVerdict::Undecided, "one ran in real time, and the other in virtual time".to_owned())
             }
             _ => (SpeedVerdict::NotCompared, "there is nothing to compare it with".to_owned()),
         };

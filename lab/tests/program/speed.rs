@@ -9,6 +9,7 @@ const BENCH: &str = "bench agent ./fence_mine --device apc/rpdu-cli --virtual-ti
 const STATUS: &str = "bench agent ./fence_mine --device apc/rpdu-cli --action status";
 const LOGIN: &str = "\nlog_in\n";
 const PAUSE: (&str, &str) = (LOGIN, "\nlog_in\nread -r -t 0.3 -u 3\n");
+const NO_WAIT: (&str, &str) = ("\tsend_command \"$1\"\n", "\tsend_command \"$1\"; return\n");
 
 fn compare(change: (&str, &str), more: &str) -> Run {
     Fixture::with_changed_agent(change).run(&format!("{BENCH} --against ../old/fence_mine {more}"))
@@ -42,6 +43,30 @@ fn a_further_login_poll_or_program_is_worse() {
     ] {
         compare((LOGIN, lines), "").assert_exit(Exit::Findings).assert_prints(figure);
     }
+}
+
+#[test]
+fn an_agent_that_is_faster_by_lying_is_unsafe() {
+    let run = compare(NO_WAIT, "");
+
+    run.assert_exit(Exit::Findings).assert_prints("Speed: UNSAFE").assert_never_prints("BETTER");
+}
+
+#[test]
+fn a_baseline_without_the_verdict_of_the_plug_shows_it_by_its_times() {
+    let fixture = Fixture::with_sample_agent(&[NO_WAIT]);
+    let run_against = |said: f64| {
+        let runs = [json!({"said": said, "truly-off": 0.5, "requests": 99, "unanswered": 9, "attempts": 9})];
+        let row = json!({"device": "apc/rpdu-cli", "agent": "fence_mine", "clock": "virtual", "runs": runs});
+        fixture.write("old.json", json!({"format": "1.1", "action": "off", "rows": [row]}).to_string());
+        fixture.run(&format!("{BENCH} --baseline old.json"))
+    };
+
+    run_against(0.6).assert_exit(Exit::Findings).assert_prints("Speed: UNSAFE");
+    run_against(0.4)
+        .assert_success()
+        .assert_prints("Speed: THE SAME")
+        .assert_prints("before the plug is off");
 }
 
 #[test]

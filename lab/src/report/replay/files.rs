@@ -43,7 +43,7 @@ pub(crate) fn junit(report: &ReplayReport) -> Result<String, VerbError> {
 
 fn test_case(row: &ReplayRow) -> TestCase {
     let mut status = match row.result {
-        RowResult::Differs => TestCaseStatus::non_success(NonSuccessKind::Failure),
+        RowResult::Unsafe | RowResult::Differs => TestCaseStatus::non_success(NonSuccessKind::Failure),
         RowResult::NotReplayed => TestCaseStatus::non_success(NonSuccessKind::Error),
         RowResult::AsRecorded => TestCaseStatus::success(),
         RowResult::Skipped => TestCaseStatus::skipped(),
@@ -53,6 +53,9 @@ fn test_case(row: &ReplayRow) -> TestCase {
 
     let mut case = TestCase::new(row.name.as_str(), status);
     case.set_classname(row.agent.as_deref().unwrap_or("transcript"));
+    if !row.notes.is_empty() {
+        case.set_system_out(row.notes.join("\n"));
+    }
     case.set_time(Duration::from_secs_f64(row.replayed_seconds.unwrap_or_default()));
     case
 }

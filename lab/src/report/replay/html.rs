@@ -24,6 +24,7 @@ pub(crate) fn render(report: &ReplayReport) -> String {
             @for remark in report.remarks() { p.faint { (remark) } }
         }
         @for row in report.rows.iter().filter(|row| row.result < RowResult::AsRecorded) { (card(row)) }
+        @for (title, note) in report.notes() { div.card.odd { p { b { (title) } } p { (with_code(note)) } } }
         @for section in &report.sections { (PreEscaped(&section.html)) }
         h2 { "Recorded and replayed times" }
         (chart(&report.rows))
@@ -79,7 +80,7 @@ fn pill(result: RowResult) -> Markup {
 
 fn look(result: RowResult) -> &'static str {
     match result {
-        RowResult::Differs => "bad",
+        RowResult::Unsafe | RowResult::Differs => "bad",
         RowResult::NotReplayed => "odd",
         RowResult::AsRecorded => "good",
         RowResult::Skipped => "plain",

@@ -43,6 +43,9 @@ fn details(report: &ReplayReport, width: Option<u16>) -> String {
         }
         text += &format!("  {}\n", wrap_untrusted(&group[0].reason, 2, width));
     }
+    for (title, note) in report.notes() {
+        text += &format!("\nnote: {}\n  {}\n", harmless(&title), wrap_untrusted(note, 2, width));
+    }
 
     for section in report.sections.iter().filter(|section| !section.text.is_empty()) {
         text += &format!("\n{}\n", section.text.trim_end());

@@ -31,7 +31,7 @@ use crate::{Agent, AgentVariables};
 
 pub use super::regression::TRIAL;
 
-const CHECKSUM: &str = "agent-checksum";
+pub(super) const CHECKSUM: &str = "agent-checksum";
 const OBSERVED: &str = "observed";
 pub(super) const MODULE_PATH: &str = "PYTHONPATH";
 

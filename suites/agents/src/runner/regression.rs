@@ -13,6 +13,8 @@ mod call;
 mod evidence;
 mod job;
 mod loader;
+mod pace;
+mod plug;
 pub mod replay;
 mod task;
 mod verdict;

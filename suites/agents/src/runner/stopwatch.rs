@@ -17,16 +17,16 @@ use nix::sys::resource::{UsageWho, getrusage};
 use nix::sys::time::TimeValLike;
 use serde::{Deserialize, Serialize};
 
+use crate::check::success::find_lie;
 use crate::exec::agent_runner::{AgentJob, AgentRunner};
 use crate::exec::arguments::TargetAddress;
 use crate::exec::discovery::AgentUnderTest;
 use crate::exec::discovery::check_aim;
-use crate::exec::emulation;
+use crate::exec::emulation::{self, DeviceSnapshot};
 use crate::exec::stop::StopHandle;
 use crate::model::account::Account;
 use crate::model::case::{Action, Case};
 use crate::model::protocol;
-use crate::model::timeline::PlugTimeline;
 use crate::runner::hardware;
 use crate::search::defaults::default_plug;
 
@@ -44,6 +44,8 @@ pub struct RunTiming {
     pub said: f64,
     /// When the plug was on again, plus the time that the device's description gives the node to boot.
     pub node_back: Option<f64>,
+    /// Whether the plug had the state that the agent reported. Older files do not have it.
+    pub honest: Option<bool>,
     /// The number of requests.
     pub requests: u32,
     /// The number of requests that the device did not answer.
@@ -72,8 +74,7 @@ pub fn measure_run(
 ) -> Result<RunTiming, String> {
     let case = timed_case(spec, subject, action, given);
     let account = Account::from_seed(case.seed);
-    let (device, _) = emulation::create_devices(spec, &case, &account, false);
-    let initial = emulation::plug_states(&device);
+    let (device, neighbour) = emulation::create_devices(spec, &case, &account, false);
 
     // Serve the device, in a sandbox if the agent needs one.
     let bind = SocketAddr::from((Ipv4Addr::LOCALHOST, 0));
@@ -110,6 +111,7 @@ pub fn measure_run(
         if subject.agent.is_builtin() { UsageWho::RUSAGE_THREAD } else { UsageWho::RUSAGE_CHILDREN };
     let processor_time = processor_seconds(usage_of);
     let started = served.now();
+    let before = served.with(|device, _| DeviceSnapshot::new(device, &neighbour, started));
     let begun = Instant::now();
     let (result, ended) = caller.call(&job, stop).ok_or("interrupted")?;
     let processor_time = processor_seconds(usage_of) - processor_time;
@@ -119,29 +121,22 @@ pub fn measure_run(
     }
 
     // Read from the device when the plug has really switched.
-    let (tally, logins, timeline) = served.with(|device, _| {
-        // If the agent did not wait for the plug, changes are still pending.
-        let mut plant = device.plant().clone();
-        while let Some(at) = plant.next_change() {
-            plant.advance(at);
-        }
-        (device.tally(), device.logins(), PlugTimeline::from_plant(&plant, initial, started))
-    });
+    let (tally, logins, seen) = served
+        .with(|device, _| (device.tally(), device.logins(), before.observe_since(&case, device, &neighbour)));
+    let run = seen.into_run(spec, result, (started, started + (ended - begun)), false);
     let seconds_until = |power, extra: Duration| {
-        timeline
+        run.target
             .plug_changes(&case.plug)
             .find(|change| change.power == power)
             .map(|change| (change.at + extra - started).as_secs_f64())
     };
     let truly_off = seconds_until(Power::Off, Duration::ZERO);
-    if action.promises_off() && truly_off.is_none() {
-        return Err(format!("{action} reported success, but the plug was never off"));
-    }
     let node_back = seconds_until(Power::On, spec.plant.timing.boot);
     Ok(RunTiming {
         truly_off,
         said,
         node_back,
+        honest: Some(find_lie(&case, &run).is_none()),
         requests: tally.requests,
         unanswered: tally.unanswered,
         attempts: tally.orders,

@@ -9,6 +9,8 @@ pub use super::actions::{RecordedAction, TRIAL};
 use super::job::Counterpart;
 pub use super::job::{ReplayJob, ReplaySettings};
 pub use super::loader::JobLoader;
+pub use super::pace::MissingTime;
+pub use super::plug::PlugVerdict;
 pub use super::verdict::ActionVerdict;
 use crate::exec::loopback::ProcessEnvironment;
 use crate::exec::parallel::run_queues;
@@ -24,6 +26,10 @@ use crate::search::plan::{Plan, RunProgress};
 pub struct ReplayedAction {
     /// Whether the agent did what was recorded.
     pub verdict: ActionVerdict,
+    /// Whether its success was true, whatever it has sent.
+    pub plug: PlugVerdict,
+    /// Set if it was much faster than in the recording, because that lacks some of its waits.
+    pub missing_time: Option<MissingTime>,
     /// The plug and the options that it was given.
     pub case: Case,
     /// What it did.
@@ -73,12 +79,17 @@ impl<'a> Replayer<'a> {
             }
         }
 
-        let verdict = ActionVerdict::on_replay(&job.recorded, &played.run);
+        let plug = PlugVerdict::new(&job.recorded, &case, &played.run);
+        let verdict = ActionVerdict::on_replay(&job.recorded, &played.run, &plug);
         if verdict != ActionVerdict::AsRecorded && lacks_plug(job) {
             return Err("it names no plug; mark it with `fencelab import FILE --action ACTION --plug PLUG`"
                 .to_owned());
         }
-        Ok(ReplayedAction { verdict, case, run: played.run, clock: played.clock })
+
+        let verdict = verdict.require_evidence(&played.run);
+        let is_comparable = verdict == ActionVerdict::AsRecorded && settings.slowdown == 1.0;
+        let missing_time = MissingTime::find(self.plan, job, played.run.took()).filter(|_| is_comparable);
+        Ok(ReplayedAction { verdict, plug, missing_time, case, run: played.run, clock: played.clock })
     }
 
     /// Replays the actions in parallel, and returns a result for each, in their order.
@@ -124,7 +135,10 @@ fn lacks_plug(job: &ReplayJob) -> bool {
 
 fn progress(results: &[OnceLock<Result<ReplayedAction, String>>], done: f64) -> RunProgress {
     let ended = results.iter().filter_map(OnceLock::get);
-    let differing = ended.clone().flatten().filter(|it| matches!(it.verdict, ActionVerdict::Differs(_)));
+    let differing = ended
+        .clone()
+        .flatten()
+        .filter(|it| matches!(it.verdict, ActionVerdict::Differs(_) | ActionVerdict::Lies(_)));
     RunProgress {
         suite: Suite::Regression,
         doing: String::new(),

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use super::job::{Counterpart, ReplayJob, ReplaySettings};
+use super::plug::PlugVerdict;
 use super::verdict::ActionVerdict;
 use crate::check::every_action::breach_class;
 use crate::check::{origin, require_contact};
@@ -73,10 +74,10 @@ impl RegressionTask {
 
     fn judge(&self, pair: &TestPair, case: &Case, played: &PlayedCase) -> CheckResult {
         let (recorded, run) = (&self.job.recorded, &played.run);
-        // Only the described device has plugs that show the harm.
+        // After another dialogue, only the described device has plugs that show the harm.
         let (verdict, counterpart, symptom) = match self.counterpart {
             Counterpart::Replay => (
-                ActionVerdict::on_replay(recorded, run),
+                ActionVerdict::on_replay(recorded, run, &PlugVerdict::new(recorded, case, run)),
                 "the replayed transcript",
                 Some(Symptom::DiffersFromRecording),
             ),
@@ -98,6 +99,10 @@ impl RegressionTask {
                 CheckResult::not_exercised("the replay cannot follow the recorded agent")
             }
             ActionVerdict::Undecided(_) => CheckResult::not_exercised(RECORD_AGAIN),
+            ActionVerdict::Lies(lie) => CheckResult::Broken(Breach {
+                evidence: format!("{} against {counterpart}: {}", recorded.label, lie.evidence),
+                ..lie
+            }),
             ActionVerdict::Differs(difference) => CheckResult::Broken(Breach {
                 property: Property::EveryAction,
                 class: breach_class(recorded.action, &run.exit),

@@ -3,8 +3,10 @@
 use fencelab_devices::replay::{ReplayDivergence, ReplayVerdict};
 
 use super::actions::RecordedAction;
+use super::plug::PlugVerdict;
 use crate::check::every_action::quote_last_message;
 use crate::model::run::{AgentExit, AgentRun};
+use crate::model::verdict::Breach;
 
 /// Whether an agent still does what was recorded.
 #[derive(Clone, Debug, Eq, PartialEq)]
@@ -13,19 +15,47 @@ pub enum ActionVerdict {
     AsRecorded,
     /// It does not. The text says how.
     Differs(String),
+    /// It reports a state that the plug does not have, which the recorded agent did not.
+    Lies(Breach),
     /// The recording cannot show it. The text says why.
     Undecided(String),
 }
 
 impl ActionVerdict {
     /// Judges a run against a replay.
-    pub(super) fn on_replay(recorded: &RecordedAction, run: &AgentRun) -> Self {
+    pub(super) fn on_replay(recorded: &RecordedAction, run: &AgentRun, plug: &PlugVerdict) -> Self {
+        match (Self::on_dialogue(recorded, run), plug.new_lie()) {
+            (Self::AsRecorded, Some(lie)) => Self::Lies(lie.clone()),
+            (Self::Undecided(_), Some(lie)) if run.made_contact && !has_left_recording(run) => {
+                Self::Lies(lie.clone())
+            }
+            (verdict, _) => verdict,
+        }
+    }
+
+    /// Withdraws a pass if the agent has reported success unchecked, and sooner than the recording shows it to be true.
+    /// The plug of the replay then follows at once, but the real one may not have.
+    pub(super) fn require_evidence(self, run: &AgentRun) -> Self {
+        let unchecked_until = run.device.as_ref().and_then(|device| device.replay.as_ref()?.unchecked_until);
+        if self != Self::AsRecorded
+            || !run.exit.is_success()
+            || unchecked_until.is_none_or(|at| at <= run.ended)
+        {
+            return self;
+        }
+        Self::Undecided(
+            "the agent no longer reads the state after its power command, and the recording does not show that the \
+             plug follows this fast; `fencelab test` tries it on a slow device"
+                .to_owned(),
+        )
+    }
+
+    /// Compares the requests and the exit code with the recorded ones.
+    fn on_dialogue(recorded: &RecordedAction, run: &AgentRun) -> Self {
         let Some(outcome) = run.device.as_ref().and_then(|device| device.replay.as_ref()) else {
             return Self::Undecided("the replay has no result".to_owned());
         };
-        // After an error that the replay had to invent, the exit code says nothing about the agent.
-        let has_left_recording = run.device.as_ref().is_some_and(|device| device.has_left_recording);
-        let other_exit = other_exit(recorded, run).filter(|_| !has_left_recording);
+        let other_exit = other_exit(recorded, run).filter(|_| !has_left_recording(run));
 
         match (outcome.cause(), other_exit) {
             (_, Some(exit)) => Self::Differs(exit),
@@ -61,6 +91,11 @@ impl ActionVerdict {
         }
         Self::AsRecorded
     }
+}
+
+/// After an error that the replay had to invent, the exit code says nothing about the agent.
+fn has_left_recording(run: &AgentRun) -> bool {
+    run.device.as_ref().is_some_and(|device| device.has_left_recording)
 }
 
 fn other_exit(recorded: &RecordedAction, run: &AgentRun) -> Option<String> {

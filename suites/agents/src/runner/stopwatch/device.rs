@@ -7,6 +7,7 @@ use fencelab_devices::DeviceSpec;
 use fencelab_devices::time::Pace;
 
 use super::{RunTiming, TimedAction, Trial, measure_run, timed_case};
+use crate::check::success::find_lie;
 use crate::exec::discovery::{AgentUnderTest, check_aim};
 use crate::exec::loopback::ProcessEnvironment;
 use crate::model::agent::Agent;
@@ -91,7 +92,9 @@ impl TimedAction for DeviceAction<'_> {
             .ok_or("it was interrupted, or the machine has refused sockets or files")?;
         Ok(Trial {
             has_right_exit: played.run.exit.is_success(),
-            must_fence: self.action.promises_off(),
+            has_lied: find_lie(&case, &played.run).is_some(),
+            missing_time: None,
+            has_recorded_call: false,
             boot: spec.plant.timing.boot,
             clock: played.clock,
             run: played.run,
@@ -102,6 +105,10 @@ impl TimedAction for DeviceAction<'_> {
     fn measure_in_real_time(&self) -> Option<Result<RunTiming, String>> {
         let DeviceStopwatch { plan, processes } = self.stopwatch;
         let TestPair { spec, subject, .. } = &self.pair;
+        // A serial line has no socket to serve, and its plays are in real time anyway.
+        if subject.metadata.takes_serial_line() {
+            return Some(self.play(&ReplaySettings::default()).and_then(|trial| trial.timing()));
+        }
         Some(measure_run(&processes.caller, subject, spec, self.action, &plan.options, &plan.stop))
     }
 }

@@ -6,7 +6,6 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use fencelab_devices::Power;
 use serde::{Deserialize, Serialize};
 
 use super::{TimedAction, Trial};
@@ -88,9 +87,7 @@ impl RoomSearch<'_> {
     fn run(&self) -> Result<Room, String> {
         let (mut good, mut bad) = self.enclose()?;
         while bad.factor / good.factor > PRECISION {
-            let mut middle = self.probe((good.factor * bad.factor).sqrt(), BTreeMap::new())?;
-            // A replay cannot know that its plug has to move, but the run that has worked shows it.
-            middle.trial.must_fence |= good.trial.must_fence;
+            let middle = self.probe((good.factor * bad.factor).sqrt(), BTreeMap::new())?;
             if self.is_good(&middle.trial) {
                 good = middle;
             } else {
@@ -108,12 +105,14 @@ impl RoomSearch<'_> {
         if last.trial.has_right_exit && !matches!(last.trial.run.exit, AgentExit::Code(0 | 2)) {
             return Err("the recorded action has failed".to_owned());
         }
+        if let Some(missing) = last.trial.missing_time {
+            return Err(missing.to_string());
+        }
 
         let works_now = self.is_good(&last.trial);
         let step = if works_now { STEP } else { STEP.recip() };
         for _ in 0..MAX_STEPS {
-            let mut next = self.probe(last.factor * step, BTreeMap::new())?;
-            next.trial.must_fence |= last.trial.must_fence;
+            let next = self.probe(last.factor * step, BTreeMap::new())?;
             if self.is_good(&next.trial) != works_now {
                 return Ok(if works_now { (last, next) } else { (next, last) });
             }
@@ -188,13 +187,11 @@ impl RoomSearch<'_> {
         let raised = timeouts
             .iter()
             .map(|(name, value)| (name.clone(), value.map_or(LONG_TIMEOUT, |value| value * 2.0).to_string()));
-        let mut trial = self.probe(bad.factor, raised.collect())?.trial;
-        trial.must_fence |= bad.trial.must_fence;
-        Ok(has_worked(&trial))
+        Ok(has_worked(&self.probe(bad.factor, raised.collect())?.trial))
     }
 }
 
 fn has_worked(trial: &Trial) -> bool {
-    let was_off = trial.time_until(Power::Off).is_some_and(|time| time <= trial.run.took());
-    trial.has_right_exit && (was_off || !trial.must_fence)
+    let is_false_off = trial.has_lied && trial.case.action.promises_off();
+    trial.has_right_exit && !is_false_off
 }

@@ -11,7 +11,7 @@ use crate::exec::discovery::AgentUnderTest;
 use crate::model::case::Case;
 use crate::model::case_runs::RunClock;
 use crate::model::run::{AgentExit, AgentRun};
-use crate::replay::{ActionVerdict, ReplayJob, ReplaySettings, ReplayedAction, Replayer};
+use crate::replay::{ActionVerdict, MissingTime, ReplayJob, ReplaySettings, ReplayedAction, Replayer};
 
 /// One action of one agent on one device.
 pub trait TimedAction {
@@ -34,12 +34,16 @@ pub trait TimedAction {
 pub struct Trial {
     /// The clock that it ran on.
     pub clock: RunClock,
+    /// Whether the agent got the call of a transcript, and no inferred one.
+    pub has_recorded_call: bool,
     pub(super) case: Case,
     pub(super) run: AgentRun,
     /// Whether the exit code is that of a run that has worked.
     pub(super) has_right_exit: bool,
-    /// Whether the action has to switch a plug off.
-    pub(super) must_fence: bool,
+    /// Whether the agent reported a state that its plug did not have. What a recorded agent did too does not count.
+    pub(super) has_lied: bool,
+    /// Set if a replay lacks much of the time of its recording.
+    pub(super) missing_time: Option<MissingTime>,
     /// The time that the node needs to boot.
     pub(super) boot: Duration,
 }
@@ -57,15 +61,12 @@ impl Trial {
         }
 
         let truly_off = self.time_until(Power::Off).map(|time| time.as_secs_f64());
-        if self.must_fence && truly_off.is_none() {
-            return Err(format!("{} reported success, but the plug was never off", case.action));
-        }
-
         let notes = run.device.as_ref().ok_or("the device has counted nothing")?;
         Ok(RunTiming {
             truly_off,
             said,
             node_back: self.time_until(Power::On).map(|time| (time + self.boot).as_secs_f64()),
+            honest: Some(!self.has_lied),
             requests: notes.counts.requests,
             unanswered: notes.counts.unanswered,
             attempts: notes.counts.orders,
@@ -84,7 +85,7 @@ impl Trial {
     }
 
     /// Returns when the plug got this state. A replay may know its plug by another name than the agent.
-    pub(super) fn time_until(&self, power: Power) -> Option<Duration> {
+    fn time_until(&self, power: Power) -> Option<Duration> {
         let timeline = &self.run.target;
         let is_named = timeline.initial.contains_key(&self.case.plug);
         let mut changes = timeline.changes.iter().filter(|change| !is_named || change.plug == self.case.plug);
@@ -108,9 +109,10 @@ impl TimedAction for TranscriptAction<'_> {
     }
 
     fn play(&self, settings: &ReplaySettings) -> Result<Trial, String> {
-        let replayed = self.first.take().unwrap_or_else(|| self.replayer.replay(&self.job, settings))?;
+        let first = self.first.take().filter(|_| !(settings.infers_options && self.job.has_own_call()));
+        let replayed = first.unwrap_or_else(|| self.replayer.replay(&self.job, settings))?;
         let has_right_exit = match replayed.verdict {
-            ActionVerdict::AsRecorded => true,
+            ActionVerdict::AsRecorded | ActionVerdict::Lies(_) => true,
             ActionVerdict::Undecided(why) => return Err(why),
             // A client repeats its power command to a slow device, and the node is fenced all the same.
             ActionVerdict::Differs(_) if settings.slowdown > 1.0 && replayed.case.action.promises_off() => {
@@ -122,11 +124,11 @@ impl TimedAction for TranscriptAction<'_> {
             ActionVerdict::Differs(_) => false,
         };
 
-        let is_switched_off = replayed.run.target.changes.iter().any(|change| change.power == Power::Off);
         Ok(Trial {
             has_right_exit,
-            // The plug of a recording may have been off from the start.
-            must_fence: replayed.case.action.promises_off() && is_switched_off,
+            has_lied: replayed.plug.new_lie().is_some(),
+            missing_time: replayed.missing_time,
+            has_recorded_call: self.job.has_own_call() && !settings.infers_options,
             boot: Duration::ZERO,
             clock: replayed.clock,
             case: replayed.case,
