@@ -24,6 +24,7 @@ mod help;
 mod highlight;
 mod identity;
 mod input;
+mod kept_inputs;
 mod logging;
 mod network;
 mod outcome;
@@ -58,7 +59,7 @@ fn main() -> ExitCode {
     }
     let (cli, matches) = help::parse();
     let flight_recorder = logging::start(&cli.verb);
-    match output::check_reports(&matches).and_then(|()| cli::run(cli.verb)) {
+    match kept_inputs::check_reports(&matches).and_then(|()| cli::run(cli.verb)) {
         Ok(exit) => {
             if exit == exit::ExitKind::Success
                 && let Some(recorder) = flight_recorder

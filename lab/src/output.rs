@@ -1,8 +1,5 @@
 //! Writes results to standard output or to files. A file is overwritten only on request, or by a report.
 
-mod content;
-mod protection;
-
 use std::io::{self, BufWriter, StdoutLock, Write};
 use std::path::{Path, PathBuf};
 
@@ -13,7 +10,6 @@ use fencelab_base::input::InputKind;
 use fencelab_serve::authority_certificate;
 use fencelab_transcript::Error;
 
-pub(crate) use self::protection::{check_reports, check_reports_against};
 use crate::exit::{ExitKind, OrExit, VerbError};
 
 /// Writes to standard output.

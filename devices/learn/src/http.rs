@@ -29,7 +29,7 @@ mod xml_pattern;
 use std::path::Path;
 use std::sync::Arc;
 
-pub(crate) use self::answer::{for_plug, literal};
+pub(crate) use self::answer::for_plug;
 pub(crate) use self::audit::audit;
 use self::login::LearntLogin;
 use self::model::HttpModel;

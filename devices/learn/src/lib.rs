@@ -36,6 +36,7 @@ pub mod sandbox;
 mod snmp;
 mod story;
 mod table;
+mod table_candidates;
 mod timing;
 mod trial;
 pub mod verify;

@@ -15,7 +15,6 @@ use std::ops::Range;
 use std::path::Path;
 use std::time::Duration;
 
-use fencelab_devices::protocol::console::replay as console_replay;
 use fencelab_devices::spec::DeviceSpec;
 use fencelab_devices::{LeftOut, Power};
 
@@ -27,11 +26,10 @@ use crate::error::LearnError;
 use crate::follow::{DelayBounds, OrderEffect};
 use crate::note::{Certainty, LearnNote};
 use crate::story::{self, ActionGoal, AgentAction, EvidenceLine};
-use crate::trial::Trial;
-use crate::{console, description, http, timing};
+use crate::{description, timing};
 
 /// The name of the plug of a device whose marks name none.
-const ONLY_PLUG: &str = "system";
+pub(crate) const ONLY_PLUG: &str = "system";
 
 /// The recorded answers of one plug, by request and power.
 pub struct RecordedTable {
@@ -139,36 +137,12 @@ enum RowRole {
 }
 
 impl RecordedTable {
-    /// Returns the tables that the recordings allow, the simplest first. A console has several, because its prompts
-    /// may or may not tell its menus apart.
-    ///
-    /// There is none for other protocols than consoles and plain HTTP, and none unless `status` has seen a plug both
-    /// on and off.
-    #[must_use]
-    pub fn candidates(transcripts: &[NamedTranscript]) -> Vec<Self> {
-        let Some(plug) = switched_plug(transcripts) else { return Vec::new() };
-        let mut used = crate::answer_times::without_invented(transcripts).into_owned();
-        used.retain(|named| {
-            let is_about_plug = |act: &AgentAction| act.plug.is_none() || act.plug == plug;
-            Trial::of(named).is_none() && acts_of(named).iter().all(is_about_plug)
-        });
-
-        let name = plug.as_deref().unwrap_or(ONLY_PLUG);
-        let speaks =
-            |names: &[&str]| used.iter().all(|it| names.contains(&&*it.transcript.header.link.protocol));
-        let dialogues = if crate::redfish::is_spoken_in(&used) || crate::ribcl::is_spoken_in(&used) {
-            Vec::new()
-        } else if speaks(&["http", "https"]) {
-            vec![http::table::read(&used, name)]
-        } else if speaks(console_replay::NAMES) {
-            console::table::read(&used, name)
-        } else {
-            Vec::new()
-        };
-        dialogues.into_iter().filter_map(|dialogue| Self::new(dialogue, plug.as_deref(), &used)).collect()
-    }
-
-    fn new(dialogue: TableDialogue, plug: Option<&str>, transcripts: &[NamedTranscript]) -> Option<Self> {
+    /// Returns `None` unless `status` has seen both powers, and `off` and `on` each have a request of their own.
+    pub(crate) fn new(
+        dialogue: TableDialogue,
+        plug: Option<&str>,
+        transcripts: &[NamedTranscript],
+    ) -> Option<Self> {
         let TableDialogue { face, requests, calls } = dialogue;
         let mut left_out = vec![LeftOut::List, LeftOut::ListStatus];
         left_out.extend(plug.map(|_| LeftOut::OtherPlugs));
@@ -265,12 +239,6 @@ impl RecordedTable {
 
 pub(crate) fn acts_of(named: &NamedTranscript) -> Vec<AgentAction> {
     story::acts(&named.name.as_str().into(), &named.transcript)
-}
-
-/// Returns the plug that was switched off first. The inner `None` stands for a device with one plug.
-fn switched_plug(transcripts: &[NamedTranscript]) -> Option<Option<String>> {
-    let mut acts = transcripts.iter().flat_map(acts_of);
-    acts.find(|act| act.goal == ActionGoal::Power(Power::Off) && act.has_succeeded()).map(|act| act.plug)
 }
 
 /// Returns how long a command takes to act. An agent asks until it sees the new state, so all its readings but the

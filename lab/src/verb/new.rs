@@ -49,7 +49,7 @@ pub(crate) fn run(args: &NewArgs) -> Result<ExitKind, VerbError> {
 /// Ends as the test, and so returns only after a failure. `opened` gets the folder as soon as it has been read.
 fn record_and_test(args: &NewArgs, opened: &mut Option<DraftFolder>) -> Result<Infallible, VerbError> {
     let input = piped_options(&args.command)?;
-    crate::output::check_reports_against(&args.test.words, &input)?;
+    crate::kept_inputs::check_reports_against(&args.test.words, &input)?;
     let mut questions = Questions::open(!input.is_empty());
     // Ctrl-C at a question ends this process at once.
     if questions.has_terminal()

@@ -288,7 +288,10 @@ fn an_address_that_cannot_be_offered_is_not_judged_by_the_run_of_a_plain_case() 
     let fixture = with_draft(&draft_with(&format!("port = {port}")), SOUND);
     fixture.edit("fence_mine", "plug password", "plug password inet4_only");
 
-    fixture.run(&format!("{OFF} --suite conformance --property reaches-device")).assert_success();
+    // In the network of agents the port would be free.
+    fixture
+        .run(&format!("{OFF} --suite conformance --property reaches-device --host-network"))
+        .assert_success();
 }
 
 #[test]

@@ -11,8 +11,9 @@ use super::find::{CallFindings, CallKey, CallList, CallStep, PLUG_MARK};
 use crate::description::{quoted, toml_pattern};
 use crate::dialogue::listing::StateCell;
 use crate::error::LearnError;
+use crate::escape::literal;
 use crate::follow::DelayBounds;
-use crate::http::{for_plug, literal};
+use crate::http::for_plug;
 use crate::note::{Certainty, LearnNote};
 use crate::timing;
 

@@ -11,6 +11,7 @@ use super::{further_states, page_parts};
 use crate::description::quoted;
 use crate::dialogue::signs::{ABSENT, PowerSign};
 use crate::dialogue::words::{self, AnswerWord};
+use crate::escape::literal;
 use crate::timing;
 use fencelab_devices::Power;
 
@@ -383,10 +384,4 @@ fn call_id(answer: &str, words: &[AnswerWord<'_>]) -> Option<usize> {
     };
     let value_index = words.iter().position(|word| word.text == "id" && is_outermost(word))? + 1;
     if value_index < words.len() { Some(value_index) } else { None }
-}
-
-/// Returns a template that stands for this text.
-pub(crate) fn literal(text: &str) -> String {
-    let is_special = text.ends_with('{') || ["{{", "{%", "{#"].iter().any(|start| text.contains(start));
-    if is_special { text.replace('{', "{{ '{' }}") } else { text.to_owned() }
 }

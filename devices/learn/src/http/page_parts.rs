@@ -5,10 +5,11 @@ use std::ops::Range;
 
 use fencelab_devices::Power;
 
-use super::answer::{for_plug, literal};
+use super::answer::for_plug;
 use super::plugs::HttpStep;
 use super::rows::PlugRow;
 use crate::dialogue::words;
+use crate::escape::literal;
 
 const BITS_PER_DIGIT: usize = 4;
 

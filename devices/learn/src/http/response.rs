@@ -5,10 +5,10 @@ use std::collections::BTreeMap;
 use fencelab_transcript::redact::PLACEHOLDER;
 use fencelab_wire::http::Response;
 
-use super::answer::literal;
 use super::exchange::OWN_HOST;
 use super::page_parts::replace_name;
 use crate::description::quoted;
+use crate::escape::literal;
 
 /// Header fields that belong to one connection or one moment.
 const TRANSIENT: [&str; 5] = ["connection", "content-length", "date", "keep-alive", "transfer-encoding"];

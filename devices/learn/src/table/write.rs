@@ -8,7 +8,7 @@ use fencelab_devices::duration;
 use super::answers::RowAnswers;
 use super::{RecordedTable, RowRole, StatePlace, TableAnswer, TableRow};
 use crate::description::quoted;
-use crate::http::literal;
+use crate::escape::literal;
 use crate::timing;
 
 const SHOWS: &str = "{{ plug.shows }}";

@@ -3,6 +3,8 @@
 //! A report replaces its file without `--force`, and `--json` is a switch in some verbs, so `--json cib.xml` is an easy slip.
 //! The rule reads the parsed command line, which makes it hold for every verb before that starts.
 
+mod content;
+
 use std::ffi::{OsStr, OsString};
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
@@ -11,7 +13,7 @@ use clap::ArgMatches;
 use clap::parser::ValueSource;
 use fencelab_suites::shell_quote;
 
-use super::content::{FileContent, UserInput};
+use self::content::{FileContent, UserInput};
 use crate::credentials::arguments;
 use crate::exit::{ExitKind, VerbError};
 
