@@ -105,7 +105,8 @@ fn an_agent_that_ignores_its_endpoint_reaches_nothing() {
 #[test]
 fn the_same_agent_reaches_the_server_and_the_credentials_without_a_sandbox() {
     let machine = UserMachine::new("fence_curious");
-    let output = machine.test(fencelab(), "./test/open");
+    let words = ["test", "./test/open", "--action", "status", "--suite", "conformance", "--host-network"];
+    let output = machine.run(fencelab().args(words));
     assert_eq!(output.code, Some(0), "{}", output.text());
     assert!(machine.log().contains("status library server credentials"), "{}", machine.log());
     assert!(machine.server.accept().is_ok());

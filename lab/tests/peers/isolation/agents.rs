@@ -48,7 +48,7 @@ impl Site {
         let (tcp, udp) =
             (self.server.local_addr().unwrap().port(), self.datagrams.local_addr().unwrap().port());
         format!(
-            "echo >>'{}'\necho 2>&- >/dev/udp/127.0.0.1/{udp}\ntrue 2>&- >/dev/tcp/127.0.0.1/{tcp} && has_reached=yes\n",
+            "echo >>'{}'\necho 2>/dev/null >/dev/udp/127.0.0.1/{udp}\ntrue 2>/dev/null >/dev/tcp/127.0.0.1/{tcp} && has_reached=yes\n",
             self.fixture.path_text("starts")
         )
     }
@@ -99,8 +99,7 @@ fn no_verb_lets_an_agent_reach_a_second_server() {
         "test ./fence_web my/web --suite regression",
         "hunt ./fence_web ./strip --cases 10",
         "replay my/web --agent ./fence_web",
-        "bench agent --agent ./fence_web --device ./strip --action off",
-        "list agents --corpus .",
+        "bench agent ./fence_web --device ./strip --action off",
     ] {
         run(line);
     }
@@ -138,7 +137,7 @@ fn one_option_gives_the_network_back_and_a_failure_names_it() {
         &format!("test ./fence_web ./strip {ONE_CASE}"),
         &format!("test ./fence_web my/web {ONE_CASE}"),
         "replay my/web --agent ./fence_web",
-        "bench agent --agent ./fence_web --device ./strip --action off",
+        "bench agent ./fence_web --device ./strip --action off",
     ] {
         site.fixture.run(line).assert_prints(advice);
         site.fixture.run(&format!("{line} --host-network")).assert_success().assert_never_prints(advice);
@@ -170,7 +169,7 @@ fn a_password_script_and_a_recorded_command_keep_the_network() {
 fn a_proxy_gets_no_request_for_the_device() {
     let site = Site::new();
     let proxy = format!("http://{}", site.server.local_addr().unwrap());
-    let status = r#"status) curl -sfm 5 -u "$username:$password" "http://$ip:$ipport/outlets/$plug" >answer || exit 1; grep -q ON answer || exit 2 ;;"#;
+    let status = r#"status) answer=$(curl -sfm 5 -u "$username:$password" "http://$ip:$ipport/outlets/$plug") || exit 1; [[ $answer == *ON* ]] || exit 2 ;;"#;
     site.write_agent("");
     site.fixture.edit("fence_web", "case $action in\n", &format!("case $action in\n{status}\n"));
     let record = format!(
