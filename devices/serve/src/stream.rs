@@ -352,12 +352,8 @@ pub(super) async fn converse(
         tokio::select! {
             biased;
             piece = output.recv() => match piece {
-                Some(piece) if !piece.is_empty() => {
-                    if writer.write_all(&piece).await.is_err() {
-                        pump.feed(peer, &[]);
-                        return;
-                    }
-                }
+                // A client that has left may have sent a last line, so only the read ends the connection.
+                Some(piece) if !piece.is_empty() => _ = writer.write_all(&piece).await,
                 _ => {
                     let _ = writer.shutdown().await;
                     return;

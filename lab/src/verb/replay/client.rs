@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::net::SocketAddr;
 use std::path::Path;
+use std::time::{Duration, Instant};
 
 use anyhow::{Context, anyhow};
 use fencelab_devices::replay::{DivergenceKind, ReplayOutcome};
@@ -27,6 +28,10 @@ use crate::ready::ready_line;
 use crate::scratch;
 use crate::signals::{ShutdownSignals, runtime};
 use crate::terminal::harmless;
+
+/// A session may outlive its client, as in IPMI, so the wait for its end has a limit.
+const LAST_INPUT_LIMIT: Duration = Duration::from_secs(3);
+const LAST_INPUT_POLL: Duration = Duration::from_millis(10);
 
 pub(super) fn run(args: &ReplayArgs) -> Result<ExitKind, VerbError> {
     let transcript = input::transcript(&args.file)?;
@@ -77,10 +82,27 @@ pub(super) fn run(args: &ReplayArgs) -> Result<ExitKind, VerbError> {
         eprintln!("{ready}");
         let status = command(&args.command, &place, folder.as_deref(), &mut signals).await?;
         served.catch_up();
+        await_last_input(&device).await;
         let place = folder.is_none().then(|| place.to_string());
         let run = exit_code(status).map(|exit| ClientRun { exit, recorded, place });
         report_differences(&name, &device, run)
     })
+}
+
+/// Waits until the device has read what a client has sent just before its end, such as a logout.
+async fn await_last_input(device: &DeviceHandle) {
+    let lacks_input = || {
+        device.with(|device, _| {
+            device.sessions() > 0
+                && device.divergences().is_empty()
+                && device.replay_outcome().is_some_and(|outcome| outcome.cause().is_some())
+        })
+    };
+
+    let deadline = Instant::now() + LAST_INPUT_LIMIT;
+    while lacks_input() && Instant::now() < deadline {
+        tokio::time::sleep(LAST_INPUT_POLL).await;
+    }
 }
 
 /// The socket or pseudo-terminal on which the replay serves.
