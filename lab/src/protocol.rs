@@ -9,6 +9,7 @@ mod ipmi;
 mod links;
 mod snmp;
 pub(crate) mod stand_ins;
+pub(crate) mod web;
 
 use fencelab_transcript::{EventKind, MessageBody, TranscriptEvent};
 use serde_json::Value;

@@ -31,6 +31,7 @@ pub(crate) const ALL_KEYS: &[&str] = &[
     "auth",
     "privacy",
     "identity",
+    "certificate",
     "prompt",
 ];
 

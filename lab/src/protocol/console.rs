@@ -9,10 +9,11 @@ use crate::credentials::file::{self, LoginFileFormat};
 use crate::credentials::variable;
 use crate::exit::VerbError;
 
-const LOGIN_FILE: LoginFileFormat = LoginFileFormat {
+pub(super) const LOGIN_FILE: LoginFileFormat = LoginFileFormat {
     begin: &["user"],
-    keys: &["user", "password", "identity", "prompt"],
-    hint: "write lines user=… and password=…; for SSH by key identity=FILE, with its passphrase as password; prompt=WORDS if \
+    keys: &["user", "password", "identity", "certificate", "prompt"],
+    hint: "write lines user=… and password=…; for SSH by key identity=FILE, with its passphrase as password; for TLS \
+           certificate=FILE, with identity=FILE for its key; prompt=WORDS if \
            the device asks for a secret in words of its own",
 };
 
@@ -25,6 +26,8 @@ pub(crate) fn read_logins(file: Option<&Path>) -> Result<Vec<ConsoleCredential>,
     };
     file::read(path, &LOGIN_FILE)?
         .iter()
+        // A certificate alone is a login too, but it has no secret to mask.
+        .filter(|lines| lines.get("certificate").is_none() || lines.get("password").is_some())
         .map(|lines| {
             login(lines.get("user"), lines.get("password"), lines.get("identity"), lines.get("prompt"))
                 .ok_or_else(|| lines.error("there is neither a password nor an identity in it"))

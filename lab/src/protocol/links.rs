@@ -92,20 +92,15 @@ impl LinkName {
                 ..TELNET
             },
             Self::Http => HTTP,
-            Self::Https => LinkFacts {
-                open: |file| Ok(link::web::link(&link::web::HTTPS, &console::read_logins(file)?)),
-                ..HTTP
-            },
+            Self::Https => LinkFacts { open: |file| super::web::open(&link::web::HTTPS, file), ..HTTP },
             Self::Redfish => LinkFacts {
-                open: |file| Ok(link::web::link(&link::web::REDFISH, &console::read_logins(file)?)),
+                open: |file| super::web::open(&link::web::REDFISH, file),
                 has_one_plug: true,
                 ..HTTP
             },
-            Self::Ribcl => LinkFacts {
-                open: |file| Ok(link::web::link(&link::web::TLS, &console::read_logins(file)?)),
-                has_one_plug: true,
-                ..HTTP
-            },
+            Self::Ribcl => {
+                LinkFacts { open: |file| super::web::open(&link::web::TLS, file), has_one_plug: true, ..HTTP }
+            }
             Self::Telnet => TELNET,
             Self::Raw => {
                 LinkFacts { open: |file| Ok(link::console::raw(&console::read_logins(file)?)), ..TELNET }

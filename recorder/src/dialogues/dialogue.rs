@@ -36,7 +36,7 @@ pub(super) struct StreamState {
 impl StreamState {
     pub(super) fn new(turns: TurnBuilder, carrier: &StreamCarrier, at: Duration, details: Map) -> Self {
         let telnet = matches!(carrier, StreamCarrier::Telnet).then(TelnetObserver::default);
-        let is_web = matches!(carrier, StreamCarrier::Http | StreamCarrier::Https);
+        let is_web = matches!(carrier, StreamCarrier::Http | StreamCarrier::Https(_));
         let turns = if is_web { turns.with_messages(http::unpack_contents) } else { turns };
         let open = Some((at, details));
         let inline_passwords = InlinePasswords::default();

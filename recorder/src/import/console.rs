@@ -316,7 +316,7 @@ pub fn import(
     let transcripts = transcripts.map(|(protocol, sessions)| {
         // These files contain only text, whatever the protocol was. RIBCL has no terminal, and so no echo.
         let is_ribcl = protocol.name() == link::web::TLS.name();
-        let carrier = if is_ribcl { StreamCarrier::Https } else { StreamCarrier::Raw };
+        let carrier = if is_ribcl { StreamCarrier::Https(None) } else { StreamCarrier::Raw };
         transcript(
             base_name,
             protocol,

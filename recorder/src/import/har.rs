@@ -82,7 +82,8 @@ pub fn import(name: &str, bytes: &[u8], options: &ConsoleOptions) -> Result<HarI
     let mut redactor = Redactor::new(options.secrets.clone());
     let dialogues = servers.into_iter().map(|(server, entries)| {
         let web = protocol(&entries);
-        let carrier = if web.name() == HTTP.name() { StreamCarrier::Http } else { StreamCarrier::Https };
+        let carrier =
+            if web.name() == HTTP.name() { StreamCarrier::Http } else { StreamCarrier::Https(None) };
         let streams = StreamSettings { carrier, prompts: options.prompts.clone() };
         let sessions =
             entries.into_iter().map(|entry| entry.into_session(start.unwrap_or_default(), is_dated));

@@ -7,6 +7,7 @@ use fencelab_transcript::scan::SecretScan;
 use fencelab_transcript::turns::Prompts;
 use fencelab_wire::Secret;
 use fencelab_wire::serial::Line;
+use fencelab_wire::tls::ClientCertificate;
 
 use super::{DeviceLink, LinkKind, RecordedProtocol};
 
@@ -56,8 +57,8 @@ pub struct StreamSettings {
 pub enum StreamCarrier {
     /// Plain HTTP.
     Http,
-    /// HTTP inside TLS, which the proxy terminates on both sides.
-    Https,
+    /// HTTP inside TLS, which the proxy terminates on both sides, with the certificate for the proxy's login.
+    Https(Option<ClientCertificate>),
     /// Raw TCP.
     Raw,
     /// Telnet, whose commands are mixed with the data.
@@ -124,7 +125,7 @@ impl fmt::Debug for StreamCarrier {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self {
             Self::Http => "Http",
-            Self::Https => "Https",
+            Self::Https(_) => "Https",
             Self::Raw => "Raw",
             Self::Telnet => "Telnet",
             Self::Ssh(_) => "Ssh",

@@ -1,6 +1,7 @@
 //! Links to devices that use HTTP, with or without TLS.
 
 use fencelab_transcript::turns::Prompts;
+use fencelab_wire::tls::ClientCertificate;
 
 use super::console::{ConsoleCredential, StreamCarrier};
 use super::{DeviceLink, LinkKind, RecordedProtocol, StreamSettings, console};
@@ -36,7 +37,17 @@ pub const TLS: WebProtocol = WebProtocol { name: "tls", spelling: "TLS", is_encr
 /// Returns a link over this protocol with these logins.
 #[must_use]
 pub fn link(web: &'static WebProtocol, logins: &[ConsoleCredential]) -> DeviceLink {
-    let carrier = if web.is_encrypted { StreamCarrier::Https } else { StreamCarrier::Http };
+    link_with_certificate(web, logins, None)
+}
+
+/// Like [`link`], with the certificate that the proxy shows if the device asks for one.
+#[must_use]
+pub fn link_with_certificate(
+    web: &'static WebProtocol,
+    logins: &[ConsoleCredential],
+    certificate: Option<ClientCertificate>,
+) -> DeviceLink {
+    let carrier = if web.is_encrypted { StreamCarrier::Https(certificate) } else { StreamCarrier::Http };
     DeviceLink::new(
         web,
         LinkKind::Streams(StreamSettings { carrier, prompts: Prompts::new() }),

@@ -93,7 +93,9 @@ async fn serve(client: TcpStream, device: DeviceAddress, carrier: StreamCarrier,
     }
     match carrier {
         StreamCarrier::Http => http::relay_plain(client, upstream, &device, reporters).await,
-        StreamCarrier::Https => tls::relay(client, upstream, &device, accepted, reporters).await,
+        StreamCarrier::Https(certificate) => {
+            tls::relay(client, upstream, &device, certificate, accepted, reporters).await;
+        }
         StreamCarrier::Raw | StreamCarrier::Telnet | StreamCarrier::Serial(_) => {
             let reporter = reporters.open(Map::new());
             relay::relay(client, upstream, reporter).await;

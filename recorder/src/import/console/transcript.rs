@@ -87,7 +87,7 @@ fn stream_events(
         SessionEventKind::Data(side, bytes) => Some((*side, bytes.as_slice())),
         _ => None,
     });
-    let is_terminal = !matches!(streams.carrier, StreamCarrier::Http | StreamCarrier::Https);
+    let is_terminal = !matches!(streams.carrier, StreamCarrier::Http | StreamCarrier::Https(_));
     if is_terminal && device_echoes(chunks) {
         timeline.push((session.opened, StreamEvent::Echoes));
     }

@@ -1,12 +1,15 @@
 //! Relays HTTPS. TLS cannot be observed passively, so it is terminated on both sides: the client sees a
 //! certificate of the lab, and the device's certificate is not checked.
 
+use std::fmt::Display;
 use std::io;
 use std::time::{Duration, Instant};
 
 use fencelab_transcript::Map;
 use fencelab_transcript::setup::SetupTimes;
-use fencelab_wire::tls::{self, OldServer, OldVersion, ServerCertificate, TlsSession};
+use fencelab_wire::tls::{
+    self, CertificateOffer, ClientCertificate, OldServer, OldVersion, ServerCertificate, TlsSession,
+};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 use tokio::time::timeout;
@@ -20,6 +23,11 @@ use super::web_proxy::WebRoute;
 const READ_BYTES: usize = 16_384;
 /// The time that each side has for its handshake.
 const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(20);
+/// In TLS 1.3, a device refuses a certificate only after the handshake. That is how long this may take.
+const REFUSAL_TIME: Duration = Duration::from_secs(1);
+
+const ASKS_FOR_CERTIFICATE: &str = "the device asks for a client certificate; write certificate=FILE, and \
+                                    identity=FILE for its key, in the file of --credentials";
 
 /// The TLS settings for the client of an old device, because such a client may insist on an old version.
 const OLD: OldServer = OldServer { version: OldVersion::Tls12, rsa_bits: 2048 };
@@ -29,15 +37,13 @@ pub(super) async fn relay(
     mut client: TcpStream,
     device: TcpStream,
     address: &DeviceAddress,
+    certificate: Option<ClientCertificate>,
     accepted: Instant,
     reporters: ReporterFactory,
 ) {
-    let (device, is_old) = match connect(device, address.name.as_deref()).await {
+    let (device, is_old) = match connect(device, address.name.as_deref(), certificate).await {
         Ok(connected) => connected,
-        Err(error) => {
-            return reporters
-                .refuse(Map::new(), format!("the device does not speak TLS 1.2 or 1.3: {error}"));
-        }
+        Err(why) => return reporters.refuse(Map::new(), why),
     };
     let mut details = Map::new();
     SetupTimes { handshake: accepted.elapsed(), ..SetupTimes::default() }.write_to(&mut details);
@@ -65,20 +71,40 @@ async fn accept(client: TcpStream, names: &[String], is_old: bool) -> io::Result
     TlsSide::handshake(client, session).await
 }
 
-/// Returns the connection to the device, and whether it needed older TLS.
-async fn connect(device: TcpStream, name: Option<&str>) -> io::Result<(TlsSide, bool)> {
-    let address = device.peer_addr()?;
+/// Returns the connection to the device and whether it needed older TLS, or why there is none.
+async fn connect(
+    device: TcpStream,
+    name: Option<&str>,
+    certificate: Option<ClientCertificate>,
+) -> Result<(TlsSide, bool), String> {
+    let not_tls = |error: &dyn Display| format!("the device does not speak TLS 1.2 or 1.3: {error}");
+    let address = device.peer_addr().map_err(|error| not_tls(&error))?;
     let server = name.and_then(|name| name.to_owned().try_into().ok()).unwrap_or_else(|| address.ip().into());
-    let modern = tls::connect(tls::unverified_client().map_err(io::Error::other)?, server)?;
-    let refusal = match TlsSide::handshake(device, modern).await {
+    let mut config = tls::unverified_client().map_err(|error| not_tls(&error))?;
+    let has_certificate = certificate.is_some();
+    let offer = CertificateOffer::add_to(&mut config, certificate);
+
+    let modern = async {
+        let mut side = TlsSide::handshake(device, tls::connect(config, server)?).await?;
+        if offer.was_asked() && !has_certificate {
+            timeout(REFUSAL_TIME, side.decrypt_more()).await.unwrap_or(Ok(()))?;
+        }
+        Ok::<_, io::Error>(side)
+    };
+    let refusal = match modern.await {
         Ok(side) => return Ok((side, false)),
+        Err(error) if offer.was_asked() && has_certificate => {
+            return Err(format!("the device refuses the client's certificate: {error}"));
+        }
+        Err(_) if offer.was_asked() => return Err(ASKS_FOR_CERTIFICATE.to_owned()),
         Err(error) => error,
     };
+
     let old = async {
         TlsSide::handshake(TcpStream::connect(address).await?, tls::old::connect(name.unwrap_or_default())?)
             .await
     };
-    old.await.map(|side| (side, true)).map_err(|error| io::Error::other(format!("{refusal}; {error}")))
+    old.await.map(|side| (side, true)).map_err(|error| not_tls(&format_args!("{refusal}; {error}")))
 }
 
 /// The socket and the TLS session of one side.

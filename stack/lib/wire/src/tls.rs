@@ -2,6 +2,7 @@
 //! certificate. `rustls` implements the protocol. Each run of the program has its own authority, which signs
 //! the certificates of its devices.
 
+mod client_certificate;
 #[cfg_attr(not(feature = "old-tls"), path = "tls/no_old.rs")]
 pub mod old;
 mod session;
@@ -19,6 +20,7 @@ use rustls::crypto::{CryptoProvider, ring};
 use rustls::pki_types::{CertificateDer, PrivateKeyDer, ServerName, UnixTime};
 use rustls::{ClientConfig, DigitallySignedStruct, Error, ServerConfig, SignatureScheme};
 
+pub use client_certificate::{CertificateOffer, ClientCertificate, ClientCertificateError};
 pub use session::{TlsAcceptor, TlsSession, acceptor, acceptor_for_names, acceptor_with, connect};
 
 /// The newest version of TLS that an old device supports.
