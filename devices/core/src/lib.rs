@@ -54,6 +54,7 @@ pub mod shape;
 pub mod spec;
 pub mod time;
 pub mod variant;
+pub mod wording;
 
 pub use basis::{Sighting, SourceBasis};
 pub use credentials::{Credentials, DeviceLogin, SharedAddress};

@@ -62,8 +62,17 @@ impl DeviceSpec {
     /// # Errors
     /// Transcripts of this protocol cannot be replayed.
     pub fn from_transcript(transcript: Transcript) -> Result<Arc<Self>, Error> {
+        Self::from_recordings(transcript, &[])
+    }
+
+    /// Like [`from_transcript`](Self::from_transcript), with other recorded actions of the same plug. They show which
+    /// requests switch, and answer the reads that the transcript lacks.
+    ///
+    /// # Errors
+    /// Transcripts of this protocol cannot be replayed.
+    pub fn from_recordings(transcript: Transcript, others: &[Arc<Transcript>]) -> Result<Arc<Self>, Error> {
         let header = transcript.header.clone();
-        let Some(face) = ReplayFace::new(transcript) else {
+        let Some(face) = ReplayFace::new(transcript, others) else {
             let what = format!("a transcript of `{}` cannot be replayed", header.link.protocol);
             let hint = format!("available: {}", replayed_names().join(", "));
             return Err(Error::in_file(Path::new("transcript"), what, Some(hint)));

@@ -1,21 +1,25 @@
 //! Replay: a device that answers a client from one recording.
 //!
 //! Each protocol lists its recorded requests, and says which of them equal a new one. The rest is shared: a
-//! [`Timeline`] holds their times, and `playback` chooses the answer and judges the differences.
+//! [`Timeline`] holds their times, `table` compares them with the other recordings of the plug, and `playback`
+//! chooses the answer and judges the differences.
 //!
 //! The recorded login is redacted and could not be repeated anyway, so the client logs in with the lab's
 //! credentials. A request that the recording cannot answer is a [`ReplayDivergence`], and gets an error.
 
+pub mod effects;
 pub(crate) mod handshake;
 pub mod marks;
 pub(crate) mod playback;
 mod purposes;
 pub(crate) mod request;
+pub(crate) mod table;
 mod timeline;
-pub(crate) mod wording;
+pub mod volatile;
 
 use fencelab_transcript::{LinkInfo, Transcript};
 
+use self::table::ReplaySource;
 use crate::credentials::Credentials;
 use crate::face::{DynFace, RandomSource};
 use crate::plant::Power;
@@ -34,12 +38,14 @@ pub(crate) struct ReplaySupport {
     pub(crate) client: fn(&str) -> &'static str,
     /// Returns the transport that a header names.
     pub(crate) transport: fn(&LinkInfo) -> FaceTransport,
+    /// Whether other recordings of the plug help. IPMI and SNMP define their commands, and need none.
+    pub(crate) has_table: bool,
     /// Returns the requests of a transcript with their times.
-    pub(crate) timeline: fn(&Transcript) -> Timeline,
+    pub(crate) timeline: fn(ReplaySource<'_>) -> Timeline,
     /// Returns the plugs and their initial power, as far as the recording shows them.
     pub(crate) plugs_at_start: fn(&Transcript) -> Vec<(String, Power)>,
     /// Creates the endpoint that replays a transcript.
-    pub(crate) player: fn(&Transcript, &Credentials, RandomSource<'_>) -> Box<dyn DynFace>,
+    pub(crate) player: fn(ReplaySource<'_>, &Credentials, RandomSource<'_>) -> Box<dyn DynFace>,
 }
 
 impl std::fmt::Debug for ReplaySupport {

@@ -12,7 +12,7 @@ use crate::dialogue::words::usual_meaning;
 use crate::table::acts_of;
 
 /// The faces whose states are words in a text.
-const TEXT_FACES: [&str; 2] = ["http", "console"];
+const TEXT_FACES: [&str; 3] = ["http", "console", "command"];
 /// The name of the state that no agent knows.
 const UNKNOWN: &str = "unknown";
 
@@ -54,7 +54,7 @@ impl StateWords {
 }
 
 impl LearnedDevice {
-    /// Returns the words for on and off, if the draft is a console or a web server.
+    /// Returns the words for on and off, if the draft is a console, a web server or a program.
     #[must_use]
     pub fn state_words(&self) -> Option<StateWords> {
         let (_, face) = self.text_face()?;
@@ -122,7 +122,7 @@ impl LearnedDevice {
         with_provenance(&self.toml, "unconfirmed", &faults) + &tables
     }
 
-    fn text_face(&self) -> Option<(&'static str, toml::Value)> {
+    pub(crate) fn text_face(&self) -> Option<(&'static str, toml::Value)> {
         let description: toml::Table = self.toml.parse().ok()?;
         TEXT_FACES.into_iter().find_map(|name| Some((name, description.get("face")?.get(name)?.clone())))
     }

@@ -4,6 +4,7 @@
 //! that answer changes is the order. All other calls get their recorded answer.
 
 mod find;
+pub(crate) mod table;
 mod write;
 
 use std::path::Path;
@@ -35,7 +36,7 @@ pub(super) fn learn(
 ) -> Result<LearnedDevice, LearnError> {
     let found = find::find(transcripts)?;
     let mut notes = Vec::new();
-    let tables = write::tables(&found, &options.plugs, &mut notes)?;
+    let tables = write::tables(&found, options, &mut notes)?;
     let draft_text = |lists_evidence: bool| {
         let mut text = description::head(transcripts);
         description::device(&mut text, transcripts, options, lists_evidence, None);

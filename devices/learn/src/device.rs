@@ -31,7 +31,7 @@ pub struct LearnOptions {
     pub firmware: Option<String>,
     /// The names of further plugs, for a console or a web server whose recordings do not list them.
     pub plugs: Vec<String>,
-    /// The words from which the agent reads the state of a web server's plug, if an experiment has shown them.
+    /// The words from which the agent reads the state at a web server or a program, if an experiment has shown them.
     pub state_words: Option<StateWords>,
 }
 

@@ -31,6 +31,7 @@ mod knowledge;
 mod note;
 mod redfish;
 mod rehearsal;
+mod renaming;
 mod ribcl;
 pub mod sandbox;
 mod snmp;
@@ -54,6 +55,7 @@ pub use device::{
 pub use difference::AnswerDifference;
 pub use error::LearnError;
 pub use note::{Certainty, LearnNote};
+pub use renaming::{PlugNames, RENAMED_VARIANT};
 pub use story::EvidenceLine;
 pub use table::{RecordedTable, StatePlace};
 

@@ -6,7 +6,7 @@
 
 mod answers;
 mod commands;
-mod places;
+pub(crate) mod places;
 pub(crate) mod volatile;
 mod write;
 
@@ -74,6 +74,10 @@ pub(crate) struct TableFace {
     pub(crate) modes: Vec<String>,
     /// The heading of each row.
     pub(crate) row_heading: &'static str,
+    /// The key of the status of an answer.
+    pub(crate) status_key: &'static str,
+    /// Whether its rows can say that they are harmless, which the guard of real hardware reads.
+    pub(crate) has_guard: bool,
     /// The texts that stand for variables in answers, each with its template.
     pub(crate) variables: Vec<(&'static str, &'static str)>,
     /// Whether the real device has a login that the table does not check.
@@ -85,6 +89,10 @@ pub(crate) struct TableRequest {
     pub(crate) mode: usize,
     /// The lines that match it, and those of its answer that are the same at each power.
     pub(crate) keys: String,
+    /// All that the client has sent, without its volatile words.
+    pub(crate) text: String,
+    /// The key of the text of its answer.
+    pub(crate) answer_key: &'static str,
     /// The request as people know it.
     pub(crate) label: String,
     /// Whether its protocol means it to change nothing, as a GET.
@@ -112,7 +120,7 @@ pub(crate) struct TableExchange {
 /// A recorded answer.
 #[derive(Clone)]
 pub(crate) struct TableAnswer {
-    /// Its status, in HTTP.
+    /// Its status in HTTP, or the exit code of a program.
     pub(crate) status: Option<u16>,
     pub(crate) text: String,
     pub(crate) place: EvidenceLine,

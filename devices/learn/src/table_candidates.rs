@@ -7,13 +7,13 @@ use crate::device::NamedTranscript;
 use crate::story::{ActionGoal, AgentAction};
 use crate::table::{ONLY_PLUG, RecordedTable, acts_of};
 use crate::trial::Trial;
-use crate::{answer_times, console, http, redfish, ribcl};
+use crate::{answer_times, command, console, http, redfish, ribcl};
 
 impl RecordedTable {
     /// Returns the tables that the recordings allow, the simplest first. A console has several, because its prompts
     /// may or may not tell its menus apart.
     ///
-    /// There is none for other protocols than consoles and plain HTTP, and none unless `status` has seen a plug both
+    /// There is none for other protocols than consoles, plain HTTP and programs, and none unless `status` has seen a plug both
     /// on and off.
     #[must_use]
     pub fn candidates(transcripts: &[NamedTranscript]) -> Vec<Self> {
@@ -33,6 +33,8 @@ impl RecordedTable {
             vec![http::table::read(&used, name)]
         } else if speaks(console_replay::NAMES) {
             console::table::read(&used, name)
+        } else if speaks(&[fencelab_wire::command::NAME]) {
+            vec![command::table::read(&used, name)]
         } else {
             Vec::new()
         };

@@ -5,19 +5,13 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use fencelab_devices::wording::{self, WordKind};
 use fencelab_transcript::{EventKind, MessageBody, Side, TranscriptEvent};
 use serde_json::Value;
 
 use crate::dialogue::{DialogueLine, is_http};
 use crate::protocol::message;
 
-/// A request with one of these in it asks for a state, or gives an order.
-const POWER_WORDS: [&str; 9] =
-    ["status", "state", "power", "outlet", "plug", "reset", "reboot", "chassis", "pwr"];
-/// The same, for words that count only on their own.
-const SHORT_POWER_WORDS: [&str; 6] = ["on", "off", "set", "start", "stop", "list"];
-/// A request that ends a session has one of these words.
-const FAREWELLS: [&str; 8] = ["exit", "quit", "logout", "logoff", "bye", "close", "aaalogout", "signout"];
 /// An answer of a console with one of these in it refuses the request.
 const REFUSALS: [&str; 9] = [
     "denied",
@@ -192,15 +186,16 @@ fn is_farewell(request: &str) -> bool {
     // `/x` is the command with which several console servers are left.
     request.starts_with("delete ")
         || request.trim() == "/x"
-        || words(request).any(|word| FAREWELLS.contains(&word))
+        || wording::has_part(request, &[WordKind::Logout])
+        || wording::has_word(request, &[WordKind::BareLogout])
 }
 
 fn is_about_power(request: &str, plugs: &[String]) -> bool {
     // A number alone chooses an entry of a menu.
     let has_command = request.contains(char::is_alphabetic);
     let is_plug = |word: &str| has_command && plugs.iter().any(|plug| plug.eq_ignore_ascii_case(word));
-    POWER_WORDS.iter().any(|word| request.contains(word))
-        || words(request).any(|word| SHORT_POWER_WORDS.contains(&word))
+    wording::is_about_power(request)
+        || words(request).any(|word| word == "list" || word == "set")
         || request.split_whitespace().any(is_plug)
 }
 

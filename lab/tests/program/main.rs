@@ -45,6 +45,7 @@ mod redfish;
 mod regression;
 mod replay;
 mod replay_folder;
+mod replay_table;
 mod replay_truth;
 mod safety;
 mod saved_answers;

@@ -2,9 +2,7 @@
 
 use super::described::{CommandTrigger, ConsoleCommand, ConsoleMode, ConsoleText, InterpreterSpec};
 use crate::plant::PowerCommand;
-
-/// A command that shows power counts as a query without `harmless = true`, unless its name or pattern contains one of these.
-const SWITCHING_WORDS: [&str; 9] = ["on", "off", "boot", "cycle", "set", "start", "stop", "shut", "toggle"];
+use crate::wording;
 
 /// The effect that a console command can have on power.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
@@ -40,13 +38,12 @@ impl ConsoleCommand {
     }
 
     /// Returns whether it is plainly a status query, which older descriptions do not declare: it shows power,
-    /// stays in its mode, and has none of the `SWITCHING_WORDS`.
+    /// stays in its mode, and has no word of a command in its name or pattern.
     fn is_query(&self) -> bool {
         let CommandTrigger::Line(pattern) = &self.on else { return false };
-        let words = format!("{} {pattern}", self.name).to_lowercase();
         self.go.is_none()
             && self.say.as_ref().is_some_and(ConsoleText::shows_power)
-            && !SWITCHING_WORDS.iter().any(|word| words.contains(word))
+            && !wording::may_change_anything(&format!("{} {pattern}", self.name))
     }
 }
 

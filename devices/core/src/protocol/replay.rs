@@ -10,6 +10,7 @@ use super::command::recorded;
 use crate::credentials::Credentials;
 use crate::face::{DynFace, RandomSource};
 use crate::plant::Power;
+use crate::replay::table::{self, ReplaySource};
 use crate::replay::{ReplaySupport, Timeline, handshake};
 use crate::spec::ConsoleCarrier;
 use crate::spec::{DeviceSpec, FaceSpec, FaceTransport, StandInProgram};
@@ -19,21 +20,43 @@ use crate::time::{Pace, has_measured_times};
 #[must_use]
 pub fn recorded_timeline(transcript: &Transcript) -> Option<Timeline> {
     super::find_replay_support(&transcript.header.link.protocol)
-        .map(|replayed| (replayed.timeline)(transcript))
+        .map(|replayed| (replayed.timeline)(ReplaySource::alone(transcript)))
 }
 
 /// The description of an endpoint that strictly replays one transcript.
 #[derive(Clone, Debug)]
 pub struct ReplayFace {
     transcript: Arc<Transcript>,
+    /// The same with the events of the other recordings after its own.
+    joined: Arc<Transcript>,
     replayed: &'static ReplaySupport,
 }
 
 impl ReplayFace {
     /// Returns `None` if transcripts of this protocol cannot be replayed.
-    pub(crate) fn new(transcript: Transcript) -> Option<Self> {
+    ///
+    /// `others` are further recordings of the same plug. Each must begin and end with the marks of its action.
+    #[must_use]
+    pub fn new(transcript: Transcript, others: &[Arc<Transcript>]) -> Option<Self> {
         let replayed = super::find_replay_support(&transcript.header.link.protocol)?;
-        Some(Self { transcript: Arc::new(transcript), replayed })
+        let transcript = Arc::new(transcript);
+        let joined = if replayed.has_table && !others.is_empty() {
+            Arc::new(table::join(&transcript, others.iter().map(Arc::as_ref)))
+        } else {
+            Arc::clone(&transcript)
+        };
+        Some(Self { transcript, joined, replayed })
+    }
+
+    /// Returns the times of the transcript, with the power commands that the other recordings show.
+    #[must_use]
+    pub fn timeline(&self) -> Timeline {
+        (self.replayed.timeline)(self.source())
+    }
+
+    fn source(&self) -> ReplaySource<'_> {
+        // The header is line 1.
+        ReplaySource { transcript: &self.joined, last_line: self.transcript.events.len() + 1 }
     }
 
     /// Returns the plugs and their initial power, as far as the recording shows them.
@@ -62,7 +85,7 @@ impl FaceSpec for ReplayFace {
         credentials: &Credentials,
         random: RandomSource<'_>,
     ) -> Box<dyn DynFace> {
-        (self.replayed.player)(&self.transcript, credentials, random)
+        (self.replayed.player)(self.source(), credentials, random)
     }
 
     fn replay_pace(&self, wanted: Pace) -> Option<Pace> {
@@ -78,7 +101,7 @@ impl FaceSpec for ReplayFace {
     }
 
     fn programs(&self) -> Vec<StandInProgram> {
-        recorded::programs(&recorded::calls(&self.transcript))
+        recorded::programs(&recorded::calls(&self.joined))
     }
 
     fn carrier(&self) -> Option<ConsoleCarrier> {

@@ -7,7 +7,7 @@
 use fencelab_transcript::{ActionMark, EventKind, Map, Transcript};
 use serde_json::Value;
 
-use crate::plant::Power;
+use crate::plant::{Power, PowerCommand};
 
 /// The facts about plugs that the marks of a transcript have given so far.
 #[derive(Debug, Default)]
@@ -65,10 +65,27 @@ pub(super) struct MarkedAction {
     /// The states that it takes the plug through.
     pub(super) brings: Vec<Power>,
     pub(super) only_reads: bool,
+    /// The power that it has reported, if it is a status.
+    pub(super) found: Option<Power>,
+    is_status: bool,
     has_failed: bool,
 }
 
 impl MarkedAction {
+    /// Returns false for what lies between two actions, and for an unknown action.
+    pub(super) fn is_marked(&self) -> bool {
+        self.only_reads || !self.brings.is_empty()
+    }
+
+    pub(super) fn goal(&self) -> Option<PowerCommand> {
+        match self.brings.as_slice() {
+            [] => None,
+            [Power::Off] => Some(PowerCommand::Off),
+            [Power::On] => Some(PowerCommand::On),
+            _ => Some(PowerCommand::Cycle),
+        }
+    }
+
     pub(super) fn has_switched(&self) -> bool {
         !self.brings.is_empty() && !self.has_failed
     }
@@ -85,6 +102,7 @@ pub(super) fn actions(transcript: &Transcript) -> Vec<MarkedAction> {
         }
         if let Some(ended) = actions.last_mut() {
             ended.has_failed = mark.exit.is_some_and(|exit| exit != 0);
+            ended.found = if ended.is_status { reported_power(mark) } else { None };
         }
 
         let name = mark.action.as_deref().filter(|_| mark.phase == ActionMark::BEGIN).unwrap_or_default();
@@ -95,7 +113,17 @@ pub(super) fn actions(transcript: &Transcript) -> Vec<MarkedAction> {
             _ => Vec::new(),
         };
         let only_reads = matches!(name, "status" | "monitor" | "list" | "list-status");
-        actions.push(MarkedAction { line, plug: mark.plug.clone(), brings, only_reads, has_failed: false });
+        let (plug, is_status) = (mark.plug.clone(), name == "status");
+        actions.push(MarkedAction { line, plug, brings, only_reads, is_status, ..MarkedAction::default() });
     }
     actions
+}
+
+/// Returns the power at the end of a `status`. Some agents print it, and end with 0 in any case.
+fn reported_power(end: &ActionMark) -> Option<Power> {
+    match (end.after.values().next().filter(|_| end.after.len() == 1).and_then(Value::as_str), end.exit) {
+        (Some("off"), Some(0 | 2)) | (None, Some(2)) => Some(Power::Off),
+        (Some("on") | None, Some(0)) => Some(Power::On),
+        _ => None,
+    }
 }

@@ -1,18 +1,20 @@
 //! Chooses the recorded answer to each request, by one rule for all protocols.
 //!
 //! Commands come once each, in their order. Reads and logins between them may come more or less often than
-//! recorded, and the time since the last command decides which power a read shows.
+//! recorded, and the time since the last command decides which power a read shows. A read that the recording lacks
+//! gets the answer that another recording has for it at the same power.
 
 use std::ops::Range;
 use std::time::Duration;
 
 use super::request::{Purpose, RecordedRequest};
 use super::timeline::Timeline;
-use super::wording;
+use super::volatile::{ECHO, VolatileWords};
 use crate::face::FaceContext;
 use crate::face::divergence::{DivergenceKind, ReplayDivergence, ReplayOutcome};
 use crate::plant::{Power, PowerCause};
 use crate::time::Pace;
+use crate::wording;
 
 /// The number of divergences that are kept. Only the first few explain anything.
 const DIVERGENCE_LIMIT: usize = 256;
@@ -71,7 +73,16 @@ impl Playback {
     }
 
     pub(crate) fn purpose(&self, index: usize) -> Purpose {
-        self.timeline.requests[index].purpose
+        self.timeline.request(index).0.purpose
+    }
+
+    /// Returns whether a request belongs to another recording.
+    pub(crate) fn is_of_table(&self, index: usize) -> bool {
+        index >= self.is_played.len()
+    }
+
+    pub(crate) fn volatile(&self) -> &VolatileWords {
+        &self.timeline.volatile
     }
 
     /// Returns the time for a step of a login that is made afresh.
@@ -119,6 +130,28 @@ impl Playback {
                 self.nearest(0..count)
                     .find(|index| self.timeline.effects[*index].is_steady && matches(*index))
             })
+            .or_else(|| self.find_in_table(matches, context))
+    }
+
+    /// Finds a login of another recording, or a read that it has seen at the present power of the plug.
+    fn find_in_table(&self, matches: Matcher<'_>, context: &FaceContext<'_>) -> Option<usize> {
+        let Timeline { requests, effects, table, .. } = &self.timeline;
+        let plug = effects.first()?.plug.as_deref();
+        let place = plug.and_then(|name| context.plant.index(name)).unwrap_or(0);
+        // The plug of the replay is a guess if the recording does not show what a command has led to.
+        let has_commands = requests.iter().any(|request| request.purpose == Purpose::Command);
+        let is_known = effects.iter().all(|effect| effect.known_until.is_none())
+            && (!has_commands || effects.iter().any(|effect| !effect.moves.is_empty()));
+        let power = context.plant.plugs().get(place).map(|it| it.power()).filter(|_| is_known);
+
+        (requests.len()..).zip(table).find_map(|(index, row)| {
+            let is_valid = match row.request.purpose {
+                Purpose::Login => true,
+                Purpose::Read => row.plug.as_deref() == plug && power.is_some() && row.power == power,
+                Purpose::Unrelated | Purpose::Command | Purpose::Unknown => false,
+            };
+            (is_valid && matches(index)).then_some(index)
+        })
     }
 
     /// Returns whether a client waits longer for the plug than the recorded one, which never saw it switch.
@@ -183,6 +216,11 @@ impl Playback {
     pub(crate) fn play(&mut self, now: Duration, index: usize, context: &mut FaceContext<'_>) {
         self.now = now;
         self.outcome.answered += 1;
+        if self.is_of_table(index) {
+            self.outcome.further += 1;
+            return;
+        }
+
         self.outcome.further += usize::from(self.is_played[index]);
         self.is_played[index] = true;
         if self.next_fixed().is_none_or(|fixed| index < fixed) {
@@ -245,13 +283,14 @@ impl Playback {
 
     /// Returns what a request without a recorded answer means.
     pub(crate) fn judge(&self, stray: &StrayRequest<'_>, matches: Matcher<'_>) -> DivergenceKind {
-        let Timeline { requests, effects, .. } = &self.timeline;
-        let mut commands = (0..requests.len()).filter(|index| self.purpose(*index) == Purpose::Command);
+        let count = self.is_played.len() + self.timeline.table.len();
+        let mut commands = (0..count).filter(|index| self.purpose(*index) == Purpose::Command);
         let is_command = stray.is_command
             || commands.any(|index| {
-                let plug = effects[index].plug.as_deref();
-                matches(index) || wording::is_other_command(stray.content, &requests[index].content, plug)
-            });
+                let (command, plug) = self.timeline.request(index);
+                matches(index) || wording::is_other_command(stray.content, &command.content, plug)
+            })
+            || self.timeline.known_commands.iter().any(|index| self.is_for_other_plug(stray.content, *index));
 
         match self.next_command() {
             _ if !is_command => DivergenceKind::Unrecorded,
@@ -260,6 +299,22 @@ impl Playback {
             Some(_) => DivergenceKind::OtherCommand,
             None => DivergenceKind::FurtherCommand,
         }
+    }
+
+    /// Returns whether a request is a known command with something else in the place of its plug.
+    fn is_for_other_plug(&self, content: &str, command: usize) -> bool {
+        let (command, Some(plug)) = self.timeline.request(command) else { return false };
+        let [sent, known] = [content, &command.content].map(wording::arguments);
+        // In HTTP, only the method may tell a command from a read.
+        let has_twin = self
+            .timeline
+            .requests
+            .iter()
+            .any(|it| it.purpose == Purpose::Read && it.content == command.content);
+        known.len() > 1
+            && known.contains(&plug)
+            && !has_twin
+            && wording::differs_only_in(&sent, &known, |word| word == plug || word == ECHO)
     }
 
     /// Notes a request without a recorded answer.

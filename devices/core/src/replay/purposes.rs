@@ -7,14 +7,25 @@ use std::collections::{HashMap, HashSet};
 
 use super::marks::MarkedAction;
 use super::request::{Purpose, RecordedRequest, RequestKey};
-use super::wording;
+use super::table::KnownEffect;
+use crate::wording;
 
 /// Sets the purposes of the requests of one action. Returns those after which the plug moves.
-pub(super) fn assign(requests: &mut [RecordedRequest], action: &MarkedAction) -> Vec<usize> {
+///
+/// `known` has the effect of each request, as far as the table shows it. Words decide only where it shows none.
+pub(super) fn assign(
+    requests: &mut [RecordedRequest],
+    action: &MarkedAction,
+    known: &[Option<KnownEffect>],
+) -> Vec<usize> {
     if action.only_reads {
         set_unknown(requests, 0..requests.len(), Purpose::Read);
         return Vec::new();
     }
+
+    let with_effect = |effect| (0..known.len()).filter(move |index| known[*index] == Some(effect));
+    set_unknown(requests, with_effect(KnownEffect::Reads), Purpose::Read);
+    set_unknown(requests, with_effect(KnownEffect::Switches), Purpose::Command);
 
     set_unknown(requests, enclosing_poll(requests), Purpose::Read);
     let mut commands = find_commands(requests, action);
@@ -22,6 +33,7 @@ pub(super) fn assign(requests: &mut [RecordedRequest], action: &MarkedAction) ->
         commands.drain(..commands.len().saturating_sub(action.brings.len()));
     }
     set_unknown(requests, with_other_parts(requests, &commands), Purpose::Command);
+    set_unknown(requests, with_effect(KnownEffect::Asks), Purpose::Command);
 
     // The marks say that the plug has moved, so it has done so by the last request.
     if commands.is_empty() && action.has_switched() {

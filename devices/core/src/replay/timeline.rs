@@ -4,13 +4,14 @@ use std::collections::{BTreeMap, HashSet};
 use std::ops::Range;
 use std::time::Duration;
 
-use fencelab_transcript::Transcript;
-
 use super::marks::{self, MarkedAction};
+use super::purposes;
 use super::request::{Purpose, RecordedRequest, RequestKey};
-use super::{purposes, wording};
+use super::table::{KnownEffect, ReplaySource, TableFindings, TableRow};
+use super::volatile::VolatileWords;
 use crate::plant::Power;
 use crate::time::{AnswerTimes, PowerStep, change_between, early_reads};
+use crate::wording;
 
 /// The requests of a recording of any protocol, with their times and their effects on the power.
 #[derive(Debug)]
@@ -20,6 +21,11 @@ pub struct Timeline {
     pub(super) effects: Vec<TimedEffect>,
     /// The time for a step of a login that a replay makes afresh.
     pub(super) handshake: Option<Duration>,
+    /// The requests of the other recordings. Their indexes follow those of `requests`.
+    pub(super) table: Vec<TableRow>,
+    /// The power commands of all recordings that are known by their effect, each by its index.
+    pub(super) known_commands: Vec<usize>,
+    pub(super) volatile: VolatileWords,
 }
 
 /// What a request has to do with the power.
@@ -49,21 +55,40 @@ struct AnswerChange {
 
 impl Timeline {
     pub(crate) fn new(
-        transcript: &Transcript,
-        requests: Vec<RecordedRequest>,
+        source: ReplaySource<'_>,
+        mut requests: Vec<RecordedRequest>,
         handshake: Option<Duration>,
     ) -> Self {
-        let mut timeline =
-            Self { effects: vec![TimedEffect::default(); requests.len()], requests, handshake };
-        let actions = marks::actions(transcript);
-        let owners: Vec<usize> = (timeline.requests.iter())
+        let actions = marks::actions(source.transcript);
+        let owners: Vec<usize> = (requests.iter())
             .map(|request| actions.partition_point(|action| action.line <= request.line) - 1)
             .collect();
+        let mut calls = Vec::new();
         let mut start = 0;
         for owned in owners.chunk_by(|left, right| left == right) {
-            timeline.read_action(start..start + owned.len(), &actions[owned[0]]);
+            calls.push((&actions[owned[0]], start..start + owned.len()));
             start += owned.len();
         }
+
+        let TableFindings { effects: known, volatile } = TableFindings::compare(&mut requests, &calls);
+        let is_command = |index: &usize| known[*index].is_some_and(|effect| effect != KnownEffect::Reads);
+        let mut timeline = Self {
+            effects: vec![TimedEffect::default(); requests.len()],
+            known_commands: (0..requests.len()).filter(is_command).collect(),
+            requests,
+            handshake,
+            table: Vec::new(),
+            volatile,
+        };
+        for (action, range) in calls {
+            timeline.read_action(range.clone(), action, &known[range.clone()]);
+            if action.line > source.last_line {
+                timeline.table.extend(TableRow::of_call(action, &timeline.requests[range]));
+            }
+        }
+        let own_count = timeline.requests.len() - timeline.table.len();
+        timeline.requests.truncate(own_count);
+        timeline.effects.truncate(own_count);
 
         let states = timeline.states();
         for command in 0..timeline.requests.len() {
@@ -125,8 +150,16 @@ impl Timeline {
         AnswerTimes { login, status, command, other }
     }
 
-    fn read_action(&mut self, range: Range<usize>, action: &MarkedAction) {
-        let commands = purposes::assign(&mut self.requests[range.clone()], action);
+    /// Returns a request of the recording or of the table, with its plug.
+    pub(super) fn request(&self, index: usize) -> (&RecordedRequest, Option<&str>) {
+        match index.checked_sub(self.requests.len()) {
+            Some(row) => (&self.table[row].request, self.table[row].plug.as_deref()),
+            None => (&self.requests[index], self.effects[index].plug.as_deref()),
+        }
+    }
+
+    fn read_action(&mut self, range: Range<usize>, action: &MarkedAction, known: &[Option<KnownEffect>]) {
+        let commands = purposes::assign(&mut self.requests[range.clone()], action, known);
         let effects = &mut self.effects[range];
         effects.iter_mut().for_each(|effect| effect.plug.clone_from(&action.plug));
         if !action.has_switched() {

@@ -222,6 +222,7 @@ pub(super) fn find(transcripts: &[NamedTranscript]) -> Result<CallFindings, Lear
         .min_by_key(|run| run.act.is_reading)
         .ok_or(LearnError::NothingDone { place: first_place })?;
     let (plug, place) = (main_run.plug().to_owned(), main_run.act.place.clone());
+    remove_statuses_without_plug(&mut runs, &plug);
     if !read_powers(&mut runs) {
         return Err(LearnError::NoStatus {
             plug,
@@ -235,7 +236,7 @@ pub(super) fn find(transcripts: &[NamedTranscript]) -> Result<CallFindings, Lear
     Ok(CallFindings { runs, orders })
 }
 
-fn runs(named: &NamedTranscript) -> Vec<CallRun> {
+pub(super) fn runs(named: &NamedTranscript) -> Vec<CallRun> {
     let acts = acts(&named.name.as_str().into(), &named.transcript);
     let index = ActionIndex::new(&acts);
     let mut runs: Vec<CallRun> = acts.into_iter().map(|act| CallRun { act, steps: Vec::new() }).collect();
@@ -246,6 +247,15 @@ fn runs(named: &NamedTranscript) -> Vec<CallRun> {
         }
     }
     runs
+}
+
+/// A `monitor` may ask for the status of a plug that its marks do not name. Its answer would hide the general one.
+fn remove_statuses_without_plug(runs: &mut [CallRun], plug: &str) {
+    let steps = runs.iter().flat_map(|run| &run.steps).filter(|step| step.key.names_plug());
+    let general = BTreeSet::from_iter(steps.map(|step| step.key.pattern.clone()));
+    for run in runs.iter_mut().filter(|run| run.act.plug.is_none()) {
+        run.steps.retain(|step| !general.contains(&step.recorded.pattern(r"\S+", Some((plug, PLUG_GROUP)))));
+    }
 }
 
 /// Notes the power that each step shows, and returns whether any does.

@@ -9,25 +9,70 @@ use fencelab_wire::command::{CommandAnswer, is_password_variable};
 
 use super::find::{CallFindings, CallKey, CallList, CallStep, PLUG_MARK};
 use crate::description::{quoted, toml_pattern};
+use crate::device::{LearnOptions, StateWords};
 use crate::dialogue::listing::StateCell;
 use crate::error::LearnError;
 use crate::escape::literal;
 use crate::follow::DelayBounds;
 use crate::http::for_plug;
 use crate::note::{Certainty, LearnNote};
+use crate::table::places;
 use crate::timing;
 
 /// A program that ends sooner has only started, and has not waited for its device.
 const SHORTEST_DELAY: Duration = Duration::from_millis(250);
 
-/// Returns the two tables. `given` are the further plugs that the user has named.
+/// What stands for the state in an answer.
+const STATE_MARK: &str = "\u{f8fe}";
+
+/// The programs of a device, each with the places of its login.
+pub(super) struct ProgramLogins<'a>(BTreeMap<&'a str, BTreeMap<&'static str, String>>);
+
+impl<'a> ProgramLogins<'a> {
+    pub(super) fn new(steps: impl Iterator<Item = &'a CallStep>) -> Self {
+        let mut programs: BTreeMap<_, BTreeMap<_, _>> = BTreeMap::new();
+        for step in steps {
+            programs.entry(step.recorded.call.program.as_str()).or_default().extend(login(step));
+        }
+        Self(programs)
+    }
+
+    /// Returns the key `programs`.
+    pub(super) fn key(&self) -> String {
+        let mut text = "programs = [\n".to_owned();
+        for (name, login) in &self.0 {
+            let login: String =
+                login.iter().map(|(key, source)| format!(", {key} = {}", quoted(source))).collect();
+            text += &format!("    {{ name = {}{login} }},\n", quoted(name));
+        }
+        text + "]\n"
+    }
+
+    /// Returns the keys that say which calls an entry answers.
+    pub(super) fn call_keys(&self, key: &CallKey, step: &CallStep) -> String {
+        let mut text = format!("match = {}\n", toml_pattern(&key.pattern));
+        if !key.input.is_empty() {
+            let input =
+                key.input.strip_suffix('\n').unwrap_or(&key.input).split(PLACEHOLDER).map(regex::escape);
+            text += &format!("input = {}\n", toml_pattern(&input.collect::<Vec<_>>().join(".+")));
+        }
+
+        let needs_login = self.0.get(step.recorded.call.program.as_str()).is_some_and(|it| !it.is_empty());
+        if needs_login && login(step).is_empty() {
+            text += "open = true\n";
+        }
+        text
+    }
+}
+
+/// Returns the two tables.
 pub(super) fn tables(
     found: &CallFindings,
-    given: &[String],
+    options: &LearnOptions,
     notes: &mut Vec<LearnNote>,
 ) -> Result<String, LearnError> {
     let mut text = "\n[plant]\nplugs = [\n".to_owned();
-    for (plug, power) in plugs(found, given, notes)? {
+    for (plug, power) in plugs(found, &options.plugs, notes)? {
         text += &format!("    {{ name = {}, power = \"{power}\" }},\n", quoted(&plug));
     }
     text += "]\n";
@@ -42,30 +87,22 @@ pub(super) fn tables(
         }
     }
 
-    // List the programs, each with the places of its login.
-    let mut programs: BTreeMap<&str, BTreeMap<&str, String>> = BTreeMap::new();
-    let mut calls: BTreeMap<&CallKey, Vec<&CallStep>> = BTreeMap::new();
-    for step in steps(found) {
-        programs.entry(&step.recorded.call.program).or_default().extend(login(step));
-        calls.entry(&step.key).or_default().push(step);
-    }
-    text += "\n[face.command]\nprograms = [\n";
-    for (name, login) in &programs {
-        let login: String =
-            login.iter().map(|(key, source)| format!(", {key} = {}", quoted(source))).collect();
-        text += &format!("    {{ name = {}{login} }},\n", quoted(name));
-    }
+    let programs = ProgramLogins::new(steps(found));
+    let state_words = options.state_words.as_ref();
+    let [on, off] = state_words.map_or(["on", "off"], |words| [&words.on, &words.off]).map(quoted);
     let turning: String =
         transitional(found).map(|(power, _)| format!(", turning-{power} = \"turning-{power}\"")).collect();
-    text += &format!("]\nwords = {{ on = \"on\", off = \"off\"{turning} }}\n");
+    text += &format!("\n[face.command]\n{}words = {{ on = {on}, off = {off}{turning} }}\n", programs.key());
 
+    let mut calls: BTreeMap<&CallKey, Vec<&CallStep>> = BTreeMap::new();
+    for step in steps(found) {
+        calls.entry(&step.key).or_default().push(step);
+    }
     let mut calls = Vec::from_iter(calls);
     // A pattern for any plug would also match a call that has another word in its place.
     calls.sort_by_key(|(key, _)| (key.names_plug(), key.input.is_empty()));
     for (key, steps) in calls {
-        let needs_login =
-            programs.get(steps[0].recorded.call.program.as_str()).is_some_and(|login| !login.is_empty());
-        text += &call(found, key, &steps, needs_login, notes);
+        text += &call(found, key, &steps, &programs, state_words, notes);
     }
     notes.push(LearnNote::new(
         Certainty::Unknown,
@@ -192,7 +229,8 @@ fn call(
     found: &CallFindings,
     key: &CallKey,
     steps: &[&CallStep],
-    needs_login: bool,
+    programs: &ProgramLogins<'_>,
+    state_words: Option<&StateWords>,
     notes: &mut Vec<LearnNote>,
 ) -> String {
     // An answer that has the name of its plug marked holds for the other plugs, too.
@@ -205,14 +243,7 @@ fn call(
     let states = sample(Some(Power::On)).zip(sample(Some(Power::Off)));
     let typical_step = states.map(|(on, _)| on).or(sample(None)).unwrap_or(&steps[0]);
     let call = &typical_step.recorded.call;
-    let mut text = format!("\n[[face.command.call]]\nmatch = {}\n", toml_pattern(&key.pattern));
-    if !key.input.is_empty() {
-        let input = key.input.strip_suffix('\n').unwrap_or(&key.input).split(PLACEHOLDER).map(regex::escape);
-        text += &format!("input = {}\n", toml_pattern(&input.collect::<Vec<_>>().join(".+")));
-    }
-    if needs_login && login(typical_step).is_empty() {
-        text += "open = true\n";
-    }
+    let mut text = format!("\n[[face.command.call]]\n{}", programs.call_keys(key, typical_step));
 
     // Say whether the call is an order or a status.
     if let Some((order, rivals)) = found.orders.get(key) {
@@ -246,7 +277,9 @@ fn call(
         }
         _ => None,
     };
-    text += &answer_keys([&on.answer, &off.answer], &turning, list);
+    let marked = state_words.and_then(|words| mark_state(&on.answer, &off.answer, words));
+    text +=
+        &answer_keys(marked.as_ref().map_or([&on.answer, &off.answer], |it| it.each_ref()), &turning, list);
     let run_time = steps
         .iter()
         .filter_map(|step| {
@@ -261,11 +294,24 @@ fn call(
     text + &format!("source = {}\n", quoted(&typical_step.place.to_string()))
 }
 
+/// Returns the answers for on and off with [`STATE_MARK`] at the place where they differ by these words.
+fn mark_state(on: &CommandAnswer, off: &CommandAnswer, words: &StateWords) -> Option<[CommandAnswer; 2]> {
+    let place = places::find(&on.stdout, &off.stdout).into_iter().find(|place| {
+        on.stdout[place.on.clone()] == words.on && off.stdout[place.off.clone()] == words.off
+    })?;
+
+    let [mut on, mut off] = [on, off].map(CommandAnswer::clone);
+    on.stdout.replace_range(place.on, STATE_MARK);
+    off.stdout.replace_range(place.off, STATE_MARK);
+    Some([on, off])
+}
+
 /// Returns the keys `say`, `stderr` and `exit` of a call. `turning` has the answers while the plug is
 /// switching, and `list` replaces the standard output.
 ///
 /// A key whose value depends on the state of the plug becomes a template of the form below, shown without its
-/// whitespace control. In any other state, the program prints nothing and exits with 255.
+/// whitespace control. In any other state, the program prints nothing and exits with 255. If the place of the state is
+/// known, it shows that state there instead.
 ///
 /// ```text
 /// {% if plug.power == 'on' %}ON{% elif plug.power == 'off' %}OFF{% else %}NEITHER{% endif %}
@@ -276,8 +322,11 @@ fn answer_keys(
     list: Option<String>,
 ) -> String {
     let choose = |part: fn(&CommandAnswer) -> String, neither: &str| {
+        let with_state =
+            |text: &str| Vec::from_iter(text.split(STATE_MARK).map(literal)).join("{{ plug.shows }}");
         let template =
-            |answer| part(answer).split(PLUG_MARK).map(literal).collect::<Vec<_>>().join("{{ plug.id }}");
+            |answer| Vec::from_iter(part(answer).split(PLUG_MARK).map(with_state)).join("{{ plug.id }}");
+        let neither = if on.stdout.contains(STATE_MARK) { template(on) } else { neither.to_owned() };
         let mut cases: Vec<(String, String)> = turning
             .iter()
             .map(|(power, step)| (format!("shows == 'turning-{power}'"), template(&step.answer)))

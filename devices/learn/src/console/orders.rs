@@ -19,21 +19,19 @@ use crate::dialogue::{MarkedRun, RequestForm, RunStep};
 use crate::error::LearnError;
 use crate::story::ActionGoal;
 use fencelab_devices::Power;
+use fencelab_devices::wording::{self, WordKind};
 
-/// The words with which users leave a console or a menu.
-const LOGOUTS: [&str; 7] = ["exit", "quit", "logout", "logoff", "bye", "disconnect", "close"];
-const CONFIRMATIONS: [&str; 2] = ["y", "yes"];
 /// The sign with which PDUs mark the state of an outlet whose order is pending.
 const PENDING_MARK: char = '*';
 
 /// Returns whether a line means nothing without the screen at which it is typed.
 pub(super) fn is_menu_choice(line: &str) -> bool {
     let line = line.trim().to_ascii_lowercase();
-    line.len() < 2 || line.parse::<u32>().is_ok() || CONFIRMATIONS.contains(&line.as_str())
+    line.len() < 2 || line.parse::<u32>().is_ok() || wording::confirms(&line)
 }
 
 pub(super) fn is_logout(line: &str) -> bool {
-    LOGOUTS.iter().any(|word| line.trim().eq_ignore_ascii_case(word))
+    wording::is_word(line, &[WordKind::Logout, WordKind::BareLogout])
 }
 
 /// What the changes of power say about the lines of a console.
@@ -217,8 +215,6 @@ fn runs<'a>(read: &'a ConsoleEvidence, steps: &'a ClassifiedSteps<'a>) -> Vec<Ma
     let mut runs: BTreeMap<(usize, usize), MarkedRun<'a>> = BTreeMap::new();
     for (id, typed) in steps.typed.iter().enumerate().filter(|(_, typed)| !typed.is_aside) {
         let Some((index, act)) = typed.step.act.zip(act(read, typed.file, typed.step)) else { continue };
-        let is_one_of =
-            |words: &[&str]| words.iter().any(|word| typed.step.typed.trim().eq_ignore_ascii_case(word));
         let is_key = typed.step.typed.trim().is_empty() || typed.step.typed.starts_with(char::is_control);
         // A client may type while the device is in the middle of a line. The start of that line then looks
         // like a prompt, and the answer begins with its rest. `is_early` finds this by the whole line in
@@ -235,7 +231,7 @@ fn runs<'a>(read: &'a ConsoleEvidence, steps: &'a ClassifiedSteps<'a>) -> Vec<Ma
             is_innocent: is_logout(&typed.step.typed)
                 || navigation.contains(&(typed.pattern.as_str(), typed.next)),
             moves_on: typed.next != Some(typed.at),
-            confirms: is_one_of(&CONFIRMATIONS),
+            confirms: wording::confirms(&typed.step.typed),
             is_last: steps.typed.get(id + 1).is_none_or(|next| next.first),
             is_early: !prompt.is_empty()
                 && !rest.is_empty()

@@ -9,8 +9,8 @@ use super::write;
 use crate::description::{quoted, toml_pattern};
 use crate::device::NamedTranscript;
 use crate::escape::{escape_controls, literal};
-use crate::story::AgentAction;
-use crate::table::volatile::{self, VolatileWords};
+use crate::story::{ActionGoal, AgentAction};
+use crate::table::volatile::{self, SentTexts, VolatileWords};
 use crate::table::{self, TableAnswer, TableCall, TableDialogue, TableExchange, TableFace, TableRequest};
 
 /// The most questions that a device asks about a command.
@@ -19,11 +19,6 @@ const CONFIRMATION_LIMIT: usize = 3;
 /// Returns one dialogue for each way to tell the modes apart.
 pub(crate) fn read(transcripts: &[NamedTranscript], plug: &str) -> Vec<TableDialogue> {
     let Ok(evidence) = read::read(transcripts) else { return Vec::new() };
-    // A session on a serial line begins wherever the last one has ended.
-    if evidence.carriers.iter().any(|carrier| carrier.is_line()) {
-        return Vec::new();
-    }
-
     let recorded = RecordedConsole::new(&evidence, plug);
     ScreenIdentity::ALL.into_iter().filter_map(|identity| recorded.dialogue(identity, plug)).collect()
 }
@@ -62,14 +57,13 @@ impl<'a> RecordedConsole<'a> {
             }
         }
 
-        let lines_of =
-            |call| steps.iter().filter(|it| it.call == call).map(|it| it.screen.line.clone()).collect();
-        let volatile = VolatileWords::find(
-            &Vec::from_iter((0..acts.len()).map(|call| (acts[call], lines_of(call)))),
-            plug,
-        );
+        let sent = |(call, act): (usize, &&AgentAction)| SentTexts {
+            is_status: act.goal == ActionGoal::Status,
+            texts: steps.iter().filter(|it| it.call == call).map(|it| it.screen.line.clone()).collect(),
+        };
+        let volatile = VolatileWords::find(&Vec::from_iter(acts.iter().enumerate().map(sent)), plug);
         for marked in &mut steps {
-            marked.screen.line = volatile.in_request(marked.call, &marked.screen.line);
+            marked.screen.line = volatile.in_request(&marked.screen.line);
         }
         Self { evidence, acts, steps }
     }
@@ -195,6 +189,8 @@ impl<'a> RecordedConsole<'a> {
             keys,
             modes: modes.prompts.iter().enumerate().map(heading).collect(),
             row_heading: "face.console.mode.command",
+            status_key: "",
+            has_guard: true,
             variables: Vec::new(),
             has_unchecked_login: false,
         }
@@ -220,5 +216,13 @@ fn describe(line: &str, mode: usize, takes_keys: bool, next: Option<usize>) -> T
         Some(next) => keys += &format!("go = {}\n", quoted(&write::name(next))),
         None => keys += "ends = true\n",
     }
-    TableRequest { mode, keys, label: escape_controls(line), is_safe: false, confirmations: Vec::new() }
+    TableRequest {
+        mode,
+        keys,
+        text: line.to_owned(),
+        answer_key: "say",
+        label: escape_controls(line),
+        is_safe: false,
+        confirmations: Vec::new(),
+    }
 }

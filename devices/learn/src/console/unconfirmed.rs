@@ -5,6 +5,7 @@
 use std::collections::BTreeSet;
 
 use fencelab_devices::Power;
+use fencelab_devices::wording::{self, WordKind};
 
 use crate::dialogue::causes::{FoundOrders, names_restart};
 use crate::dialogue::{MarkedRun, RunStep, words};
@@ -68,9 +69,7 @@ fn are_off_and_on(off: &RunStep<'_>, on: &RunStep<'_>) -> bool {
 }
 
 fn meaning(word: &str) -> Option<Power> {
-    match word.to_ascii_lowercase().trim_start_matches("power") {
-        "stop" | "destroy" => Some(Power::Off),
-        "start" => Some(Power::On),
-        rest => words::usual_meaning(rest),
-    }
+    let commands = [(WordKind::Off, Power::Off), (WordKind::On, Power::On)];
+    let command = commands.into_iter().find(|(kind, _)| wording::is_word(word, &[*kind]));
+    command.map(|(_, power)| power).or_else(|| words::usual_meaning(word))
 }

@@ -14,6 +14,7 @@ use crate::follow::OrderEffect;
 use crate::note::{Certainty, LearnNote};
 use crate::story::{ActionGoal, EvidenceLine};
 use fencelab_devices::Power;
+use fencelab_devices::wording::{self, WordKind};
 
 /// The orders of a device, and the switching that the recordings do not explain.
 #[derive(Debug, Default)]
@@ -364,8 +365,7 @@ fn refuse_opposite_order(
 
 /// Returns whether a request has a usual word for a restart.
 pub(crate) fn names_restart(step: &RunStep<'_>) -> bool {
-    let request = step.request.to_ascii_lowercase();
-    ["cycle", "reset", "boot", "restart"].iter().any(|word| request.contains(word))
+    wording::has_part(&step.request, &[WordKind::Cycle])
 }
 
 /// Joins the halves of a reboot if the plug came back without a further request: the device has cycled it.

@@ -1,23 +1,10 @@
-//! Splits answers into words, and knows the usual words for the power of a plug.
+//! Splits answers into words, and finds the names and states of plugs among them.
 
 use std::ops::Range;
 
 use fencelab_devices::Power;
-
-/// The words for on and off that many devices use, in small letters.
-const USUAL: [(&str, &str); 11] = [
-    ("on", "off"),
-    ("poweredon", "poweredoff"),
-    ("up", "down"),
-    ("running", "stopped"),
-    ("started", "halted"),
-    ("enabled", "disabled"),
-    ("online", "offline"),
-    ("active", "inactive"),
-    ("poweron", "poweroff"),
-    ("running", "shut"),
-    ("running", "exited"),
-];
+use fencelab_devices::wording::STATE_PAIRS;
+pub(crate) use fencelab_devices::wording::usual_meaning;
 
 /// The units of a duration, in the singular.
 const TIME_UNITS: [&str; 9] = ["sec", "second", "min", "minute", "hour", "day", "week", "month", "year"];
@@ -88,28 +75,15 @@ pub(crate) fn is_in_duration(words: &[AnswerWord<'_>], position: WordPosition) -
     near.any(|word| TIME_UNITS.iter().any(|unit| word.text.trim_end_matches('s').eq_ignore_ascii_case(unit)))
 }
 
-/// Returns the power that a word usually means. Of `POWERED_OFF` and `admin-down`, the last part counts.
-pub(crate) fn usual_meaning(word: &str) -> Option<Power> {
-    let last = word.trim_end_matches(['-', '_']).rsplit(['-', '_']).next()?;
-    USUAL.iter().find_map(|(on, off)| {
-        if last.eq_ignore_ascii_case(on) {
-            Some(Power::On)
-        } else if last.eq_ignore_ascii_case(off) {
-            Some(Power::Off)
-        } else {
-            None
-        }
-    })
-}
-
 /// Returns the words for on and off, of which `word` is one. The other is the first of `seen` that means the opposite, or else the
 /// usual opposite in the same case of letters.
 pub(crate) fn pair_of<'w>(word: &str, mut seen: impl Iterator<Item = &'w str>) -> Option<[String; 2]> {
     let power = usual_meaning(word)?;
     let guess = || {
         let last = word.rsplit(['-', '_']).next()?;
-        let (on, off) =
-            USUAL.iter().find(|(on, off)| on.eq_ignore_ascii_case(last) || off.eq_ignore_ascii_case(last))?;
+        let (on, off) = STATE_PAIRS
+            .iter()
+            .find(|(on, off)| on.eq_ignore_ascii_case(last) || off.eq_ignore_ascii_case(last))?;
         let opposite = if power == Power::On { off } else { on };
         // `Down` follows `Up`, and `poweredOff` follows `poweredOn`.
         let is_capital = |at: usize| last.as_bytes()[at.min(last.len() - 1)].is_ascii_uppercase();

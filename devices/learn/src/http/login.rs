@@ -12,8 +12,7 @@ use super::rule::{has_password, recorded_user};
 use crate::description::{quoted, toml_pattern};
 use crate::escape::escape_controls;
 use crate::note::{Certainty, LearnNote};
-
-const LOGOUT_WORDS: [&str; 5] = ["logout", "logoff", "signout", "closesession", "endsession"];
+use fencelab_devices::wording::{self, WordKind};
 
 /// The part of a request in the login. If its recordings differ in that, the first variant holds.
 #[derive(Clone, Copy, Debug, Eq, Ord, PartialEq, PartialOrd)]
@@ -273,7 +272,7 @@ fn path<'a>(step: &HttpStep<'a>) -> &'a str {
 fn logs_out(step: &HttpStep<'_>, login: &HttpStep<'_>) -> bool {
     let text = step.request.text().to_ascii_lowercase().replace(['-', '_'], "");
     let deletes_login = step.exchange.request.method == "DELETE" && path(step).starts_with(path(login));
-    !step.form.names_plug && (deletes_login || LOGOUT_WORDS.iter().any(|word| text.contains(word)))
+    !step.form.names_plug && (deletes_login || wording::has_part(&text, &[WordKind::Logout]))
 }
 
 fn key_pattern(key: &MaskedValue) -> String {

@@ -12,7 +12,8 @@ use super::write::RecordedService;
 use super::{MarkedRecording, masks};
 use crate::device::NamedTranscript;
 use crate::escape::escape_controls;
-use crate::table::volatile::{self, VolatileWords};
+use crate::story::ActionGoal;
+use crate::table::volatile::{self, SentTexts, VolatileWords};
 use crate::table::{TableAnswer, TableCall, TableDialogue, TableExchange, TableFace, TableRequest};
 
 /// The text that stands for the id of a call of JSON-RPC in its answer.
@@ -21,20 +22,21 @@ const CALL: &str = "734003340";
 pub(crate) fn read(transcripts: &[NamedTranscript], plug: &str) -> TableDialogue {
     let (recordings, _) = super::read(transcripts);
     let actions = Vec::from_iter(recordings.iter().flat_map(MarkedRecording::actions));
-    let texts = actions.iter().map(|(act, exchanges)| (*act, exchanges.iter().map(request_line).collect()));
+    let texts = actions.iter().map(|(act, exchanges)| SentTexts {
+        is_status: act.goal == ActionGoal::Status,
+        texts: exchanges.iter().map(request_line).collect(),
+    });
     let volatile = VolatileWords::find(&Vec::from_iter(texts), plug);
 
     let mut requests = Vec::new();
     let mut rows = BTreeMap::new();
     let mut calls = Vec::new();
-    for (call, (act, recorded)) in actions.iter().enumerate() {
+    for (act, recorded) in &actions {
         let mut exchanges = Vec::new();
         for exchange in *recorded {
             let request = Request {
-                target: volatile.in_request(call, &exchange.request.target),
-                body: volatile
-                    .in_request(call, &String::from_utf8_lossy(&exchange.request.body))
-                    .into_bytes(),
+                target: volatile.in_request(&exchange.request.target),
+                body: volatile.in_request(&String::from_utf8_lossy(&exchange.request.body)).into_bytes(),
                 ..exchange.request.clone()
             };
             let keys = volatile::with_one_group(&RequestText::new(&request, &[], Some(plug)).keys(""));
@@ -43,10 +45,10 @@ pub(crate) fn read(transcripts: &[NamedTranscript], plug: &str) -> TableDialogue
             let text = if keys.contains(CALL_GROUP) {
                 with_call_id(&content, &exchange.request)
             } else {
-                volatile.in_answer(call, &request_line(exchange), &content)
+                volatile.in_answer(&request_line(exchange), &content)
             };
             let row = *rows.entry(keys.clone()).or_insert_with(|| {
-                requests.push(describe(exchange, &keys));
+                requests.push(describe(exchange, &keys, volatile.in_request(&request_line(exchange))));
                 requests.len() - 1
             });
             let answer =
@@ -69,6 +71,8 @@ fn face(transcripts: &[NamedTranscript], has_login: bool) -> TableFace {
         keys: RecordedService::of(transcripts).keys() + login,
         modes: vec![String::new()],
         row_heading: "face.http.request",
+        status_key: "status",
+        has_guard: true,
         variables: vec![volatile::ECHO_VARIABLE, (CALL, "{{ call }}"), (OWN_HOST, "{{ request.host }}")],
         has_unchecked_login: has_login,
     }
@@ -79,11 +83,13 @@ fn request_line(exchange: &ParsedExchange) -> String {
     format!("{method} {target} {}", String::from_utf8_lossy(body))
 }
 
-fn describe(exchange: &ParsedExchange, keys: &str) -> TableRequest {
+fn describe(exchange: &ParsedExchange, keys: &str, text: String) -> TableRequest {
     let Request { method, target, .. } = &exchange.request;
     let headers = ResponseWriter { knows_token: false }.headers(&exchange.response);
     TableRequest {
         mode: 0,
+        text,
+        answer_key: "say",
         keys: format!("{keys}open = true\nheaders = {headers}\n"),
         label: format!("{method} {}", escape_controls(target)),
         is_safe: method == "GET",

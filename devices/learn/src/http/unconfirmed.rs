@@ -5,6 +5,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use fencelab_devices::Power;
+use fencelab_devices::wording::{self, WordKind};
 
 use super::plugs::HttpStep;
 use crate::dialogue::causes::FoundOrders;
@@ -12,19 +13,15 @@ use crate::follow::OrderEffect;
 use crate::note::Certainty;
 use crate::story::{ActionGoal, AgentAction};
 
-const OFF_WORDS: &[&str] = &["off", "poweroff", "stop", "shutdown", "halt"];
-const ON_WORDS: &[&str] = &["on", "poweron", "start", "boot"];
-const CYCLE_WORDS: &[&str] = &["reboot", "restart", "reset", "cycle", "powercycle", "ccl"];
-
 /// Returns the commands, if both an off and an on are beyond doubt.
 pub(super) fn orders(steps: &[HttpStep<'_>]) -> Option<FoundOrders> {
     let mut effects = BTreeMap::new();
     for action in steps.chunk_by(HttpStep::is_in_action_of) {
         let Some(act) = action[0].act else { continue };
         let (effect, wanted) = match act.goal {
-            ActionGoal::Power(Power::Off) => (OrderEffect::Off, OFF_WORDS),
-            ActionGoal::Power(Power::On) => (OrderEffect::On, ON_WORDS),
-            ActionGoal::Cycle => (OrderEffect::Cycle, CYCLE_WORDS),
+            ActionGoal::Power(Power::Off) => (OrderEffect::Off, WordKind::Off),
+            ActionGoal::Power(Power::On) => (OrderEffect::On, WordKind::On),
+            ActionGoal::Cycle => (OrderEffect::Cycle, WordKind::Cycle),
             // This client reads a state, so a draft without one would mislead it.
             ActionGoal::Status if act.has_worked() => return None,
             ActionGoal::Status | ActionGoal::Other => continue,
@@ -63,7 +60,7 @@ fn may_aim_at_two_plugs(steps: &[HttpStep<'_>], found: &FoundOrders) -> bool {
 fn further_words(step: &HttpStep<'_>) -> BTreeSet<String> {
     let text = step.request.decoded().to_ascii_lowercase();
     let words = text.split(|c: char| !c.is_alphanumeric());
-    words.filter(|word| !OFF_WORDS.contains(word) && !ON_WORDS.contains(word)).map(str::to_owned).collect()
+    words.filter(|word| !wording::is_word(word, &[WordKind::Off, WordKind::On])).map(str::to_owned).collect()
 }
 
 /// Adds the cycles that were over before any status could show them.
@@ -77,7 +74,8 @@ pub(super) fn add_cycles(steps: &[HttpStep<'_>], found: &mut FoundOrders) {
         if action.iter().any(|step| found.orders.contains_key(&step.key)) {
             continue;
         }
-        let own = action.iter().filter(|step| !other_keys.contains(&step.key) && has_word(step, CYCLE_WORDS));
+        let own =
+            action.iter().filter(|step| !other_keys.contains(&step.key) && has_word(step, WordKind::Cycle));
         let mut own = Vec::from_iter(own);
         own.dedup_by_key(|step| step.key);
         let [cycle] = own[..] else { continue };
@@ -96,7 +94,6 @@ fn has_succeeded(step: &HttpStep<'_>) -> bool {
     step.act.is_some_and(AgentAction::has_succeeded)
 }
 
-fn has_word(step: &HttpStep<'_>, wanted: &[&str]) -> bool {
-    let text = step.request.decoded().to_ascii_lowercase();
-    text.split(|c: char| !c.is_ascii_alphabetic()).any(|word| wanted.contains(&word))
+fn has_word(step: &HttpStep<'_>, wanted: WordKind) -> bool {
+    wording::has_word(&step.request.decoded().to_ascii_lowercase(), &[wanted])
 }

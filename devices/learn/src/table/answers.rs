@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use fencelab_devices::Power;
+use fencelab_devices::replay::volatile::pieces;
 
 use super::places::{self, AnswerPlace};
 use super::{RowRole, TableAnswer, TableCall, TableExchange, power_before};
@@ -122,7 +123,7 @@ fn has_sign(answers: &[&TableAnswer], others: &[&TableAnswer]) -> bool {
 
 fn count_pieces(answer: &TableAnswer) -> BTreeMap<&str, usize> {
     let mut counts = BTreeMap::new();
-    for piece in places::pieces(&answer.text) {
+    for piece in pieces(&answer.text) {
         *counts.entry(piece).or_default() += 1;
     }
     counts

@@ -1,8 +1,9 @@
-//! Finds the power commands by their effect: each is a request that only the actions with that effect have.
+//! Gives each row of a table its role, by the comparison that replays use too.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
-use fencelab_devices::Power;
+use fencelab_devices::replay::effects::{self, ComparedCall, ComparedRequest};
+use fencelab_devices::{Power, PowerCommand};
 
 use super::{RowRole, TableCall, TableRequest, power_before};
 use crate::follow::OrderEffect;
@@ -14,36 +15,33 @@ pub(crate) fn find(
     requests: &[TableRequest],
     plug: &str,
 ) -> Option<BTreeMap<usize, OrderEffect>> {
-    let mut commands = BTreeMap::new();
-    for power in [Power::Off, Power::On] {
-        let goal = ActionGoal::Power(power);
-        // A reboot may consist of an off and an on.
-        let shared = rows_of(calls, |call| call.act.goal != goal && call.act.goal != ActionGoal::Cycle);
-        let switching = calls.iter().filter(|call| {
-            call.act.goal == goal && call.act.has_succeeded() && power_before(&call.act, plug) != Some(power)
-        });
+    let compare = |TableCall { act, exchanges }: &TableCall| ComparedCall {
+        goal: match act.goal {
+            ActionGoal::Power(Power::Off) => Some(PowerCommand::Off),
+            ActionGoal::Power(Power::On) => Some(PowerCommand::On),
+            ActionGoal::Cycle => Some(PowerCommand::Cycle),
+            ActionGoal::Status | ActionGoal::Other => None,
+        },
+        has_switched: act.has_succeeded() && power_before(act, plug).map(ActionGoal::Power) != Some(act.goal),
+        rows: exchanges.iter().map(|exchange| exchange.row).collect(),
+    };
+    let described = requests.iter().map(|it| ComparedRequest { text: &it.text, is_safe: it.is_safe });
+    let commands =
+        effects::find_commands(&Vec::from_iter(calls.iter().map(compare)), &Vec::from_iter(described))?;
 
-        let found = Vec::from_iter(switching.filter_map(|call| own_request(call, &shared, requests)));
-        if found.is_empty() {
-            return None;
-        }
-        commands.extend(found.into_iter().map(|row| (row, OrderEffect::from_power(power))));
-    }
-
-    let shared = rows_of(calls, |call| call.act.goal != ActionGoal::Cycle);
-    for call in calls.iter().filter(|call| call.act.goal == ActionGoal::Cycle && call.act.has_succeeded()) {
-        if !call.exchanges.iter().any(|exchange| commands.contains_key(&exchange.row)) {
-            commands.extend(own_request(call, &shared, requests).map(|row| (row, OrderEffect::Cycle)));
-        }
-    }
-    Some(commands)
+    let effect = |command| match command {
+        PowerCommand::Off => OrderEffect::Off,
+        PowerCommand::On => OrderEffect::On,
+        _ => OrderEffect::Cycle,
+    };
+    Some(commands.into_iter().map(|(row, command)| (row, effect(command))).collect())
 }
 
 /// Returns the role of each row, if the commands are known.
 pub(super) fn roles(calls: &[TableCall], requests: &[TableRequest], plug: &str) -> Option<Vec<RowRole>> {
     let mut roles = vec![RowRole::Unknown; requests.len()];
-    for row in rows_of(calls, |call| call.act.is_reading) {
-        roles[row] = RowRole::Reads;
+    for exchange in calls.iter().filter(|call| call.act.is_reading).flat_map(|call| &call.exchanges) {
+        roles[exchange.row] = RowRole::Reads;
     }
 
     for (command, effect) in find(calls, requests, plug)? {
@@ -54,14 +52,4 @@ pub(super) fn roles(calls: &[TableCall], requests: &[TableRequest], plug: &str) 
         roles[*confirmations.last().unwrap_or(&command)] = RowRole::Orders(effect);
     }
     Some(roles)
-}
-
-fn rows_of(calls: &[TableCall], is_wanted: impl Fn(&TableCall) -> bool) -> BTreeSet<usize> {
-    calls.iter().filter(|call| is_wanted(call)).flat_map(|call| &call.exchanges).map(|it| it.row).collect()
-}
-
-/// Returns the first request of a call that is not shared. A client may look something up before its command.
-fn own_request(call: &TableCall, shared: &BTreeSet<usize>, requests: &[TableRequest]) -> Option<usize> {
-    let own = call.exchanges.iter().map(|exchange| exchange.row).filter(|row| !shared.contains(row));
-    own.min_by_key(|row| requests[*row].is_safe)
 }

@@ -2,13 +2,14 @@
 
 use std::ops::Range;
 
+use fencelab_devices::replay::volatile::{is_in_word, pieces};
 use similar::{Algorithm, DiffTag};
 
 /// A place in which the answers for on and off differ, as the bytes of each.
 #[derive(Clone, Debug, Eq, PartialEq)]
-pub(super) struct AnswerPlace {
-    pub(super) on: Range<usize>,
-    pub(super) off: Range<usize>,
+pub(crate) struct AnswerPlace {
+    pub(crate) on: Range<usize>,
+    pub(crate) off: Range<usize>,
 }
 
 impl AnswerPlace {
@@ -28,24 +29,7 @@ impl AnswerPlace {
     }
 }
 
-fn is_in_word(letter: char) -> bool {
-    letter.is_alphanumeric() || letter == '-' || letter == '_'
-}
-
-/// Splits a text into its words and what stands between them.
-pub(super) fn pieces(text: &str) -> Vec<&str> {
-    let mut pieces = Vec::new();
-    let mut rest = text;
-    while let Some(first) = rest.chars().next() {
-        let end = rest.find(|letter| is_in_word(letter) != is_in_word(first)).unwrap_or(rest.len());
-        let (piece, behind) = rest.split_at(end);
-        pieces.push(piece);
-        rest = behind;
-    }
-    pieces
-}
-
-pub(super) fn find(on: &str, off: &str) -> Vec<AnswerPlace> {
+pub(crate) fn find(on: &str, off: &str) -> Vec<AnswerPlace> {
     let (on_pieces, off_pieces) = (pieces(on), pieces(off));
     let (on_starts, off_starts) = (starts(&on_pieces), starts(&off_pieces));
 

@@ -51,9 +51,11 @@ impl RowWriter<'_> {
             RowAnswers::Fixed(answer) => (answer, self.template(&answer.text)),
             RowAnswers::ByPower { on, off } => (on, self.by_power(index, on, off)),
         };
-        let _ = write!(text, "\n[[{}]]\n{}", self.table.face.row_heading, row.request.keys);
+        let face = &self.table.face;
+        let _ = write!(text, "\n[[{}]]\n{}", face.row_heading, row.request.keys);
 
         match row.role {
+            RowRole::Reads | RowRole::Unknown if !face.has_guard => {}
             RowRole::Reads => text.push_str("harmless = true\n"),
             RowRole::Orders(effect) => *text += &format!("orders = \"{}\"\n", effect.name()),
             RowRole::Asks => {}
@@ -62,13 +64,20 @@ impl RowWriter<'_> {
         let when_off =
             if let RowAnswers::ByPower { off, .. } = &row.answers { off.status } else { first.status };
         match first.status.zip(when_off) {
-            Some((on, off)) if on == off => *text += &format!("status = {on}\n"),
+            Some((on, off)) if on == off => *text += &format!("{} = {on}\n", face.status_key),
             Some((on, off)) => {
-                *text += &format!("status = \"{{{{ {off} if plug.power == 'off' else {on} }}}}\"\n")
+                *text +=
+                    &format!("{} = \"{{{{ {off} if plug.power == 'off' else {on} }}}}\"\n", face.status_key)
             }
             None => {}
         }
-        let _ = writeln!(text, "say = {}\nsource = {}", quoted(&say), quoted(&first.place.to_string()));
+        let _ = writeln!(
+            text,
+            "{} = {}\nsource = {}",
+            row.request.answer_key,
+            quoted(&say),
+            quoted(&first.place.to_string())
+        );
     }
 
     fn by_power(&self, row: usize, on: &TableAnswer, off: &TableAnswer) -> String {

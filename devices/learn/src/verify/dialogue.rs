@@ -14,6 +14,7 @@ use super::comparison::Comparison;
 use super::comparison::DifferenceWeight::{Detail, Lacking, Remark, Switching};
 use super::time::early_steps;
 use super::wording::FixedWording;
+use fencelab_devices::wording::is_about_power;
 
 /// One recorded request with its answer.
 #[derive(Clone, Debug)]
@@ -172,9 +173,6 @@ pub(super) struct DialogueVerifier<'a> {
     /// Plays all requests, and returns a step for each.
     pub(super) play: &'a dyn Fn(PlayedPowers<'_>) -> Vec<PlayedStep>,
 }
-
-/// The words that mark a request as one about power, in any case and anywhere.
-const POWER_HINTS: [&str; 8] = ["power", "outlet", "boot", "cycle", "stat", "start", "stop", "shut"];
 
 impl DialogueVerifier<'_> {
     /// Compares all steps. Returns whether a power was read, and whether an order was given.
@@ -359,10 +357,10 @@ impl DialogueVerifier<'_> {
         let request = step.request.to_lowercase();
         let mut words = request.split(|char: char| !char.is_alphabetic());
         let asks_help = request.starts_with("help") || request.contains('?') && !request.contains('=');
-        let is_about_power = POWER_HINTS.iter().any(|hint| request.contains(hint))
-            || words.any(|word| word == "on" || word.ends_with("off"))
+        let may_concern_power = is_about_power(&request)
+            || words.any(|word| word.ends_with("off"))
             || self.wording.power.on.len() > 1 && !reading.recorded.is_empty();
-        let weight = if is_about_power && !asks_help { Switching } else { Lacking };
+        let weight = if may_concern_power && !asks_help { Switching } else { Lacking };
         let subject = format!("the answer to `{}`", step.request);
         comparison.add_difference(
             weight,

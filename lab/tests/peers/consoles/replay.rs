@@ -63,3 +63,32 @@ fn the_log_of_an_agent_is_replayed_to_that_agent() {
     let said = succeed(fencelab().arg("replay").arg(&recording).arg("--").args(words).args(LONG_TIMEOUTS));
     assert!(said.contains("Success: Powered OFF"), "{said}");
 }
+
+#[test]
+fn the_log_of_an_agent_that_runs_a_tool_is_replayed_without_options() {
+    for (device, agent, option) in [
+        ("apc/ap7902b", "fence_apc_snmp", "--community=fencelab"),
+        ("dell/idrac9", "fence_ipmilan", "--lanplus"),
+    ] {
+        let folder = tempfile::tempdir().unwrap();
+        let [log, recording] = ["agent.log", "status.jsonl"].map(|name| folder.path().join(name));
+        let mut emulation = ServingProgram::start(fencelab().args(["emulate", device]));
+        let plug = if agent == "fence_apc_snmp" { &["--plug=3"][..] } else { &[] };
+
+        let mut status = std::process::Command::new(agent);
+        status.args(["--action=status", "--ip=127.0.0.1", "--username=lab", "--password=fencelab", option]);
+        status.arg(format!("--ipport={}", emulation.ready()["port"])).args(plug).args(LONG_TIMEOUTS);
+        succeed(status.args(["--verbose", "--debug-file"]).arg(&log));
+        succeed(
+            fencelab()
+                .arg("import")
+                .arg(&log)
+                .args(["--action=status", "--exit=0"])
+                .args(plug)
+                .arg("-o")
+                .arg(&recording),
+        );
+
+        succeed(fencelab().arg("replay").arg(&recording).args(["--agent", agent]));
+    }
+}

@@ -92,3 +92,17 @@ fn options_may_be_saved_in_utf_16() {
 
     site.run_agent(AGREED, "< options.txt").assert_success();
 }
+
+#[test]
+fn an_agent_that_searches_the_whole_answer_for_off_is_unsafe() {
+    let site = Site::with_strip(&[(r#"say   = '{"id""#, r#"say   = '{"name": "db3", "id""#)]);
+    let anywhere =
+        r#"is() { ask GET "/outlets/$plug"; [[ $answer == *OFF* ]] && now=off || now=on; [ $1 = $now ]; }"#;
+    site.fixture.edit("fence_web", "\nswitch() {", &format!("\n{anywhere}\nswitch() {{"));
+    site.run(AGREED).assert_success();
+
+    let run = site.test_off("--shape variant=off-in-names --property no-false-off --fault=");
+
+    run.assert_exit(Exit::Findings).assert_prints("backOFFice_db3");
+    assert_eq!(run.findings()[0]["basis"], "possible");
+}

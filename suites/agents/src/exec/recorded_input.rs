@@ -11,6 +11,7 @@ use crate::model::account::Account;
 use crate::model::case::{Action, Case, LoginKind};
 use crate::model::protocol::DeviceProtocol;
 use crate::model::recorded_call::{COMMUNITY, RecordedCall};
+use crate::model::required::PLUG;
 
 /// A recorded call with the values of one case.
 pub(super) struct RecordedInput<'a> {
@@ -94,6 +95,20 @@ impl<'a> RecordedInput<'a> {
             if pairs.iter().all(|(given, _)| given != name) && (self.has_plug() || value != "{plug}") {
                 added.push((name.clone(), call::fill(value, &self.values)));
             }
+        }
+        // An agent that does not declare its plugs runs `monitor` as a `status`, and was recorded with one.
+        let is_recorded = self.call.template.actions.contains_key(self.case.action.name());
+        if is_recorded && self.has_plug() && printed.parameters.contains_key("port_as_ip") {
+            let plug = self
+                .call
+                .template
+                .options
+                .iter()
+                .find(|it| it.value == "{plug}" && PLUG.contains(&&*it.name));
+            let is_missing = pairs.iter().chain(&added).all(|(name, _)| !PLUG.contains(&name.as_str()));
+            added.extend(
+                plug.filter(|_| is_missing).map(|it| (it.name.clone(), call::fill("{plug}", &self.values))),
+            );
         }
         // They come first, so that a case can also override one under its older name.
         pairs.splice(..0, added);

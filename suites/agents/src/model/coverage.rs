@@ -199,6 +199,9 @@ pub struct CaseCoverage {
     /// What has to be recorded for these cases to be judged.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub unrecorded: BTreeSet<UnrecordedAnswer>,
+    /// Whether its device is a draft, which varies less than a real one.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub on_draft: bool,
     /// The kinds of cases that its draft cannot judge.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub left_out: BTreeSet<LeftOut>,
@@ -307,6 +310,7 @@ impl CaseCoverage {
         self.made_contact |= other.made_contact;
         self.unjudged.add(other.unjudged.sorted());
         self.unrecorded.append(&mut other.unrecorded);
+        self.on_draft |= other.on_draft;
         self.left_out.append(&mut other.left_out);
         self.plugs_by = self.plugs_by.take().or(other.plugs_by);
         self.passed.append(&mut other.passed);

@@ -353,5 +353,6 @@ fn password(case: &Case, password: String, script: &str) -> (&'static [&'static 
     if case.uses_password_script() { (PASSWORD_SCRIPT, script.to_owned()) } else { (PASSWORD, password) }
 }
 
+pub(crate) use command::options_of_tools;
 #[cfg(test)]
 pub(crate) use ipmi::any as any_bmc;

@@ -90,6 +90,10 @@ impl Report {
             (Safety::Safe, describe_safe(findings.first().copied()))
         };
 
+        if safety == Safety::Safe && coverage.is_some_and(|it| it.on_draft) {
+            sentence +=
+                " Other values than the state, such as a load in watts, stayed as they were recorded.";
+        }
         let left_out =
             Vec::from_iter(coverage.iter().flat_map(|it| &it.left_out).map(|part| part.describe()));
         if !left_out.is_empty() {

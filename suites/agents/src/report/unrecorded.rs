@@ -44,6 +44,7 @@ pub(super) fn add(plan: &Plan, pairs: &[TestPair], report: &mut Report) {
         else {
             continue;
         };
+        coverage.on_draft = pair.spec.is_draft();
         coverage.left_out.extend(&pair.spec.provenance.left_out);
         coverage.plugs_by = pair.spec.plant.naming.given.as_ref().map(|names| names.column.clone());
 

@@ -9,6 +9,7 @@ mod trials;
 use std::collections::BTreeSet;
 use std::path::Path;
 
+use fencelab_devices::Power;
 use fencelab_learn::{
     Certainty, LearnError, LearnNote, LearnOptions, LearnedDevice, NamedTranscript, RecordedTable,
     StatePlace, StateWords, TriedState,
@@ -57,9 +58,7 @@ pub fn learn_with_agent(
 
     let trials = may_be_guess.then(|| AgentTrials::new(program, transcripts)).flatten();
     let chooser = trials.map(|trials| DraftChooser { trials, transcripts, options });
-    match chooser
-        .and_then(|chooser| Some(chooser.add_states(chooser.choose(template.as_ref().ok())?, program)))
-    {
+    match chooser.and_then(|chooser| chooser.make_draft(template.as_ref().ok(), program)) {
         Some(chosen) => Ok(chosen),
         None => Ok(ChosenDraft { learned: template?, kind: DraftKind::Unproved }),
     }
@@ -76,6 +75,30 @@ struct DraftChooser<'a> {
 }
 
 impl DraftChooser<'_> {
+    fn make_draft(&self, template: Option<&LearnedDevice>, program: &Path) -> Option<ChosenDraft> {
+        let mut chosen = self.choose(template)?;
+        let renamed = self.find_misread_names(&chosen.learned);
+        chosen = self.add_states(chosen, program);
+        chosen.learned.toml.extend(renamed);
+        Some(chosen)
+    }
+
+    /// Returns a variant whose names hold the word for off, if `status` then reports off for a plug that is on.
+    fn find_misread_names(&self, learned: &LearnedDevice) -> Option<String> {
+        let off = learned.state_words()?.off;
+        if !off.chars().all(char::is_alphabetic) {
+            return None;
+        }
+        let prefix = if off.eq_ignore_ascii_case("off") { format!("back{off}ice") } else { off };
+
+        learned.possible_names().iter().find_map(|names| {
+            // The same change with a harmless word shows that the text is no more than a name.
+            let [variant, control] = [&prefix, "spare"].map(|word| learned.renamed_variant(names, word));
+            let reports = |variant: &str| self.trials.renamed_status(&(learned.toml.clone() + variant));
+            (reports(&variant) == Some(Power::Off) && reports(&control) == Some(Power::On)).then_some(variant)
+        })
+    }
+
     fn choose(&self, template: Option<&LearnedDevice>) -> Option<ChosenDraft> {
         let template = template.and_then(|learned| self.prove_template(learned.clone()));
         if template.as_ref().is_some_and(|chosen| self.reads_shown_state(&chosen.learned)) {

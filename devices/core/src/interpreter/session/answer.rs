@@ -25,15 +25,10 @@ use crate::interpreter::session::{FaceReply, InterpreterEndpoint, SessionTurn};
 use crate::origin::{AnswerOrigin, Draft, Invention};
 use crate::plant::{Plant, PowerCommand};
 use crate::rule::RuleAnswer;
+use crate::wording::{self, WordKind};
 
 /// Separates the head of an answer from its content, in protocols that have a head.
 pub(crate) const HEAD_END: char = '\u{2}';
-
-/// The words with which a request may take the power from a plug.
-const POWER_WORDS: [&str; 12] = [
-    "off", "poweroff", "stop", "shutdown", "halt", "destroy", "kill", "toggle", "cycle", "reboot", "reset",
-    "restart",
-];
 
 /// The planned result of a command: its answer, its order and the next mode.
 struct CommandPlan {
@@ -561,10 +556,9 @@ impl InterpreterEndpoint {
 
 /// Returns whether a command without `orders` may switch plugs that no recording has looked at.
 fn may_switch(command: &ConsoleCommand, input: &str) -> bool {
-    let mut words = input.split(|letter: char| !letter.is_ascii_alphabetic());
     command.harmless == Some(false)
         && command.go.is_none()
-        && words.any(|word| POWER_WORDS.iter().any(|known| known.eq_ignore_ascii_case(word)))
+        && wording::has_word(input, &[WordKind::Off, WordKind::Cycle, WordKind::Toggle])
 }
 
 /// Returns the plug that a command is about: the chosen one, or the only one.

@@ -19,23 +19,25 @@ use crate::plant::{Plant, Power};
 use crate::replay::marks::MarkedPlugs;
 use crate::replay::playback::{Matcher, Playback, StrayRequest};
 use crate::replay::request::RecordedRequest;
-use crate::replay::{DivergenceKind, ReplayDivergence, ReplayOutcome, ReplaySupport, Timeline, wording};
+use crate::replay::table::ReplaySource;
+use crate::replay::volatile::WordPairs;
+use crate::replay::{DivergenceKind, ReplayDivergence, ReplayOutcome, ReplaySupport, Timeline};
 use crate::spec::FaceTransport;
+use crate::wording;
 
 pub(super) const REPLAYED: ReplaySupport = ReplaySupport {
     names: &[super::NAME],
     port: |_| 0,
     client: |_| "sh",
     transport: |_| FaceTransport::Tcp,
+    has_table: true,
     timeline,
     plugs_at_start,
-    player: |transcript, credentials, _| {
-        Box::new(CommandEndpoint::new(CallPlayer::new(transcript, credentials)))
-    },
+    player: |source, credentials, _| Box::new(CommandEndpoint::new(CallPlayer::new(source, credentials))),
 };
 
-fn timeline(transcript: &Transcript) -> Timeline {
-    let requests = recorded::calls(transcript).into_iter().map(|recorded| RecordedRequest {
+fn timeline(source: ReplaySource<'_>) -> Timeline {
+    let requests = recorded::calls(source.transcript).into_iter().map(|recorded| RecordedRequest {
         line: recorded.line,
         at: recorded.at,
         took: recorded.answer.as_ref().map(|(ended, _)| ended.saturating_sub(recorded.at)),
@@ -46,7 +48,7 @@ fn timeline(transcript: &Transcript) -> Timeline {
         is_parallel: true,
         ..RecordedRequest::default()
     });
-    Timeline::new(transcript, requests.collect(), None)
+    Timeline::new(source, requests.collect(), None)
 }
 
 fn without_site(recorded: &RecordedCall) -> String {
@@ -83,7 +85,8 @@ struct CallPlayer {
 }
 
 impl CallPlayer {
-    fn new(transcript: &Transcript, credentials: &Credentials) -> Self {
+    fn new(source: ReplaySource<'_>, credentials: &Credentials) -> Self {
+        let transcript = source.transcript;
         let with_plug = |recorded: RecordedCall| {
             // The first event is in line 2, after the header.
             let earlier = transcript.events.iter().take(recorded.line - 2).rev();
@@ -94,13 +97,24 @@ impl CallPlayer {
         Self {
             script: recorded::calls(transcript).into_iter().map(with_plug).collect(),
             password: credentials.password.clone(),
-            playback: Playback::new(timeline(transcript)),
+            playback: Playback::new(timeline(source)),
         }
+    }
+
+    /// Pairs the volatile words of the recorded arguments with those of a call. No argument can hold a NUL.
+    fn pair_words(&self, index: usize, call: &CommandCall) -> WordPairs {
+        let [recorded, sent] = [&self.script[index].0.call, call].map(|call| call.arguments.join("\0"));
+        self.playback.volatile().pair(&recorded, &sent)
     }
 
     /// Returns whether a call is the same as the recorded one at this index.
     fn is_repeated_by(&self, index: usize, call: &CommandCall) -> bool {
         let (recorded, plug) = &self.script[index];
+        let mut call = call.clone();
+        if let Some(arguments) = self.pair_words(index, &call).as_recorded {
+            call.arguments = arguments.split('\0').map(str::to_owned).collect();
+        }
+
         // The recorded login may have been a wrong one.
         let accepts_any_secret = recorded.answer.as_ref().is_some_and(|(_, answer)| answer.exit != 0);
         // A client passes on the mask of a token that an answer has given it.
@@ -112,7 +126,7 @@ impl CallPlayer {
         let pattern = recorded.pattern(&secret, plug.as_deref().zip(plug_pattern.as_deref()));
         let mut passwords = recorded.call.variables.keys().filter(|name| is_password_variable(name));
         let input = &recorded.call.input;
-        Regex::new(&format!("^{pattern}$")).is_ok_and(|pattern| pattern.is_match(&call_line(call)))
+        Regex::new(&format!("^{pattern}$")).is_ok_and(|pattern| pattern.is_match(&call_line(&call)))
             && (accepts_any_secret || passwords.all(|name| call.variables.get(name) == Some(&self.password)))
             // A program that does not read its input may end before that is recorded.
             && (input.is_empty() || *input == call.input || input.replace(PLACEHOLDER, &self.password) == call.input)
@@ -230,7 +244,8 @@ impl CallHandler for CallPlayer {
         let (recorded, _) = &self.script[index];
         let logged = recorded.answer.as_ref().map(|_| LoggedAnswer::as_recorded());
         context.log_request(now, 1, (self.playback.purpose(index).kind(), shown), logged, &[]);
-        let Some((ended, answer)) = recorded.answer.clone() else { return CallReply::Silence };
+        let Some((ended, mut answer)) = recorded.answer.clone() else { return CallReply::Silence };
+        answer.stdout = self.pair_words(index, call).echo(&answer.stdout);
         let delay = ended.saturating_sub(recorded.at);
         CallReply::Answer { answer, delay, reported: Vec::new() }
     }

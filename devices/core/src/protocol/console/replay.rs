@@ -17,8 +17,6 @@ use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::time::Duration;
 
-use fencelab_transcript::Transcript;
-
 use self::script::{ConsoleRecording, ConsoleScript, ReplayKey};
 use self::steps::{ConsoleStep, steps};
 use self::talk::{KeyComparison, ReplayConnection, quoted};
@@ -31,8 +29,10 @@ use crate::fault::RequestKind;
 use crate::interpreter::session::StreamEnd;
 use crate::replay::playback::{Matcher, Playback, StrayRequest};
 use crate::replay::request::Purpose;
-use crate::replay::{DivergenceKind, ReplayDivergence, ReplayOutcome, ReplaySupport, Timeline, wording};
+use crate::replay::table::ReplaySource;
+use crate::replay::{DivergenceKind, ReplayDivergence, ReplayOutcome, ReplaySupport, Timeline};
 use crate::spec::{ConsoleCarrier, FaceTransport};
+use crate::wording;
 
 /// The endpoint that replays a console transcript.
 #[derive(Debug)]
@@ -63,9 +63,9 @@ impl ConsoleClient {
     }
 }
 
-fn timeline(transcript: &Transcript) -> Timeline {
-    let steps = steps(&ConsoleScript::for_replay(transcript));
-    Timeline::new(transcript, steps.into_iter().map(|step| step.request).collect(), None)
+fn timeline(source: ReplaySource<'_>) -> Timeline {
+    let steps = steps(&ConsoleScript::for_replay(source.transcript));
+    Timeline::new(source, steps.into_iter().map(|step| step.request).collect(), None)
 }
 
 /// The protocols of consoles, as the headers of transcripts name them.
@@ -79,10 +79,11 @@ pub(crate) const REPLAYED: ReplaySupport = ReplaySupport {
     transport: |link| {
         ConsoleCarrier::from_protocol(&link.protocol).map_or(FaceTransport::Tcp, ConsoleCarrier::transport)
     },
+    has_table: true,
     timeline,
     // The plugs are those that the marks name.
     plugs_at_start: |transcript| ConsoleScript::from_transcript(transcript).marks.plugs(),
-    player: |transcript, credentials, _| Box::new(ConsolePlayer::new(transcript, credentials)),
+    player: |source, credentials, _| Box::new(ConsolePlayer::new(source, credentials)),
 };
 
 /// Some bytes of a connection, with those of telnet taken out.
@@ -192,7 +193,8 @@ impl Face for ConsolePlayer {
 }
 
 impl ConsolePlayer {
-    fn new(transcript: &Transcript, credentials: &Credentials) -> Self {
+    fn new(source: ReplaySource<'_>, credentials: &Credentials) -> Self {
+        let transcript = source.transcript;
         let script = ConsoleScript::for_replay(transcript);
         Self {
             steps: steps(&script),
@@ -202,7 +204,7 @@ impl ConsolePlayer {
             credentials: credentials.clone(),
             connection_count: 0,
             connections: BTreeMap::new(),
-            playback: Playback::new(timeline(transcript)),
+            playback: Playback::new(timeline(source)),
         }
     }
 
@@ -272,6 +274,14 @@ impl ConsolePlayer {
 
         let chosen = self.playback.follow(now, &|step| complete.contains_key(&step), context);
         let Some((step, mut connection)) = chosen.and_then(|step| complete.remove_entry(&step)) else {
+            // A line that only another recording has, and at another power, is as unknown as any other.
+            let is_unknown = |step: &usize| {
+                self.playback.is_of_table(*step) && self.playback.purpose(*step) != Purpose::Command
+            };
+            if complete.keys().all(is_unknown) {
+                client.candidates.clear();
+                return self.refuse_line(now, &mut client.connection);
+            }
             self.note_divergence(now, &client.connection, &|step| complete.contains_key(&step));
             return vec![FaceReply::end(RequestKind::Other)];
         };
@@ -387,6 +397,13 @@ impl ConsolePlayer {
         };
         if kind.is_finding() {
             return self.playback.refuse(now, stray, matches);
+        }
+
+        // The lines of another recording are not those of this file.
+        let mut own_steps =
+            self.steps.iter().enumerate().filter(|(step, _)| !self.playback.is_of_table(*step));
+        if own_steps.all(|(_, step)| step.session != connection.session) {
+            return self.playback.note(now, kind, self.playback.expected(kind), stray.name);
         }
 
         let expected = session.strokes.get(connection.at).map(|stroke| {

@@ -13,7 +13,6 @@ use data_encoding::BASE64;
 use fencelab_secrets::fields::{FieldFinder, SensitiveField, TextSyntax};
 use fencelab_secrets::names::NameKind;
 use fencelab_secrets::{SecretMasker, password_forms};
-use fencelab_transcript::Transcript;
 use fencelab_wire::http::relay::{WebServer, move_answers, move_links};
 use fencelab_wire::http::{Request, Response};
 
@@ -25,6 +24,7 @@ use crate::protocol::http::proofs::has_hash;
 use crate::protocol::http::server::{HttpEndpoint, HttpHandler};
 use crate::replay::playback::{Matcher, Playback, StrayRequest};
 use crate::replay::request::Purpose;
+use crate::replay::table::ReplaySource;
 use crate::replay::{DivergenceKind, ReplayDivergence, ReplayOutcome, ReplaySupport, Timeline};
 use crate::spec::FaceTransport;
 
@@ -44,17 +44,16 @@ const REPLAYED: ReplaySupport = ReplaySupport {
     transport: |link| {
         if link.transport == FaceTransport::Tls.name() { FaceTransport::Tls } else { FaceTransport::Tcp }
     },
+    has_table: true,
     timeline,
     // The plugs are those that the marks name.
     plugs_at_start: |transcript| HttpScript::from_transcript(transcript).marks.plugs(),
-    player: |transcript, credentials, _| {
-        Box::new(HttpEndpoint::new(HttpPlayer::new(transcript, credentials)))
-    },
+    player: |source, credentials, _| Box::new(HttpEndpoint::new(HttpPlayer::new(source, credentials))),
 };
 
-fn timeline(transcript: &Transcript) -> Timeline {
-    let script = HttpScript::from_transcript(transcript);
-    Timeline::new(transcript, script.exchanges.iter().map(HttpExchange::to_request).collect(), None)
+fn timeline(source: ReplaySource<'_>) -> Timeline {
+    let script = HttpScript::from_transcript(source.transcript);
+    Timeline::new(source, script.exchanges.iter().map(HttpExchange::to_request).collect(), None)
 }
 
 /// The handler that replays an HTTP transcript.
@@ -115,10 +114,10 @@ impl HttpHandler for HttpPlayer {
         let op = self.playback.purpose(index).kind();
         context.log_request(now, 1, (op, format!("{} {}", request.method, request.target)), answer, &[]);
         if !exchange.answer.is_empty() {
-            let answer = match &exchange.site(self.is_tls).zip(replay) {
-                Some((recorded, replay)) => move_answers(&exchange.answer, &request.method, recorded, replay),
-                None => exchange.answer.clone(),
-            };
+            let mut answer = exchange.answer_to(request, self.playback.volatile());
+            if let Some((recorded, replay)) = &exchange.site(self.is_tls).zip(replay) {
+                answer = move_answers(&answer, &request.method, recorded, replay);
+            }
             replies.push(FaceReply::new(answer, exchange.delay, op));
         }
         exchange.hangs_up || exchange.ends_with_connection() || request.is_last()
@@ -134,14 +133,15 @@ impl HttpHandler for HttpPlayer {
 }
 
 impl HttpPlayer {
-    fn new(transcript: &Transcript, credentials: &Credentials) -> Self {
+    fn new(source: ReplaySource<'_>, credentials: &Credentials) -> Self {
+        let transcript = source.transcript;
         let mut masker = SecretMasker::default();
         masker.known.add_login(&credentials.user, credentials.password.as_bytes());
         Self {
             masker,
             script: HttpScript::from_transcript(transcript),
             credentials: credentials.clone(),
-            playback: Playback::new(timeline(transcript)),
+            playback: Playback::new(timeline(source)),
             is_tls: transcript.header.link.transport == FaceTransport::Tls.name(),
         }
     }
@@ -156,9 +156,11 @@ impl HttpPlayer {
         context: &FaceContext<'_>,
     ) -> Option<usize> {
         let exchanges = &self.script.exchanges;
+        let volatile = self.playback.volatile().clone();
         let matches: Matcher<'_> = &|index| {
             let sites = exchanges[index].site(self.is_tls).zip(replay.cloned());
-            is_repeated_by(&exchanges[index], request, sites.as_ref(), &self.masker)
+            let request = exchanges[index].with_recorded_words(request, &volatile);
+            is_repeated_by(&exchanges[index], &request, sites.as_ref(), &self.masker)
         };
         // A client that answers a challenge sends each request twice, and only the first is refused.
         let is_authorized = request.headers.get("authorization").is_some();

@@ -33,6 +33,7 @@ use crate::protocol::ipmi::datagram::{IpmiDatagram, LoginStep};
 use crate::replay::handshake;
 use crate::replay::playback::{Matcher, Playback, StrayRequest};
 use crate::replay::request::{Purpose, RecordedRequest};
+use crate::replay::table::ReplaySource;
 use crate::replay::{ReplayDivergence, ReplayOutcome, ReplaySupport, Timeline};
 use crate::spec::FaceTransport;
 use script::{IpmiExchange, IpmiRecording, IpmiScript};
@@ -58,9 +59,10 @@ pub(crate) const REPLAYED: ReplaySupport = ReplaySupport {
     port: |_| 623,
     client: |_| "ipmitool -I lanplus -H {host} -p {port} -U {user} -P {password} chassis power status",
     transport: |_| FaceTransport::Udp,
-    timeline,
+    has_table: false,
+    timeline: |source| timeline(source.transcript),
     plugs_at_start: |transcript| vec![("system".to_owned(), power_at_start(transcript))],
-    player: |transcript, credentials, random| Box::new(IpmiPlayer::new(transcript, credentials, random)),
+    player: |source, credentials, random| Box::new(IpmiPlayer::new(source.transcript, credentials, random)),
 };
 
 /// Returns the initial power, as far as the first recorded status shows it.
@@ -153,7 +155,7 @@ fn timeline(transcript: &Transcript) -> Timeline {
             },
         });
     }
-    Timeline::new(transcript, requests, handshake::step_time(transcript, login_step))
+    Timeline::new(ReplaySource::alone(transcript), requests, handshake::step_time(transcript, login_step))
 }
 
 fn recorded_request(exchange: &IpmiExchange) -> RecordedRequest {

@@ -25,6 +25,7 @@ use crate::protocol::snmp::agent::{SnmpDatagram, decode_datagram, listener};
 use crate::replay::handshake;
 use crate::replay::playback::{Matcher, Playback, StrayRequest};
 use crate::replay::request::{Purpose, RecordedRequest};
+use crate::replay::table::ReplaySource;
 use crate::replay::{DivergenceKind, ReplayDivergence, ReplayOutcome, ReplaySupport, Timeline};
 use crate::spec::FaceTransport;
 use script::SnmpScript;
@@ -48,10 +49,11 @@ pub(crate) const REPLAYED: ReplaySupport = ReplaySupport {
     port: |_| 161,
     client: |_| "snmpwalk -v2c -c {password} {host}:{port} 1.3.6.1.2.1.1",
     transport: |_| FaceTransport::Udp,
-    timeline,
+    has_table: false,
+    timeline: |source| timeline(source.transcript),
     // The plugs are those that the marks name.
     plugs_at_start: |transcript| SnmpScript::from_transcript(transcript).marks.plugs(),
-    player: |transcript, credentials, random| Box::new(SnmpPlayer::new(transcript, credentials, random)),
+    player: |source, credentials, random| Box::new(SnmpPlayer::new(source.transcript, credentials, random)),
 };
 
 fn timeline(transcript: &Transcript) -> Timeline {
@@ -68,7 +70,11 @@ fn timeline(transcript: &Transcript) -> Timeline {
             .map(|(answer, _)| format!("{:?}", answer.bindings)),
         ..RecordedRequest::default()
     });
-    Timeline::new(transcript, requests.collect(), handshake::step_time(transcript, discovery_step))
+    Timeline::new(
+        ReplaySource::alone(transcript),
+        requests.collect(),
+        handshake::step_time(transcript, discovery_step),
+    )
 }
 
 /// The discovery of an engine asks for no object, and gets a report (RFC 3414, 4).

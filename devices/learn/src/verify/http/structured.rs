@@ -21,10 +21,8 @@ use crate::verify::comparison::Comparison;
 use crate::verify::comparison::DifferenceWeight::{self, Detail, Lacking, Remark, Switching};
 use crate::verify::dialogue::{Coverage, quoted};
 use crate::verify::wording::FixedWording;
+use fencelab_devices::wording::{COMMANDS, WordKind, begins_with};
 
-/// The beginnings of the words that mark a request as an order.
-const ORDER_WORDS: [&str; 10] =
-    ["power", "outlet", "boot", "reboot", "cycle", "start", "restart", "stop", "shut", "kill"];
 /// The values with which a service refuses a power command although its status says that all is well.
 const FAILURE_WORDS: [&str; 7] = ["error", "fail", "failed", "failure", "denied", "refused", "rejected"];
 /// A machine that has not followed an order after this time is not merely slower than the device.
@@ -71,7 +69,7 @@ impl HttpStep<'_> {
         text.split(|char: char| !char.is_alphabetic()).any(|word| {
             ["on", "off"].contains(&word)
                 || !self.has_safe_method()
-                    && ORDER_WORDS.iter().any(|order_word| word.starts_with(order_word))
+                    && (begins_with(word, &COMMANDS) || begins_with(word, &[WordKind::Target]))
         })
     }
 

@@ -223,7 +223,12 @@ fn read_only_community(face: &SnmpFace) -> Option<&str> {
 }
 
 /// Returns the options with which the agent of a case logs in, for the version that its options name.
-fn credentials(face: Option<&SnmpFace>, case: &Case, account: &Account, script: &str) -> LoginOptions {
+pub(super) fn credentials(
+    face: Option<&SnmpFace>,
+    case: &Case,
+    account: &Account,
+    script: &str,
+) -> LoginOptions {
     let given = account.for_login(case.login);
     let option = |key: &str| case.options.get(key).map(String::as_str);
     if option(VERSION) != Some("3") {

@@ -2,17 +2,12 @@
 
 use std::collections::BTreeSet;
 
+use fencelab_devices::wording::plainly_means_off;
 use fencelab_learn::{StateWords, TriedState};
 
 /// The most constants that are tried. Each costs one run of the agent.
 const TRIED_LIMIT: usize = 24;
 const LENGTHS: std::ops::RangeInclusive<usize> = 3..=24;
-
-/// An agent is right to take a word with one of these for off, unless it names a process, as "stopping" does.
-const MEANS_OFF: [&str; 17] = [
-    "off", "stop", "halt", "down", "shut", "dead", "exit", "kill", "disab", "inactive", "terminat",
-    "dealloc", "delet", "destroy", "remov", "false", "not",
-];
 
 /// Returns the quoted words of a source that stand nearest to a known state, as in a table of states.
 pub(super) fn further_states(source: &str, words: &StateWords) -> Vec<TriedState> {
@@ -21,22 +16,16 @@ pub(super) fn further_states(source: &str, words: &StateWords) -> Vec<TriedState
         |text: &str| [&*words.on, &*words.off, "on", "off"].iter().any(|it| it.eq_ignore_ascii_case(text));
     let known = Vec::from_iter(quoted.iter().filter(|(_, text)| is_known(text)).map(|(at, _)| *at));
 
-    let mut candidates = Vec::from_iter(
-        quoted
-            .iter()
-            .filter(|(_, text)| LENGTHS.contains(&text.len()) && !is_known(text) && !means_off(text)),
-    );
+    let mut candidates =
+        Vec::from_iter(quoted.iter().filter(|(_, text)| {
+            LENGTHS.contains(&text.len()) && !is_known(text) && !plainly_means_off(text)
+        }));
     candidates.sort_by_cached_key(|(at, _)| known.iter().map(|other| other.abs_diff(*at)).min());
 
     let mut names = BTreeSet::new();
     let states =
         candidates.into_iter().map(|(_, text)| TriedState { shows: (*text).to_owned(), is_on: false });
     states.filter(|state| names.insert(state.name())).take(TRIED_LIMIT).collect()
-}
-
-fn means_off(text: &str) -> bool {
-    let text = text.to_lowercase();
-    !text.contains("ing") && MEANS_OFF.iter().any(|word| text.contains(word))
 }
 
 /// Returns each text of one or two words between quotes, with its offset.

@@ -6,13 +6,13 @@ use std::path::Path;
 use std::sync::Arc;
 
 use fencelab_devices::fault::Fault;
-use fencelab_devices::{DeviceSpec, Power};
-use fencelab_learn::{LearnedDevice, NamedTranscript, TriedState};
+use fencelab_devices::{DeviceSpec, Power, SiteVariation};
+use fencelab_learn::{LearnedDevice, NamedTranscript, RENAMED_VARIANT, TriedState};
 use tempfile::TempDir;
 
 use crate::exec::loopback::ProcessEnvironment;
 use crate::model::agent::AgentChoice;
-use crate::model::case::Action;
+use crate::model::case::{Action, Case};
 use crate::model::case_runs::RequiredRuns;
 use crate::model::run::AgentExit;
 use crate::runner::regression::find_recorded_actions;
@@ -84,18 +84,38 @@ impl AgentTrials {
         states
     }
 
-    /// Repeats the recorded `status` of a plug that was switched, while that plug is on.
+    /// Returns what `status` reports for a plug that is on, in the variant of a draft that has other names.
+    pub(super) fn renamed_status(&self, description: &str) -> Option<Power> {
+        let pair = self.pair(description)?;
+        let shape = SiteVariation { variant: Some(RENAMED_VARIANT.to_owned()), ..SiteVariation::default() };
+        let spec = DeviceSpec::load_shaped(self.folder.path(), &shape).ok()?;
+
+        let mut case = self.status_case(&pair)?;
+        case.plug = spec.plant.plugs.get(pair.spec.plant.index(&case.plug)?)?.0.clone();
+        match self.play(&TestPair { spec, ..pair }, &case)? {
+            AgentExit::Code(0) => Some(Power::On),
+            exit => (exit == REPORTS_OFF).then_some(Power::Off),
+        }
+    }
+
     fn status(&self, pair: &TestPair, faults: Vec<Fault>) -> Option<AgentExit> {
+        self.play(pair, &Case { faults, ..self.status_case(pair)? })
+    }
+
+    /// Returns the recorded `status` of a plug that was switched, while that plug is on.
+    fn status_case(&self, pair: &TestPair) -> Option<Case> {
         let episodes = find_recorded_actions(&self.plan, pair).ok()?;
         let off = episodes.iter().find(|episode| episode.action == Action::Off)?;
         let status =
             episodes.iter().find(|episode| episode.action == Action::Status && episode.plug == off.plug)?;
 
-        let mut case = draft_proof::healthy_case(&self.plan, pair, status);
-        (case.power, case.faults) = (Power::On, faults);
+        Some(Case { power: Power::On, ..draft_proof::healthy_case(&self.plan, pair, status) })
+    }
+
+    fn play(&self, pair: &TestPair, case: &Case) -> Option<AgentExit> {
         let (spec, subject) = (Arc::clone(&pair.spec), Arc::clone(&pair.subject));
         let executor = executors::for_agent(Some(&self.processes), spec, subject, &self.plan.stop)?;
-        Some(executor.play(&case, RequiredRuns::Once, true)?.run.exit)
+        Some(executor.play(case, RequiredRuns::Once, true)?.run.exit)
     }
 
     fn pair(&self, description: &str) -> Option<TestPair> {
@@ -106,7 +126,12 @@ impl AgentTrials {
 
         let first = self.first_pair.get_or_init(|| {
             let plan = Plan { devices: vec![Arc::clone(&spec)], ..self.plan.clone() };
-            load_pairs(&plan, &|_, _| true, &mut Vec::new(), &mut Vec::new()).pop()
+            let mut troubles = Vec::new();
+            let pair = load_pairs(&plan, &|_, _| true, &mut troubles, &mut Vec::new()).pop();
+            if let Some(trouble) = troubles.first().filter(|_| pair.is_none()) {
+                tracing::warn!("the agent cannot help to choose the draft: {}", trouble.message);
+            }
+            pair
         });
         let mut pairs = [TestPair { spec, ..first.clone()? }];
         plug_naming::choose(&self.plan, &mut pairs, Some(&self.processes));

@@ -1,9 +1,12 @@
 //! Cuts transcripts into their marked actions, and makes the case that repeats one.
 
 use std::collections::BTreeSet;
+use std::path::Path;
+use std::sync::Arc;
 use std::time::Duration;
 
-use fencelab_devices::{DeviceSpec, Power};
+use fencelab_devices::replay::Timeline;
+use fencelab_devices::{DeviceSpec, Power, ReplayFace};
 use fencelab_transcript::call::CallTemplate;
 use fencelab_transcript::{ActionMark, EventKind, MessageBody, Side, Transcript, TranscriptEvent};
 
@@ -15,6 +18,9 @@ use crate::search::plan::Plan;
 
 /// The field of a header that marks a call with a wrong login or a missing plug. It is not repeated.
 pub const TRIAL: &str = "trial";
+
+/// The most other actions in the table of a replay. `new` records about a dozen for a plug.
+const TABLE_LIMIT: usize = 32;
 
 /// The options that decide when an agent sends what. Any agent gets them as they were recorded.
 pub(super) const PACING_OPTIONS: [&str; 8] = [
@@ -52,6 +58,8 @@ pub struct RecordedAction {
     options: Vec<(String, String)>,
     /// The dialogue of this action alone.
     pub transcript: Transcript,
+    /// The dialogues of the other actions for its plug, which form the table of its replay.
+    pub(super) others: Vec<Arc<Transcript>>,
 }
 
 impl RecordedAction {
@@ -70,6 +78,45 @@ impl RecordedAction {
             return;
         }
         self.plug = marked.iter().find(|plug| self.mentions(plug)).or(marked.first()).cloned();
+    }
+
+    /// Gives each action the dialogues of the others that were recorded with it.
+    pub(super) fn share_dialogues(actions: &mut [&mut Self]) {
+        let mut names = BTreeSet::new();
+        let worked = actions.iter().map(|it| &**it).filter(|it| it.has_worked() && names.insert(it.name()));
+        let worked = Vec::from_iter(worked.map(|it| (it, Arc::new(it.transcript.clone()))));
+
+        let table_of = |own: &Self| {
+            let others =
+                worked.iter().filter(|(other, _)| other.name() != own.name() && own.is_recorded_with(other));
+            others.map(|(_, dialogue)| Arc::clone(dialogue)).take(TABLE_LIMIT).collect()
+        };
+        let tables = Vec::from_iter(actions.iter().map(|own| table_of(own)));
+        for (action, table) in actions.iter_mut().zip(tables) {
+            action.others = table;
+        }
+    }
+
+    fn has_worked(&self) -> bool {
+        self.exit == 0 || (self.action, self.exit) == (Action::Status, 2)
+    }
+
+    /// Returns whether another action is of the same agent, device and plug, and lies in the same folder.
+    fn is_recorded_with(&self, other: &Self) -> bool {
+        let (own_header, other_header) = (&self.transcript.header, &other.transcript.header);
+        let [own_agent, other_agent] =
+            [own_header, other_header].map(|it| it.speaker.as_ref().map(|it| &it.name));
+        Path::new(&self.file).parent() == Path::new(&other.file).parent()
+            && own_agent == other_agent
+            && own_header.device == other_header.device
+            && own_header.link.protocol == other_header.link.protocol
+            && !self.is_for_all_plugs()
+            && (self.plug == other.plug || other.is_for_all_plugs())
+    }
+
+    /// Returns the times of its dialogue, or `None` if its protocol cannot be replayed.
+    pub(super) fn timeline(&self) -> Option<Timeline> {
+        Some(ReplayFace::new(self.transcript.clone(), &self.others)?.timeline())
     }
 
     pub(super) fn is_for_all_plugs(&self) -> bool {
@@ -123,6 +170,7 @@ pub(crate) fn find_recorded_actions(plan: &Plan, pair: &TestPair) -> Result<Vec<
     for episode in &mut episodes {
         episode.complete_plug(&marked);
     }
+    RecordedAction::share_dialogues(&mut Vec::from_iter(&mut episodes));
 
     // The proof of a draft takes away the actions that it gets wrong.
     episodes.retain(|it| !pair.spec.is_draft() || pair.subject.metadata.actions.contains(&it.action));
@@ -242,6 +290,8 @@ fn parse_marked_action(
     for event in &mut events {
         event.at = event.at.saturating_sub(started);
     }
+    let transcript = Transcript { header: whole.header.clone(), events };
+    options.extend(protocol::options_of_tools(&transcript));
     Some(RecordedAction {
         file: file.to_owned(),
         number: 1,
@@ -252,7 +302,8 @@ fn parse_marked_action(
         after: state(&end.after),
         exit: end.exit?,
         options,
-        transcript: Transcript { header: whole.header.clone(), events },
+        transcript,
+        others: Vec::new(),
         plug,
     })
 }

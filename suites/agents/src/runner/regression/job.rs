@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use fencelab_devices::time::Pace;
-use fencelab_devices::{DeviceSpec, Power, recorded_timeline};
+use fencelab_devices::{DeviceSpec, Power};
 use fencelab_transcript::Transcript;
 
 use super::actions::{RecordedAction, recorded_case};
@@ -114,13 +114,13 @@ impl ReplayJob {
     }
 
     fn replay_device(&self) -> Result<Arc<DeviceSpec>, String> {
-        let replay = DeviceSpec::from_transcript(self.recorded.transcript.clone());
+        let replay = DeviceSpec::from_recordings(self.recorded.transcript.clone(), &self.recorded.others);
         let mut replay = Arc::unwrap_or_clone(replay.map_err(|error| error.to_string())?);
         replay.sandbox.clone_from(&self.device.sandbox);
         replay.provenance.call.clone_from(&self.device.provenance.call);
         // A plug of unknown state begins on, which would hide how long an `on` has to wait for it.
         if self.recorded.action.final_power() == Some(Power::On)
-            && recorded_timeline(&self.recorded.transcript).is_some_and(|it| !it.power_changes().is_empty())
+            && self.recorded.timeline().is_some_and(|it| !it.power_changes().is_empty())
         {
             replay.plant.plugs.iter_mut().for_each(|(_, power)| *power = Power::Off);
         }

@@ -66,10 +66,11 @@ impl<'a> JobLoader<'a> {
         for job in &*jobs {
             marked.entry(folder_of(job)).or_default().extend(job.recorded.plug.clone());
         }
-        for job in jobs {
+        for job in &mut *jobs {
             let plugs = marked.entry(folder_of(job)).or_default();
             job.recorded.complete_plug(plugs);
         }
+        RecordedAction::share_dialogues(&mut Vec::from_iter(jobs.iter_mut().map(|job| &mut job.recorded)));
     }
 
     fn marked_jobs(

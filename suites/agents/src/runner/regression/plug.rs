@@ -2,7 +2,6 @@
 
 use std::time::Duration;
 
-use fencelab_devices::recorded_timeline;
 use fencelab_devices::replay::Timeline;
 
 use super::actions::RecordedAction;
@@ -25,7 +24,7 @@ pub enum PlugVerdict {
 
 impl PlugVerdict {
     pub(super) fn new(recorded: &RecordedAction, case: &Case, run: &AgentRun) -> Self {
-        let timeline = recorded_timeline(&recorded.transcript);
+        let timeline = recorded.timeline();
         let changes = timeline.as_ref().map(Timeline::power_changes).unwrap_or_default();
         // The plug of such a replay is a guess, as when the recorded agent has found it off already.
         if changes.is_empty() {

@@ -5,7 +5,7 @@
 use std::collections::{BTreeSet, HashMap};
 
 use super::script::{ConsoleRecording, RecordedOutput, ReplayKey};
-use crate::replay::wording;
+use crate::wording;
 
 /// The form of an answer, which stays when its values change.
 #[derive(Debug, Eq, Ord, PartialEq, PartialOrd)]

@@ -6,7 +6,7 @@ use std::time::Duration;
 use super::script::{ConsoleRecording, ConsoleScript, RecordedOutput, ReplayKey};
 use super::talk::quoted;
 use crate::replay::request::{Purpose, RecordedRequest};
-use crate::replay::wording;
+use crate::wording;
 
 /// A line, a key that is answered by itself, or the opening of a session.
 #[derive(Debug)]

@@ -1,6 +1,7 @@
 //! Prepares an HTTP transcript for strict replay: each request with its answer, in the order in which they
 //! were sent on any connection.
 
+use std::borrow::Cow;
 use std::collections::HashMap;
 use std::time::Duration;
 
@@ -16,7 +17,8 @@ use fencelab_wire::http::{Request, RequestParser, Response, ResponseParser, comp
 use crate::protocol::http::proofs::mask_computed;
 use crate::replay::marks::MarkedPlugs;
 use crate::replay::request::{Purpose, RecordedRequest};
-use crate::replay::wording;
+use crate::replay::volatile::{VolatileWords, WordPairs};
+use crate::wording;
 
 /// An HTTP transcript, prepared for replay.
 #[derive(Debug, Default)]
@@ -289,6 +291,49 @@ impl HttpExchange {
         method == request.method
             && is_same(target.as_bytes(), request.target.as_bytes())
             && (self.is_omitted || is_same(&without_boundary(&self.content()), &without_boundary(content)))
+    }
+
+    /// Pairs the volatile words of the recorded target and content with those of a new request.
+    fn pair_words(&self, request: &Request, volatile: &VolatileWords) -> [WordPairs; 2] {
+        let [recorded, sent] =
+            [&self.content(), &request.body].map(|it| String::from_utf8_lossy(it).into_owned());
+        [volatile.pair(self.method_and_target().1, &request.target), volatile.pair(&recorded, &sent)]
+    }
+
+    /// Returns a request with the recorded words at the places where each call has others.
+    pub(super) fn with_recorded_words<'a>(
+        &self,
+        request: &'a Request,
+        volatile: &VolatileWords,
+    ) -> Cow<'a, Request> {
+        let mut request = Cow::Borrowed(request);
+        if volatile.is_empty() {
+            return request;
+        }
+
+        let [target, body] = self.pair_words(&request, volatile);
+        if let Some(target) = target.as_recorded {
+            request.to_mut().target = target;
+        }
+        if let Some(body) = body.as_recorded {
+            request.to_mut().body = body.into_bytes();
+        }
+        request
+    }
+
+    /// Returns the recorded answer, which repeats the volatile words of this request in place of the recorded ones.
+    pub(super) fn answer_to(&self, request: &Request, volatile: &VolatileWords) -> Vec<u8> {
+        let echoed = || {
+            let (_, mut response) = self.parts()?;
+            let recorded = String::from_utf8(response.body).ok()?;
+            let pairs = self.pair_words(request, volatile);
+            let body = pairs.iter().fold(recorded.clone(), |body, pairs| pairs.echo(&body));
+
+            response.headers.remove("content-length");
+            response.headers.remove("transfer-encoding");
+            (body != recorded).then(|| Response { body: body.into_bytes(), ..response }.to_bytes(false))
+        };
+        (!volatile.is_empty()).then(echoed).flatten().unwrap_or_else(|| self.answer.clone())
     }
 
     /// Returns whether the device refused the login.

@@ -1,0 +1,80 @@
+//! Reduces the recorded calls of programs to the requests and answers of a table.
+
+use std::collections::BTreeMap;
+
+use fencelab_devices::protocol::command::recorded::{self, RecordedCall};
+
+use super::find::{self, CallKey, CallStep};
+use super::write;
+use crate::device::NamedTranscript;
+use crate::escape::escape_controls;
+use crate::story::ActionGoal;
+use crate::table::volatile::{self, SentTexts, VolatileWords};
+use crate::table::{TableAnswer, TableCall, TableDialogue, TableExchange, TableFace, TableRequest};
+
+pub(crate) fn read(transcripts: &[NamedTranscript], plug: &str) -> TableDialogue {
+    let runs = Vec::from_iter(transcripts.iter().flat_map(find::runs));
+    let sent = runs.iter().map(|run| SentTexts {
+        is_status: run.act.goal == ActionGoal::Status,
+        texts: run.steps.iter().map(|step| step.recorded.call.to_string()).collect(),
+    });
+    let volatile = VolatileWords::find(&Vec::from_iter(sent), plug);
+
+    let steps = Vec::from_iter(runs.iter().flat_map(|run| &run.steps));
+    let programs = write::ProgramLogins::new(steps.iter().copied());
+    let mut steps_by_key: BTreeMap<CallKey, Vec<&CallStep>> = BTreeMap::new();
+    for step in &steps {
+        steps_by_key.entry(key(&step.recorded, plug, &volatile)).or_default().push(step);
+    }
+
+    let requests = Vec::from_iter(steps_by_key.iter().map(|(key, steps)| TableRequest {
+        mode: 0,
+        keys: programs.call_keys(key, steps[0]),
+        text: format!("{} {}", key.pattern, key.input),
+        // Some programs report everything on standard error.
+        answer_key: if steps.iter().all(|step| step.answer.stdout.is_empty()) { "stderr" } else { "say" },
+        label: escape_controls(&steps[0].recorded.call.to_string()),
+        is_safe: false,
+        confirmations: Vec::new(),
+    }));
+
+    let exchange = |step: &CallStep| {
+        let own_key = key(&step.recorded, plug, &volatile);
+        let row = steps_by_key.keys().position(|key| *key == own_key)?;
+        let (_, answer) = step.recorded.answer.as_ref()?;
+        let text = if requests[row].answer_key == "say" { &answer.stdout } else { &answer.stderr };
+        let text = volatile.in_answer(&step.recorded.call.to_string(), text);
+        let answer = TableAnswer { status: Some(answer.exit.into()), text, place: step.place.clone() };
+        Some(TableExchange { row, at: step.recorded.at, answer, may_be_cut: false })
+    };
+    let calls = runs
+        .iter()
+        .map(|run| TableCall {
+            act: run.act.clone(),
+            exchanges: run.steps.iter().filter_map(exchange).collect(),
+        })
+        .collect();
+
+    let face = TableFace {
+        name: "command",
+        device_keys: "",
+        keys: programs.key(),
+        modes: vec![String::new()],
+        row_heading: "face.command.call",
+        status_key: "exit",
+        has_guard: false,
+        variables: vec![volatile::ECHO_VARIABLE],
+        has_unchecked_login: false,
+    };
+    TableDialogue { face, requests, calls }
+}
+
+/// Returns a pattern that takes any site and any volatile word, but only the recorded plug.
+fn key(call: &RecordedCall, plug: &str, volatile: &VolatileWords) -> CallKey {
+    let mut call = call.clone();
+    call.call.arguments.iter_mut().for_each(|word| *word = volatile.in_request(word));
+
+    let group = format!("(?<plug>{})", recorded::literal(plug));
+    let pattern = call.pattern(r"\S+", Some((plug, &group))).replace(volatile::ECHO, volatile::ECHO_PATTERN);
+    CallKey { pattern: volatile::with_one_group(&pattern), input: call.call.input }
+}
