@@ -4,6 +4,7 @@
 
 mod agent;
 mod args;
+mod certificate;
 mod draft;
 mod folder;
 mod listing;

@@ -21,6 +21,7 @@ mod lines;
 #[path = "../manual/peers.rs"]
 mod manual;
 mod network;
+mod new_certificates;
 mod pages;
 mod platforms;
 #[path = "../program/process.rs"]

@@ -10,6 +10,7 @@ use fencelab_suites::{Action, Agent, AgentUnderTest, AgentVariables};
 use fencelab_transcript::call::{CallOption, CallTemplate, OptionForm};
 
 use super::args::NewArgs;
+use super::certificate;
 use super::login::{Login, value_of};
 use super::questions::Questions;
 use crate::exit::{ExitKind, VerbError};
@@ -32,6 +33,8 @@ pub(super) struct RealAgent {
     pub(super) host: String,
     /// The port of the device, if `--device` or an option names it.
     pub(super) port: Option<u16>,
+    /// Whether it was given the plug in an option that its metadata calls another name for the address.
+    pub(super) may_lack_plugs: bool,
 }
 
 impl RealAgent {
@@ -55,15 +58,27 @@ impl RealAgent {
         }
 
         let (host, port) = split_address(&args.device)?;
-        let mut agent = Self { program, is_plugin, metadata, call, login: Login::default(), host, port };
+        let mut agent = Self {
+            program,
+            is_plugin,
+            metadata,
+            call,
+            login: Login::default(),
+            host,
+            port,
+            may_lack_plugs: false,
+        };
         if args.link != Some(LinkName::Command) {
             agent.mark_address()?;
         }
         agent.mark_action()?;
-        agent.mark_plug(&args.plug)?;
+        agent.mark_plug(args)?;
         agent.refuse_second_values()?;
 
         avoid_proxies(&mut agent.call, args);
+        if args.link != Some(LinkName::Command) {
+            certificate::mark_files(&mut agent.call);
+        }
         agent.login = Login::take_from(&mut agent.call, agent.metadata.as_ref(), args, questions)?;
         Ok(agent)
     }
@@ -196,7 +211,8 @@ impl RealAgent {
         Ok(())
     }
 
-    fn mark_plug(&mut self, plugs: &[String]) -> Result<(), VerbError> {
+    fn mark_plug(&mut self, args: &NewArgs) -> Result<(), VerbError> {
+        let plugs = &args.plug;
         let standard = self.plug_option();
         for option in self.call.options.iter_mut().filter(|option| is_plug_option(option)) {
             if !plugs.contains(&option.value) {
@@ -221,12 +237,18 @@ impl RealAgent {
 
         if let Some(name) = standard {
             self.call.set(name, "{plug}");
-        } else if !self.mark_unusual_plug(plugs) {
-            return Err(usage(
-                "no option of the agent holds the plug of --plug; add that option, \
-                 or leave --plug out if the device has only one",
-            ));
+            return Ok(());
         }
+        if self.mark_unusual_plug(plugs) {
+            return Ok(());
+        }
+
+        // The library of ClusterLabs offers `port_as_ip` for each agent that does not declare its plugs, and some of
+        // those have plugs all the same. Their `status` will show it, before anything is switched.
+        let can_ask = self.has(Action::Status) && args.state.is_none() && !is_set(self, &["port_as_ip"]);
+        let name = self.parameter(&["plug", "port"]).filter(|_| can_ask).ok_or_else(lacks_plug_option)?;
+        self.call.set(name, "{plug}");
+        self.may_lack_plugs = true;
         Ok(())
     }
 
@@ -244,6 +266,18 @@ impl RealAgent {
 
 fn usage(words: impl std::fmt::Display) -> VerbError {
     VerbError::new(ExitKind::Usage, words)
+}
+
+pub(super) fn lacks_plug_option() -> VerbError {
+    usage(
+        "no option of the agent holds the plug of --plug; add that option, \
+         or leave --plug out if the device has only one",
+    )
+}
+
+/// Returns whether the call or the defaults set one of these flags.
+pub(super) fn is_set(agent: &RealAgent, flags: &[&str]) -> bool {
+    flags.iter().any(|flag| matches!(agent.setting(flag), Some("1" | "yes" | "on" | "true")))
 }
 
 fn is_action(word: &str) -> bool {

@@ -95,6 +95,7 @@ impl Login {
         }
 
         variables.retain(|(_, value)| !value.is_empty());
+        variables.extend(super::certificate::variables(call));
         variables
     }
 }

@@ -16,6 +16,7 @@ use fencelab_transcript::{ActionMark, EventKind, MessageBody, Side, Transcript};
 
 use super::agent::RealAgent;
 use super::args::NewArgs;
+use super::certificate::AUTHORITY;
 use super::listing::parse_state;
 use super::login::WRONG_PASSWORD;
 use super::plan::ONLY_PLUG;
@@ -176,7 +177,9 @@ impl<'a> Recorder<'a> {
             call.set("method", method);
         }
         let action = request.action.name();
+        let authority = self.scratch.path().join("authority.pem").display().to_string();
         let text = call.fill(&[
+            ("authority", &authority),
             ("action", action),
             ("plug", request.plug),
             ("user", &login.user),
@@ -193,6 +196,9 @@ impl<'a> Recorder<'a> {
         }
         if !self.args.test.has_host_network() {
             command.arg("--isolate").env(WARNED_VARIABLE, "1");
+        }
+        if call.holds(AUTHORITY) {
+            command.args(["--ca", &authority]);
         }
         command.arg("--unsent-marker").arg(unsent_marker(file));
         command.arg("-o").arg(file).arg("--").args(call.command(&text));

@@ -8,7 +8,7 @@ use std::time::Duration;
 use clap::ValueEnum;
 use fencelab_transcript::call::CallTemplate;
 
-use super::agent::RealAgent;
+use super::agent::{RealAgent, is_set};
 use super::args::NewArgs;
 use super::login::value_of;
 use super::questions::Questions;
@@ -166,10 +166,6 @@ fn evident_link(agent: &RealAgent) -> Option<LinkName> {
 fn scheme(agent: &RealAgent) -> Option<LinkName> {
     let mut addresses = agent.call.options.iter().filter(|option| option.value.contains("{host}"));
     addresses.find_map(|option| LinkName::from_str(option.value.split_once("://")?.0, true).ok())
-}
-
-fn is_set(agent: &RealAgent, flags: &[&str]) -> bool {
-    flags.iter().any(|flag| matches!(agent.setting(flag), Some("1" | "yes" | "on" | "true")))
 }
 
 fn default_port(agent: &RealAgent, link: Option<LinkName>) -> Option<u16> {

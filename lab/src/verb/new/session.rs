@@ -70,6 +70,9 @@ pub(super) fn record(
 
     let (trials, rounds): (Vec<&Round>, Vec<&Round>) =
         plan.rounds.iter().partition(|it| **it == Round::WrongLogin);
+    if recorder.agent.may_lack_plugs {
+        session.check_has_plugs(first_status.as_ref())?;
+    }
     session.await_earlier_orders();
     session.restore()?;
     session.look(first_status.as_ref())?;

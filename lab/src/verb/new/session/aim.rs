@@ -3,18 +3,43 @@
 use fencelab_devices::Power;
 use fencelab_suites::Action;
 use fencelab_suites::draft_proof::Observation;
+use fencelab_transcript::{EventKind, MessageBody};
 
 use super::Session;
 use crate::exit::{ExitKind, VerbError};
 use crate::terminal::harmless_lines;
+use crate::verb::new::agent::lacks_plug_option;
 use crate::verb::new::plan::describe_plug;
 use crate::verb::new::recorder::RecordedCall;
-use crate::verb::new::requests::SentRequest;
+use crate::verb::new::requests::{SentRequest, StatusRequests};
 
 /// The most requests that a message quotes.
 const QUOTED_LIMIT: usize = 12;
 
 impl Session<'_> {
+    /// Fails unless `status` tells the first plug from a made-up one. A BMC would be switched for any plug.
+    pub(super) fn check_has_plugs(&mut self, first_status: Option<&RecordedCall>) -> Result<(), VerbError> {
+        let first_status = first_status.ok_or_else(lacks_plug_option)?;
+        let plug = self.plan.first_plug();
+        let name = made_up_name(plug);
+        let (made_up, again) = (self.status(&name), self.status(plug));
+
+        let usual = StatusRequests::new(&again.requests(), &first_status.requests());
+        let has_same_answer = made_up.state() == again.state()
+            && (again.state() != Some(Power::Off) || usual.are_same(&made_up.requests(), &name));
+        let names_plug = again.transcript.iter().flat_map(|it| &it.events).any(|event| match &event.kind {
+            EventKind::Say { body: MessageBody::Text(text), .. } => text.contains(plug),
+            EventKind::Say { body: MessageBody::Object { protocol, value }, .. } => {
+                protocol == fencelab_wire::command::NAME && value.to_string().contains(plug)
+            }
+            _ => false,
+        });
+        if has_same_answer || again.state().is_none() || !names_plug {
+            return Err(lacks_plug_option());
+        }
+        Ok(())
+    }
+
     /// Asks for the status of a plug that does not exist. It fails if the agent answers for another one.
     pub(super) fn try_missing_plug(&mut self, like: &str) -> Result<(), VerbError> {
         let given = self.recorder.args.missing_plug.clone();
