@@ -200,7 +200,7 @@ impl Campaign {
                 signatures::measure(&program()?)
             }
             Self::CitedLines => newest::cited_lines(&program()?),
-            Self::Agreement => newest::agreement(),
+            Self::Agreement => all_of([newest::agreement(), newest::round_trips(&program()?)]),
             Self::Recordings => published_recordings(),
             Self::Servers => {
                 let mut script = as_root(workspace_root().join("xtask/servers/run.sh"));

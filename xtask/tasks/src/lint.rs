@@ -105,6 +105,7 @@ pub(crate) fn scripts() -> anyhow::Result<()> {
         "xtask/provision.py",
         "xtask/servers",
         "xtask/signatures",
+        "xtask/round-trips.py",
         "xtask/slips.py",
         "suites/agents/tests/models",
         "suites/agents/tests/sound",
@@ -120,7 +121,7 @@ pub(crate) fn scripts() -> anyhow::Result<()> {
         "suites/exec/src/warm/plan.py suites/exec/src/warm/shortcuts.py suites/exec/src/warm/server.py \
          suites/exec/src/lines/follow.py",
         "suites/exec/src/lines/instrument.py suites/exec/src/flaws suites/exec/src/stubs",
-        "--python-version=3.11 xtask/history.py xtask/slips.py xtask/cited-lines.py",
+        "--python-version=3.11 xtask/history.py xtask/slips.py xtask/cited-lines.py xtask/round-trips.py",
         "stack/cluster/cib/agents.py suites/cluster/scripts/check.py suites/cluster/scripts/qnetd.py suites/cluster/scripts/fencing",
         "--python-version=3.11 suites/cluster/scripts/ticket-histories",
         "--python-version=3.11 suites/cluster/scripts/calls",

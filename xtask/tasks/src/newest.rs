@@ -133,6 +133,11 @@ pub(crate) fn agreement() -> anyhow::Result<()> {
     run("agreement", test_with_newest("agreement")?.args(["--", "--nocapture"]).env("FENCELAB_CAMPAIGN", "1"))
 }
 
+/// Takes the installed agents through `fencelab new`, and compares each draft with its original.
+pub(crate) fn round_trips(program: &Path) -> anyhow::Result<()> {
+    run("round trips", Command::new(workspace_root().join("xtask/round-trips.py")).arg(program))
+}
+
 /// Checks that each variant which cites a line of an agent makes that agent fail without the line.
 pub(crate) fn cited_lines(program: &Path) -> anyhow::Result<()> {
     let mut script = Command::new(workspace_root().join("xtask/cited-lines.py"));
