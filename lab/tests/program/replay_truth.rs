@@ -226,3 +226,38 @@ fn on_a_serial_line_a_baseline_judges_the_counts() {
 
     fixture.run("replay tapes --baseline speed.json").assert_exit(Exit::Findings).assert_prints("requests: ");
 }
+
+#[test]
+fn a_login_by_key_is_replayed_with_a_key() {
+    let words = ["--ip={host}", "--ipport={port}", "--identity-file=/elsewhere/id", "--action={action}"];
+    let fixture = Fixture::new();
+    fixture.write(
+        "tapes/off.jsonl",
+        lines(&[
+            json!({"transcript": "1.0", "device": {"vendor": "Acme", "model": "Host"}, "speaker": {"name": "fence_key"},
+                   "link": {"protocol": "ssh", "transport": "tcp"}, "call": {"program": "fence_key", "arguments": words}}),
+            json!({"t": 0, "s": 0, "mark": "begin", "action": "off"}),
+            json!({"t": 0, "s": 1, "open": {"user": "root", "auth": "publickey"}}),
+            json!({"t": 0, "s": 1, "from": "device", "text": "$ "}),
+            json!({"t": 1, "s": 0, "mark": "end", "action": "off", "exit": 0}),
+        ]),
+    );
+    fixture.write_program("fence_key", KEY_AGENT);
+
+    fixture.run("replay tapes").assert_prints("OPENSSH PRIVATE KEY, and no password");
+}
+
+/// An agent that only says which login it was given.
+const KEY_AGENT: &str = r#"#!/bin/bash
+[ $# = 0 ] && while IFS== read -r name value; do declare "$name=$value"; done
+if [ $# != 0 ] || [ "$action" = metadata ]; then
+    echo '<resource-agent name="fence_key"><parameters>'
+    for name in action ip ipport password identity_file; do
+        echo "<parameter name=\"$name\"><getopt mixed=\"--${name/_/-}=[x]\"/><content type=\"string\"/></parameter>"
+    done
+    echo '</parameters><actions><action name="off"/><action name="metadata"/></actions></resource-agent>'
+    exit
+fi
+echo "$(grep -om1 'OPENSSH.*KEY' "$identity_file"), and ${password:-no password}" >&2
+exit 1
+"#;

@@ -1,4 +1,4 @@
-//! A console is recorded from an emulation, and replayed to ClusterLabs' agent.
+//! A dialogue is recorded from an emulation, and replayed to ClusterLabs' agent or to its tool.
 
 use std::path::Path;
 
@@ -90,5 +90,28 @@ fn the_log_of_an_agent_that_runs_a_tool_is_replayed_without_options() {
         );
 
         succeed(fencelab().arg("replay").arg(&recording).args(["--agent", agent]));
+    }
+}
+
+#[test]
+fn a_session_of_ipmi_without_the_privilege_cannot_switch_a_replay() {
+    let folder = tempfile::tempdir().unwrap();
+    let recording = folder.path().join("off.jsonl");
+    let off = |port: &str, level: &str| {
+        format!(
+            "ipmitool -I lanplus -C 3 -H 127.0.0.1 -p {port} -U lab -P fencelab -L {level} chassis power off"
+        )
+    };
+    let mut emulation =
+        ServingProgram::start(fencelab().args(["emulate", "dell/idrac9", "--record"]).arg(&recording));
+    let port = emulation.ready()["port"].to_string();
+    succeed(std::process::Command::new("sh").arg("-c").arg(off(&port, "ADMINISTRATOR")));
+    assert_eq!(emulation.end(Signal::SIGINT), Some(0));
+
+    for (level, exit) in [("OPERATOR", 0), ("USER", 1)] {
+        let replay =
+            run(fencelab().arg("replay").arg(&recording).arg("--").args(off("{port}", level).split(' ')));
+
+        assert_eq!(replay.status.code(), Some(exit), "{}", all_output(&replay));
     }
 }

@@ -4,7 +4,7 @@
 use std::borrow::Cow;
 
 use fencelab_devices::spec::{FaceSpec, FaceTransport};
-use fencelab_devices::{ConsoleFace, DeviceSpec};
+use fencelab_devices::{ConsoleFace, DeviceSpec, ReplayFace};
 
 use crate::model::call_detail::{AddressForm, CallDetail, CertificateKind, IpFamily, KeyKind, TlsOption};
 use crate::model::case::{Case, LoginKind};
@@ -194,7 +194,9 @@ pub(crate) fn obstacle(
 /// Returns whether SSH itself checks the login. Some consoles let everybody in, and then ask for a password.
 fn logs_in_by_ssh(face: &dyn FaceSpec) -> bool {
     let login = face.downcast_ref::<ConsoleFace>().and_then(|face| face.console.login.as_ref());
-    face.transport() == FaceTransport::Ssh && login.is_some_and(|login| !login.asks_over_ssh)
+    // A replay gets a key only if its recording had one.
+    let is_replay = face.downcast_ref::<ReplayFace>().is_some();
+    face.transport() == FaceTransport::Ssh && (is_replay || login.is_some_and(|login| !login.asks_over_ssh))
 }
 
 #[cfg(test)]

@@ -28,7 +28,7 @@ use crate::face::{
 use crate::fault::RequestKind;
 use crate::plant::Power;
 use crate::protocol::ipmi::bmc::{listener, op, request_text, response_text};
-use crate::protocol::ipmi::commands::CommandId;
+use crate::protocol::ipmi::commands::{CommandId, needed_privilege};
 use crate::protocol::ipmi::datagram::{IpmiDatagram, LoginStep};
 use crate::replay::handshake;
 use crate::replay::playback::{Matcher, Playback, StrayRequest};
@@ -248,8 +248,12 @@ impl IpmiPlayer {
             Received::Reply(bytes) => {
                 vec![FaceReply::new(bytes, self.playback.handshake(), RequestKind::Session)]
             }
-            Received::Command { ticket, request, session, .. } => {
-                let answer = self.recorded_answer(now, (session, ticket.sequence()), &request, context);
+            Received::Command { ticket, request, session, privilege } => {
+                let answer = if session != 0 && self.lacks_privilege(&request, privilege) {
+                    vec![(request.answer(CompletionCode::INSUFFICIENT_PRIVILEGE, Vec::new()), Duration::ZERO)]
+                } else {
+                    self.recorded_answer(now, (session, ticket.sequence()), &request, context)
+                };
                 let logged = answer.first().map(|(response, _)| {
                     LoggedAnswer::new(
                         RequestOutcome::from_success(response.completion.is_ok()),
@@ -312,6 +316,15 @@ impl IpmiPlayer {
             session::V15Packet::sessionless(&bytes).emit()
         };
         Some(vec![FaceReply::new(bytes, *delay, RequestKind::Session)])
+    }
+
+    /// Returns whether the standard refuses a command to this session, although the recorded one had the right to it.
+    fn lacks_privilege(&self, request: &Request, granted: Privilege) -> bool {
+        let needed = needed_privilege(CommandId { netfn: request.netfn.0, cmd: request.command });
+        let mut recorded =
+            self.steps.iter().filter_map(IpmiStep::exchange).filter(|it| it.matches_request(request));
+        u8::from(granted) < u8::from(needed)
+            && recorded.any(|it| it.answer.as_ref().is_some_and(|(response, _)| response.completion.is_ok()))
     }
 
     /// Returns the recorded answers to a request in a session: the BMC's, and that of a controller behind it.

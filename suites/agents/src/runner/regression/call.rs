@@ -3,12 +3,14 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use fencelab_transcript::EventKind;
 use fencelab_transcript::call::{CallOption, CallTemplate, OptionForm};
 
 use super::actions::PACING_OPTIONS;
 use super::job::ReplayJob;
 use crate::exec::discovery::AgentUnderTest;
 use crate::model::case::SWITCH;
+use crate::model::connection::IDENTITY_FILE;
 use crate::model::flag;
 use crate::model::metadata::{AgentMetadata, AgentParameter};
 use crate::model::protocol::standard_options::{OptionRole, role};
@@ -59,6 +61,16 @@ impl<'a> OwnCall<'a> {
         let mut subject = AgentUnderTest::clone(&self.job.subject);
         subject.metadata.call = Some(Arc::new(RecordedCall { keeps_words, ..self.fitted.clone() }));
         Arc::new(subject)
+    }
+
+    /// Returns whether the recorded agent had a key for SSH. With a password, its timeouts would cover other steps.
+    pub(super) fn logs_in_by_key(&self) -> bool {
+        let has_used_key = self.job.recorded.transcript.events.iter().any(|event| {
+            matches!(&event.kind, EventKind::Open(details) if details.get("auth").is_some_and(|it| it == "publickey"))
+        });
+        has_used_key
+            && !self.fitted.is_verbatim
+            && self.fixed_options().any(|(name, _)| name == IDENTITY_FILE)
     }
 
     fn metadata(&self) -> &AgentMetadata {

@@ -11,6 +11,7 @@ use super::actions::{RecordedAction, recorded_case};
 use super::call::OwnCall;
 use crate::exec::discovery::AgentUnderTest;
 use crate::exec::loopback::ProcessEnvironment;
+use crate::model::call_detail::{CallDetail, KeyKind};
 use crate::model::case::Case;
 use crate::model::case_runs::{PlayedCase, RequiredRuns};
 use crate::search::executors;
@@ -96,6 +97,9 @@ impl ReplayJob {
         let subject = match OwnCall::of(self) {
             Some(call) if counterpart == Counterpart::Replay && !settings.infers_options => {
                 case.options = call.options(&given);
+                if call.logs_in_by_key() {
+                    case.details.insert(CallDetail::KeyFile(KeyKind::Right));
+                }
                 call.subject(&given)
             }
             _ => {
