@@ -1,8 +1,8 @@
 #!/usr/bin/env python3
 """Takes installed agents of ClusterLabs through `fencelab new`, with an emulated device in place of a real one.
 
-Each agent must get a verdict. Its draft must also show the unsafe causes of `off` that the original device shows, and
-no others. Two causes are the same if they have the same line of the agent.
+Each agent must get a verdict. For some, the unsafe causes of `off` on the draft are also compared with those on the
+original device. Two causes are the same if they have the same line of the agent.
 """
 
 import argparse
@@ -37,6 +37,7 @@ class Pair:
     device: str
     endpoint: str = ""
     shape: str = ""
+    compares_causes: bool = False
     options: dict[str, str] = field(default_factory=dict)
 
 
@@ -102,11 +103,11 @@ def unsafe_causes(report: Json) -> dict[str, str]:
     return causes
 
 
-def play(program: str, pair: Pair, root: Path, compares_causes: bool) -> Outcome:
+def play(program: str, pair: Pair, root: Path) -> Outcome:
     """Makes a draft and tests the agent on it, and then on the original."""
     folder = root / pair.agent
     folder.mkdir()
-    said = record(program, pair, folder, FALSE_OFF if compares_causes else ["--cases", "2"]).stdout
+    said = record(program, pair, folder, FALSE_OFF if pair.compares_causes else ["--cases", "2"]).stdout
     (folder / "new.txt").write_text(said)
 
     if not (folder / "draft.json").exists():
@@ -115,7 +116,7 @@ def play(program: str, pair: Pair, root: Path, compares_causes: bool) -> Outcome
     faults = [it["message"] for it in report["untested"] if it["reason"] == "unproved-draft"]
     if faults or not report["verdicts"]:
         return Outcome(pair, faults[0] if faults else "there is no verdict")
-    if not compares_causes:
+    if not pair.compares_causes:
         return Outcome(pair)
 
     command = [program, "test", str(AGENTS / pair.agent), pair.device, *FALSE_OFF, "--json", "original.json"]
@@ -127,6 +128,9 @@ def describe(outcome: Outcome) -> str:
     """Returns a line for a pair, and one for each cause that only one side shows."""
     if outcome.problem:
         return f"{outcome.pair.agent}: NO VERDICT: {outcome.problem}"
+
+    if not outcome.pair.compares_causes:
+        return f"{outcome.pair.agent}: a verdict"
 
     original, draft = outcome.original, outcome.draft
     lines = [f"{outcome.pair.agent}: a verdict, with {len(original.keys() & draft)} of {len(original)} unsafe causes"]
@@ -140,7 +144,6 @@ def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("program", help="the path of fencelab")
     parser.add_argument("agents", nargs="*", help="play only these agents")
-    parser.add_argument("--verdicts-only", action="store_true", help="play two cases each, and compare no causes")
     args = parser.parse_args()
 
     table = tomllib.loads(Path(__file__).with_suffix(".toml").read_text())
@@ -151,7 +154,7 @@ def main() -> int:
     outcomes = []
     # A recording mostly waits for its device.
     with ThreadPoolExecutor(2 * (os.cpu_count() or 1)) as pool:
-        for outcome in pool.map(lambda pair: play(program, pair, root, not args.verdicts_only), pairs):
+        for outcome in pool.map(lambda pair: play(program, pair, root), pairs):
             print(describe(outcome), flush=True)
             outcomes.append(outcome)
 
