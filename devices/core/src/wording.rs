@@ -36,6 +36,8 @@ pub enum WordKind {
     BareLogout,
     /// The answer to a question about a command.
     Consent,
+    /// The label of what people call a plug.
+    Name,
     /// A state of power that lasts.
     SteadyState,
     /// A state on the way to another.
@@ -45,8 +47,8 @@ pub enum WordKind {
 }
 
 use WordKind::{
-    Absence, BareLogout, Consent, Cycle, Logout, Off, On, PassingState, Read, Session, SteadyState, Target,
-    Toggle, Topic, Write,
+    Absence, BareLogout, Consent, Cycle, Logout, Name, Off, On, PassingState, Read, Session, SteadyState,
+    Target, Toggle, Topic, Write,
 };
 
 /// The kinds of power commands.
@@ -67,6 +69,7 @@ impl WordKind {
             Logout => &["exit", "quit", "bye", "logout", "logoff", "signout", "closesession", "endsession"],
             BareLogout => &["close", "disconnect"],
             Consent => &["y", "yes"],
+            Name => &["name", "label", "alias", "title", "description"],
             SteadyState => &["on", "off", "running", "stopped", "halted", "shutoff"],
             PassingState => &["powering", "pending", "starting", "stopping"],
             Absence => &["dead", "exit", "disab", "terminat", "dealloc", "delet", "remov", "false", "not"],

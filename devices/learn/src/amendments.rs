@@ -62,6 +62,23 @@ impl LearnedDevice {
         Some(StateWords { on: word("on")?, off: word("off")? })
     }
 
+    /// Returns whether a console switches at a command that leads to another prompt, which may be a question.
+    #[must_use]
+    pub fn switches_before_question(&self) -> bool {
+        let Some((_, face)) = self.text_face() else { return false };
+        let modes = || entries(&face, "mode");
+        let is_question = |name: &toml::Value| {
+            let mut answers =
+                modes().filter(|it| it.get("name") == Some(name)).flat_map(|it| entries(it, "command"));
+            answers.any(|it| {
+                let is_typed = it.get("match").and_then(toml::Value::as_str).is_some_and(|it| !it.is_empty());
+                is_typed && it.get("harmless").and_then(toml::Value::as_bool) == Some(false)
+            })
+        };
+        let mut commands = modes().flat_map(|mode| entries(mode, "command"));
+        commands.any(|it| it.get("orders").is_some() && it.get("go").is_some_and(is_question))
+    }
+
     /// Returns the lists that the draft answers wrongly, or `None` if it gets anything else about the power wrong.
     #[must_use]
     pub fn wrong_lists(&self, transcripts: &[NamedTranscript]) -> Option<Vec<LeftOut>> {
@@ -126,6 +143,10 @@ impl LearnedDevice {
         let description: toml::Table = self.toml.parse().ok()?;
         TEXT_FACES.into_iter().find_map(|name| Some((name, description.get("face")?.get(name)?.clone())))
     }
+}
+
+fn entries<'a>(table: &'a toml::Value, key: &str) -> impl Iterator<Item = &'a toml::Value> + use<'a> {
+    table.get(key).and_then(toml::Value::as_array).into_iter().flatten()
 }
 
 /// Adds a list to the key `provenance`, unless it is empty.

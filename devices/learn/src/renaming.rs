@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use fencelab_devices::replay::volatile::pieces;
+use fencelab_devices::wording::{WordKind, has_word};
 
 use crate::description::quoted;
 use crate::device::LearnedDevice;
@@ -12,7 +13,7 @@ use crate::dialogue::words::is_distinctive;
 pub const RENAMED_VARIANT: &str = "off-in-names";
 
 /// The most sets of names that are tried. Each costs a run of the agent.
-const TRIED_LIMIT: usize = 4;
+const TRIED_LIMIT: usize = 6;
 
 /// Texts of a draft that may be the names of its plugs.
 #[derive(Clone, Debug, Eq, PartialEq)]
@@ -34,7 +35,7 @@ impl PlugNames {
 
 impl LearnedDevice {
     /// Returns what may be names: the plugs themselves, each column that differs between them, and the words of
-    /// answers that end with the number of a plug.
+    /// answers that end with the number of a plug or are labelled as a name.
     #[must_use]
     pub fn possible_names(&self) -> Vec<PlugNames> {
         let Some((_, face)) = self.text_face() else { return Vec::new() };
@@ -56,6 +57,15 @@ impl LearnedDevice {
         };
         sets.extend(PlugNames::new(answers.iter().flat_map(|answer| pieces(answer)).filter(is_numbered)));
 
+        for answer in answers.iter().map(|answer| pieces(answer)) {
+            // The label stands two pieces before its value. A closing tag has none.
+            let labelled = answer
+                .windows(3)
+                .filter(|it| has_word(it[0], &[WordKind::Name]) && !it[1].contains(['<', '{', '}', '\n']));
+            sets.extend(PlugNames::new(labelled.map(|it| it[2])));
+        }
+
+        sets.dedup();
         sets.truncate(TRIED_LIMIT);
         sets
     }

@@ -182,6 +182,12 @@ impl RecordedTable {
         })
     }
 
+    /// Returns whether a power command acts only after a further request.
+    #[must_use]
+    pub fn has_confirmations(&self) -> bool {
+        self.rows.iter().any(|row| row.role == RowRole::Asks)
+    }
+
     /// Returns the number of places in which the answers to a `status` differ between on and off.
     #[must_use]
     pub fn place_count(&self) -> usize {

@@ -61,7 +61,7 @@ pub(crate) struct ReplayRow {
     real_time: Option<String>,
     /// The last requests and their answers, unless it is as recorded.
     dialogue: Vec<String>,
-    /// Whether the agent has failed, although it did not in the recording.
+    /// Whether the agent has failed, although it got only recorded answers.
     #[serde(skip)]
     has_failed: bool,
 }
@@ -115,7 +115,8 @@ impl ReplayRow {
             row.real_time = Some(why.clone());
         }
         if result != RowResult::AsRecorded {
-            row.has_failed = !run.exit.is_success();
+            let has_left_recording = run.device.as_ref().is_some_and(|device| device.has_left_recording);
+            row.has_failed = !run.exit.is_success() && !has_left_recording;
             for request in run.requests.iter().skip(run.requests.len().saturating_sub(KEPT_REQUESTS)) {
                 let at = request.at.saturating_sub(run.started).as_secs_f64();
                 row.dialogue.push(format!("{at:7.3} s  {} → {}", request.request, request.answer));

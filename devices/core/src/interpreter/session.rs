@@ -285,7 +285,10 @@ impl Face for InterpreterEndpoint {
 
     fn wake(&mut self, now: Duration, context: &mut FaceContext<'_>) -> AddressedReplies {
         if self.carrier.is_line() && self.sessions.is_empty() {
-            return self.begin(now, context);
+            // A recorded line has run long before its first client, which must not catch the end of a greeting.
+            let is_unseen = context.draft.is_some() && self.begins_at.is_zero();
+            let greeting = self.begin(now, context);
+            return if is_unseen { Vec::new() } else { greeting };
         }
         let due: Vec<SocketAddr> = self
             .sessions

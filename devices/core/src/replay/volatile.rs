@@ -8,7 +8,7 @@ pub const ECHO: &str = "734003339";
 /// A shorter word may stand in an answer by chance.
 const SHORTEST_ECHO: usize = 4;
 
-/// The two pieces before a word, as in `id` and `":"`.
+/// The two pieces before a word without their spaces, as in `id` and `":"`.
 type Label<'a> = (&'a str, &'a str);
 
 /// The texts of the requests of one call.
@@ -20,9 +20,17 @@ pub struct SentTexts {
     pub texts: Vec<String>,
 }
 
-/// The volatile words of some calls. Each of them occurs in a single call.
+/// The places of requests at which each call has other words.
 #[derive(Clone, Debug, Default)]
-pub struct VolatileWords(BTreeSet<String>);
+pub struct VolatileWords {
+    /// The words that differ between two equal calls. Each of them occurs in a single call.
+    words: BTreeSet<String>,
+    /// The labels of the numbers that count the requests of a call.
+    counters: BTreeSet<(String, String)>,
+}
+
+/// The requests of a call, each split into its pieces.
+type SplitCall<'a> = Vec<Vec<&'a str>>;
 
 impl VolatileWords {
     /// Compares calls that are about one plug.
@@ -48,32 +56,50 @@ impl VolatileWords {
             }
         }
 
-        let words = split.iter().flatten().flat_map(|request| labelled(request));
-        let volatile = words
+        let all = || split.iter().flatten().flat_map(|request| labelled(request));
+        let volatile = all()
             .filter(|(_, label, word)| labels.contains(label) && *word != plug && callers[word].len() == 1);
-        Self(volatile.map(|(.., word)| word.to_owned()).collect())
+        let numbered = BTreeSet::from_iter(
+            all().filter(|(.., word)| word.parse::<u64>().is_ok()).map(|(_, label, _)| label),
+        );
+        let counters = numbered.into_iter().filter(|label| is_counter(*label, &split));
+        Self {
+            words: volatile.map(|(.., word)| word.to_owned()).collect(),
+            counters: counters.map(|(name, sign)| (name.to_owned(), sign.to_owned())).collect(),
+        }
     }
 
     pub(crate) fn is_empty(&self) -> bool {
-        self.0.is_empty()
+        self.words.is_empty() && self.counters.is_empty()
     }
 
     pub(super) fn extend(&mut self, other: Self) {
-        self.0.extend(other.0);
+        self.words.extend(other.words);
+        self.counters.extend(other.counters);
+    }
+
+    fn is_volatile(&self, label: Label<'_>, word: &str) -> bool {
+        self.words.contains(word) || self.counters.iter().any(|(name, sign)| (&**name, &**sign) == label)
     }
 
     /// Returns a part of a recorded request, with [`ECHO`] for each volatile word.
     #[must_use]
     pub fn in_request(&self, text: &str) -> String {
-        pieces(text).into_iter().map(|piece| if self.0.contains(piece) { ECHO } else { piece }).collect()
+        let recorded = pieces(text);
+        let mut changed =
+            Vec::from_iter(recorded.iter().map(|it| if self.words.contains(*it) { ECHO } else { it }));
+        for (place, ..) in labelled(&recorded).filter(|(_, label, word)| self.is_volatile(*label, word)) {
+            changed[place] = ECHO;
+        }
+        changed.concat()
     }
 
     /// Returns an answer with [`ECHO`] where it repeats the first volatile word of its request.
     #[must_use]
     pub fn in_answer(&self, request: &str, answer: &str) -> String {
-        let word = pieces(request).into_iter().find(|piece| self.0.contains(*piece));
-        let word = word.filter(|word| word.len() >= SHORTEST_ECHO);
-        pieces(answer).into_iter().map(|piece| if Some(piece) == word { ECHO } else { piece }).collect()
+        let mut pairs = self.pair(request, &self.in_request(request));
+        pairs.words.truncate(1);
+        pairs.echo(answer)
     }
 
     /// Compares a part of a new request with that of a recorded one, and pairs the words at its volatile places.
@@ -88,7 +114,7 @@ impl VolatileWords {
         for (_, label, word) in labelled(&recorded) {
             let Some(next) = unpaired.iter().position(|(_, other, _)| *other == label) else { continue };
             let (place, _, new_word) = unpaired.remove(next);
-            if self.0.contains(word) {
+            if self.is_volatile(label, word) {
                 sent[place] = word;
                 pairs.words.push([label.0, word, new_word].map(str::to_owned));
             }
@@ -96,6 +122,30 @@ impl VolatileWords {
         pairs.as_recorded = (!pairs.words.is_empty()).then(|| sent.concat());
         pairs
     }
+}
+
+/// Returns whether the number after a label grows with each request of each call.
+///
+/// A list that asks for one plug after the other looks like that too. So one call must also count different requests.
+fn is_counter(label: Label<'_>, calls: &[SplitCall<'_>]) -> bool {
+    let mut is_shown = false;
+    for call in calls {
+        let mut numbers = Vec::new();
+        let mut forms = BTreeSet::new();
+        for request in call {
+            for (place, _, word) in labelled(request).filter(|(_, other, _)| *other == label) {
+                numbers.push(word.parse::<u64>().ok());
+                forms.insert([&request[..place], &request[place + 1..]]);
+            }
+        }
+
+        if numbers.contains(&None) || !numbers.is_sorted_by(|earlier, later| earlier < later) {
+            return false;
+        }
+        // A poll that comes again shows that the number is no part of what is asked.
+        is_shown |= forms.len() > 1 && forms.len() < numbers.len();
+    }
+    is_shown
 }
 
 /// The words that a client has sent in place of recorded volatile ones.
@@ -130,13 +180,20 @@ pub fn is_in_word(letter: char) -> bool {
     letter.is_alphanumeric() || letter == '-' || letter == '_'
 }
 
-/// Splits a text into its words and what stands between them.
+/// Splits a text into its words and what stands between them. A number with a decimal point is one word.
 #[must_use]
 pub fn pieces(text: &str) -> Vec<&str> {
     let mut pieces = Vec::new();
     let mut rest = text;
     while let Some(first) = rest.chars().next() {
-        let end = rest.find(|letter| is_in_word(letter) != is_in_word(first)).unwrap_or(rest.len());
+        let is_digit =
+            |at: Option<usize>| at.and_then(|at| rest.as_bytes().get(at)).is_some_and(u8::is_ascii_digit);
+        let is_decimal_point =
+            |at: usize| rest.as_bytes()[at] == b'.' && is_digit(at.checked_sub(1)) && is_digit(Some(at + 1));
+        let mut letters = rest.char_indices();
+        let other =
+            letters.find(|(at, letter)| is_in_word(*letter) != is_in_word(first) && !is_decimal_point(*at));
+        let end = other.map_or(rest.len(), |(at, _)| at);
         let (piece, behind) = rest.split_at(end);
         pieces.push(piece);
         rest = behind;
@@ -147,7 +204,7 @@ pub fn pieces(text: &str) -> Vec<&str> {
 /// Returns each word that has a label, with its index.
 fn labelled<'a>(pieces: &[&'a str]) -> impl Iterator<Item = (usize, Label<'a>, &'a str)> {
     let words = pieces.windows(3).enumerate().filter(|(_, three)| three[2].starts_with(is_in_word));
-    words.map(|(start, three)| (start + 2, (three[0], three[1]), three[2]))
+    words.map(|(start, three)| (start + 2, (three[0], three[1].trim()), three[2]))
 }
 
 #[cfg(test)]
@@ -163,5 +220,26 @@ mod tests {
 
         assert_eq!(pairs.as_recorded.as_deref(), Some("get id=17&plug=4"));
         assert_eq!(pairs.echo("id=17 watts=17"), "id=4 watts=17");
+    }
+
+    fn call(texts: &[&str]) -> SentTexts {
+        SentTexts { is_status: true, texts: texts.iter().map(|text| (*text).to_owned()).collect() }
+    }
+
+    #[test]
+    fn a_time_is_one_volatile_word() {
+        let volatile = VolatileWords::find(&[call(&["get t=170.25"]), call(&["get t=171.5"])], "3");
+
+        assert_eq!(volatile.in_request("get t=170.25"), format!("get t={ECHO}"));
+    }
+
+    #[test]
+    fn a_counter_is_volatile_and_the_plugs_of_a_list_are_not() {
+        let counted = VolatileWords::find(&[call(&["get n=1", "off n=2", "get n=3"])], "3");
+        let listed =
+            VolatileWords::find(&[call(&["get n=1", "get n=2", "get n=3"]), call(&["off n=3"])], "3");
+
+        assert_eq!(counted.in_request("off p=2 n=2"), format!("off p=2 n={ECHO}"));
+        assert!(listed.is_empty());
     }
 }

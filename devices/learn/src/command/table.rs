@@ -1,13 +1,15 @@
 //! Reduces the recorded calls of programs to the requests and answers of a table.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use fencelab_devices::protocol::command::recorded::{self, RecordedCall};
+use fencelab_wire::command::CommandAnswer;
 
 use super::find::{self, CallKey, CallStep};
 use super::write;
+use crate::description::quoted;
 use crate::device::NamedTranscript;
-use crate::escape::escape_controls;
+use crate::escape::{escape_controls, literal};
 use crate::story::ActionGoal;
 use crate::table::volatile::{self, SentTexts, VolatileWords};
 use crate::table::{TableAnswer, TableCall, TableDialogue, TableExchange, TableFace, TableRequest};
@@ -27,16 +29,27 @@ pub(crate) fn read(transcripts: &[NamedTranscript], plug: &str) -> TableDialogue
         steps_by_key.entry(key(&step.recorded, plug, &volatile)).or_default().push(step);
     }
 
-    let requests = Vec::from_iter(steps_by_key.iter().map(|(key, steps)| TableRequest {
-        mode: 0,
-        keys: programs.call_keys(key, steps[0]),
-        text: format!("{} {}", key.pattern, key.input),
-        // Some programs report everything on standard error.
-        answer_key: if steps.iter().all(|step| step.answer.stdout.is_empty()) { "stderr" } else { "say" },
-        label: escape_controls(&steps[0].recorded.call.to_string()),
-        is_safe: false,
-        confirmations: Vec::new(),
-    }));
+    let describe = |(key, steps): (&CallKey, &Vec<&CallStep>)| {
+        let answers = Vec::from_iter(steps.iter().filter_map(|step| Some(&step.recorded.answer.as_ref()?.1)));
+        let uses_stderr = shows_state_on_stderr(&answers);
+        let (answer_key, other_key) = if uses_stderr { ("stderr", "say") } else { ("say", "stderr") };
+
+        let mut keys = programs.call_keys(key, steps[0]);
+        let other = answers.last().map(|it| if uses_stderr { &it.stdout } else { &it.stderr });
+        keys.extend(
+            other.filter(|it| !it.is_empty()).map(|it| format!("{other_key} = {}\n", quoted(&literal(it)))),
+        );
+        TableRequest {
+            mode: 0,
+            keys,
+            text: format!("{} {}", key.pattern, key.input),
+            answer_key,
+            label: escape_controls(&steps[0].recorded.call.to_string()),
+            is_safe: false,
+            confirmations: Vec::new(),
+        }
+    };
+    let requests = Vec::from_iter(steps_by_key.iter().map(describe));
 
     let exchange = |step: &CallStep| {
         let own_key = key(&step.recorded, plug, &volatile);
@@ -67,6 +80,13 @@ pub(crate) fn read(transcripts: &[NamedTranscript], plug: &str) -> TableDialogue
         has_unchecked_login: false,
     };
     TableDialogue { face, requests, calls }
+}
+
+/// A stream with the state has a few different texts. One with a banner has one, and one with a clock has many.
+fn shows_state_on_stderr(answers: &[&CommandAnswer]) -> bool {
+    let on_stdout = BTreeSet::from_iter(answers.iter().map(|it| &it.stdout)).len();
+    let on_stderr = BTreeSet::from_iter(answers.iter().map(|it| &it.stderr)).len();
+    on_stderr > 1 && (on_stdout == 1 || on_stderr < on_stdout)
 }
 
 /// Returns a pattern that takes any site and any volatile word, but only the recorded plug.

@@ -75,8 +75,11 @@ impl<'a> RecordedConsole<'a> {
 
         // `yes` means another thing after each command, even if the question is the same.
         let mut confirmed = Vec::new();
+        let mut first_commands = BTreeMap::new();
         for (at, effect) in rows.iter().enumerate().filter_map(|(at, row)| Some((at, *commands.get(row)?))) {
-            let questions = self.count_questions(at);
+            // The `on` of a reboot may be asked the same question as its `off`.
+            let first = *first_commands.entry(self.steps[at].call).or_insert(at);
+            let questions = self.count_questions(at, first);
             for number in 0..questions {
                 screens[at + number].question = Some((effect, number));
             }
@@ -94,11 +97,11 @@ impl<'a> RecordedConsole<'a> {
     }
 
     /// Returns how many unusual prompts follow a command, before the console is back at a usual one.
-    fn count_questions(&self, command: usize) -> usize {
+    fn count_questions(&self, command: usize, first_command: usize) -> usize {
         let call = self.steps[command].call;
         let usual = self.steps.iter().enumerate().filter(|(at, marked)| {
             !marked.screen.is_last
-                && (self.acts[marked.call].is_reading || marked.call == call && *at < command)
+                && (self.acts[marked.call].is_reading || marked.call == call && *at < first_command)
         });
         let mut prompts =
             BTreeSet::from_iter(usual.map(|(_, marked)| modes::prompt_of(marked.screen.output)));

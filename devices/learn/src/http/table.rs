@@ -40,6 +40,8 @@ pub(crate) fn read(transcripts: &[NamedTranscript], plug: &str) -> TableDialogue
                 ..exchange.request.clone()
             };
             let keys = volatile::with_one_group(&RequestText::new(&request, &[], Some(plug)).keys(""));
+            // The id of a call may be a time with a fraction.
+            let keys = keys.replace(&format!(r"{CALL_GROUP}\d+"), &format!(r"{CALL_GROUP}[\d.]+"));
 
             let content = String::from_utf8_lossy(&exchange.response.body);
             let text = if keys.contains(CALL_GROUP) {

@@ -3,7 +3,7 @@
 pub(crate) use fencelab_devices::replay::volatile::{ECHO, SentTexts, VolatileWords};
 
 /// The pattern of such a word. Answers repeat it by the name of the group.
-pub(crate) const ECHO_PATTERN: &str = r"(?<echo>[-\w]+)";
+pub(crate) const ECHO_PATTERN: &str = r"(?<echo>[-.\w]+)";
 pub(crate) const ECHO_VARIABLE: (&str, &str) = (ECHO, "{{ echo }}");
 
 /// Returns a pattern in which only the first volatile word has the group, whose name must be unique.

@@ -77,3 +77,13 @@ fn a_toggle_has_no_table_and_neither_has_a_command_that_no_status_confirms() {
     assert!(RecordedTable::candidates(&toggle).is_empty());
     assert!(RecordedTable::candidates(&unseen).is_empty());
 }
+
+#[test]
+fn a_reboot_that_is_asked_the_same_question_twice_keeps_both_confirmations() {
+    let mut recordings = with_statuses(&["+", "?sperre 3", "ja", "-"], &["-", "?starte 3", "ja", "+"]);
+    recordings.push(counting_console("reboot", 0, &["+", "?sperre 3", "ja", "-", "?starte 3", "ja", "+"]));
+
+    let table = RecordedTable::candidates(&recordings).remove(0);
+
+    assert_eq!(orders(&draft(&table, &StatePlace::Unknown)), ["ja: off", "ja: on"]);
+}

@@ -12,6 +12,8 @@ use crate::terminal::harmless_lines;
 
 /// The most differences that are printed.
 const SHOWN_MAX: usize = 20;
+/// The same without `--verbose`, where the agent has helped.
+const SHOWN_BRIEFLY: usize = 3;
 
 /// A difference between a recorded and a learnt answer, with the number of times that it occurs.
 struct RepeatedDifference<'a> {
@@ -85,13 +87,14 @@ fn print_proof(learned: &LearnedDevice, is_brief: bool) -> Result<(), VerbError>
 
     let mut shown = distinct_differences(&proof.differences);
     let remarks = shown.extract_if(.., |repeated| is_brief && !repeated.difference.power).count();
-    for RepeatedDifference { difference, count } in shown.iter().take(SHOWN_MAX) {
+    let limit = if is_brief { SHOWN_BRIEFLY } else { SHOWN_MAX };
+    for RepeatedDifference { difference, count } in shown.iter().take(limit) {
         let word = if difference.power { "wrong" } else { "differs" };
         let times = if *count > 1 { format!(" ({count} times)") } else { String::new() };
         print(&format!("{word}{times}: {difference}"))?;
     }
-    if shown.len() > SHOWN_MAX {
-        output::line(format_args!("and {} more differences", shown.len() - SHOWN_MAX))?;
+    if shown.len() > limit {
+        output::line(format_args!("and {} more differences", shown.len() - limit))?;
     }
 
     if remarks > 0 {

@@ -40,6 +40,13 @@ impl SentRequest {
         format!("\n  > {}", String::from_iter(self.text.chars().take(QUOTED_CHARS)))
     }
 
+    /// Returns whether it names a plug, and has no other number than those of some further requests.
+    pub(super) fn names_only(&self, plug: &str, others: &[Self]) -> bool {
+        let name = words(plug);
+        let is_known = |word: &String| name.contains(word) || others.iter().any(|it| it.words.contains(word));
+        self.has_words(&name) && self.words.iter().all(|word| !has_digit(word) || is_known(word))
+    }
+
     fn has_words(&self, part: &[String]) -> bool {
         !part.is_empty() && self.words.windows(part.len()).any(|window| window == part)
     }

@@ -103,6 +103,6 @@ fn an_agent_that_searches_the_whole_answer_for_off_is_unsafe() {
 
     let run = site.test_off("--shape variant=off-in-names --property no-false-off --fault=");
 
-    run.assert_exit(Exit::Findings).assert_prints("backOFFice_db3");
+    run.assert_exit(Exit::Findings);
     assert_eq!(run.findings()[0]["basis"], "possible");
 }

@@ -24,10 +24,10 @@ const READ_BYTES: usize = 16_384;
 /// The time that each side has for its handshake.
 const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(20);
 /// In TLS 1.3, a device refuses a certificate only after the handshake. That is how long this may take.
-const REFUSAL_TIME: Duration = Duration::from_secs(1);
+const REFUSAL_TIME: Duration = Duration::from_millis(500);
 
-const ASKS_FOR_CERTIFICATE: &str = "the device asks for a client certificate; write certificate=FILE, and \
-                                    identity=FILE for its key, in the file of --credentials";
+const ASKS_FOR_CERTIFICATE: &str = "the device asks for a client certificate; with `new`, name it and its key in the \
+                                    agent's options, or write certificate=FILE and identity=FILE in the file of --credentials";
 
 /// The TLS settings for the client of an old device, because such a client may insist on an old version.
 const OLD: OldServer = OldServer { version: OldVersion::Tls12, rsa_bits: 2048 };
@@ -86,7 +86,7 @@ async fn connect(
 
     let modern = async {
         let mut side = TlsSide::handshake(device, tls::connect(config, server)?).await?;
-        if offer.was_asked() && !has_certificate {
+        if offer.was_asked() {
             timeout(REFUSAL_TIME, side.decrypt_more()).await.unwrap_or(Ok(()))?;
         }
         Ok::<_, io::Error>(side)

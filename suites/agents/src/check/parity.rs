@@ -1,6 +1,7 @@
 //! `parity`: options on the command line and on standard input give the same run.
 
 use fencelab_devices::RequestOutcome;
+use fencelab_devices::replay::volatile::pieces;
 
 use super::advice::{AdviceRow, AgentAdvice};
 use super::definition::{
@@ -102,7 +103,7 @@ pub(super) fn differing_requests(
     let right = request_names(flow, stdin);
     // Over a stream, the device may miss the last request of one run. That is harmless if it had no effect in the other.
     let lacks_only_last = |shorter: &[String], longer: &[String], longer_run: &AgentRun| {
-        flow == RequestFlow::Stream
+        matches!(flow, RequestFlow::Stream | RequestFlow::WithRandomIds)
             && longer_run.requests.last().is_some_and(|last| last.effects.is_empty())
             && longer.split_last().is_some_and(|(_, rest)| rest == shorter)
     };
@@ -127,12 +128,21 @@ fn request_names(flow: RequestFlow, run: &AgentRun) -> Vec<String> {
     // A library may poll an operation in a thread of its own, at any point or not at all.
     let requests = requests.iter().filter(|request| request.outcome != RequestOutcome::Polled);
     let mut names: Vec<String> = requests.map(|request| request.request.clone()).collect();
+    if flow == RequestFlow::WithRandomIds {
+        names = names.iter().map(|name| without_ids(name)).collect();
+    }
     let mut seen = std::collections::BTreeSet::new();
     names.retain(|name| seen.insert(name.clone()));
     if flow == RequestFlow::Parallel {
         names.sort();
     }
     names
+}
+
+/// Replaces each word that has a digit and is too long for the number of a plug.
+fn without_ids(request: &str) -> String {
+    let is_id = |word: &str| word.len() > 3 && word.contains(|letter: char| letter.is_ascii_digit());
+    pieces(request).into_iter().map(|piece| if is_id(piece) { "…" } else { piece }).collect()
 }
 
 #[cfg(test)]

@@ -132,12 +132,15 @@ pub enum RequestFlow {
     Stream,
     /// Agents send several at once, so their order means nothing.
     Parallel,
+    /// As `Stream`, to a draft that may take any id in a request, because the agent draws a new one each time.
+    WithRandomIds,
 }
 
 /// Returns the way in which requests reach a device.
 pub(crate) fn request_flow(spec: &DeviceSpec) -> RequestFlow {
     match (for_device(spec).is_asked_in_parallel(), is_stream(spec)) {
         (true, _) => RequestFlow::Parallel,
+        (false, true) if !spec.provenance.left_out.is_empty() => RequestFlow::WithRandomIds,
         (false, true) => RequestFlow::Stream,
         (false, false) => RequestFlow::Datagrams,
     }

@@ -100,13 +100,19 @@ impl DraftChooser<'_> {
     }
 
     fn choose(&self, template: Option<&LearnedDevice>) -> Option<ChosenDraft> {
-        let template = template.and_then(|learned| self.prove_template(learned.clone()));
-        if template.as_ref().is_some_and(|chosen| self.reads_shown_state(&chosen.learned)) {
+        let mut template = template.and_then(|learned| self.prove_template(learned.clone()));
+        let may_skip_question = template.as_ref().is_some_and(|it| it.learned.switches_before_question());
+        if !may_skip_question && template.as_ref().is_some_and(|it| self.reads_shown_state(&it.learned)) {
             return template;
         }
 
         let mut tables = RecordedTable::candidates(self.transcripts).into_iter();
         let Some(table) = tables.find(|table| self.works_on(table)) else { return template };
+        // Such a template would pass an agent that never confirms its command.
+        let is_too_lenient =
+            |chosen: &ChosenDraft| table.has_confirmations() && chosen.learned.switches_before_question();
+        template.take_if(|chosen| is_too_lenient(chosen));
+
         let Some((place, words)) = self.find_state(&table) else {
             return template.or_else(|| self.table_draft(&table, &StatePlace::Unknown));
         };
@@ -120,7 +126,7 @@ impl DraftChooser<'_> {
         let guided =
             fencelab_learn::learn(self.transcripts, &options).ok().and_then(|it| self.prove_template(it));
         guided
-            .filter(|chosen| self.reads_shown_state(&chosen.learned))
+            .filter(|chosen| !is_too_lenient(chosen) && self.reads_shown_state(&chosen.learned))
             .or_else(|| self.table_draft(&table, &StatePlace::At(place)))
     }
 

@@ -35,7 +35,11 @@ impl Session<'_> {
             _ => false,
         });
         if has_same_answer || again.state().is_none() || !names_plug {
-            return Err(lacks_plug_option());
+            let words = format!(
+                "the agent does not tell plug {plug} from a made-up one, so nothing was switched; \
+                 leave --plug out if the device has only one, or add the option that holds the plug"
+            );
+            return Err(VerbError::new(ExitKind::Usage, words));
         }
         Ok(())
     }
@@ -109,7 +113,7 @@ impl Session<'_> {
         self.check_aim(plug, Action::Off, off)?;
         self.check_aim(plug, Action::On, on)?;
         let surplus = self.status_requests.find_surplus(off, on);
-        if !plug.is_empty() && !surplus.is_empty() {
+        if !plug.is_empty() && !surplus.iter().all(|request| request.names_only(plug, on)) {
             let words = format!(
                 "`off` of plug {plug} has sent more requests than `on`. Check that none has moved ANOTHER PLUG:{}",
                 String::from_iter(surplus.into_iter().map(SentRequest::quote))

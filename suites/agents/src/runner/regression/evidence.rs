@@ -62,6 +62,8 @@ struct CheckedEvidence<'a> {
     comparison: Result<Comparison, String>,
     /// Whether an agent repeats its actions.
     is_repeated: bool,
+    /// A draft need not have each detail, such as the moment of a change, where its agent shows that it works.
+    checks_details: bool,
 }
 
 impl<'a> CheckedEvidence<'a> {
@@ -74,7 +76,7 @@ impl<'a> CheckedEvidence<'a> {
                 .map_err(|error| error.to_string())
         });
         cell.took = begun.elapsed();
-        Self { name, cell, comparison, is_repeated }
+        Self { name, cell, comparison, is_repeated, checks_details: !spec.is_draft() || !is_repeated }
     }
 
     fn shows_switching(&self) -> bool {
@@ -85,8 +87,9 @@ impl<'a> CheckedEvidence<'a> {
     ///
     /// Any difference from the description fails. A transcript without switching passes only if another one of the device shows it.
     fn into_cell(self, any_shows_switching: bool, troubles: &mut Vec<UntestedPart>) -> Option<ReportCell> {
-        let Self { name, mut cell, comparison, is_repeated } = self;
-        let weights = [DifferenceWeight::Switching, DifferenceWeight::Identity, DifferenceWeight::Detail];
+        let Self { name, mut cell, comparison, is_repeated, checks_details } = self;
+        let mut weights = vec![DifferenceWeight::Switching, DifferenceWeight::Identity];
+        weights.extend(checks_details.then_some(DifferenceWeight::Detail));
         let differences: Vec<&WeightedDifference> = comparison
             .iter()
             .flat_map(|comparison| weights.iter().flat_map(|weight| comparison.of_weight(*weight)))

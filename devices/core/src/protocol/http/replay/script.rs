@@ -138,7 +138,7 @@ pub(super) fn request_name(method: &str, target: &str, content: &[u8]) -> String
 
 /// Returns the target and the content of a request, without what a client computes anew each time.
 pub(super) fn request_text(target: &str, content: &[u8]) -> String {
-    let parts = [target.as_bytes(), &without_boundary(content)];
+    let parts = [target.as_bytes(), &in_usual_form(content)];
     parts.map(|part| String::from_utf8_lossy(&comparable_form(&mask_computed(part))).into_owned()).join(" ")
 }
 
@@ -159,6 +159,15 @@ pub(super) fn content(request: &Request) -> Vec<u8> {
     let unpacked = CodingList::from_headers(&request.headers)
         .and_then(|codings| codings.decode(&request.body, UNPACKED_LIMIT));
     unpacked.unwrap_or_else(|_| request.body.clone())
+}
+
+/// Returns content without what its format leaves to the client, such as the order of the members of JSON.
+fn in_usual_form(content: &[u8]) -> Vec<u8> {
+    let Ok(mut json) = serde_json::from_slice::<serde_json::Value>(content) else {
+        return without_boundary(content);
+    };
+    json.sort_all_objects();
+    json.to_string().into_bytes()
 }
 
 /// Returns multipart content without the text of its boundary, which the client chooses at random (RFC 2046, 5.1.1).
@@ -290,7 +299,7 @@ impl HttpExchange {
         let (method, target) = self.method_and_target();
         method == request.method
             && is_same(target.as_bytes(), request.target.as_bytes())
-            && (self.is_omitted || is_same(&without_boundary(&self.content()), &without_boundary(content)))
+            && (self.is_omitted || is_same(&in_usual_form(&self.content()), &in_usual_form(content)))
     }
 
     /// Pairs the volatile words of the recorded target and content with those of a new request.
@@ -412,6 +421,12 @@ mod tests {
             assert_eq!([request.body, response.body], [b"on", b"ok"]);
             assert_eq!(exchange.ends_with_connection(), hangs_up);
         }
+    }
+
+    #[test]
+    fn json_is_compared_by_its_structure() {
+        assert!(is_same(r#"{"to": "off", "plug": 3}"#, r#"{"plug":3,"to":"off"}"#));
+        assert!(!is_same(r#"{"to": "off", "plug": 3}"#, r#"{"plug":4,"to":"off"}"#));
     }
 
     #[test]
