@@ -225,6 +225,11 @@ pub trait Face: Debug + Send {
         false
     }
 
+    /// Returns whether it takes the command of a connection as one text, which no shell has split.
+    fn takes_whole_commands(&self) -> bool {
+        false
+    }
+
     /// Handles a connection with a single command. Also returns the exit status, if there is one.
     fn run(
         &mut self,

@@ -132,6 +132,11 @@ impl StreamPump {
         self.device.lock().takes_commands(self.face)
     }
 
+    /// Returns whether the device takes a command line as one text.
+    pub(super) fn takes_whole_commands(&self) -> bool {
+        self.device.lock().takes_whole_commands(self.face)
+    }
+
     /// Opens a connection with a command instead of a shell.
     pub(super) fn carry_out(&self, peer: SocketAddr, user: &str, command: &str) -> RunningCommand {
         let (sender, output) = mpsc::unbounded_channel();

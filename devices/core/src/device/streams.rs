@@ -68,6 +68,12 @@ impl Device {
         self.faces.get(face).is_some_and(|face| face.takes_commands())
     }
 
+    /// Returns whether an endpoint takes such a command as one text, as the replay of a recording does.
+    #[must_use]
+    pub fn takes_whole_commands(&self, face: usize) -> bool {
+        self.faces.get(face).is_some_and(|face| face.takes_whole_commands())
+    }
+
     /// Connects a client with a single command to an endpoint that [takes commands](Self::takes_commands).
     /// Returns the exit status to send after the answer, or `None` if the device disconnects without one.
     pub fn run(

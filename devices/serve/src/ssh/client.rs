@@ -115,6 +115,13 @@ impl SshClient {
         let writer =
             ChannelWriter { session: session.handle(), channel, is_plain: false, _presence: presence };
         match request {
+            ExecRequest::Command(line) if self.pump.takes_whole_commands() => {
+                let RunningCommand { output, status } = self.pump.carry_out(self.peer, &self.user, line);
+                tokio::spawn(async move {
+                    writer.forward(output, OutputTarget::Output).await;
+                    writer.end(status).await;
+                });
+            }
             ExecRequest::Command(line) if self.pump.takes_commands() => {
                 let writer = ChannelWriter { is_plain: !self.has_terminal, ..writer };
                 tokio::spawn(writer.run(
@@ -269,7 +276,13 @@ impl Handler for SshClient {
         command: &[u8],
         session: &mut Session,
     ) -> Result<(), Error> {
-        self.open(channel, &ExecRequest::parse(&String::from_utf8_lossy(command)), session)
+        let line = String::from_utf8_lossy(command);
+        let request = if self.pump.takes_whole_commands() {
+            ExecRequest::Command(line.into())
+        } else {
+            ExecRequest::parse(&line)
+        };
+        self.open(channel, &request, session)
     }
 
     async fn subsystem_request(

@@ -115,3 +115,39 @@ fn a_session_of_ipmi_without_the_privilege_cannot_switch_a_replay() {
         assert_eq!(replay.status.code(), Some(exit), "{}", all_output(&replay));
     }
 }
+
+/// A recording of `ssh HOST COMMAND`, in which the second command switches off.
+const SINGLE_COMMANDS: &str = r#"{"transcript":"1.0","device":{"vendor":"Acme","model":"Host"},"link":{"protocol":"ssh","transport":"tcp"}}
+{"t":0,"s":0,"mark":"begin","action":"off"}
+{"t":0,"s":1,"open":{"user":"lab","command":"power status | head -1"}}
+{"t":0.3,"s":1,"from":"device","text":"on\n"}
+{"t":0.3,"s":1,"close":"device","status":0}
+{"t":0.4,"s":2,"open":{"user":"lab","command":"power off"}}
+{"t":0.4,"s":2,"close":"device","status":3}
+{"t":0.5,"s":0,"mark":"end","action":"off","exit":0}
+"#;
+
+#[test]
+fn a_command_of_ssh_gets_its_recorded_output_and_status() {
+    let folder = tempfile::tempdir().unwrap();
+    let recording = folder.path().join("off.jsonl");
+    std::fs::write(&recording, SINGLE_COMMANDS).unwrap();
+    let replay = |command: &str| {
+        let ssh =
+            "ssh -n -F none -o StrictHostKeyChecking=no -o UserKnownHostsFile=/dev/null -p {port} lab@{host}";
+        let client =
+            format!("[ $({ssh} 'power status | head -1') = on ] || exit 9; {ssh} {command}; [ $? = 3 ]");
+        let mut replay = fencelab();
+        replay.env("SSH_ASKPASS", script(folder.path(), "fencelab")).env("SSH_ASKPASS_REQUIRE", "force");
+        run(replay.arg("replay").arg(&recording).args(["--", "sh", "-c", &client]))
+    };
+
+    let (same, other) = (replay("power off"), replay("power on"));
+
+    assert_eq!(same.status.code(), Some(0), "{}", all_output(&same));
+    assert!(
+        all_output(&other).contains("said `power on`; recorded is `power off`"),
+        "{}",
+        all_output(&other)
+    );
+}

@@ -8,6 +8,7 @@
 //! goodbye that the recording lacks is not a deviation, because it is chance whether it arrives when an agent
 //! disconnects at once. The recorded login is redacted, so the lab's login is required instead.
 
+mod commands;
 mod overtaking;
 pub mod script;
 mod steps;
@@ -153,6 +154,29 @@ impl Face for ConsolePlayer {
         context: &mut FaceContext<'_>,
     ) -> AddressedReplies {
         to(peer, self.begin(now, peer, context))
+    }
+
+    fn takes_whole_commands(&self) -> bool {
+        let mut with_command = self.script.sessions.iter().filter(|session| session.command.is_some());
+        with_command.clone().any(|session| session.only_command().is_some())
+            && with_command.all(|session| session.strokes.is_empty())
+    }
+
+    fn run(
+        &mut self,
+        now: Duration,
+        peer: SocketAddr,
+        _user: Option<&str>,
+        command: &str,
+        context: &mut FaceContext<'_>,
+    ) -> (AddressedReplies, Option<u32>) {
+        let (replies, status) = self.run_command(now, command, context);
+        (to(peer, replies), status)
+    }
+
+    fn finish(&mut self, _now: Duration, peer: SocketAddr) -> Option<AddressedReplies> {
+        // A client that has given a single command may close its input, and still waits for the output.
+        (self.takes_whole_commands() && !self.connections.contains_key(&peer)).then(Vec::new)
     }
 
     fn prompts_for_login(&self) -> bool {
@@ -323,8 +347,11 @@ impl ConsolePlayer {
 
     /// Starts a recorded session for a new client.
     fn begin(&mut self, now: Duration, peer: SocketAddr, context: &mut FaceContext<'_>) -> Vec<FaceReply> {
-        let Some(step) = self.playback.follow(now, &|step| self.steps[step].strokes.is_empty(), context)
-        else {
+        let is_opening = |step: usize| {
+            let ConsoleStep { strokes, session, .. } = &self.steps[step];
+            strokes.is_empty() && self.script.sessions[*session].only_command().is_none()
+        };
+        let Some(step) = self.playback.follow(now, &is_opening, context) else {
             let expected = Some((1, "no session".to_owned()));
             self.playback.note(now, DivergenceKind::Unrecorded, expected, "a connection".to_owned());
             return vec![FaceReply::end(RequestKind::Session)];

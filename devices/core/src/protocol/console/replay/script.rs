@@ -36,6 +36,10 @@ pub struct ConsoleRecording {
     number: u32,
     /// The user that the carrier authenticated, if it does so.
     pub user: Option<String>,
+    /// The command that the client has given to SSH in place of a shell.
+    pub(super) command: Option<String>,
+    /// The exit status of that command.
+    pub(super) status: Option<u32>,
     /// The keys that the client pressed.
     pub strokes: Vec<RecordedKeystroke>,
     /// What the device sent.
@@ -151,6 +155,8 @@ impl ConsoleScript {
             EventKind::Mark(mark) => self.marks.take(mark),
             EventKind::Close(side) => {
                 let Some(session) = self.session(event.session) else { return };
+                let status = event.extra.get("status").and_then(Value::as_u64);
+                session.status = session.status.or(status.and_then(|status| status.try_into().ok()));
                 match side {
                     Side::Agent => session.left = true,
                     Side::Device => session.hung_up = Some(session.strokes.len()),
@@ -170,6 +176,7 @@ impl ConsoleScript {
         self.sessions.push(ConsoleRecording {
             number: event.session,
             user,
+            command: details.get("command").and_then(Value::as_str).map(str::to_owned),
             settings: details.get("line").and_then(|settings| settings.as_str()?.parse().ok()),
             keys: self.keys,
             opened: (line, event.at),
@@ -248,6 +255,11 @@ impl ConsoleRecording {
             let delay = at.saturating_sub(self.last_received);
             self.outputs.push(RecordedOutput { after: self.strokes.len(), bytes: bytes.to_vec(), delay });
         }
+    }
+
+    /// Returns its command, if that is all that the client has sent, as in `ssh HOST COMMAND`.
+    pub(super) fn only_command(&self) -> Option<&str> {
+        self.command.as_deref().filter(|_| self.strokes.is_empty() && self.status.is_some())
     }
 
     /// Returns the outputs that directly follow this number of keystrokes.

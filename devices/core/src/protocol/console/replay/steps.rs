@@ -77,6 +77,10 @@ pub(super) fn steps(script: &ConsoleScript) -> Vec<ConsoleStep> {
 }
 
 fn session_steps(index: usize, session: &ConsoleRecording) -> Vec<ConsoleStep> {
+    if let Some(command) = session.only_command() {
+        return vec![command_step(index, session, command)];
+    }
+
     let name_end = session.name().map_or(0, |name| name.end + 1);
     let last_output = session.outputs.last().map_or(0, |output| output.after);
     let mut steps: Vec<ConsoleStep> = Vec::new();
@@ -126,6 +130,29 @@ fn session_steps(index: usize, session: &ConsoleRecording) -> Vec<ConsoleStep> {
         steps.push(ConsoleStep { session: index, strokes: start..end, request, has_login, leads_to });
     }
     steps
+}
+
+/// Returns the only step of a session that has run one command.
+fn command_step(index: usize, session: &ConsoleRecording, command: &str) -> ConsoleStep {
+    let (line, at) = session.opened;
+    let output = String::from_utf8_lossy(&session.output_after(0)).into_owned();
+    let request = RecordedRequest {
+        line,
+        at,
+        took: Some(answer_time(session, session.outputs_after(0)).unwrap_or_default()),
+        name: quoted(command),
+        content: command.to_owned(),
+        // Some commands report the power by their exit status.
+        answer: Some(format!("{} {output}", session.status.unwrap_or_default())),
+        ..RecordedRequest::default()
+    };
+    ConsoleStep {
+        session: index,
+        strokes: 0..0,
+        request,
+        has_login: false,
+        leads_to: ConsolePlace::default(),
+    }
 }
 
 /// Returns the time until the end of an answer, without what a serial line has needed to carry it.

@@ -1,0 +1,55 @@
+//! Replays the sessions of SSH that run one command in place of a shell.
+
+use std::time::Duration;
+
+use fencelab_transcript::redact::PLACEHOLDER;
+
+use super::ConsolePlayer;
+use super::talk::quoted;
+use crate::face::{FaceContext, FaceReply, LoggedAnswer};
+use crate::fault::RequestKind;
+use crate::replay::playback::StrayRequest;
+
+/// The exit status with which a shell reports a command that it does not know.
+const NOT_FOUND: u32 = 127;
+
+impl ConsolePlayer {
+    /// Returns the recorded output and exit status of a command.
+    pub(super) fn run_command(
+        &mut self,
+        now: Duration,
+        command: &str,
+        context: &mut FaceContext<'_>,
+    ) -> (Vec<FaceReply>, Option<u32>) {
+        let password = &self.credentials.password;
+        let masked =
+            if password.is_empty() { command.to_owned() } else { command.replace(password, PLACEHOLDER) };
+        let is_same = Vec::from_iter(self.steps.iter().map(|step| {
+            self.script.sessions[step.session].only_command().is_some_and(|recorded| {
+                let pairs = self.playback.volatile().pair(recorded, &masked);
+                recorded == command || recorded == pairs.as_recorded.as_ref().unwrap_or(&masked)
+            })
+        }));
+
+        let Some(step) = self.playback.follow(now, &|step| is_same[step], context) else {
+            let stray = StrayRequest { name: quoted(&masked), content: &masked, is_command: false };
+            self.playback.refuse(now, stray, &|step| is_same[step]);
+            return (vec![FaceReply::end(RequestKind::Other)], Some(NOT_FOUND));
+        };
+
+        self.connection_count = self.connection_count.saturating_add(1);
+        let kind = self.kind(step);
+        let request = (self.playback.purpose(step).kind(), masked);
+        context.log_request(now, self.connection_count, request, Some(LoggedAnswer::as_recorded()), &[]);
+
+        // The transport has let the client in at once, so the output waits for the time of the login.
+        let session = &self.script.sessions[self.steps[step].session];
+        let outputs = session.outputs.iter().filter(|output| !output.bytes.is_empty());
+        let mut replies = Vec::from_iter(outputs.map(|output| {
+            FaceReply::new(output.bytes.clone(), output.delay.saturating_add(session.login_time), kind)
+        }));
+        let delay = replies.last().map_or(session.login_time, |reply| reply.delay);
+        replies.push(FaceReply { delay, ..FaceReply::end(kind) });
+        (replies, session.status)
+    }
+}
