@@ -33,7 +33,8 @@ pub(crate) fn read(transcripts: &[NamedTranscript], plug: &str) -> TableDialogue
     let mut calls = Vec::new();
     for (act, recorded) in &actions {
         let mut exchanges = Vec::new();
-        for exchange in *recorded {
+        // A client may send each request without its login first. The table answers that one at once.
+        for exchange in recorded.iter().filter(|exchange| exchange.response.status != 401) {
             let request = Request {
                 target: volatile.in_request(&exchange.request.target),
                 body: volatile.in_request(&String::from_utf8_lossy(&exchange.request.body)).into_bytes(),

@@ -33,7 +33,7 @@ pub(super) struct RealAgent {
     pub(super) host: String,
     /// The port of the device, if `--device` or an option names it.
     pub(super) port: Option<u16>,
-    /// Whether it was given the plug in an option that its metadata calls another name for the address.
+    /// Whether it was given the plug in the standard option, although no metadata says that it takes one.
     pub(super) may_lack_plugs: bool,
 }
 
@@ -244,9 +244,13 @@ impl RealAgent {
         }
 
         // The library of ClusterLabs offers `port_as_ip` for each agent that does not declare its plugs, and some of
-        // those have plugs all the same. Their `status` will show it, before anything is switched.
+        // those have plugs all the same. An agent without metadata that reads lines may take the standard one.
+        // Their `status` will show it, before anything is switched.
         let can_ask = self.has(Action::Status) && args.state.is_none() && !is_set(self, &["port_as_ip"]);
-        let name = self.parameter(&["plug", "port"]).filter(|_| can_ask).ok_or_else(lacks_plug_option)?;
+        let reads_lines =
+            self.metadata.is_none() && self.call.options.iter().any(|it| it.form == OptionForm::Line);
+        let name = self.parameter(&["plug", "port"]).or(reads_lines.then_some("plug"));
+        let name = name.filter(|_| can_ask).ok_or_else(lacks_plug_option)?;
         self.call.set(name, "{plug}");
         self.may_lack_plugs = true;
         Ok(())

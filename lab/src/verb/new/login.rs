@@ -138,7 +138,7 @@ fn ask_for_password(
 
 fn could_be_password(option: &CallOption) -> bool {
     option.is_fixed()
-        && !option.is_named("file method nodename path pythonpath timeout version wait")
+        && !option.is_named("file ip ipaddr ipport method nodename path pythonpath timeout version wait")
         && !option.value.starts_with(['-', '/', '.'])
         && option.value.parse::<u8>().is_err()
 }

@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 use std::sync::Arc;
 
-use fencelab_devices::{LeftOut, Power};
+use fencelab_devices::{LeftOut, Power, SnmpFace};
 use fencelab_exec::fingerprint::AgentFingerprint;
 use fencelab_transcript::TranscriptHeader;
 use fencelab_transcript::call::CallTemplate;
@@ -158,11 +158,17 @@ fn needs_proof(pair: &TestPair) -> bool {
 }
 
 fn describe(pair: &TestPair, unjudged: &str, flaw: &str) -> UntestedPart {
-    let message = format!(
+    let mut message = format!(
         "{}: the draft is at fault, so {unjudged} is not judged: {flaw}. The agent's code is as it was \
          recorded; correct device.toml, or record another plug",
         pair.spec.id
     );
+
+    let has_secret = pair.spec.provenance.call.as_ref().is_none_or(|call| call.holds("{password"))
+        || pair.subject.metadata.parameters.contains_key("community");
+    if !has_secret && pair.spec.endpoint::<SnmpFace>().is_some() {
+        message += ". The draft takes only the lab's community, so give the agent an option for its own";
+    }
     unproved(pair, message)
 }
 

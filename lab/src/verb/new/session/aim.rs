@@ -30,7 +30,7 @@ impl Session<'_> {
         let names_plug = again.transcript.iter().flat_map(|it| &it.events).any(|event| match &event.kind {
             EventKind::Say { body: MessageBody::Text(text), .. } => text.contains(plug),
             EventKind::Say { body: MessageBody::Object { protocol, value }, .. } => {
-                protocol == fencelab_wire::command::NAME && value.to_string().contains(plug)
+                protocol != "ipmi" && value.to_string().contains(plug)
             }
             _ => false,
         });
