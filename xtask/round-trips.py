@@ -24,9 +24,6 @@ Json = dict[str, Any]
 
 AGENTS = Path("/usr/sbin")
 FALSE_OFF = ["--suite", "properties", "--action", "off", "--property", "no-false-off"]
-# The shares that the campaign requires: of the agents with a verdict, and of the causes that the drafts show.
-VERDICT_AIM = 42 / 43
-CAUSE_AIM = 0.9
 
 
 @dataclass
@@ -38,6 +35,8 @@ class Pair:
     endpoint: str = ""
     shape: str = ""
     compares_causes: bool = False
+    # The number of causes that need a state of which neither the recordings nor the agent know.
+    hidden_causes: int = 0
     options: dict[str, str] = field(default_factory=dict)
 
 
@@ -140,7 +139,7 @@ def describe(outcome: Outcome) -> str:
 
 
 def main() -> int:
-    """Plays the pairs, and returns 1 if an aim is missed."""
+    """Plays the pairs, and returns 1 unless all go as round-trips.toml says."""
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("program", help="the path of fencelab")
     parser.add_argument("agents", nargs="*", help="play only these agents")
@@ -164,7 +163,8 @@ def main() -> int:
     further = sum(len(it.draft.keys() - it.original) for it in outcomes)
     print(f"{verdicts} of {len(outcomes)} agents have a verdict. The drafts show {shown} of {known} unsafe causes, "
           f"and {further} that their originals do not. The files are in {root}.")
-    return int(verdicts < VERDICT_AIM * len(outcomes) or shown < CAUSE_AIM * known)
+    hidden = sum(pair.hidden_causes for pair in pairs)
+    return int(verdicts < len(outcomes) or shown + hidden != known or further > 0)
 
 
 if __name__ == "__main__":
