@@ -236,8 +236,8 @@ mod tests {
     #[test]
     fn a_counter_is_volatile_and_the_plugs_of_a_list_are_not() {
         let counted = VolatileWords::find(&[call(&["get n=1", "off n=2", "get n=3"])], "3");
-        let listed =
-            VolatileWords::find(&[call(&["get n=1", "get n=2", "get n=3"]), call(&["off n=3"])], "3");
+        let list = SentTexts { is_status: false, ..call(&["get n=1", "get n=2", "get n=3"]) };
+        let listed = VolatileWords::find(&[list, call(&["get n=3"])], "3");
 
         assert_eq!(counted.in_request("off p=2 n=2"), format!("off p=2 n={ECHO}"));
         assert!(listed.is_empty());
