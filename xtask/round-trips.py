@@ -11,7 +11,6 @@ import os
 import subprocess
 import sys
 import tempfile
-import tomllib
 import urllib.request
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
@@ -19,6 +18,8 @@ from contextlib import contextmanager
 from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any
+
+import tomllib
 
 Json = dict[str, Any]
 
@@ -79,7 +80,7 @@ def record(program: str, pair: Pair, folder: Path, test_options: list[str]) -> s
         command = [program, "new", "--yes", "-o", "draft", "--json", "draft.json", *test_options]
         if values["programs"]:
             variables["PATH"] = f"{values['programs']}:{variables['PATH']}"
-            programs = sorted(set(os.listdir(values["programs"])) - {"sudo"})
+            programs = sorted(it.name for it in Path(values["programs"]).iterdir() if it.name != "sudo")
             command += ["--link", "command", "--device", ",".join(programs)]
         else:
             command += ["--device", f"127.0.0.1:{values['port']}"]
