@@ -17,7 +17,7 @@ jobs:
         # `recordings` is missing, because it needs files that this repository may not contain.
         campaign:
           [agents, agreement, benches, check, checkouts, cited-lines, clocks, clouds, cts, docs, fencing, fuzz, history, hunts,
-           known-bugs, logs, matrix, platforms, quorum, safety, servers, signatures, slips, storage, tickets, user-mode, variants]
+           known-bugs, logs, long, matrix, platforms, quorum, safety, servers, signatures, slips, storage, tickets, user-mode, variants]
     runs-on: ubuntu-latest
     timeout-minutes: 360
     container:

@@ -41,6 +41,8 @@ pub(crate) struct CampaignArgs {
 
 #[derive(Clone, Copy, Debug, ValueEnum)]
 enum Campaign {
+    /// The searches and the tests with peers that CI leaves out, because each computes for about a minute or more.
+    Long,
     /// All tests, with every action, version, state, transport and planted defect.
     Matrix,
     /// 2,000 generated clusters with corosync, corosync-qdevice and qnetd, compared with `fencelab quorum`. It needs root.
@@ -133,6 +135,7 @@ impl CampaignArgs {
 impl Campaign {
     fn needs(self, benches: &[&benches::BenchRun]) -> Prerequisites {
         match self {
+            Self::Long => long_tests().needs(),
             Self::Matrix => matrix().needs(),
             Self::Quorum => Prerequisites { programs: QUORUM_PEERS.to_vec(), ..Prerequisites::default() },
             Self::Cts => stack::cts_needs(),
@@ -168,6 +171,7 @@ impl Campaign {
 
     fn run(self, benches: &[&benches::BenchRun], fuzz: &FuzzArgs) -> anyhow::Result<()> {
         match self {
+            Self::Long => run_long_tests(),
             Self::Matrix => all_of([matrix_without_peers(), matrix_with_peers()]),
             Self::Quorum => quorum_scenarios(),
             Self::Cts => all_of([stack::cts_with_known_failure(), stack::cts_cli()]),
@@ -240,6 +244,18 @@ fn quorum_scenarios() -> anyhow::Result<()> {
     let records = tools::own_root().join("quorum.jsonl");
     eprintln!("Each scenario that has been played adds a line to {}.", records.display());
     run("quorum", script.arg("--records").arg(records))
+}
+
+fn long_tests() -> SharedBuild {
+    SharedBuild::new([CiPart::Searches, CiPart::Lab])
+}
+
+fn run_long_tests() -> anyhow::Result<()> {
+    let build = long_tests();
+    build.compile("long: build")?;
+    build.list_tests("long: list")?;
+    let selection = ["--profile=long", "--ignore-default-filter", "--filterset=not default()"];
+    run("long: tests", SharedBuild::nextest()?.args(selection))
 }
 
 fn matrix() -> SharedBuild {

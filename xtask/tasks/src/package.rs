@@ -76,6 +76,8 @@ impl PackageArgs {
 /// When they can't be built.
 pub(crate) fn build_trial_programs(shared_features: &BTreeSet<CargoFeature>) -> anyhow::Result<()> {
     let mut command = step::linting(cargo());
+    // xtask/rustc.sh then links the programs as those of a release are linked.
+    command.env("FENCELAB_PACKAGING", "1");
     // With a test and this feature, the libraries get the features that they have in the other steps.
     command.args(["build", step::OPTIMIZED, "--workspace", "--test=tidy"]);
     command.args(shared_features.get(&CargoFeature::OldTls).map(|feature| feature.option()));
