@@ -73,6 +73,10 @@ impl RealAgent {
         }
         agent.mark_action()?;
         agent.mark_plug(args)?;
+        // Only a run of the agent can show that the plug is right, and nobody could agree to it.
+        if agent.may_lack_plugs && !args.yes && !questions.has_terminal() {
+            return Err(lacks_plug_option());
+        }
         agent.refuse_second_values()?;
 
         avoid_proxies(&mut agent.call, args);
