@@ -54,7 +54,7 @@ fn a_key_that_the_agent_takes_for_off_is_a_lie_and_its_fix_works() {
 
 #[test]
 fn a_name_fails_only_where_a_number_is_needed() {
-    let options = format!("{LOGIN} pcmk_host_map=alder:alder;birch:2051;cedar:101");
+    let options = format!("{LOGIN} pve_node_auto=1 pcmk_host_map=alder:alder;birch:2051;cedar:101");
     let report = check("fence_pve", &options, &[]);
     assert_eq!(finding(&report, "rehearsal-failed")["nodes"], json!(["alder"]));
     assert!(!report.to_string().contains("real-password"));
@@ -64,6 +64,14 @@ fn a_name_fails_only_where_a_number_is_needed() {
     let report = check("fence_apc_snmp", "ip=192.0.2.1 pcmk_host_map=alder:alder;birch:42;cedar:3", &[]);
     assert_eq!(report["verdict"], "passed", "{report:#}");
     assert_eq!(report["rehearsals"][0]["left_out"], json!([]));
+}
+
+#[test]
+fn an_option_that_the_agent_needs_on_any_device_is_not_supplied() {
+    let report = check("fence_pve", &format!("{LOGIN} pcmk_host_map=alder:100;birch:101;cedar:102"), &[]);
+
+    let reason = finding(&report, "missing-option")["reason"].as_str().unwrap();
+    assert!(reason.starts_with("d lacks pve_node_auto, so"), "{reason}");
 }
 
 #[test]

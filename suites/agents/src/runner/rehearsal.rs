@@ -27,6 +27,7 @@ use crate::exec::parallel::run_queues;
 use crate::exec::stop::StopHandle;
 use crate::model::call_detail::PacemakerVersion;
 use crate::model::case::Action;
+use crate::model::protocol::standard_options;
 
 /// The number of models of one agent that are tried.
 const MODELS_MAX: usize = 8;
@@ -109,7 +110,7 @@ pub enum RehearsalObstacle {
         /// The last thing that the agent said.
         said: String,
     },
-    /// The agent's own `validate-all` refuses the cluster's options.
+    /// The agent refuses the cluster's options, in its `validate-all` or before it contacts the device.
     #[error("its agent refuses to run without {}", names.join(" and "))]
     Refused {
         /// The options with which it accepts them.
@@ -151,10 +152,11 @@ pub fn rehearse_calls(
         ((call.program.clone(), call.options.clone()), OnceLock::<Result<(), RehearsalObstacle>>::new())
     }));
     let work = |(at, call): (usize, &ClusterCall)| {
-        let result = RehearsalStage::new(&processes, call, stop).and_then(|stage| {
+        let result = RehearsalStage::new(&processes, call, stop).and_then(|mut stage| {
             let shared = &validations[&(call.program.clone(), call.options.clone())];
             shared.get_or_init(|| validation::validate(call, stage.metadata())).clone()?;
             let rehearsal = rehearse(&stage, call)?;
+            confirm_without_supplied(&mut stage, call, &rehearsal)?;
             confirm_with_given_login(stage, call, rehearsal)
         });
         // An agent that was stopped looks like one that has failed.
@@ -165,6 +167,35 @@ pub fn rehearse_calls(
     let width = 2 * std::thread::available_parallelism().map_or(1, std::num::NonZero::get);
     run_queues(Vec::new(), calls.iter().enumerate().collect(), width, stop, &work, on_progress);
     results.into_inner().unwrap_or_else(PoisonError::into_inner)
+}
+
+/// Fails if the agent needs one of the supplied options on any device.
+fn confirm_without_supplied(
+    stage: &mut RehearsalStage<'_>,
+    call: &ClusterCall,
+    rehearsal: &Rehearsal,
+) -> Result<(), RehearsalObstacle> {
+    // The agent of a cloud can ask its machine for its region and the like.
+    if testability::is_confined(&call.program) {
+        return Ok(());
+    }
+
+    let model =
+        call.models.iter().find(|model| model.id == rehearsal.model).ok_or(RehearsalObstacle::NoModel)?;
+    let mut options = PassedOptions::new(&call.options, stage.metadata());
+    options.behaviour.retain(|name, _| !rehearsal.left_out.contains(name));
+    let is_of_agent = |name: &&String| {
+        model.options.contains_key(*name)
+            && !standard_options::is_standard(name)
+            && !validation::FROM_NODE.contains(&name.as_str())
+    };
+    // An option that the rehearsal withholds may take the place of the supplied one.
+    for name in rehearsal.supplied.iter().filter(is_of_agent).filter(|_| options.withheld.is_empty()) {
+        if let Some(said) = stage.refusal_without(name, &FittedPlugs::usual(model), &options.behaviour)? {
+            return Err(RehearsalObstacle::Refused { names: vec![name.clone()], said });
+        }
+    }
+    Ok(())
 }
 
 /// Keeps a success only if the agent also fences without the parts of a login that the cluster lacks.

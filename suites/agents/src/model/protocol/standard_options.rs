@@ -109,6 +109,11 @@ pub(crate) fn role(name: &str, parameter: &AgentParameter) -> OptionRole {
     if names_a_place || values.any(|value| is_a_place(value)) { Untouched } else { Generic }
 }
 
+/// Returns whether an option is one of the standard ones.
+pub(crate) fn is_standard(name: &str) -> bool {
+    STANDARD.iter().any(|(names, ..)| names.contains(&name))
+}
+
 /// Returns whether an option of an agent is a flag. Agents declare `disable_timeout` as a text.
 pub(crate) fn is_flag(name: &str, parameter: &AgentParameter) -> bool {
     parameter.kind == "boolean" || name == "disable_timeout"

@@ -154,6 +154,27 @@ impl<'a> RehearsalStage<'a> {
         self.supplied.borrow().clone()
     }
 
+    /// Returns what the agent says if it gives up without a supplied option, before it contacts the device.
+    ///
+    /// It then fails on any device. Pacemaker starts a device with `monitor`, which has no node.
+    pub(super) fn refusal_without(
+        &mut self,
+        name: &str,
+        plugs: &FittedPlugs,
+        options: &AgentOptions,
+    ) -> Result<Option<String>, RehearsalObstacle> {
+        let has_monitor = self.metadata().actions.contains(&Action::Monitor);
+        self.omitted.push(name.to_owned());
+        let run = self.run(if has_monitor { Action::Monitor } else { self.call.action }, plugs, options);
+        self.omitted.pop();
+
+        // An agent that tries another address makes no contact either, but it does not name the option.
+        let run = run?;
+        let said = last_words(&run.stderr, &run.exit);
+        let has_given_up = matches!(run.exit, AgentExit::Code(1..)) && !run.made_contact;
+        Ok((has_given_up && said.replace('-', "_").contains(name)).then_some(said))
+    }
+
     /// Takes the borrowed parts of the login away from all further runs, and returns their names.
     pub(super) fn omit_borrowed_login(&mut self) -> Vec<String> {
         self.omitted.extend(self.borrowed.take());

@@ -12,7 +12,7 @@ use crate::model::protocol::AgentOptions;
 use crate::model::run::AgentExit;
 
 /// The options that Pacemaker passes, or that an agent can find out on a node but not here.
-const FROM_NODE: [&str; 7] = ["devices", "ip", "key", "nodeid", "nodename", "plug", "uuid"];
+pub(super) const FROM_NODE: [&str; 7] = ["devices", "ip", "key", "nodeid", "nodename", "plug", "uuid"];
 /// The options that would make the agent do something besides validating, or hide its answer.
 const DISTRACTING: [&str; 7] = ["action", "debug", "debug_file", "delay", "help", "quiet", "version"];
 
