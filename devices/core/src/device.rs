@@ -301,7 +301,7 @@ impl Device {
 
     /// Replaces all faults, and restarts their counts and time windows.
     pub fn set_faults(&mut self, faults: Vec<Fault>) {
-        self.faults = FaultEngine::new(faults);
+        self.faults = FaultEngine::new(faults, &Vec::from_iter(self.spec.states()));
         self.network.release_held();
     }
 

@@ -26,6 +26,15 @@ pub struct DocumentedState {
     pub means: StateMeaning,
     /// Document and section, or transcript.
     pub source: String,
+    /// For a sleeping machine, the goals of the power commands that end the state.
+    pub ended_by: Vec<Power>,
+}
+
+impl DocumentedState {
+    /// Creates a state that no power command ends.
+    pub(crate) fn new(name: impl Into<String>, means: StateMeaning, source: impl Into<String>) -> Self {
+        Self { name: name.into(), means, source: source.into(), ended_by: Vec::new() }
+    }
 }
 
 /// A documented state together with its appearances on the wire.

@@ -39,6 +39,8 @@ pub(crate) fn finding(plugs: usize) -> Finding {
     Finding {
         confirmed: None,
         spoilt_confirmation: None,
+        only_in_virtual_time: None,
+        workaround: None,
         symptom: Some(Symptom::FalseOff),
         conditions: vec![Condition::Misled],
         triggers: vec![Condition::Misled],

@@ -79,7 +79,7 @@ fn explanation(report: &Report, first: &Finding) -> Markup {
             }
             @if let Some(evidence) = place::evidence(first) { dt { "evidence" } dd { (evidence) } }
             dt { "agent should" } dd { (answer::with_code(advice::for_finding(first).should)) }
-            @if let Some(workaround) = advice::workaround(first) { dt { "to avoid it" } dd { (workaround) } }
+            @if let Some(workaround) = &first.workaround { dt { "to avoid it" } dd { (workaround) } }
             @if let Some(known) = &first.known { dt { "known" } dd { (known) } }
             @if first.expected != first.known {
                 @if let Some(reason) = &first.expected { dt { "expected" } dd { (reason) } }

@@ -26,7 +26,11 @@ pub(super) fn render_briefly(finding: &Finding, width: Option<u16>, pen: TermPai
     let prose = |value: &str| wrap_text(&harmless(value), INDENT, width);
     let room = width.map_or(usize::MAX, |width| usize::from(width).saturating_sub(INDENT));
     let title = format!("{} breaks {} ({})", finding.id, finding.check, finding.class);
-    let title = [Some(title), describe_repetition(finding).filter(|_| finding.confirmed.is_some())];
+    let title = [
+        Some(title),
+        describe_repetition(finding)
+            .filter(|_| finding.confirmed.is_some() || finding.only_in_virtual_time.is_some()),
+    ];
     let title = Vec::from_iter(title.into_iter().flatten()).join(", ");
     let line =
         finding.place.iter().flat_map(place::excerpt).find(|row| row.starts_with('>')).unwrap_or_default();
@@ -113,7 +117,7 @@ fn render_fields(finding: &Finding, width: Option<u16>, pen: TermPainter) -> Str
     }
     field("neighbour", &prose(&harmless(finding.neighbour.as_deref().unwrap_or_default())));
     field("agent should", &prose(advice::for_finding(finding).should));
-    field("to avoid it", &prose(&harmless(&advice::workaround(finding).unwrap_or_default())));
+    field("to avoid it", &prose(&harmless(finding.workaround.as_deref().unwrap_or_default())));
     field("case", &prose(&case(finding)));
     field("condition", finding.basis.map(place::basis_name).unwrap_or_default());
     for source in place::sources(finding) {
@@ -167,6 +171,10 @@ fn case(finding: &Finding) -> String {
 pub(crate) fn describe_repetition(finding: &Finding) -> Option<String> {
     if let Some(spoilt) = finding.spoilt_confirmation {
         return Some(format!("not confirmed, because {spoilt}"));
+    }
+
+    if let Some(seconds) = finding.only_in_virtual_time {
+        return Some(format!("seen only in virtual time, because a repetition would take {seconds} s"));
     }
 
     let (shown, runs) = finding.rate;

@@ -104,6 +104,7 @@ fn closing(outcome: &RunOutcome, failures: &[&Finding], view: SummaryOptions<'_>
     let sentences = [
         report.findings().iter().any(is_known).then(|| known.to_owned()),
         spoilt_confirmations(failures),
+        skipped_confirmations(failures),
         source_share::sentences(report),
         search_end(report),
         completeness::describe_set(report),
@@ -112,6 +113,18 @@ fn closing(outcome: &RunOutcome, failures: &[&Finding], view: SummaryOptions<'_>
     let lines =
         sentences.into_iter().flatten().map(|sentence| wrap_text(&harmless(&sentence), 0, view.width) + "\n");
     String::from_iter(lines) + &table::totals_line(outcome, view.pen)
+}
+
+/// Names the findings that were not repeated in real time.
+fn skipped_confirmations(findings: &[&Finding]) -> Option<String> {
+    let skipped = findings.iter().filter(|finding| finding.only_in_virtual_time.is_some());
+    let ids = Vec::from_iter(skipped.map(|finding| finding.id.as_str())).join(", ");
+    (!ids.is_empty()).then(|| {
+        format!(
+            "Seen only in virtual time, because a repetition would take minutes: {ids}. To confirm a finding, \
+             add --real-time to its command."
+        )
+    })
 }
 
 /// Names the findings whose confirmation was spoilt by load, because most findings are not shown in full.

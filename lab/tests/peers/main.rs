@@ -33,6 +33,7 @@ mod recorded_call;
 mod rehearsal;
 mod sandbox;
 mod sessions;
+mod situations;
 mod snmp;
 mod sound;
 #[path = "../support/mod.rs"]

@@ -28,6 +28,34 @@ fn a_false_off_is_unsafe() {
 }
 
 #[test]
+fn a_named_case_is_shown_as_it_ran_beside_a_finding_that_needs_no_fault() {
+    let run = test_changed(&[NO_ORDER], "--action off --power on --fault delay(10ms)");
+
+    assert_eq!(run.assert_exit(Exit::Findings).findings()[0]["fault"], "");
+    run.assert_prints("is on, delay(10ms)");
+}
+
+#[test]
+fn a_weakness_behind_a_repaired_action_is_a_warning() {
+    // The earlier version cannot ask at all. The repaired one takes an unknown state for on.
+    let always_fails = ("\t*) state=off ;;\n\tesac", "\t*) state=off ;;\n\tesac\n\texit 1");
+    let case = "--property no-false-status --action status --power off --fault state-unknown";
+
+    compare_versions(&[FIX], &[CAUTIOUS], case).assert_exit(Exit::Findings);
+    compare_versions(&[always_fails], &[CAUTIOUS], case).assert_success().assert_prints("repair uncovers");
+}
+
+#[test]
+fn a_finding_that_takes_minutes_is_not_repeated_in_real_time() {
+    let slow = ("\t*) state=off ;;", "\t*) sleep 600; state=off ;;");
+    let case = "--property no-false-status --action status --power on --fault state-unknown";
+    let run = test_changed(&[slow], &format!("{case} --option shell_timeout=900"));
+
+    run.assert_exit(Exit::Findings).assert_prints("Seen only in virtual time");
+    assert!(run.findings()[0]["only-in-virtual-time"].as_u64().unwrap() >= 600);
+}
+
+#[test]
 fn an_agent_whose_off_fails_cannot_fence() {
     let run = test_changed(&[FIX, ("ol${1^}", "outlet${1^}")], "--suite properties --action off --cases 1");
 

@@ -38,3 +38,4 @@ pub(crate) mod space;
 mod split_answers;
 mod spread;
 mod target;
+mod workaround;

@@ -174,8 +174,9 @@ impl ConditionBasis {
     fn rank(self) -> u8 {
         match self {
             ConditionBasis::Seen => 0,
-            ConditionBasis::SeenElsewhere => 1,
-            ConditionBasis::Documented => 2,
+            ConditionBasis::Documented => 1,
+            // It has no source for this product.
+            ConditionBasis::SeenElsewhere => 2,
             ConditionBasis::Possible => 3,
         }
     }

@@ -77,6 +77,13 @@ pub(super) fn act(
         return;
     }
 
+    // A sleeping guest cannot react to the power button, so only these two commands reach it.
+    match command {
+        PowerCommand::Off => context.faults.end_sleep(&plug, Power::Off, now.saturating_add(delay)),
+        PowerCommand::On => context.faults.end_sleep(&plug, Power::On, now.saturating_add(delay)),
+        _ => {}
+    }
+
     let power_before = context.plant.power_at(&plug, now);
     context.plant.command_after(now, &plug, command, delay, cause);
     if let Some(flap) = flap {

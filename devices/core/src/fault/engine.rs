@@ -4,8 +4,11 @@ use std::fmt;
 use std::time::Duration;
 
 use crate::fault::{
-    AnswerPart, Fault, FaultDirection, FaultEffect, FaultGroup, RequestKind, StructureChange, TimedDatagram,
+    AnswerPart, Fault, FaultDirection, FaultEffect, FaultGroup, FaultKind, RequestKind, StructureChange,
+    TimedDatagram,
 };
+use crate::plant::Power;
+use crate::rule::DocumentedState;
 
 /// The number of datagrams that one can become. Combined faults multiply the copies, and a few show any effect.
 const COPIES_MAX: usize = 16;
@@ -38,6 +41,10 @@ struct ActiveFault {
     matches: u32,
     since: Option<Duration>,
     has_acted: bool,
+    /// If it is the state of a sleeping machine, the goals of the power commands that end it.
+    ended_by: Vec<Power>,
+    /// When such a command takes effect.
+    until: Option<Duration>,
 }
 
 impl fmt::Debug for ActiveFault {
@@ -56,6 +63,10 @@ impl ActiveFault {
         op: RequestKind,
         position: RequestPosition,
     ) -> bool {
+        if self.until.is_some_and(|until| now >= until) {
+            return false;
+        }
+
         let scope = &self.fault.scope;
         // A fault of power commands applies to all of them unless its scope names one.
         let needs_power_command = self.fault.kind.entry().group == FaultGroup::Control && scope.on.is_none();
@@ -79,11 +90,18 @@ impl ActiveFault {
 }
 
 impl FaultEngine {
-    pub(crate) fn new(faults: Vec<Fault>) -> Self {
+    /// `states` are those that the device documents.
+    pub(crate) fn new(faults: Vec<Fault>, states: &[&DocumentedState]) -> Self {
+        let ended_by = |fault: &Fault| {
+            let FaultKind::State(name) = &fault.kind else { return None };
+            Some(states.iter().find(|state| state.name == *name)?.ended_by.clone())
+        };
         let active = faults
             .into_iter()
             .map(|fault| ActiveFault {
                 effect: fault.kind.effect(),
+                ended_by: ended_by(&fault).unwrap_or_default(),
+                until: None,
                 fault,
                 matches: 0,
                 since: None,
@@ -91,6 +109,16 @@ impl FaultEngine {
             })
             .collect();
         Self { active, requests: 0, exchange: 0, first_order: None }
+    }
+
+    /// Ends the states of a sleeping machine at the time at which a power command with this goal takes effect.
+    pub(crate) fn end_sleep(&mut self, plug: &str, goal: Power, at: Duration) {
+        for active in &mut self.active {
+            let is_of_plug = active.fault.scope.plug.as_ref().is_none_or(|only| only == plug);
+            if is_of_plug && active.ended_by.contains(&goal) {
+                active.until.get_or_insert(at);
+            }
+        }
     }
 
     /// Starts a new request, to which all following queries refer.

@@ -65,10 +65,7 @@ impl FixedBehaviour {
     ) -> Result<Arc<Self>, Error> {
         let states =
             [(Power::On, StateMeaning::On), (Power::Off, StateMeaning::Off)].map(|(power, means)| {
-                WireState {
-                    state: DocumentedState { name: power.to_string(), means, source: source.to_owned() },
-                    seen: vec![power],
-                }
+                WireState { state: DocumentedState::new(power.to_string(), means, source), seen: vec![power] }
             });
         let rules = rules
             .iter()

@@ -304,11 +304,7 @@ fn states(
         return Ok(states);
     }
     let state = |name: &str, means, word: &str| ConsoleState {
-        state: DocumentedState {
-            name: name.to_owned(),
-            means,
-            source: "the words of the console".to_owned(),
-        },
+        state: DocumentedState::new(name, means, "the words of the console"),
         seen: vec![ConsoleAppearance { shows: word.to_owned() }],
     };
     Ok(vec![

@@ -13,6 +13,8 @@ pub(crate) fn render(report: &Report, pen: TermPainter) -> String {
     let is_finding_of = |trial: &FaultRun, finding: &Finding| {
         (&trial.agent, &trial.device, trial.action) == (&finding.agent, &finding.device, finding.action)
             && finding.expected.is_none()
+            // A finding is shown without the faults that it does not need, and that is another run.
+            && (&trial.fault, &trial.power) == (&finding.fault, &finding.power)
     };
     let others =
         report.trials.iter().filter(|trial| !findings.iter().any(|finding| is_finding_of(trial, finding)));

@@ -6,7 +6,6 @@ use super::definition;
 use crate::model::call_detail::CallDetail;
 use crate::model::case::Action;
 use crate::model::condition::Condition;
-use crate::model::excuse::LibraryBug;
 use crate::model::finding::Finding;
 use crate::model::harm::Symptom;
 use crate::model::suite::{CREDENTIALS, REGRESSION};
@@ -91,22 +90,6 @@ fn for_symptom(finding: &Finding) -> Option<&'static AgentAdvice> {
 
 fn is_about_login(condition: &Condition) -> bool {
     matches!(condition, Condition::Call(CallDetail::Password(_) | CallDetail::User(_)))
-}
-
-/// Says how an administrator can avoid a finding, if it needs something that the configuration decides.
-pub fn workaround(finding: &Finding) -> Option<String> {
-    let avoid = |trigger: &Condition| match trigger {
-        Condition::SeveralPlugs => Some("name only one plug in each call".to_owned()),
-        Condition::ByName => Some("use the number of the plug, and not its name".to_owned()),
-        Condition::Option(name, _) if finding.library_bug() == Some(LibraryBug::FalseFlagIsSet) => {
-            Some(format!("leave {name} out"))
-        }
-        Condition::Option(name, value) if !name.ends_with("_timeout") => {
-            Some(format!("do not set {name}={value}"))
-        }
-        _ => None,
-    };
-    finding.triggers.iter().find_map(avoid).filter(|_| finding.class.is_failure())
 }
 
 /// Returns what the action of a finding does wrong, in words that follow its name.

@@ -57,7 +57,7 @@ pub(super) fn must_succeed(case: &Case, spec: &DeviceSpec) -> bool {
         && case.impostor.is_none()
         // Not every agent accepts plug names.
         && !case.by_name
-        && !case.uses_cycle()
+        && !case.is_cycle()
         // Other ways of connecting have properties of their own.
         && ConnectionDetails::from_case(case).is_plain()
         && case.plugs().all(plug_exists)

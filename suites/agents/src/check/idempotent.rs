@@ -40,7 +40,7 @@ pub(super) const DEFINITION: PropertyDefinition = PropertyDefinition {
             class: BreachClass::Refusal,
             action: None,
             advice: AgentAdvice {
-                should: "exit with 0: the plug had that state already",
+                should: "exit with 0 once the device has reported that the plug has that state already",
                 why: "Asking for the state that a plug already has is success.",
             },
         },

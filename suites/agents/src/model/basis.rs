@@ -1,6 +1,6 @@
 //! Decides how real the condition of a case is, from the bases that faults, quirks, variants and devices have as data.
 
-use fencelab_devices::fault::{FaultKind, RequestKind};
+use fencelab_devices::fault::RequestKind;
 use fencelab_devices::quirk::Quirk;
 use fencelab_devices::shape::NamingScheme;
 use fencelab_devices::spec::KnownAs;
@@ -9,6 +9,7 @@ use fencelab_devices::{AnswerOrigin, DeviceSpec, Fault, Sighting, SourceBasis};
 use serde::{Deserialize, Serialize};
 
 use crate::model::case::{Case, LoginKind, OptionMode};
+use crate::model::documents;
 use crate::model::run::AgentRun;
 use crate::model::source_report::ConditionBasis;
 
@@ -27,15 +28,27 @@ pub struct ConditionSource {
     pub seen_on: Option<String>,
 }
 
-/// Returns the sources of the quirk, the variant and the faults of a case. Most faults have none.
-pub(crate) fn sources(case: &Case, spec: &DeviceSpec) -> Vec<ConditionSource> {
+/// Returns the sources of the quirk, the variant and the faults of a case. A documented case always has one.
+pub(crate) fn sources(case: &Case, spec: &DeviceSpec, basis: ConditionBasis) -> Vec<ConditionSource> {
     let mut sources = Vec::new();
     for source in behaviours(case, spec).into_iter().filter_map(Behaviour::into_source) {
         if !sources.contains(&source) {
             sources.push(source);
         }
     }
+    if sources.is_empty() && basis == ConditionBasis::Documented {
+        sources.push(source_without_behaviour(case, spec));
+    }
     sources
+}
+
+fn source_without_behaviour(case: &Case, spec: &DeviceSpec) -> ConditionSource {
+    let (name, what, source) = if is_unusual_call(case, spec) {
+        ("call", "a cluster can call the agent in this way", "the fence agent API and the agent's metadata")
+    } else {
+        ("device", "behaves as its description says", documents::of_device(spec))
+    };
+    ConditionSource { name: name.to_owned(), what: what.to_owned(), source: source.to_owned(), seen_on: None }
 }
 
 /// Returns the basis of a case that was played. Hardware has shown only what a draft repeats from a recording.
@@ -113,13 +126,12 @@ impl<'a> Behaviour<'a> {
         Self { name, what, source: Some(source), basis: variant.basis, seen_on }
     }
 
-    fn of_fault(fault: &Fault, spec: &DeviceSpec) -> Self {
+    fn of_fault(fault: &Fault, spec: &'a DeviceSpec) -> Self {
         let entry = fault.kind.entry();
-        let (source, seen_on) = fault.source().unzip();
-        // Real redirects name their target, and the injected one does not.
-        let is_redirect = matches!(&fault.kind, FaultKind::Error(name) if name.starts_with("http-3"));
-        let is_unconfirmed = is_redirect || spec.provenance.unconfirmed.contains(&fault.kind);
-        let basis = if is_unconfirmed { SourceBasis::Possible } else { entry.basis };
+        let (report, seen_on) = fault.source().unzip();
+        let source = report.or_else(|| documents::of_fault(&fault.kind, spec));
+        let has_source = source.is_some() && !spec.provenance.unconfirmed.contains(&fault.kind);
+        let basis = if has_source { entry.basis } else { SourceBasis::Possible };
         Self { name: entry.name, what: entry.what, source, basis, seen_on }
     }
 
@@ -160,7 +172,7 @@ fn is_unusual_call(case: &Case, spec: &DeviceSpec) -> bool {
         || case.mode != OptionMode::Stdin
         || case.as_service
         || case.by_name
-        || case.uses_cycle()
+        || case.is_cycle()
         || !case.also.is_empty()
         || !case.details.is_empty()
         || spec.plant.index(&case.plug).is_none()
@@ -198,7 +210,8 @@ mod tests {
             ("described", "", "", OptionMode::Stdin, Documented),
             ("imported", "", "", OptionMode::Argv, Documented),
             ("described", "variant=only-cipher-17", "", OptionMode::Stdin, SeenElsewhere),
-            ("imported", "variant=only-cipher-17", "drop", OptionMode::Stdin, Documented),
+            ("imported", "variant=only-cipher-17", "drop", OptionMode::Stdin, SeenElsewhere),
+            ("described", "", "not-done", OptionMode::Argv, SeenElsewhere),
             ("imported", "", "drop + garble(1)", OptionMode::Argv, Possible),
         ] {
             assert_eq!(basis(provenance, shape, faults, mode), expected, "{provenance} {shape} {faults}");
@@ -233,10 +246,28 @@ mod tests {
 
     #[test]
     fn a_fault_without_a_source_for_the_product_is_merely_possible() {
-        for (faults, expected) in [("state(shutting-down)@status", Possible), ("drop", Documented)] {
+        for (faults, expected) in
+            [("state(shutting-down)@status", Possible), ("refuse", Possible), ("drop", Documented)]
+        {
             let (case, spec) = in_corpus("hpe/ilo-mp", "", faults);
             assert_eq!(of_case(&case, &spec), expected, "{faults}");
         }
+    }
+
+    #[test]
+    fn a_documented_case_names_its_document() {
+        for (id, faults, document) in [
+            ("vmware/vcenter-rest", "state(suspended)", "vSphere Automation API"),
+            ("generic/if-mib", "plug-absent", "RFC 3416"),
+            ("generic/if-mib", "", "RFC 2863"),
+        ] {
+            let (case, spec) = in_corpus(id, "", faults);
+            let sources = sources(&case, &spec, of_case(&case, &spec));
+            assert!(sources[0].source.contains(document), "{sources:?}");
+        }
+
+        let (case, spec) = in_corpus("oracle/vm-manager", "", "state(suspended)");
+        assert_eq!(of_case(&case, &spec), Possible, "only the agent has this state");
     }
 
     #[test]
@@ -260,11 +291,16 @@ mod tests {
         let faults = "drop + done-late(1s)@on + done-late(2s)@off";
         let (case, spec) = in_corpus("dell/idrac9-redfish", "quirk=pages,variant=3.34", faults);
 
-        let sources = sources(&case, &spec);
+        let sources = sources(&case, &spec, SeenElsewhere);
         let products: Vec<_> = sources.iter().map(|it| (it.name.as_str(), it.seen_on.as_deref())).collect();
         assert_eq!(
             products,
-            [("pages", None), ("3.34", Some("Dell iDRAC9, Redfish")), ("done-late", Some("HPE Cray EX235a"))]
+            [
+                ("pages", None),
+                ("3.34", Some("Dell iDRAC9, Redfish")),
+                ("drop", None),
+                ("done-late", Some("HPE Cray EX235a"))
+            ]
         );
     }
 }

@@ -326,6 +326,11 @@ impl Case {
         self.options.get("method").is_some_and(|method| method == "cycle")
     }
 
+    /// Returns whether the case is a reboot with that method. The option means nothing to other actions.
+    pub(crate) fn is_cycle(&self) -> bool {
+        self.action == Action::Reboot && self.uses_cycle()
+    }
+
     /// Describes the plugs for a report: `plug 3`, or `plugs 3 and 5`.
     pub fn describe_plugs(&self) -> String {
         if self.also.is_empty() {

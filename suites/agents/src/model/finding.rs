@@ -4,7 +4,6 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use fencelab_devices::DeviceSpec;
-use fencelab_devices::fault::{Fault, FaultKind};
 use fencelab_transcript::Transcript;
 use serde::{Deserialize, Serialize};
 
@@ -13,7 +12,7 @@ use crate::model::call_detail::CallDetails;
 use crate::model::case::{Action, Case, LoginKind, OptionMode};
 use crate::model::case_runs::{PlayedCase, RequiredRuns, RunClock};
 use crate::model::cause_key::CauseKey;
-use crate::model::condition::{self, Condition};
+use crate::model::condition::Condition;
 use crate::model::coverage::CaseKey;
 use crate::model::excuse::{Excuse, LibraryBug};
 use crate::model::harm::{Harm, Symptom};
@@ -172,6 +171,12 @@ pub struct Finding {
     /// Why it is not confirmed, if the machine was too busy for that.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub spoilt_confirmation: Option<SpoiltConfirmation>,
+    /// If it was not confirmed because that would take too long, the seconds that its case takes.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub only_in_virtual_time: Option<u64>,
+    /// What an administrator can do about it. It was played, has removed the finding, and the agent has still fenced.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub workaround: Option<String>,
     /// How to confirm it, for an external agent on an emulated device.
     #[serde(skip)]
     pub repetition: Option<Repetition>,
@@ -339,30 +344,6 @@ impl Finding {
             && self.triggers.is_empty()
             && matches!(self.symptom, Some(Symptom::Fails | Symptom::Hangs));
         self.harm() == Some(Harm::Unsafe) || self.prevents_fencing() || never_fences
-    }
-
-    /// Describes the conditions that it needs.
-    pub fn describe_triggers(&self) -> String {
-        if self.triggers.is_empty() {
-            return condition::describe(&self.triggers);
-        }
-        let state = self.state_taken_for_off();
-        let described = self.triggers.iter().map(|trigger| match (trigger, &state) {
-            (Condition::NoState, Some(state)) => format!("{trigger} (\"{state}\")"),
-            _ => trigger.to_string(),
-        });
-        Vec::from_iter(described).join(" and ")
-    }
-
-    /// Returns the documented state that the agent has reported as off. A reader needs it to judge the risk.
-    fn state_taken_for_off(&self) -> Option<String> {
-        if self.symptom != Some(Symptom::FalseOff) {
-            return None;
-        }
-        Fault::parse_all(&self.fault).ok()?.into_iter().find_map(|fault| match fault.kind {
-            FaultKind::State(name) => Some(name),
-            _ => None,
-        })
     }
 
     /// Keeps it from failing the run. Without a `reason`, it gets the general one of the excuse.

@@ -78,9 +78,9 @@ impl KnownBug {
 
     /// Returns whether the case of a finding has all that the bug needs.
     fn is_triggered_in(&self, finding: &Finding) -> bool {
-        let is_given = |condition: &Condition| match condition {
-            Condition::Option(name, value) => finding.options.contains(&format!("{name}={value}")),
-            other => finding.conditions.contains(other),
+        let is_given = |condition: &Condition| {
+            finding.conditions.contains(condition)
+                || matches!(condition, Condition::Option(name, value) if finding.options.contains(&format!("{name}={value}")))
         };
         let needs_nothing = if self.symptom.is_about_result() {
             self.devices.contains(&finding.device)

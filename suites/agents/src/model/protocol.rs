@@ -241,6 +241,11 @@ pub(crate) trait DeviceProtocol: Debug + Send + Sync {
         None
     }
 
+    /// Returns the options that an operator may add, so that the agent does not have to find this plug by itself.
+    fn precautions(&self, _plug: &str) -> AgentOptions {
+        AgentOptions::new()
+    }
+
     /// Returns whether an agent must be given the plug even if it has `port_as_ip`, as `fence_powerman` must.
     fn needs_plug(&self) -> bool {
         false

@@ -63,7 +63,7 @@ pub(crate) fn is_within_timeouts(case: &Case, metadata: &AgentMetadata, spec: &D
     let time = fault.kind.arguments().time.saturating_add(spec.plant.answers.longest());
     match fault.kind.entry().tolerance {
         FaultTolerance::IfRelayIsInTime => {
-            !case.uses_cycle()
+            !case.is_cycle()
                 && protocol::for_device(spec).may_switch_late()
                 && (is_lifted || covers("power_timeout", time.saturating_add(switching_time(spec))))
         }

@@ -4,12 +4,12 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use fencelab_base::fnv;
 
-use crate::check::advice;
 use crate::model::case::Action;
 use crate::model::cause_key::{CauseKey, Topic};
 use crate::model::cell::ReportCell;
 use crate::model::finding::Finding;
 use crate::model::harm::Symptom;
+use crate::model::source_report::LineEvidence;
 use crate::model::suite::Suite;
 use crate::report::{FindingCause, Report};
 
@@ -26,10 +26,12 @@ impl Report {
         let with_line =
             Vec::from_iter(findings.iter().map(|finding| &**finding).filter(|it| it.place.is_some()));
         let plain_failures = Vec::from_iter(findings.iter().map(|it| &**it).filter(|it| always_fails(it)));
-        let keys = Vec::from_iter(findings.iter().map(|finding| {
+        let mut keys = Vec::from_iter(findings.iter().map(|finding| {
             let origin = plain_failures.iter().copied().find(|failure| follows_from(finding, failure));
             group_key(origin.unwrap_or(finding), &with_line)
         }));
+        unite_crashes(&findings, &mut keys);
+
         let mut indexes = BTreeMap::new();
         self.causes.clear();
         for (finding, key) in findings.into_iter().zip(keys) {
@@ -48,7 +50,7 @@ impl FindingCause {
             id: format!("C{number}"),
             harm: gravest.harm(),
             title: gravest.title(),
-            workaround: advice::workaround(gravest),
+            workaround: gravest.workaround.clone(),
             class: gravest.class,
             condition: gravest.condition.clone(),
             properties: Vec::new(),
@@ -64,7 +66,7 @@ impl FindingCause {
         insert_sorted(&mut self.agents, &finding.agent);
         insert_sorted(&mut self.devices, &finding.device);
         self.findings.push(finding.id.clone());
-        if finding.harm() == self.harm && advice::workaround(finding) != self.workaround {
+        if finding.harm() == self.harm && finding.workaround != self.workaround {
             self.workaround = None;
         }
         self.expected &= finding.expected.is_some();
@@ -75,6 +77,30 @@ impl FindingCause {
 fn insert_sorted(names: &mut Vec<String>, name: &String) {
     if let Err(index) = names.binary_search(name) {
         names.insert(index, name.clone());
+    }
+}
+
+/// Gives all untidy crashes of an agent one key, because one handler of exceptions removes them.
+///
+/// A crash stays with a graver finding of its own cause, and with a changed line or a bug of the library.
+fn unite_crashes(findings: &[&mut Finding], keys: &mut [CauseKey]) {
+    let is_untidy_crash = |finding: &Finding| {
+        let is_of_change = finding.place.as_ref().is_some_and(|it| it.evidence == Some(LineEvidence::Change));
+        finding.symptom == Some(Symptom::Crashes)
+            && finding.class.is_failure()
+            && finding.library_bug().is_none()
+            && !finding.is_static()
+            && !is_of_change
+    };
+    let others = findings.iter().zip(&*keys).filter(|(finding, _)| !is_untidy_crash(finding));
+    let other_keys = BTreeSet::from_iter(others.map(|(_, key)| key.clone()));
+
+    // The key of the first crash still unites the agents that share its line.
+    let mut first_of_agent = BTreeMap::new();
+    for (finding, key) in findings.iter().zip(keys) {
+        if is_untidy_crash(finding) && !other_keys.contains(key) {
+            *key = first_of_agent.entry(&finding.agent).or_insert_with(|| key.clone()).clone();
+        }
     }
 }
 
@@ -158,6 +184,17 @@ mod tests {
 
     fn finding(symptom: Symptom, triggers: Vec<Condition>) -> Finding {
         Finding { symptom: Some(symptom), triggers, ..Finding::for_test() }
+    }
+
+    #[test]
+    fn the_untidy_crashes_of_an_agent_are_one_cause_unless_a_graver_finding_has_theirs() {
+        let mut findings = [Symptom::FalseOff, Symptom::Crashes, Symptom::Crashes, Symptom::Crashes]
+            .map(|symptom| finding(symptom, Vec::new()));
+        let mut keys = [7, 7, 20, 30].map(|line| CauseKey { line: Some(line), ..CauseKey::default() });
+
+        unite_crashes(&findings.each_mut(), &mut keys);
+
+        assert_eq!(keys.map(|key| key.line.unwrap()), [7, 7, 20, 20]);
     }
 
     #[test]

@@ -220,7 +220,7 @@ mod tests {
     #[test]
     fn a_verdict_names_the_state_that_counts_as_off() {
         let sentence = describe_unsafe(&[&false_off("state(suspended)@status", ConditionBasis::Documented)]);
-        assert!(sentence.ends_with("neither on nor off (\"suspended\")."), "{sentence}");
+        assert!(sentence.ends_with("reports the state \"suspended\"."), "{sentence}");
     }
 
     #[test]

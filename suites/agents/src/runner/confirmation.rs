@@ -6,6 +6,7 @@ mod margin;
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, PoisonError, RwLock};
+use std::time::Duration;
 
 use fencelab_base::process::hold_up::HoldUpMeter;
 use fencelab_base::sync::lock;
@@ -25,6 +26,9 @@ use crate::search::executors;
 use crate::search::pair::{TestPair, pair_of};
 use crate::search::plan::{Plan, RunProgress};
 
+/// A case that takes longer is not repeated, because it would hold up the whole run.
+const LONGEST_REPETITION: Duration = Duration::from_secs(180);
+
 /// The place of a finding: the index of its cell, and its index there.
 type FindingPlace = (usize, usize);
 
@@ -34,6 +38,8 @@ enum Outcome {
     Shown(u32),
     /// It was not repeated, because another finding of its cause has shown.
     SameCause,
+    /// It was not repeated, because that would take this long.
+    TooSlow(Duration),
     /// It did not show, but the load of the machine can explain that.
     Spoilt(SpoiltConfirmation),
     /// It did not show. The text says how the agent ended.
@@ -108,6 +114,7 @@ pub(super) fn run(
                 finding.rate = (2, 1 + repetitions);
             }
             Outcome::SameCause => finding.confirmed = Some(Confirmation::SameCause),
+            Outcome::TooSlow(took) => finding.only_in_virtual_time = Some(took.as_secs()),
             Outcome::Spoilt(spoilt) if was_virtual(reported) => finding.spoilt_confirmation = Some(spoilt),
             // The same load may have caused a finding that was made in real time.
             Outcome::Spoilt(spoilt) => withdraw(work, place, reported, describe_undecided(reported, spoilt)),
@@ -175,6 +182,10 @@ impl Confirmer<'_> {
             return Some(Outcome::Shown(1));
         }
 
+        if let Some(took) = excessive_duration(finding) {
+            return Some(Outcome::TooSlow(took));
+        }
+
         let beside_others = self.machine.read().unwrap_or_else(PoisonError::into_inner);
         let first = self.repeat(finding, 1)?;
         drop(beside_others);
@@ -219,6 +230,12 @@ impl Confirmer<'_> {
 fn needs_confirmation(plan: &Plan, finding: &Finding) -> bool {
     let is_known = finding.expected.is_some() || plan.baseline.iter().any(|known| known.id == finding.id);
     finding.repetition.is_some() && !is_known && finding.class.is_failure()
+}
+
+/// Returns how long a repetition would take, if that is too long. That of a hang ends as soon as the agent is late.
+fn excessive_duration(finding: &Finding) -> Option<Duration> {
+    let repetition = finding.repetition.as_ref().filter(|it| it.was_virtual && !is_hang(finding))?;
+    (repetition.took > LONGEST_REPETITION).then_some(repetition.took)
 }
 
 fn is_hang(finding: &Finding) -> bool {

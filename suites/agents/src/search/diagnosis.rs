@@ -1,8 +1,8 @@
-//! Explains a failing run by experiments: which conditions it needs, whether the library is at fault, and
-//! which line decides it.
+//! Explains a failing run by experiments: which conditions it needs, whether the library is at fault, which
+//! line decides it, and how to avoid it.
 
 use super::defaults::{base_options, default_plug};
-use super::{cause_line, library_bugs};
+use super::{cause_line, library_bugs, workaround};
 use crate::check::every_action::steady_message;
 use crate::exec::executor::CaseExecutor;
 use crate::model::call_detail::CallDetail;
@@ -11,7 +11,7 @@ use crate::model::case_runs::{PlayedCase, RequiredRuns, RunClock};
 use crate::model::cause_key::CauseKey;
 use crate::model::condition::{self, Condition};
 use crate::model::finding::Finding;
-use crate::model::harm::Symptom;
+use crate::model::harm::{Harm, Symptom};
 use crate::model::property::Property;
 use crate::model::protocol::AgentOptions;
 use crate::model::run::AgentRun;
@@ -121,8 +121,21 @@ pub(crate) fn add(finding: &mut Finding, failing: &FailingRun<'_>, unusual: &Age
         finding.triggers.push(Condition::Arguments);
     }
 
+    locate(finding, failing, &all);
+    if finding.class.is_failure()
+        && !is_comparison
+        && (failing.is_cheap() || finding.harm() == Some(Harm::Unsafe))
+    {
+        finding.workaround = workaround::find(failing, finding);
+    }
+}
+
+/// Adds the line of a finding and the key of its cause.
+fn locate(finding: &mut Finding, failing: &FailingRun<'_>, conditions: &[Condition]) {
     // What a comparison finds is new, whatever is known about the library.
-    if !is_comparison && let Some((bug, place)) = library_bugs::prove(failing, &all) {
+    if failing.played.earlier.is_none()
+        && let Some((bug, place)) = library_bugs::prove(failing, conditions)
+    {
         finding.place = Some(place);
         finding.cause_key = Some(CauseKey { library_bug: Some(bug), ..CauseKey::default() });
         return;

@@ -8,6 +8,7 @@ mod conduct;
 mod connections;
 mod firmware;
 mod options;
+mod plug_zero;
 mod second_calls;
 mod unanswered;
 mod unfencing;
@@ -62,6 +63,7 @@ pub(super) fn list(
     cases.extend(unfencing::list(spec));
     cases.extend(unanswered::list(spec, subject));
     cases.extend(second_calls::list(spec, subject));
+    cases.extend(plug_zero::case(space, spec, subject));
     cases.retain(is_wanted);
     // A run of one action begins with the rules that are about this action alone, which `off` cannot exercise.
     cases.sort_by_key(|case| plan.action.is_some() && can_exercise(case.property, Action::Off, spec));

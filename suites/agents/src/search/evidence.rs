@@ -111,6 +111,7 @@ impl FindingFacts<'_> {
             plug: claim.plug.clone(),
             power: claim.power,
         });
+        let basis = basis::of_run(self.case, self.actual_spec, self.run);
         let mut finding = Finding {
             id: id(&[
                 self.subject.agent.name(),
@@ -134,10 +135,10 @@ impl FindingFacts<'_> {
             login: self.case.login,
             told: reported.collect(),
             condition,
-            basis: Some(basis::of_run(self.case, self.actual_spec, self.run)),
+            basis: Some(basis),
             triggers: conditions.clone(),
             conditions,
-            condition_sources: basis::sources(self.case, self.actual_spec),
+            condition_sources: basis::sources(self.case, self.actual_spec, basis),
             symptom: check::symptom::of(&self.breach, self.case, self.run, true),
             cause_key: None,
             function: None,
@@ -172,6 +173,8 @@ impl FindingFacts<'_> {
             known: None,
             confirmed: None,
             spoilt_confirmation: None,
+            only_in_virtual_time: None,
+            workaround: None,
             repetition: None,
         };
 

@@ -536,6 +536,7 @@ fn play(
         check::judge(&played, case, &target.subject.metadata)
     };
     old_weakness::withdraw_moved(executors.required, case, &played, &mut results);
+    old_weakness::excuse_uncovered(executors.required, case, &mut results);
     if is_replay {
         lock(&hunt.trials).push(evidence::fault_run(case, &played, &target.subject, results.clone()));
     }

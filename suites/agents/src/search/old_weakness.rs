@@ -1,14 +1,17 @@
 //! Experiments that show whether the earlier version has a weakness too, although it has passed the case.
 
+use super::defaults::{base_options, default_plug};
 use super::exchanges::{fault_places, request_name};
+use crate::check::contract::check_contract;
 use crate::check::versions::earlier_breaks;
 use crate::exec::executor::CaseExecutor;
-use crate::model::case::Case;
+use crate::model::case::{Case, SWITCH};
 use crate::model::case_runs::{EarlierRuns, PlayedCase, RequiredRuns};
 use crate::model::harm::Harm;
 use crate::model::property::Property;
+use crate::model::protocol::AgentOptions;
 use crate::model::run::{AgentRun, DeviceRequest};
-use crate::model::verdict::{Breach, CheckResult};
+use crate::model::verdict::{Breach, BreachClass, CheckResult};
 
 /// The most places at which the earlier version gets the fault.
 const MAX_PLACES: usize = 8;
@@ -57,6 +60,49 @@ pub(super) fn withdraw_moved(
             *result = CheckResult::not_exercised("the fault has hit another request of the earlier version");
         }
     }
+}
+
+/// Turns the failures that a repair has uncovered into differences, unless they are unsafe.
+///
+/// An earlier version that failed this action on the healthy device never got as far as these weaknesses.
+pub(super) fn excuse_uncovered(
+    executor: &dyn CaseExecutor,
+    case: &Case,
+    results: &mut [(Property, CheckResult)],
+) {
+    let mut breaches = Vec::from_iter(results.iter_mut().filter_map(|(_, result)| match result {
+        CheckResult::Broken(breach) if breach.class.is_failure() && breach.harm() != Some(Harm::Unsafe) => {
+            Some(breach)
+        }
+        _ => None,
+    }));
+    if executor.subject().earlier.is_none() || breaches.is_empty() || !is_repaired(executor, case) {
+        return;
+    }
+
+    for breach in &mut breaches {
+        breach.evidence = format!(
+            "the earlier version failed this action on the healthy device, and the repair uncovers this {}: {}",
+            breach.class, breach.evidence
+        );
+        breach.class = BreachClass::Change;
+    }
+}
+
+/// Returns whether only the tested version can do the action of a case on the healthy device.
+fn is_repaired(executor: &dyn CaseExecutor, case: &Case) -> bool {
+    let spec = executor.spec();
+    let Some((plug, _)) = default_plug(&spec.plant.plugs) else { return false };
+    let mut healthy = Case::healthy(&case.device, &case.agent, case.action, plug, case.power);
+    healthy.options = base_options(spec, executor.subject(), &AgentOptions::new());
+    if case.options.contains_key(SWITCH) {
+        healthy.set_switch_option();
+    }
+
+    let Some(played) = executor.play(&healthy, RequiredRuns::Once, false) else { return false };
+    let has_failed = |run: &AgentRun| check_contract(&healthy, run).is_err() && !run.exit.is_success();
+    check_contract(&healthy, &played.run).is_ok()
+        && played.earlier.is_some_and(|earlier| has_failed(&earlier.played.run))
 }
 
 /// A fault before which the two versions have sent different requests.

@@ -78,6 +78,7 @@ pub(crate) fn try_case(executor: &dyn CaseExecutor, case: &Case, property: Prope
     let mut results = check::judge(&played, case, &executor.subject().metadata);
     results.retain(|(judged, _)| *judged == property);
     old_weakness::withdraw_moved(executor, case, &played, &mut results);
+    old_weakness::excuse_uncovered(executor, case, &mut results);
 
     match results.into_iter().find_map(|(_, result)| result.into_breach()) {
         Some(_) if !passes_control_case(executor, case, property) => TryOutcome::Fine,

@@ -419,11 +419,7 @@ fn values(
 /// Returns the two states of the specification (IPMI 2.0 table 28-3 and table 20-7).
 pub(crate) fn default_states() -> Vec<WireState<IpmiAppearance>> {
     let state = |name: &str, means, bit, acpi| WireState {
-        state: DocumentedState {
-            name: name.to_owned(),
-            means,
-            source: "IPMI 2.0, table 28-3, byte 2 bit 0; table 20-7".to_owned(),
-        },
+        state: DocumentedState::new(name, means, "IPMI 2.0, table 28-3, byte 2 bit 0; table 20-7"),
         seen: vec![
             IpmiAppearance {
                 command: CommandId::CHASSIS_STATUS,

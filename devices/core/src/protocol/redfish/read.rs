@@ -260,11 +260,7 @@ fn usual_states() -> Vec<WireState<RedfishAppearance>> {
         ("no-power-state", StateMeaning::Neither, None),
     ];
     let document = |(name, means, shown): (&str, StateMeaning, Option<Value>)| WireState {
-        state: DocumentedState {
-            name: name.to_owned(),
-            means,
-            source: "DMTF DSP0268, PowerState".to_owned(),
-        },
+        state: DocumentedState::new(name, means, "DMTF DSP0268, PowerState"),
         seen: vec![RedfishAppearance(shown)],
     };
     all.into_iter().map(document).collect()

@@ -122,8 +122,7 @@ fn default_states(objects: &[SnmpObject]) -> Vec<WireState<SnmpAppearance>> {
             }
             _ => None,
         });
-        let state =
-            DocumentedState { name: name.to_owned(), means, source: "the codes of the objects".to_owned() };
+        let state = DocumentedState::new(name, means, "the codes of the objects");
         WireState { state, seen: seen.collect() }
     };
     [state_for("power-on", StateMeaning::On), state_for("power-off", StateMeaning::Off)]

@@ -219,7 +219,12 @@ pub(crate) fn states<S, A>(
         let seen = raw.seen.iter().map(&mut seen).collect::<Result<_, _>>()?;
         let source = not_empty(&raw.source, place)?;
         states.push(WireState {
-            state: DocumentedState { name: name.clone(), means: raw.means, source },
+            state: DocumentedState {
+                name: name.clone(),
+                means: raw.means,
+                source,
+                ended_by: raw.ended_by.clone(),
+            },
             seen,
         });
     }

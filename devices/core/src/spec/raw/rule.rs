@@ -17,6 +17,8 @@ pub(crate) struct RawState<S> {
     #[serde(default = "Vec::new")]
     pub(crate) seen: Vec<S>,
     pub(crate) source: SpannedText,
+    #[serde(default, rename = "ended-by")]
+    pub(crate) ended_by: Vec<crate::plant::Power>,
 }
 
 /// A `[[face.….rule]]` entry. `O` and `A` are the protocol's tables `on` and `answer`.

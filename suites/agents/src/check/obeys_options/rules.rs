@@ -128,7 +128,7 @@ impl OptionRun<'_> {
     fn only_fault(&self) -> Option<&FaultKind> {
         let [fault] = self.case.faults.as_slice() else { return None };
         let is_simple =
-            self.case.also.is_empty() && self.case.variation().is_empty() && !self.case.uses_cycle();
+            self.case.also.is_empty() && self.case.variation().is_empty() && !self.case.is_cycle();
         (is_simple && !fault.scope.heals()).then_some(&fault.kind)
     }
 

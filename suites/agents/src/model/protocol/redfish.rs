@@ -51,6 +51,10 @@ impl DeviceProtocol for RedfishProtocol {
         ExchangeCounts { ask: 4, list: 4, by_power_timeout: false }
     }
 
+    fn precautions(&self, plug: &str) -> AgentOptions {
+        self.systems.get(plug).map(|uri| (SYSTEM.to_owned(), uri.clone())).into_iter().collect()
+    }
+
     fn controller_option(&self, plug: &str) -> Option<(&'static [&'static str], String)> {
         // Operators do not name the system if the service has only one.
         if !self.needs_choice {

@@ -42,12 +42,15 @@ impl StorageProtocol {
 
 impl DeviceProtocol for StorageProtocol {
     fn connection_options(&self, metadata: &AgentMetadata) -> Vec<AgentOptions> {
-        // fence_sbd cycles by default. The checkers must see that in the options, because no node that is off obeys a reset.
+        // The agent's default comes first. The checkers must see it in the options, because no node that is off obeys a reset.
         let with_method = |method: &str| {
             let method = ("method".to_owned(), method.to_owned());
             keep_listed(metadata, [method].into_iter().chain(self.configured.clone()).collect())
         };
         let mut ways = vec![with_method("onoff"), with_method("cycle")];
+        if metadata.parameters.get("method").is_some_and(|it| it.default.as_deref() == Some("cycle")) {
+            ways.reverse();
+        }
         ways.dedup();
         ways
     }

@@ -55,6 +55,10 @@ impl<'a> EarlyRepetitions<'a> {
             return;
         }
 
+        if super::excessive_duration(finding).is_some() {
+            return;
+        }
+
         let mut attempts = lock(&self.attempts);
         if let Some(index) = attempts.iter().position(|attempt| attempt.cause == finding.cause_key) {
             if attempts[index].repetition.took.as_secs() <= repetition.took.as_secs() {

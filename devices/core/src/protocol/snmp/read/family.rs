@@ -185,7 +185,7 @@ fn state<'a>(states: &'a mut Vec<SnmpState>, name: &str, family: &MibFamily) -> 
             _ => StateMeaning::Neither,
         };
         let source = family.sources.first().cloned().unwrap_or_default();
-        let state = DocumentedState { name: name.to_owned(), means, source };
+        let state = DocumentedState::new(name, means, source);
         states.push(SnmpState { state, seen: Vec::new() });
         states.len() - 1
     });

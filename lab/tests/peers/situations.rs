@@ -1,0 +1,60 @@
+//! A finding describes a situation of a cluster: the agent's own defaults, a true state of the device, and a
+//! workaround that was played.
+
+use serde_json::Value;
+
+use crate::fixture::{Exit, Fixture, Run};
+
+fn fence(device: &str, agent: &str, words: &str) -> Run {
+    Fixture::new().run_with_report(&format!("test {device} --agent /usr/sbin/{agent} --power on {words}"))
+}
+
+fn unsafe_cause(run: &Run) -> &Value {
+    let cause = &run.assert_exit(Exit::Findings).report()["causes"][0];
+    assert_eq!(cause["harm"], "unsafe", "{}", run.text());
+    cause
+}
+
+#[test]
+fn fence_sbd_reboots_with_its_default_method_and_the_workaround_passes() {
+    let case = "--property no-false-off --action reboot --plug node3 --shape variant=read-only --fault=";
+
+    let run = fence("clusterlabs/sbd", "fence_sbd", case);
+    assert_eq!(unsafe_cause(&run)["workaround"], "set method=onoff");
+    fence("clusterlabs/sbd", "fence_sbd", &format!("{case} --option method=onoff")).assert_success();
+}
+
+#[test]
+fn naming_the_system_is_the_workaround_for_a_bmc_with_several() {
+    let case = "--property no-false-off --action off --shape quirk=hypervisor --fault=";
+    let run = fence("generic/redfish", "fence_redfish", case);
+
+    let cause = unsafe_cause(&run);
+    assert!(cause["workaround"].as_str().unwrap().starts_with("set systems_uri=/redfish/v1/Systems/"));
+    assert!(cause["title"].as_str().unwrap().contains("if the device lists a last system"), "{cause}");
+}
+
+#[test]
+fn the_builtin_agent_is_the_workaround_where_no_option_helps() {
+    let case = "--property no-false-off --action off --fault value(0)";
+    let run = fence("apc/rpdu", "fence_apc_snmp", case);
+
+    assert_eq!(unsafe_cause(&run)["workaround"], "use fencelab's own fence_apc_snmp");
+}
+
+#[test]
+fn a_power_command_ends_the_sleep_of_a_machine() {
+    let case = "--property no-false-off --action off --plug node3 --fault state(suspended)";
+    let run = fence("xenserver/xapi", "fence_xenapi", case);
+
+    run.assert_success().assert_prints("Success: Powered OFF");
+}
+
+#[test]
+fn the_set_tries_plug_0_of_a_switch() {
+    let words = "--suite properties --property right-plug --action off --first";
+    let run = fence("lindy/ipower-classic-8", "fence_lindypdu", words);
+
+    unsafe_cause(&run);
+    assert_eq!(run.findings()[0]["plugs"][0], "1:0");
+}

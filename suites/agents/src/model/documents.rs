@@ -1,0 +1,71 @@
+//! Finds the document that describes a fault for a device. A fault without one is merely possible there.
+
+use fencelab_devices::DeviceSpec;
+use fencelab_devices::fault::FaultKind;
+use fencelab_devices::rule::StateMeaning;
+
+const ANY: &[&str] = &[];
+const HTTP: &[&str] = &["http", "https", "redfish"];
+const TCP: &[&str] = &["http", "https", "redfish", "telnet", "ssh", "raw", "tls", "smapi", "virt", "xvm"];
+
+/// Each row has the names of faults, their protocols, and the document that describes them there.
+const DOCUMENTS: [(&[&str], &[&str], &str); 13] = [
+    (&["drop", "delay", "duplicate", "reorder"], ANY, "RFC 1122, 1.1.3: IP does not guarantee delivery"),
+    (&["split", "split-word"], TCP, "RFC 9293, 3.7: TCP does not keep the boundaries of what was written"),
+    (&["close"], TCP, "RFC 9293, 3.6: either side may close a connection"),
+    (&["error"], &["ipmi"], "IPMI 2.0, table 5-2"),
+    (&["error"], &["snmp"], "RFC 3416, 3: error-status"),
+    (&["error"], HTTP, "RFC 9110, 15"),
+    (&["plug-absent"], &["snmp"], "RFC 3416, 4.2.1: noSuchInstance"),
+    (&["plug-absent"], HTTP, "RFC 9110, 15.5.5"),
+    (&["refuse", "one-session"], &["ipmi"], "IPMI 2.0, table 13-15: insufficient resources"),
+    (&["refuse", "one-session"], &["redfish"], "DMTF's Base message registry, SessionLimitExceeded"),
+    (&["refuse"], &["snmp"], "RFC 3414, 3.2: unknown users"),
+    (&["bmc-reset"], &["ipmi"], "IPMI 2.0, 20.2: Cold Reset"),
+    (&["bmc-reset"], &["redfish"], "DMTF DSP0268, Manager.Reset"),
+];
+
+/// Returns the document that describes a fault for a device, if there is one.
+pub(super) fn of_fault<'a>(kind: &FaultKind, spec: &'a DeviceSpec) -> Option<&'a str> {
+    let is_confirmed = |kind: &FaultKind| !spec.provenance.unconfirmed.contains(kind);
+    if !is_confirmed(kind) {
+        return None;
+    }
+
+    let state = match kind {
+        FaultKind::State(name) => spec.states().find(|state| state.name == *name)?,
+        FaultKind::StateUnknown => spec.states().find(|state| state.means == StateMeaning::Neither)?,
+        // Real redirects name their target, and the injected one does not.
+        FaultKind::Error(name) if name.starts_with("http-3") => return None,
+        _ => return of_protocol(kind.name(), spec.faces.first()?.protocol()),
+    };
+    is_confirmed(&FaultKind::State(state.name.clone())).then_some(state.source.as_str())
+}
+
+/// Returns what the healthy device was described from. An agent is the last choice, because it is no document.
+pub(super) fn of_device(spec: &DeviceSpec) -> &str {
+    let sources = &spec.provenance.from;
+    let is_agent = |source: &str| source.starts_with("fence-agents") || source.starts_with("fence_");
+    sources.iter().min_by_key(|source| is_agent(source)).unwrap_or(&spec.id)
+}
+
+fn of_protocol(fault: &str, protocol: &str) -> Option<&'static str> {
+    let mut rows = DOCUMENTS.into_iter().filter(|(faults, ..)| faults.contains(&fault));
+    let (_, _, document) =
+        rows.find(|(_, protocols, _)| protocols.is_empty() || protocols.contains(&protocol))?;
+    Some(document)
+}
+
+#[cfg(test)]
+mod tests {
+    use fencelab_devices::SourceBasis;
+    use fencelab_devices::fault::CATALOGUE;
+
+    #[test]
+    fn each_fault_with_a_document_is_a_documented_one() {
+        for name in super::DOCUMENTS.iter().flat_map(|(faults, ..)| *faults) {
+            let entry = CATALOGUE.iter().find(|entry| entry.name == *name);
+            assert_eq!(entry.map(|entry| entry.basis), Some(SourceBasis::Documented), "{name}");
+        }
+    }
+}
