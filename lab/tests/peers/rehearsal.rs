@@ -68,7 +68,11 @@ fn a_name_fails_only_where_a_number_is_needed() {
 
 #[test]
 fn an_option_that_the_agent_needs_on_any_device_is_not_supplied() {
-    let report = check("fence_pve", &format!("{LOGIN} pcmk_host_map=alder:100;birch:101;cedar:102"), &[]);
+    let report = check(
+        "fence_pve",
+        &format!("{LOGIN} ssl_insecure=1 pcmk_host_map=alder:100;birch:101;cedar:102"),
+        &[],
+    );
 
     let reason = finding(&report, "missing-option")["reason"].as_str().unwrap();
     assert!(reason.starts_with("d lacks pve_node_auto, so"), "{reason}");

@@ -189,8 +189,12 @@ fn confirm_without_supplied(
             && !standard_options::is_standard(name)
             && !validation::FROM_NODE.contains(&name.as_str())
     };
-    // An option that the rehearsal withholds may take the place of the supplied one.
-    for name in rehearsal.supplied.iter().filter(is_of_agent).filter(|_| options.withheld.is_empty()) {
+    // An option of the agent that the rehearsal withholds may take the place of the supplied one.
+    if options.withheld.iter().any(|name| !standard_options::is_standard(name)) {
+        return Ok(());
+    }
+
+    for name in rehearsal.supplied.iter().filter(is_of_agent) {
         if let Some(said) = stage.refusal_without(name, &FittedPlugs::usual(model), &options.behaviour)? {
             return Err(RehearsalObstacle::Refused { names: vec![name.clone()], said });
         }
