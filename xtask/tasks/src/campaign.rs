@@ -41,7 +41,7 @@ pub(crate) struct CampaignArgs {
 
 #[derive(Clone, Copy, Debug, ValueEnum)]
 enum Campaign {
-    /// The searches and the tests with peers that CI leaves out, because each computes for about a minute or more.
+    /// The searches and the tests with peers that CI leaves out, because each takes about a minute or more.
     Long,
     /// All tests, with every action, version, state, transport and planted defect.
     Matrix,
