@@ -25,6 +25,21 @@ jobs:
           rustup component add clippy rustfmt
           .ci/run
 
+  packages:
+    runs-on: ubuntu-latest
+    timeout-minutes: 60
+    container:
+      image: rust:1-bookworm
+      options: --privileged --init
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - run: |
+          git config --global --add safe.directory "$PWD"
+          rustup component add clippy
+          cargo xtask ci packages
+
   action:
     runs-on: ubuntu-latest
     timeout-minutes: 60
