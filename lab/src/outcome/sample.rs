@@ -41,6 +41,8 @@ pub(crate) fn finding(plugs: usize) -> Finding {
         spoilt_confirmation: None,
         only_in_virtual_time: None,
         workaround: None,
+        workaround_option: None,
+        asleep: false,
         symptom: Some(Symptom::FalseOff),
         conditions: vec![Condition::Misled],
         triggers: vec![Condition::Misled],

@@ -23,6 +23,10 @@ pub(crate) fn render(finding: &Finding, report: &Report) -> String {
     text += &format!("## What the device said on the wire\n\n{}\n\n", wire(finding));
     text += &format!("## What the plug did\n\n{}\n\n", block(&true_state(finding)));
     text += &format!("## Expected behaviour\n\n{}\n\n", advice::for_finding(finding).why);
+    if let Some(workaround) = &finding.workaround {
+        text +=
+            &format!("## Workaround\n\nTo avoid it, {}. The case passes with that.\n\n", prose(workaround));
+    }
     text += &format!("## Versions\n\n- agent: {}\n", span(&finding.agent));
     let kind = if finding.truth.witnessed.is_some() { "real" } else { "emulated" };
     text += &format!("- device: {} ({kind}", prose(&finding.device));
@@ -45,13 +49,7 @@ pub(crate) fn reproducer_hint(finding: &Finding, folder: &str) -> String {
 }
 
 fn title(finding: &Finding, agent: &str) -> String {
-    format!(
-        "{}: {} {} ({})",
-        prose(agent),
-        finding.action,
-        advice::symptom(finding),
-        prose(&finding.condition)
-    )
+    format!("{}: {}", prose(agent), prose(&finding.title().replace('`', "")))
 }
 
 fn what_happens(finding: &Finding, agent: &str) -> String {
@@ -62,10 +60,14 @@ fn what_happens(finding: &Finding, agent: &str) -> String {
         plugs(finding),
         finding.power,
         prose(finding.evidence.trim_end_matches('.')),
-        prose(&finding.condition),
+        prose(&finding.describe_triggers()),
         super::finding_text::describe_repetition(finding).map(|how| format!(" ({how})")).unwrap_or_default(),
     );
     text.extend(super::place::sources(finding).map(|source| format!("\n\n{}.", prose(&source))));
+    text.extend(finding.place.iter().map(|place| {
+        let file = place.path.rsplit('/').next().unwrap_or_default();
+        format!("\n\nThe result is decided in line {} of {}.", place.line, span(file))
+    }));
     let outputs: Vec<String> =
         [("standard output", &finding.said.stdout), ("standard error", &finding.said.stderr)]
             .into_iter()
@@ -214,7 +216,7 @@ mod tests {
     fn the_text_is_whole() {
         let text = render(&sample::finding(8), &sample::report());
         for part in [
-            "# fence_mine: off reports a running node as off (where the device tells what is not so)",
+            "# fence_mine: off reports a running node as off if the device reports a false state",
             "fencelab test acme/pdu --agent /opt/fence_mine",
             "- at 0.002 s it says that plug 3 is off, which was not true",
             "[02 01 02]",

@@ -68,6 +68,8 @@ struct FindingEntry {
     should: String,
     #[serde(skip_deserializing)]
     harm: Option<Harm>,
+    #[serde(skip_deserializing)]
+    title: String,
 }
 
 /// Returns the share of the runs in which a finding showed.
@@ -89,6 +91,7 @@ pub(crate) fn render(outcome: &RunOutcome) -> Result<String, VerbError> {
         },
         rate: rate(finding),
         harm: finding.harm(),
+        title: finding.title(),
         should: advice::for_finding(finding).should.to_owned(),
     };
     let file = ReportFile {

@@ -31,7 +31,10 @@ fn naming_the_system_is_the_workaround_for_a_bmc_with_several() {
 
     let cause = unsafe_cause(&run);
     assert!(cause["workaround"].as_str().unwrap().starts_with("set systems_uri=/redfish/v1/Systems/"));
-    assert!(cause["title"].as_str().unwrap().contains("if the device lists a last system"), "{cause}");
+    assert!(cause["title"].as_str().unwrap().contains("if the device lists several systems"), "{cause}");
+    // The lines that read the state are right. The agent has chosen the wrong system.
+    let finding = &run.findings()[0];
+    assert_eq!((&finding["place"], &finding["function"]), (&Value::Null, &"find_systems_resource".into()));
 }
 
 #[test]
@@ -48,6 +51,22 @@ fn a_power_command_ends_the_sleep_of_a_machine() {
     let run = fence("xenserver/xapi", "fence_xenapi", case);
 
     run.assert_success().assert_prints("Success: Powered OFF");
+}
+
+#[test]
+fn on_resumes_a_sleeping_machine_although_the_device_refuses_it_for_a_running_one() {
+    let case = "--property every-action --action on --plug node3 --fault state(suspended)";
+
+    fence("vmware/vsphere", "fence_vmware_soap", case).assert_success().assert_prints("Success: Powered ON");
+}
+
+#[test]
+fn a_finding_says_that_the_machine_only_sleeps() {
+    let case = "--property no-false-off --action off --plug node3 --fault state(suspended)";
+    let run = fence("vmware/vcenter-rest", "fence_vmware_rest", case);
+
+    assert!(unsafe_cause(&run)["title"].as_str().unwrap().contains("the machine only sleeps"));
+    assert_eq!(run.findings()[0]["asleep"], true);
 }
 
 #[test]

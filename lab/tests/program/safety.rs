@@ -56,6 +56,28 @@ fn a_finding_that_takes_minutes_is_not_repeated_in_real_time() {
 }
 
 #[test]
+fn an_untidy_finding_that_is_not_confirmed_does_not_stop_a_change() {
+    let slow = ("\t*) state=off ;;", "\t*) sleep 600; state=on ;;");
+    let case = "--property no-false-status --action status --power off --fault state-unknown";
+    let run = compare_versions(&[FIX], &[slow], &format!("{case} --option shell_timeout=900"));
+
+    run.assert_success();
+    assert!(run.findings()[0]["only-in-virtual-time"].is_u64(), "{}", run.text());
+}
+
+#[test]
+fn the_conformance_suite_also_excuses_what_a_repair_uncovers() {
+    let never_starts = ("\t*) state=off ;;\n\tesac", "\t*) state=off ;;\n\tesac\n\texit 1");
+    let only_one_plug = ("switch() {\n", "switch() {\n\t[[ $plug == 3 ]] || return 0\n");
+    let case = "--suite conformance --action on";
+
+    compare_versions(&[], &[only_one_plug], case).assert_exit(Exit::Findings);
+    compare_versions(&[never_starts], &[only_one_plug], case)
+        .assert_success()
+        .assert_prints("repair uncovers");
+}
+
+#[test]
 fn an_agent_whose_off_fails_cannot_fence() {
     let run = test_changed(&[FIX, ("ol${1^}", "outlet${1^}")], "--suite properties --action off --cases 1");
 

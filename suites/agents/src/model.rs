@@ -41,6 +41,7 @@ pub mod run;
 pub(crate) mod run_text;
 pub(crate) mod seconds;
 pub(crate) mod shell;
+pub(crate) mod sleep;
 pub(crate) mod slowness;
 pub(crate) mod suite;
 pub mod time_limits;

@@ -21,7 +21,7 @@ mod follow_up;
 pub(crate) mod hunt;
 mod journal;
 mod library_bugs;
-mod old_weakness;
+pub(crate) mod old_weakness;
 mod open_cases;
 pub(crate) mod pair;
 mod pairwise;

@@ -145,6 +145,12 @@ impl RequestProgress {
         matches: impl FnMut(&M) -> bool,
     ) -> Option<&'a DeviceRule<M, F>> {
         let rule = context.rules.find(self.now, rules, plug, context.plant, matches)?;
+        // A sleeping machine has power, but the device does not treat it as one that runs.
+        if rule.on.while_power == Some(crate::plant::Power::On)
+            && context.faults.has_sleeping_machine(self.now)
+        {
+            return None;
+        }
         // One request can name several objects, and the same rule can hold for each of them.
         let effect = RequestEffect::Rule(rule.line);
         if self.effects.last() != Some(&effect) {

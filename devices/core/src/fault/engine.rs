@@ -111,6 +111,13 @@ impl FaultEngine {
         Self { active, requests: 0, exchange: 0, first_order: None }
     }
 
+    /// Returns whether a fault keeps a machine asleep.
+    pub(crate) fn has_sleeping_machine(&self, now: Duration) -> bool {
+        self.active
+            .iter()
+            .any(|active| !active.ended_by.is_empty() && active.until.is_none_or(|until| now < until))
+    }
+
     /// Ends the states of a sleeping machine at the time at which a power command with this goal takes effect.
     pub(crate) fn end_sleep(&mut self, plug: &str, goal: Power, at: Duration) {
         for active in &mut self.active {

@@ -177,6 +177,12 @@ pub struct Finding {
     /// What an administrator can do about it. It was played, has removed the finding, and the agent has still fenced.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub workaround: Option<String>,
+    /// The option that the workaround changes, with its new value. An empty value removes the option.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub workaround_option: Option<(String, String)>,
+    /// Whether the machine of its case is paused, suspended or hibernated.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub asleep: bool,
     /// How to confirm it, for an external agent on an emulated device.
     #[serde(skip)]
     pub repetition: Option<Repetition>,

@@ -43,6 +43,9 @@ impl Finding {
                 let source = self.condition_sources.iter().find(|source| source.name == *name);
                 &format!("the device {}", source.map_or("has another firmware", |source| &source.what))
             }
+            (_, Some(FaultKind::State(name))) if self.asleep => {
+                &format!("the machine only sleeps, in the state \"{name}\"")
+            }
             (_, Some(FaultKind::State(name))) => &format!("the device reports the state \"{name}\""),
             (_, Some(FaultKind::PlugAbsent)) => "the device answers that it has no such plug",
             (_, Some(FaultKind::NotDone)) => "the device accepts the command but does not carry it out",

@@ -15,6 +15,7 @@ pub(super) use self::early::EarlyRepetitions;
 use crate::exec::loopback::ProcessEnvironment;
 use crate::exec::parallel::run_queues;
 use crate::model::cell::totals;
+use crate::model::excuse::Excuse;
 use crate::model::finding::{Confirmation, Finding, SpoiltConfirmation};
 use crate::model::harm::Harm;
 use crate::model::property::Property;
@@ -114,12 +115,23 @@ pub(super) fn run(
                 finding.rate = (2, 1 + repetitions);
             }
             Outcome::SameCause => finding.confirmed = Some(Confirmation::SameCause),
-            Outcome::TooSlow(took) => finding.only_in_virtual_time = Some(took.as_secs()),
+            Outcome::TooSlow(took) => leave_unconfirmed(plan, finding, took),
             Outcome::Spoilt(spoilt) if was_virtual(reported) => finding.spoilt_confirmation = Some(spoilt),
             // The same load may have caused a finding that was made in real time.
             Outcome::Spoilt(spoilt) => withdraw(work, place, reported, describe_undecided(reported, spoilt)),
             Outcome::Absent(exit) => withdraw(work, place, reported, describe_disagreement(reported, &exit)),
         }
+    }
+}
+
+/// Notes that a finding was seen only in virtual time. An untidy one is then too little to stop a change.
+fn leave_unconfirmed(plan: &Plan, finding: &mut Finding, took: Duration) {
+    finding.only_in_virtual_time = Some(took.as_secs());
+
+    let is_comparison = plan.earlier.keys().any(|agent| agent.to_string() == finding.agent);
+    if is_comparison && finding.harm() == Some(Harm::Untidy) {
+        finding.class = BreachClass::Change;
+        finding.set_excuse(Excuse::NotWorse, None);
     }
 }
 

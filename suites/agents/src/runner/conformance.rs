@@ -33,6 +33,7 @@ use crate::model::verdict::{Breach, CheckResult};
 use crate::search::diagnosis::{self, FailingRun};
 use crate::search::evidence::{BreachRate, FindingFacts};
 use crate::search::executors;
+use crate::search::old_weakness;
 use crate::search::pair::{TestExtent, TestPair};
 use crate::search::plan::{Plan, RunProgress};
 
@@ -208,8 +209,11 @@ pub(crate) fn play_task(
     let case = &task.case;
     let played = executor.play(case, task.needs, true)?;
     let subject = executor.subject();
+    let mut results = judge(case, &played, &subject.metadata);
+    old_weakness::excuse_uncovered(executor, case, &mut results);
+
     let mut outcomes = Vec::new();
-    for ((check, mode), mut result) in judge(case, &played, &subject.metadata) {
+    for ((check, mode), mut result) in results {
         let run = match &played.other {
             Some(with_arguments) if mode == OptionMode::Argv => with_arguments,
             _ => &played.run,

@@ -20,7 +20,7 @@ use crate::model::condition::Condition;
 use crate::model::crash::CrashReport;
 use crate::model::harm::Symptom;
 use crate::model::property::Property;
-use crate::model::protocol::is_login_option;
+use crate::model::protocol::{self, is_login_option};
 use crate::model::run::{AgentExit, AgentRun};
 use crate::model::source::{AgentSources, DecisionKind, Point, RunTrace};
 use crate::model::source_report::{LineEvidence, SourcePlace};
@@ -56,6 +56,10 @@ pub(super) fn find(failing: &FailingRun<'_>, triggers: &[Condition]) -> Option<S
             sources.place(secret_point(sources, trace, symptom)?, LineEvidence::Secret)
         }
         symptom if symptom.is_about_result() && failing.is_cheap() && failing.played.earlier.is_none() => {
+            // The lines that read the state of the wrong thing are innocent.
+            if run_with_named_target(failing, triggers).is_some() {
+                return None;
+            }
             line_of_false_status(failing, triggers)
                 .or_else(|| Experiment { failing, sources, trace, triggers }.run())
         }
@@ -70,6 +74,9 @@ pub(super) fn diverging_function(failing: &FailingRun<'_>, triggers: &[Condition
         return None;
     }
 
+    if let Some(passing) = run_with_named_target(failing, triggers) {
+        return skipped_function(sources, failing.run.trace()?, passing.trace()?);
+    }
     if let Some(function) = with_false_status(failing, &|status| diverging_function(status, triggers)) {
         return Some(function);
     }
@@ -78,6 +85,27 @@ pub(super) fn diverging_function(failing: &FailingRun<'_>, triggers: &[Condition
     let (trace, passing) = (failing.run.trace()?, passing.trace()?);
     let point = trace.steps.iter().find(|point| sources.is_own(**point) && !passing.reaches(**point))?;
     sources.statement(*point)?.function.clone()
+}
+
+/// For an agent that never asked about its plug, returns a run that passes because an option says what to ask about.
+fn run_with_named_target(failing: &FailingRun<'_>, triggers: &[Condition]) -> Option<AgentRun> {
+    if !failing.run.claims.is_empty() || !triggers.iter().any(Condition::is_firmware) {
+        return None;
+    }
+
+    let mut case = failing.case.clone();
+    case.options.extend(protocol::for_device(failing.executor.spec()).precautions(&case.plug));
+    (case != *failing.case).then(|| failing.passing_run(&case)).flatten()
+}
+
+/// Returns the first function of the agent's script that a failing run enters, and a passing one does not.
+fn skipped_function(sources: &AgentSources, failing: &RunTrace, passing: &RunTrace) -> Option<String> {
+    let functions = |trace: &RunTrace| {
+        let own = trace.steps.iter().filter(|point| sources.is_own(**point));
+        Vec::from_iter(own.filter_map(|point| sources.statement(*point)?.function.clone()))
+    };
+    let of_passing = functions(passing);
+    functions(failing).into_iter().find(|function| !of_passing.contains(function))
 }
 
 /// Returns a run that passes because it lacks one of the conditions.

@@ -125,8 +125,10 @@ pub(crate) fn add(finding: &mut Finding, failing: &FailingRun<'_>, unusual: &Age
     if finding.class.is_failure()
         && !is_comparison
         && (failing.is_cheap() || finding.harm() == Some(Harm::Unsafe))
+        && let Some(workaround) = workaround::find(failing, finding)
     {
-        finding.workaround = workaround::find(failing, finding);
+        finding.workaround = Some(workaround.advice);
+        finding.workaround_option = workaround.option;
     }
 }
 

@@ -33,6 +33,7 @@ use crate::model::property::Property;
 use crate::model::protocol;
 use crate::model::run::AgentRun;
 use crate::model::shell::{quoted_forms, shell_quote};
+use crate::model::sleep;
 use crate::model::suite::Suite;
 use crate::model::timeline::PlugTimeline;
 use crate::model::verdict::{Breach, CheckResult};
@@ -175,6 +176,8 @@ impl FindingFacts<'_> {
             spoilt_confirmation: None,
             only_in_virtual_time: None,
             workaround: None,
+            workaround_option: None,
+            asleep: self.case.faults.iter().any(|fault| sleep::is_asleep(fault, self.actual_spec)),
             repetition: None,
         };
 

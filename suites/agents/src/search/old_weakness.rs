@@ -65,10 +65,10 @@ pub(super) fn withdraw_moved(
 /// Turns the failures that a repair has uncovered into differences, unless they are unsafe.
 ///
 /// An earlier version that failed this action on the healthy device never got as far as these weaknesses.
-pub(super) fn excuse_uncovered(
+pub(crate) fn excuse_uncovered<Check>(
     executor: &dyn CaseExecutor,
     case: &Case,
-    results: &mut [(Property, CheckResult)],
+    results: &mut [(Check, CheckResult)],
 ) {
     let mut breaches = Vec::from_iter(results.iter_mut().filter_map(|(_, result)| match result {
         CheckResult::Broken(breach) if breach.class.is_failure() && breach.harm() != Some(Harm::Unsafe) => {
@@ -93,16 +93,21 @@ pub(super) fn excuse_uncovered(
 fn is_repaired(executor: &dyn CaseExecutor, case: &Case) -> bool {
     let spec = executor.spec();
     let Some((plug, _)) = default_plug(&spec.plant.plugs) else { return false };
-    let mut healthy = Case::healthy(&case.device, &case.agent, case.action, plug, case.power);
-    healthy.options = base_options(spec, executor.subject(), &AgentOptions::new());
+    let mut plain = Case::healthy(&case.device, &case.agent, case.action, plug, case.power);
+    plain.options = base_options(spec, executor.subject(), &AgentOptions::new());
     if case.options.contains_key(SWITCH) {
-        healthy.set_switch_option();
+        plain.set_switch_option();
     }
 
-    let Some(played) = executor.play(&healthy, RequiredRuns::Once, false) else { return false };
-    let has_failed = |run: &AgentRun| check_contract(&healthy, run).is_err() && !run.exit.is_success();
-    check_contract(&healthy, &played.run).is_ok()
-        && played.earlier.is_some_and(|earlier| has_failed(&earlier.played.run))
+    let only_new_passes = |healthy: &Case| {
+        let Some(played) = executor.play(healthy, RequiredRuns::Once, false) else { return false };
+        let has_failed = |run: &AgentRun| check_contract(healthy, run).is_err() && !run.exit.is_success();
+        check_contract(healthy, &played.run).is_ok()
+            && played.earlier.is_some_and(|earlier| has_failed(&earlier.played.run))
+    };
+    // The agent may need options that the user has given.
+    only_new_passes(&plain)
+        || case.options != plain.options && only_new_passes(&Case { options: case.options.clone(), ..plain })
 }
 
 /// A fault before which the two versions have sent different requests.

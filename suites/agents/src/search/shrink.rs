@@ -16,8 +16,10 @@ use crate::model::case::{Case, LoginKind, OptionMode};
 use crate::model::case_runs::{PlayedCase, RequiredRuns};
 use crate::model::coverage::CaseKey;
 use crate::model::finding::{Finding, Repetition};
+use crate::model::harm::Harm;
 use crate::model::metadata::AgentMetadata;
 use crate::model::property::Property;
+use crate::model::sleep;
 use crate::model::suite::Suite;
 use crate::model::verdict::Breach;
 use crate::search::diagnosis::{self, FailingRun};
@@ -158,6 +160,10 @@ pub(crate) fn shrink(
         plays += 1;
         plays <= limits.plays && !limits.is_over()
     });
+    // A bug that also shows for a running machine must not be reported as one of sleeping machines.
+    if limits.plays > 0 && reduction.smallest.breach.harm() == Some(Harm::Unsafe) {
+        reduction.run(executors.optional, &|case| sleep::awake_cases(case, &varied), &mut || true);
+    }
     // A finding must not name a fault that it does not need, so this step ignores the limits.
     let fault_unverified = !reduction.run(executors.required, &with_fewer_faults, &mut || true);
     ReducedCase { broken: reduction.smallest, fault_unverified }

@@ -23,16 +23,23 @@ use crate::model::finding::Finding;
 use crate::model::harm::Harm;
 use crate::model::protocol;
 
-/// A change of the configuration that may remove a finding.
-struct Candidate {
+/// A change of the configuration that removes a finding.
+pub(super) struct Workaround {
     /// The advice, in words that follow "to avoid it".
-    advice: String,
+    pub(super) advice: String,
+    /// The option that it changes, and the new value. An empty value removes the option.
+    pub(super) option: Option<(String, String)>,
+}
+
+/// A workaround that has not been played yet.
+struct Candidate {
+    workaround: Workaround,
     /// The failing case with the change.
     case: Case,
 }
 
 /// Returns the first workaround that has passed.
-pub(super) fn find(failing: &FailingRun<'_>, finding: &Finding) -> Option<String> {
+pub(super) fn find(failing: &FailingRun<'_>, finding: &Finding) -> Option<Workaround> {
     // Experiments would move real power, and an emulation proves nothing about the hardware.
     if failing.run.target.witnessed.is_some() {
         return None;
@@ -50,7 +57,7 @@ pub(super) fn find(failing: &FailingRun<'_>, finding: &Finding) -> Option<String
             && still_fences(failing.executor, case, failing.plain_case())
     };
     match candidates.into_iter().find(works) {
-        Some(candidate) => Some(candidate.advice),
+        Some(candidate) => Some(candidate.workaround),
         None if is_unsafe => builtin_agent(failing),
         None => None,
     }
@@ -67,7 +74,14 @@ fn avoid(failing: &FailingRun<'_>, finding: &Finding, trigger: &Condition) -> Op
         Condition::Option(name, value) if !name.ends_with("_timeout") => format!("do not set {name}={value}"),
         _ => return None,
     };
-    Some(Candidate { advice, case: failing.without(failing.case, trigger) })
+    let option = match trigger {
+        Condition::Option(name, _) => Some((name.clone(), String::new())),
+        _ => None,
+    };
+    Some(Candidate {
+        workaround: Workaround { advice, option },
+        case: failing.without(failing.case, trigger),
+    })
 }
 
 /// Returns the options that make an agent more careful than it is by default.
@@ -85,14 +99,14 @@ fn precautions(failing: &FailingRun<'_>) -> Vec<Candidate> {
     let candidate = |(name, value): (String, String)| {
         let advice = format!("set {name}={value}");
         let mut case = case.clone();
-        case.options.insert(name, value);
-        Candidate { advice, case }
+        case.options.insert(name.clone(), value.clone());
+        Candidate { workaround: Workaround { advice, option: Some((name, value)) }, case }
     };
     options.into_iter().map(candidate).collect()
 }
 
 /// Returns the advice to use the built-in agent of the same name, if that passes the case.
-fn builtin_agent(failing: &FailingRun<'_>) -> Option<String> {
+fn builtin_agent(failing: &FailingRun<'_>) -> Option<Workaround> {
     let (spec, tested) = (failing.executor.spec(), failing.executor.subject());
     let name = tested.agent.name();
     let is_for_device = builtin_names().contains(&name) && spec.agents.iter().any(|listed| listed == name);
@@ -104,7 +118,7 @@ fn builtin_agent(failing: &FailingRun<'_>) -> Option<String> {
     let plain = Case { options: base_options(spec, &builtin, failing.given), ..failing.plain_case() };
     let executor = executors::for_agent(None, Arc::clone(spec), Arc::new(builtin), &StopHandle::default())?;
     let works = is_safe(&*executor, failing.case) && still_fences(&*executor, failing.case, plain);
-    works.then(|| format!("use fencelab's own {name}"))
+    works.then(|| Workaround { advice: format!("use fencelab's own {name}"), option: None })
 }
 
 /// Returns whether a case reaches the device, and shows nothing unsafe.
