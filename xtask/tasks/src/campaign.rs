@@ -71,7 +71,7 @@ enum Campaign {
     Checkouts,
     /// The newest fence-agents with the SDKs of the clouds: the conformance suite for each, and docs/findings/newest.
     Agents,
-    /// The complete set for each of the newest fence-agents. It writes docs/safety.md.
+    /// The complete set for each of the newest fence-agents. It writes docs/safety.md, and the bugs that `check` knows.
     Safety,
     /// The same, and also for the installed fence-agents on all their devices. It writes the built-in list of known bugs.
     KnownBugs,
@@ -195,8 +195,8 @@ impl Campaign {
                 let program = program()?;
                 all_of(clouds::check_models(&program)?.into_iter().chain([clouds::hunt_sound_agents()]))
             }
-            Self::Safety => survey::safety(&program()?),
-            Self::KnownBugs => survey::known_bugs(&program()?),
+            Self::Safety => survey::safety(program),
+            Self::KnownBugs => survey::known_bugs(program),
             Self::Storage => storage_tools(),
             Self::Variants => all_of(variants::check_all(&program()?)?),
             Self::Signatures => {

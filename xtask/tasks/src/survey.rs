@@ -1,9 +1,13 @@
 //! The campaigns that play the complete set for each agent of a release of fence-agents.
 //!
-//! Each agent's report is kept in `target/survey`, and an interrupted campaign goes on with those that are missing.
+//! Each agent's report is kept in `target/survey`, together with the build of fencelab that has made it. An interrupted campaign
+//! goes on with that build, for the agents whose reports are missing.
 
 mod known_bugs;
+mod records;
+mod replays;
 mod safety_table;
+mod tracker_pages;
 
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -12,11 +16,39 @@ use anyhow::Context;
 use fencelab_base::parallel;
 use serde_json::Value;
 
+use self::replays::RecordedCases;
 use crate::step::{output, workspace_root};
 use crate::{newest, tools};
 
 /// One run keeps all processors busy, except while it confirms its findings in real time.
 const AGENTS_AT_ONCE: usize = 3;
+
+/// The agents that the newest release has only as programs for a newer C library. The installed ones take their place.
+const COMPILED_AGENTS: [&str; 2] = ["fence_virt", "fence_xvm"];
+
+/// The agents that most clusters use, in our judgement. They are tested and listed first.
+const MOST_USED: [&str; 16] = [
+    "fence_sbd",
+    "fence_scsi",
+    "fence_mpath",
+    "fence_ipmilan",
+    "fence_redfish",
+    "fence_vmware_rest",
+    "fence_vmware_soap",
+    "fence_aws",
+    "fence_azure_arm",
+    "fence_gce",
+    "fence_virsh",
+    "fence_xvm",
+    "fence_virt",
+    "fence_apc_snmp",
+    "fence_ilo3_ssh",
+    "fence_cisco_ucs",
+];
+
+const TABLE: &str = "docs/safety.md";
+const RECORDS: &str = "stack/cluster/check/unsafe-bugs.jsonl";
+const KNOWN_BUGS: &str = "transcripts/corpus/expected.toml";
 
 /// A release of fence-agents on this machine.
 struct Release {
@@ -25,44 +57,91 @@ struct Release {
     version: String,
     /// Whether its files are those of the package. Its agents then run on all their devices, and not only on one.
     is_installed: bool,
+    /// The names of each of its agents, the most used first.
+    agents: Vec<Vec<String>>,
 }
 
 /// One agent with the result of its run.
 struct SurveyedAgent {
     /// All names of its program.
     names: Vec<String>,
+    /// The version of its release.
+    version: String,
     /// Whether any device lists it.
     has_device: bool,
     /// Its report, if its run has ended.
     report: Option<Value>,
+    /// Without that, the reports of its recorded cases.
+    replays: Vec<Value>,
 }
 
 #[derive(Clone, Copy)]
-enum MissingReports {
+enum MissingReports<'a> {
     Skip,
+    Replay(&'a RecordedCases),
     Make,
 }
 
-/// Writes docs/safety.md.
-pub(crate) fn safety(program: &Path) -> anyhow::Result<()> {
-    let release = Release::newest()?;
+/// Writes docs/safety.md, the pages for upstream's tracker, and the records that `check` reads.
+pub(crate) fn safety(build: fn() -> anyhow::Result<PathBuf>) -> anyhow::Result<()> {
+    let program = kept_program(build)?;
+    let newest = Release::newest()?;
+    let mut compiled = Release::installed()?;
+    compiled.agents.retain(|names| names.iter().any(|name| COMPILED_AGENTS.contains(&name.as_str())));
 
-    // The campaign takes hours, so the page first gets what an interrupted one has found.
-    for missing in [MissingReports::Skip, MissingReports::Make] {
-        write("docs/safety.md", &safety_table::render(&release.version, &release.survey(program, missing)?))?;
+    // The campaign takes hours, so the files first get what an interrupted one has found.
+    let recorded = RecordedCases::load()?;
+    let old_page = std::fs::read_to_string(workspace_root().join(TABLE))?;
+    for missing in [MissingReports::Replay(&recorded), MissingReports::Make] {
+        let mut agents = newest.survey(&program, missing)?;
+        agents.extend(compiled.survey(&program, missing)?);
+
+        let bugs = records::by_bug(agents.iter().flat_map(records::of_agent));
+        let pages = tracker_pages::write(&program, &bugs)?;
+        write(TABLE, &safety_table::render(&newest.version, &agents, (&bugs, &pages), &old_page))?;
+        write(RECORDS, &records::render(&bugs)?)?;
     }
     Ok(())
 }
 
-/// Writes the built-in list of known bugs.
-pub(crate) fn known_bugs(program: &Path) -> anyhow::Result<()> {
-    let mut list = known_bugs::BugList::default();
-    for release in [Release::installed()?, Release::newest()?] {
-        for agent in release.survey(program, MissingReports::Make)? {
-            list.add(&release, &agent)?;
+/// Writes the built-in list of known bugs. An agent keeps its old entries until its run has ended.
+pub(crate) fn known_bugs(build: fn() -> anyhow::Result<PathBuf>) -> anyhow::Result<()> {
+    let program = kept_program(build)?;
+    let releases = [Release::installed()?, Release::newest()?];
+    let old_list = std::fs::read_to_string(workspace_root().join(KNOWN_BUGS))?;
+
+    for missing in [MissingReports::Skip, MissingReports::Make] {
+        let mut list = known_bugs::BugList::new(&old_list)?;
+        for release in &releases {
+            for agent in release.survey(&program, missing)? {
+                list.add(release, &agent)?;
+            }
         }
+        write(KNOWN_BUGS, &list.render())?;
     }
-    write("transcripts/corpus/expected.toml", &list.render())
+    Ok(())
+}
+
+/// Returns the build of fencelab that makes all reports. The first campaign builds it.
+fn kept_program(build: fn() -> anyhow::Result<PathBuf>) -> anyhow::Result<PathBuf> {
+    let program = survey_folder().join("fencelab");
+    if program.is_file() {
+        println!("The campaign goes on with {}. To start anew, remove that folder.", program.display());
+        return Ok(program);
+    }
+
+    std::fs::create_dir_all(survey_folder())?;
+    std::fs::copy(build()?, &program).with_context(|| format!("cannot write {}", program.display()))?;
+    Ok(program)
+}
+
+fn survey_folder() -> PathBuf {
+    tools::target().join("survey")
+}
+
+/// Returns the place of an agent among the most used ones. All others come after those.
+fn rank_of_use(names: &[String]) -> usize {
+    MOST_USED.iter().position(|used| names.iter().any(|name| name == used)).unwrap_or(MOST_USED.len())
 }
 
 fn write(path: &str, text: &str) -> anyhow::Result<()> {
@@ -73,34 +152,45 @@ fn write(path: &str, text: &str) -> anyhow::Result<()> {
 
 impl Release {
     fn newest() -> anyhow::Result<Self> {
-        let version = upstream_version(&std::fs::read(newest::folder().join("version"))?);
-        Ok(Release { folder: newest::folder(), version, is_installed: false })
+        Self::new(newest::folder(), &std::fs::read(newest::folder().join("version"))?, false)
     }
 
     fn installed() -> anyhow::Result<Self> {
         let mut query = Command::new("dpkg-query");
-        let version =
-            upstream_version(&output(query.args(["--show", "--showformat=${Version}", "fence-agents"]))?);
-        Ok(Release { folder: PathBuf::from("/usr/sbin"), version, is_installed: true })
+        let version = output(query.args(["--show", "--showformat=${Version}", "fence-agents"]))?;
+        Self::new(PathBuf::from("/usr/sbin"), &version, true)
     }
 
-    fn survey(&self, program: &Path, missing: MissingReports) -> anyhow::Result<Vec<SurveyedAgent>> {
+    fn new(folder: PathBuf, debian_version: &[u8], is_installed: bool) -> anyhow::Result<Self> {
+        let mut agents = newest::distinct_agents(&folder)?;
+        agents.sort_by_key(|names| rank_of_use(names));
+        Ok(Release { folder, version: upstream_version(debian_version), is_installed, agents })
+    }
+
+    fn survey(&self, program: &Path, missing: MissingReports<'_>) -> anyhow::Result<Vec<SurveyedAgent>> {
         let devices = newest::devices(program)?;
-        let agents = newest::distinct_agents(&self.folder)?;
-        let surveyed = parallel::map(AGENTS_AT_ONCE, agents.iter(), |names| {
+        let surveyed = parallel::map(AGENTS_AT_ONCE, self.agents.iter(), |names| {
             let pair = choose_pair(names, &devices);
             let report = match (pair, missing) {
                 (None, _) => None,
-                (Some((name, _)), MissingReports::Skip) => read_finished(&self.report_path(name)),
                 (Some((name, device)), MissingReports::Make) => Some(self.report(program, name, device)?),
+                (Some((name, _)), _) => read_finished(&self.report_path(name)),
             };
-            Ok(SurveyedAgent { names: names.clone(), has_device: pair.is_some(), report })
+            let replays = match (pair, missing, &report) {
+                (Some((name, _)), MissingReports::Replay(recorded), None) => {
+                    recorded.replay(program, self, name)?
+                }
+                _ => Vec::new(),
+            };
+
+            let (names, version) = (names.clone(), self.version.clone());
+            Ok(SurveyedAgent { names, version, has_device: pair.is_some(), report, replays })
         });
         surveyed.into_iter().collect()
     }
 
     fn report_folder(&self) -> PathBuf {
-        tools::target().join("survey").join(&self.version)
+        survey_folder().join(&self.version)
     }
 
     fn report_path(&self, name: &str) -> PathBuf {
@@ -158,4 +248,8 @@ fn items(list: &Value) -> impl Iterator<Item = &Value> {
 
 fn text(value: &Value) -> &str {
     value.as_str().unwrap_or_default()
+}
+
+fn file_name(path: &Value) -> &str {
+    text(path).rsplit('/').next().unwrap_or_default()
 }

@@ -20,7 +20,6 @@ mod finding;
 mod fix;
 mod gaps;
 mod input;
-mod lies;
 mod log;
 mod ownership;
 mod plan;
@@ -33,6 +32,7 @@ mod sbd;
 mod setup;
 mod simulation;
 mod text;
+mod unsafe_bugs;
 mod version;
 
 pub use acceptance::{Acceptance, AcceptanceError};

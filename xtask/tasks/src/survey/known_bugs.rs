@@ -2,6 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use serde_json::Value;
+
 use super::{Release, SurveyedAgent, items, text};
 
 const HEADER: &str = "\
@@ -10,8 +12,11 @@ const HEADER: &str = "\
 ";
 
 /// The bugs of all agents.
-#[derive(Default)]
-pub(super) struct BugList(Vec<AgentBugs>);
+pub(super) struct BugList {
+    agents: Vec<AgentBugs>,
+    /// The tables `[[released]]` of the present list.
+    old: Value,
+}
 
 #[derive(Default)]
 struct AgentBugs {
@@ -31,8 +36,14 @@ struct Sightings {
 }
 
 impl BugList {
+    /// Creates an empty list that replaces the one with this text.
+    pub(super) fn new(old_list: &str) -> anyhow::Result<Self> {
+        let mut old: Value = toml::from_str(old_list)?;
+        Ok(BugList { agents: Vec::new(), old: old["released"].take() })
+    }
+
     pub(super) fn add(&mut self, release: &Release, agent: &SurveyedAgent) -> anyhow::Result<()> {
-        let Some(report) = &agent.report else { return Ok(()) };
+        let Some(report) = &agent.report else { return self.keep_old(release, agent) };
         let entry = self.entry(&agent.names);
         if release.is_installed
             && let Some(fingerprint) = report["coverage"][0]["fingerprint"].as_str()
@@ -42,15 +53,11 @@ impl BugList {
 
         // A run proves the bugs of the library by itself.
         for finding in items(&report["findings"]).filter(|it| it["cause-key"]["library-bug"].is_null()) {
-            let mut key = format!("symptom = {}", finding["symptom"]);
-            let topics = &finding["cause-key"]["topics"];
-            if items(topics).next().is_some() {
-                key += &format!(", topics = {}", toml::Value::try_from(topics)?);
-            }
-            if let Some(statement) = finding["place"].get("statement") {
-                key += &format!(", statement = {statement}");
-            }
-
+            let key = bug_key(
+                &finding["symptom"],
+                &finding["cause-key"]["topics"],
+                &finding["place"]["statement"],
+            )?;
             let seen = entry.bugs.entry(key).or_default();
             seen.actions.insert(text(&finding["action"]).to_owned());
             seen.releases.insert(release.version.clone());
@@ -63,20 +70,46 @@ impl BugList {
         Ok(())
     }
 
-    fn entry(&mut self, names: &[String]) -> &mut AgentBugs {
-        let known = self.0.iter().position(|agent| names.iter().any(|name| agent.names.contains(name)));
-        let index = known.unwrap_or(self.0.len());
-        if known.is_none() {
-            self.0.push(AgentBugs::default());
+    /// Takes over what the present list has for an agent in a release.
+    fn keep_old(&mut self, release: &Release, agent: &SurveyedAgent) -> anyhow::Result<()> {
+        let is_its_name = |name: &Value| agent.names.iter().any(|own| name == own);
+        let Some(old) = items(&self.old).find(|old| items(&old["names"]).any(is_its_name)).cloned() else {
+            return Ok(());
+        };
+
+        let entry = self.entry(&agent.names);
+        if let Some(fingerprint) = old["fingerprints"][&release.version].as_str() {
+            entry.fingerprints.insert(release.version.clone(), fingerprint.into());
         }
-        self.0[index].names.extend(names.iter().cloned());
-        &mut self.0[index]
+
+        for bug in items(&old["bugs"]).filter(|bug| items(&bug["releases"]).any(|it| *it == release.version))
+        {
+            let seen =
+                entry.bugs.entry(bug_key(&bug["symptom"], &bug["topics"], &bug["statement"])?).or_default();
+            seen.actions.extend(items(&bug["actions"]).map(|action| text(action).to_owned()));
+            seen.devices.extend(items(&bug["devices"]).map(|device| text(device).to_owned()));
+            seen.releases.insert(release.version.clone());
+            for triggers in items(&bug["triggers"]) {
+                seen.triggers.insert(toml::Value::try_from(triggers)?.to_string());
+            }
+        }
+        Ok(())
+    }
+
+    fn entry(&mut self, names: &[String]) -> &mut AgentBugs {
+        let known = self.agents.iter().position(|agent| names.iter().any(|name| agent.names.contains(name)));
+        let index = known.unwrap_or(self.agents.len());
+        if known.is_none() {
+            self.agents.push(AgentBugs::default());
+        }
+        self.agents[index].names.extend(names.iter().cloned());
+        &mut self.agents[index]
     }
 
     pub(super) fn render(mut self) -> String {
-        self.0.sort_by(|left, right| left.names.cmp(&right.names));
+        self.agents.sort_by(|left, right| left.names.cmp(&right.names));
         let mut file = HEADER.to_owned();
-        for agent in self.0.into_iter().filter(|agent| !agent.bugs.is_empty()) {
+        for agent in self.agents.into_iter().filter(|agent| !agent.bugs.is_empty()) {
             let fingerprints = toml::Value::Table(agent.fingerprints);
             file += &format!(
                 "\n[[released]]\nnames = {}\nfingerprints = {fingerprints}\nbugs = [\n",
@@ -99,6 +132,18 @@ impl BugList {
         }
         file
     }
+}
+
+/// Returns the beginning of a bug's entry.
+fn bug_key(symptom: &Value, topics: &Value, statement: &Value) -> anyhow::Result<String> {
+    let mut key = format!("symptom = {symptom}");
+    if items(topics).next().is_some() {
+        key += &format!(", topics = {}", toml::Value::try_from(topics)?);
+    }
+    if statement.is_string() {
+        key += &format!(", statement = {statement}");
+    }
+    Ok(key)
 }
 
 fn list(words: BTreeSet<String>) -> toml::Value {

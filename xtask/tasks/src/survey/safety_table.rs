@@ -2,153 +2,254 @@
 
 use serde_json::Value;
 
-use super::{SurveyedAgent, items, text};
+use super::records::{Situation, UnsafeBug, UnsafeRecord};
+use super::tracker_pages::TrackerPages;
+use super::{SurveyedAgent, file_name, items, text};
 
 const METHOD: &str = "\
-*Unsafe* means that a running node can count as fenced, or that a wrong node is switched. Most agents need a
-failure of the device or a mistake in the setup for that, so read the condition and
-[how real it is](report.md#how-real-a-condition-is). *Safe* means that no case of the complete set showed this.
-*Possibly unsafe* means that only conditions showed it that this device is not known to have. A paused or suspended
-machine counts as running, because it can go on with its old memory.
+*Unsafe* means that a running node can count as fenced, or that a wrong node is switched. An agent is counted once, in
+the first of these three groups that applies, and only for a condition that is documented for its product or was seen there.
+With default options, most bugs still need a failure or an unusual state of the device. A paused, suspended or hibernated
+machine counts as running, because it can go on with its old memory; some maintainers see that differently.
 
-The unsafe causes were checked against the agents' source (model-labelled).
+*Possibly unsafe* means that only [conditions without such a source](report.md#how-real-a-condition-is) showed a bug.
+*Safe* means that no case of the complete set showed one. Each [workaround](report.md#workarounds) was played.
 
-Each agent played that set on one **emulated** device, and most devices were written from manuals. An agent can
-behave differently on your hardware. `cargo xtask campaign safety` generates this page; do not edit it.
+Each agent played that set on an **emulated** device, and most devices were written from manuals. An agent can behave
+differently on your hardware. [`fencelab check`](check.md) tells you which of these bugs your cluster can meet.
+`cargo xtask campaign safety` generates this page; do not edit it.
 ";
 
-pub(super) fn render(version: &str, agents: &[SurveyedAgent]) -> String {
-    let reports = agents.iter().filter_map(|agent| agent.report.as_ref());
-    let mut tested = Vec::from_iter(reports.filter(|report| verdict(report).is_object()));
-    tested.sort_by_key(|report| name(report));
+/// The answer for one agent.
+#[derive(Clone, Copy, PartialEq)]
+enum Rating<'a> {
+    Unsafe(Situation),
+    PossiblyUnsafe,
+    /// The verdict of a report without an unsafe finding.
+    Other(&'a str),
+}
 
-    let mut page = format!("# Which fence agents fence safely?\n\n{}\n\n{METHOD}", summary(version, &tested));
-    page += "\n| agent | device | verdict | why | how real |\n| --- | --- | --- | --- | --- |\n";
-    page.extend(tested.iter().map(|report| row(report)));
+/// An agent that has a verdict.
+struct TestedAgent<'a> {
+    name: &'a str,
+    version: &'a str,
+    report: &'a Value,
+    /// Its records, each with its bug.
+    records: Vec<(&'a UnsafeBug, &'a UnsafeRecord)>,
+}
 
-    let without_verdict = |has_device: bool| {
-        let untested =
-            agents.iter().filter(|agent| agent.report.as_ref().is_none_or(|it| verdict(it).is_null()));
-        let names =
-            untested.filter(|agent| agent.has_device == has_device).map(|agent| agent.names.join(", "));
-        Vec::from_iter(names).join(", ")
+/// One row of the table of agents.
+struct AgentRow<'a> {
+    rating: Rating<'a>,
+    /// Whether the agent is of the release that the page is about.
+    is_counted: bool,
+    text: String,
+}
+
+/// Returns the page. An agent that has not been played keeps its row of `old_page`.
+pub(super) fn render(
+    version: &str,
+    agents: &[SurveyedAgent],
+    (bugs, pages): (&[UnsafeBug], &TrackerPages),
+    old_page: &str,
+) -> String {
+    let row = |agent| match TestedAgent::new(agent, bugs) {
+        Some(tested) => Some(tested.row(version, bugs)),
+        None => old_row(agent, version, old_page),
     };
-    let unfinished = without_verdict(true);
-    if !unfinished.is_empty() {
-        page +=
-            &format!("\n**The table is not complete.** These agents have no finished run: {unfinished}.\n");
-    }
-    page +=
-        &format!("\n[Without a device](devices.md#agents-without-a-device): {}.\n", without_verdict(false));
-    let aliases = agents.iter().filter(|agent| agent.names.len() > 1).map(|agent| agent.names.join(", "));
-    page += &format!("\nEach of these groups is one program: {}.\n", Vec::from_iter(aliases).join("; "));
+    let mut rows = Vec::from_iter(agents.iter().filter_map(row));
+    rows.sort_by(|left, right| left.text.cmp(&right.text));
 
-    page += "\n## The unsafe causes\n";
-    for report in tested.iter().filter(|report| verdict(report)["safety"] == "unsafe") {
-        page += &format!("\n### {}\n", name(report));
-        page.extend(
-            unsafe_causes(report).map(|(cause, finding)| describe_cause(name(report), cause, finding)),
-        );
-    }
+    let mut page = format!("# Which fence agents fence safely?\n\n{}\n\n{METHOD}", summary(version, &rows));
+    page += "\n## The bugs\n\nThose of the most used agents come first. A report can be pasted into upstream's tracker.\n";
+    page += "\n| | bug | needs | agents | possibly also | |\n| --- | --- | --- | --- | --- | --- |\n";
+    page.extend(bugs.iter().enumerate().map(|(index, bug)| bug_row(index + 1, bug, pages)));
+
+    page += "\n## The agents\n\n| agent | device | verdict | why |\n| --- | --- | --- | --- |\n";
+    page.extend(rows.into_iter().map(|row| row.text));
+    page += &untested(agents);
+
+    page += "\n## Each bug in detail\n";
+    page.extend(bugs.iter().enumerate().map(|(index, bug)| bug_section(index + 1, bug)));
     page
 }
 
-fn summary(version: &str, tested: &[&Value]) -> String {
-    let count = |safety: &str| tested.iter().filter(|report| rating(report) == safety).count();
-    let always = tested.iter().filter(|report| unsafe_findings(report).any(needs_nothing)).count();
-    format!(
-        "**{} of {} tested agents of ClusterLabs' fence-agents {version} are unsafe under a condition that is documented or\n\
-         was seen on hardware.** {always} of them need no condition at all. Of the others, {} are safe, {} are possibly unsafe,\n\
-         {} cannot fence their device, and {} are undecided.",
-        count("unsafe"),
-        tested.len(),
-        count("safe"),
-        count("possibly-unsafe"),
-        count("cannot-fence"),
-        count("undecided"),
-    )
-}
+/// Returns the row that an agent without an unsafe bug has on the old page.
+fn old_row<'a>(agent: &SurveyedAgent, version: &str, old_page: &str) -> Option<AgentRow<'a>> {
+    old_page.lines().find_map(|line| {
+        let cells = Vec::from_iter(line.trim_matches(['|', ' ']).splitn(4, " | "));
+        let [name, device, answer, why] = cells[..] else { return None };
+        let safety =
+            ["safe", "cannot-fence", "undecided"].into_iter().find(|it| it.replace('-', " ") == answer)?;
 
-fn row(report: &Value) -> String {
-    let (name, verdict) = (name(report), verdict(report));
-    let answer = match rating(report) {
-        "possibly-unsafe" => format!("[possibly unsafe](#{name})"),
-        "unsafe" => format!("[**unsafe**](#{name})"),
-        other => other.replace('-', " "),
-    };
-    let cause = unsafe_causes(report).min_by_key(|(_, finding)| is_merely_possible(finding));
-    let mut why = match cause {
-        Some((cause, _)) => format!("{}.", text(&cause["title"])),
-        None => text(&verdict["sentence"]).to_owned(),
-    };
-    if verdict["safety"] == "cannot-fence" {
-        // The reason may be a library of this machine, and then others need not meet it.
-        let off = items(&report["findings"]).find(|it| it["action"] == "off" && needs_nothing(it));
-        let crash = off.filter(|finding| finding["place"]["evidence"] == "traceback");
-        why.extend(crash.map(|finding| format!(" `{}`", text(&finding["evidence"]).replace('`', "'"))));
-    }
-    let basis = cause.map_or("", |(_, finding)| how_real(finding));
-    format!("| {name} | {} | {answer} | {} | {basis} |\n", text(&verdict["device"]), why.replace('|', "\\|"))
-}
-
-fn needs_nothing(finding: &Value) -> bool {
-    items(&finding["triggers"]).next().is_none()
-}
-
-fn how_real(finding: &Value) -> &'static str {
-    match text(&finding["basis"]) {
-        _ if needs_nothing(finding) => "that of the healthy emulated device",
-        "seen" => "seen on this product",
-        "seen-elsewhere" => "seen on another product",
-        "documented" => "documented",
-        _ => "merely possible",
-    }
-}
-
-fn describe_cause(agent: &str, cause: &Value, finding: &Value) -> String {
-    let place = &finding["place"];
-    let line = place["line"].as_u64().map(|line| format!(" ({}:{line})", file_name(&place["path"])));
-    let basis = how_real(finding);
-    let workaround = cause["workaround"].as_str().map(|words| format!(" To avoid it, {words}."));
-    format!(
-        "\n{}{}. The condition is {basis}.{}\n\n```sh\n{}\n```\n",
-        text(&cause["title"]),
-        line.unwrap_or_default(),
-        workaround.unwrap_or_default(),
-        text(&finding["replay"]).replace(text(&finding["agent"]), agent),
-    )
-}
-
-/// Returns each unsafe cause with its gravest finding.
-fn unsafe_causes(report: &Value) -> impl Iterator<Item = (&Value, &Value)> {
-    items(&report["causes"]).filter(|cause| cause["harm"] == "unsafe").filter_map(|cause| {
-        Some((cause, items(&report["findings"]).find(|finding| finding["id"] == cause["findings"][0])?))
+        agent.names.iter().any(|own| name.split(' ').next() == Some(own)).then(|| AgentRow {
+            rating: Rating::Other(safety),
+            is_counted: agent.version == version,
+            text: format!("| {name} | {device} | {answer} | {why} |\n"),
+        })
     })
 }
 
-fn unsafe_findings(report: &Value) -> impl Iterator<Item = &Value> {
-    items(&report["findings"]).filter(|finding| finding["harm"] == "unsafe")
+fn summary(version: &str, rows: &[AgentRow<'_>]) -> String {
+    let counted = || rows.iter().filter(|row| row.is_counted);
+    let count = |rating| counted().filter(|row| row.rating == rating).count();
+    format!(
+        "**Of {} tested agents of ClusterLabs' fence-agents {version}, {} can be unsafe with their default options, {} more with a\n\
+         certain setting, and {} more with a sleeping machine.** Of the others, {} are safe, {} are possibly unsafe, {} cannot\n\
+         fence their device, and {} are undecided.",
+        counted().count(),
+        count(Rating::Unsafe(Situation::Defaults)),
+        count(Rating::Unsafe(Situation::Setting)),
+        count(Rating::Unsafe(Situation::Sleep)),
+        count(Rating::Other("safe")),
+        count(Rating::PossiblyUnsafe),
+        count(Rating::Other("cannot-fence")),
+        count(Rating::Other("undecided")),
+    )
 }
 
-fn is_merely_possible(finding: &Value) -> bool {
-    finding["basis"] == "possible"
+fn bug_row(number: usize, bug: &UnsafeBug, pages: &TrackerPages) -> String {
+    let agents = |has_source: bool| {
+        let records = bug.records.iter().filter(|record| record.has_source() == has_source);
+        let mut names = Vec::from_iter(records.map(|record| record.agent.as_str()));
+        names.dedup();
+        names.join(", ")
+    };
+    let page = pages.get(&bug.title).map(|path| format!("[report]({path})")).unwrap_or_default();
+    format!(
+        "| [{number}](#bug-{number}) | {}. | {} | {} | {} | {page} |\n",
+        cell(&bug.title),
+        describe_situation(bug.records[0].situation),
+        agents(true),
+        agents(false),
+    )
 }
 
-fn rating(report: &Value) -> &str {
-    match text(&verdict(report)["safety"]) {
-        "unsafe" if unsafe_findings(report).all(is_merely_possible) => "possibly-unsafe",
-        safety => safety,
+fn bug_section(number: usize, bug: &UnsafeBug) -> String {
+    let mut section = format!("\n### Bug {number}\n\n{}.\n", bug.title);
+    for record in &bug.records {
+        let line = record.line.as_ref().map(|line| format!(" ({line})")).unwrap_or_default();
+        section += &format!(
+            "\n**{}** on {}: {}{line}. {}",
+            record.agent,
+            record.device,
+            record.title,
+            how_real(record)
+        );
+        section.extend(record.workaround.iter().map(|words| format!(" To avoid it, {words}.")));
+        section += &format!("\n\n```sh\n{}\n```\n", record.again);
     }
+    section
+}
+
+fn how_real(record: &UnsafeRecord) -> String {
+    let sources = record.sources.join("; ");
+    match record.basis.as_str() {
+        "seen" if sources.is_empty() => "The condition was recorded from this product.".to_owned(),
+        "seen" => format!("The condition was seen on this product: {sources}."),
+        "documented" => format!("The condition is documented: {sources}."),
+        "seen-elsewhere" => format!("The condition was seen only on another product: {sources}."),
+        _ => "The condition is merely possible.".to_owned(),
+    }
+}
+
+fn describe_situation(situation: Situation) -> &'static str {
+    match situation {
+        Situation::Defaults => "default options",
+        Situation::Setting => "a certain setting",
+        Situation::Sleep => "a sleeping machine",
+    }
+}
+
+/// Lists the agents that have no row, and those that have several names.
+fn untested(agents: &[SurveyedAgent]) -> String {
+    let names = |is_wanted: fn(&SurveyedAgent) -> bool| {
+        let names = agents.iter().filter(|agent| is_wanted(agent)).map(|agent| agent.names.join(", "));
+        Vec::from_iter(names).join(", ")
+    };
+
+    let mut lists = String::new();
+    let replayed = names(|agent| !agent.replays.is_empty());
+    if !replayed.is_empty() {
+        lists += &format!(
+            "\n**These agents may have further bugs**, because this build has played only the cases of those that were \
+             known: {replayed}.\n"
+        );
+    }
+    let unfinished = names(|agent| agent.has_device && report_with_verdict(agent).is_none());
+    if !unfinished.is_empty() {
+        lists += &format!(
+            "\n**This build has not played these agents.** Their rows are from an earlier one: {unfinished}.\n"
+        );
+    }
+    let without_device = names(|agent| !agent.has_device);
+    lists += &format!("\n[Without a device](devices.md#agents-without-a-device): {without_device}.\n");
+
+    let aliases = agents.iter().filter(|agent| agent.names.len() > 1).map(|agent| agent.names.join(", "));
+    lists + &format!("\nEach of these groups is one program: {}.\n", Vec::from_iter(aliases).join("; "))
+}
+
+impl<'a> TestedAgent<'a> {
+    fn new(agent: &'a SurveyedAgent, bugs: &'a [UnsafeBug]) -> Option<Self> {
+        let report = report_with_verdict(agent)?;
+        let name = file_name(&verdict(report)["agent"]);
+
+        let records = bugs.iter().flat_map(|bug| bug.records.iter().map(move |record| (bug, record)));
+        let records = records.filter(|(_, record)| record.agent == name).collect();
+        Some(TestedAgent { name, version: &agent.version, report, records })
+    }
+
+    fn rating(&self) -> Rating<'a> {
+        let with_source = self.records.iter().filter(|(_, record)| record.has_source());
+        match with_source.map(|(_, record)| record.situation).min() {
+            Some(situation) => Rating::Unsafe(situation),
+            None if self.records.is_empty() => Rating::Other(text(&verdict(self.report)["safety"])),
+            None => Rating::PossiblyUnsafe,
+        }
+    }
+
+    /// Returns its row. `version` is that of the other agents.
+    fn row(&self, version: &str, bugs: &[UnsafeBug]) -> AgentRow<'a> {
+        let answer = match self.rating() {
+            Rating::Unsafe(situation) => format!("**unsafe** with {}", describe_situation(situation)),
+            Rating::PossiblyUnsafe => "possibly unsafe".to_owned(),
+            Rating::Other(safety) => safety.replace('-', " "),
+        };
+
+        let is_its_bug = |bug: &UnsafeBug| self.records.iter().any(|(own, _)| own.title == bug.title);
+        let numbers = (1..).zip(bugs).filter(|(_, bug)| is_its_bug(bug)).map(|(number, _)| number);
+        let links = Vec::from_iter(numbers.map(|number| format!("[bug {number}](#bug-{number})")));
+        let why = if links.is_empty() { cell(&self.sentence()) } else { links.join(", ") };
+
+        let is_counted = self.version == version;
+        let name = if is_counted { self.name.to_owned() } else { format!("{} {}", self.name, self.version) };
+        let text = format!("| {name} | {} | {answer} | {why} |\n", text(&verdict(self.report)["device"]));
+        AgentRow { rating: self.rating(), is_counted, text }
+    }
+
+    fn sentence(&self) -> String {
+        let verdict = verdict(self.report);
+        let mut sentence = text(&verdict["sentence"]).to_owned();
+        if verdict["safety"] == "cannot-fence" {
+            // The reason may be a library of this machine, and then others need not meet it.
+            let is_plain_off = |it: &&Value| it["action"] == "off" && items(&it["triggers"]).next().is_none();
+            let off = items(&self.report["findings"]).find(is_plain_off);
+            let crash = off.filter(|finding| finding["place"]["evidence"] == "traceback");
+            sentence
+                .extend(crash.map(|finding| format!(" `{}`", text(&finding["evidence"]).replace('`', "'"))));
+        }
+        sentence
+    }
+}
+
+fn report_with_verdict(agent: &SurveyedAgent) -> Option<&Value> {
+    agent.report.iter().chain(&agent.replays).find(|report| verdict(report).is_object())
+}
+
+fn cell(words: &str) -> String {
+    words.replace('|', "\\|")
 }
 
 fn verdict(report: &Value) -> &Value {
     &report["verdicts"][0]
-}
-
-fn name(report: &Value) -> &str {
-    file_name(&verdict(report)["agent"])
-}
-
-fn file_name(path: &Value) -> &str {
-    text(path).rsplit('/').next().unwrap_or_default()
 }

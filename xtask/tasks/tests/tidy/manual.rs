@@ -50,7 +50,10 @@ fn each_page_is_in_an_index() {
             ["docs/findings/", "docs/internals/", "docs/"].into_iter().find(|it| file.starts_with(it));
         let folder = folder.expect("the page is in docs");
         let name = &file[folder.len()..];
-        let is_listed = links(&read(&format!("{folder}README.md"))).any(|link| link == name);
+        // The safety table is generated together with these pages.
+        let is_listed = links(&read("docs/safety.md"))
+            .any(|link| name.starts_with("reports/") && link.ends_with(name))
+            || links(&read(&format!("{folder}README.md"))).any(|link| link == name);
         // CONTRIBUTING.md leads to the design.
         if !is_listed && name != "README.md" && name != "design.md" {
             missing.push(file);

@@ -16,7 +16,6 @@ use super::remedies::{add_route, create, set_levels};
 use crate::agents::HardwareKind;
 use crate::finding::{CheckFinding, FindingKind, join_with_and};
 use crate::fix::ConfigChange;
-use crate::lies::{self, KnownLie, LieCondition};
 use crate::ownership::OwnDevice;
 use crate::plan::NodePlan;
 use crate::plugins::{GluePlugin, OptionRole, agent_name};
@@ -348,80 +347,6 @@ fn missing_lanplus(candidate: &DeviceCandidate<'_>) -> Option<(&'static str, &'s
     let is_off_by_default =
         options.takes("lanplus") && options.explicit("lanplus").is_none() && !options.is_set("lanplus");
     is_off_by_default.then_some(("lanplus", "1"))
-}
-
-/// Finds the agents that are known to lie, always or with their present options.
-pub(super) fn known_lies(context: &RuleContext<'_>) -> Vec<CheckFinding> {
-    let mut findings = Vec::new();
-    let mut without_system = BTreeSet::new();
-    let mut liars = BTreeMap::<&str, BTreeSet<&str>>::new();
-    for (plan, candidate) in
-        context.plans.iter().flat_map(|plan| plan.used().map(move |candidate| (plan, candidate)))
-    {
-        for lie in lies::find_by_agent(&candidate.device.agent) {
-            if lie.condition == LieCondition::Always {
-                liars.entry(&candidate.device.agent).or_default().insert(candidate.id());
-            }
-            if lie.condition == LieCondition::NoSystem && candidate.options.explicit("systems_uri").is_none()
-            {
-                without_system.insert((candidate.id(), lie.effect, lie.page));
-            }
-            findings.extend(lying_option(context, plan, candidate, lie));
-        }
-    }
-    // Most BMCs have one system, so an error would rest on an assumption.
-    if let Some((_, effect, page)) = without_system.first() {
-        let ids = || without_system.iter().map(|(id, ..)| *id);
-        let reason = format!(
-            "systems_uri is not set for {}. If a BMC has several systems, ClusterLabs' fence_redfish 4.12.1 {effect} (docs/findings/{page}.md).",
-            join_with_and(ids())
-        );
-        let changes = ids().map(|id| ConfigChange::option(id, "systems_uri", "/redfish/v1/Systems/ID"));
-        findings.push(
-            CheckFinding::new(FindingKind::LyingOption, reason).devices(ids()).fixed_by(changes).into_note(),
-        );
-    }
-    for (agent, devices) in liars {
-        let lies = lies::find_by_agent(agent).filter(|lie| lie.condition == LieCondition::Always);
-        let effects = lies.map(|lie| format!("{} (docs/findings/{}.md)", lie.effect, lie.page));
-        let reason = format!("ClusterLabs' {agent} 4.12.1 {}.", effects.collect::<Vec<_>>().join(", and "));
-        findings.push(CheckFinding::new(FindingKind::LyingAgent, reason).devices(devices));
-    }
-    findings
-}
-
-fn lying_option(
-    context: &RuleContext<'_>,
-    plan: &NodePlan<'_>,
-    candidate: &DeviceCandidate<'_>,
-    lie: &KnownLie,
-) -> Option<CheckFinding> {
-    let id = candidate.id();
-    let options = candidate.options;
-    let (setting, changes) = match lie.condition {
-        LieCondition::Cycle
-            if options.get("method").is_some_and(|method| method.eq_ignore_ascii_case("cycle")) =>
-        {
-            ("uses method=cycle".to_owned(), vec![ConfigChange::option(id, "method", "onoff")])
-        }
-        LieCondition::MissingAsOffUnset => {
-            let is_no =
-                |value: &&str| ["0", "false", "no", "off"].iter().any(|no| value.eq_ignore_ascii_case(no));
-            let value = options.explicit("missing_as_off").filter(is_no)?;
-            (format!("has missing_as_off={value}"), vec![ConfigChange::option(id, "missing_as_off", "")])
-        }
-        LieCondition::SeveralPlugs if candidate.plugs().len() > 1 => (
-            format!("has several plugs for {}", plan.name),
-            one_device_for_each_plug(context, plan, candidate, &candidate.plugs()),
-        ),
-        _ => return None,
-    };
-    let agent = &candidate.device.agent;
-    let reason = format!(
-        "{id} {setting}. ClusterLabs' {agent} 4.12.1 then {} (docs/findings/{}.md).",
-        lie.effect, lie.page
-    );
-    Some(CheckFinding::new(FindingKind::LyingOption, reason).devices([id]).fixed_by(changes))
 }
 
 /// Returns the changes that leave the first plug to the device, and put a copy for each further plug into the

@@ -7,8 +7,8 @@ use fencelab_quorum::conf::ConfSection;
 use fencelab_quorum::rules::QuorumRules;
 
 use super::{
-    addresses, cluster_options, coverage, crossed, names, options, plugs, race, recommended, redundancy,
-    reservations, sbd, status, unknowns, versions, watchdog,
+    addresses, cluster_options, coverage, crossed, known_bugs, names, options, plugs, race, recommended,
+    redundancy, reservations, sbd, status, unknowns, versions, watchdog,
 };
 use crate::CheckFinding;
 use crate::ownership::Ownership;
@@ -51,7 +51,7 @@ const RULES: &[fn(&RuleContext<'_>) -> Vec<CheckFinding>] = &[
     options::wrong_orders,
     options::idle_routes,
     options::short_timeouts,
-    options::known_lies,
+    known_bugs::unsafe_agents,
     options::old_protocols,
     unknowns::unreadable_parts,
     unknowns::asked_devices,

@@ -10,6 +10,7 @@ mod addresses;
 mod advice;
 mod fixes;
 mod guides;
+mod known_bugs;
 mod logs;
 mod pasted;
 mod pcs;

@@ -1,0 +1,304 @@
+//! One record for each unsafe cause of an agent. The safety table and `fencelab check` are both made from these.
+
+use serde::Serialize;
+use serde_json::Value;
+
+use super::{SurveyedAgent, file_name, items, rank_of_use, text};
+
+/// What a cluster needs to meet a bug. The most common situation sorts first.
+#[derive(Clone, Copy, Debug, Eq, Ord, PartialEq, PartialOrd, Serialize)]
+#[serde(rename_all = "kebab-case")]
+pub(super) enum Situation {
+    /// The agent has its default options, and the device does something unusual.
+    Defaults,
+    /// The configuration has a certain option, several plugs in one call, or a wrong plug.
+    Setting,
+    /// The machine is paused, suspended or hibernated.
+    Sleep,
+}
+
+/// One unsafe cause of one agent.
+#[derive(Serialize)]
+#[serde(rename_all = "kebab-case")]
+pub(super) struct UnsafeRecord {
+    /// The name under which the agent was tested.
+    pub(super) agent: String,
+    /// All names of its program.
+    names: Vec<String>,
+    pub(super) release: String,
+    pub(super) device: String,
+    /// What goes wrong, and what happens to the device.
+    pub(super) title: String,
+    action: String,
+    pub(super) situation: Situation,
+    /// The options that differ from the agent's defaults.
+    settings: Vec<(String, String)>,
+    several_plugs: bool,
+    pub(super) basis: String,
+    /// The documents and reports that describe the condition.
+    pub(super) sources: Vec<String>,
+    pub(super) workaround: Option<String>,
+    workaround_option: Value,
+    /// The file and the line that decide it.
+    pub(super) line: Option<String>,
+    /// The command that shows it.
+    pub(super) again: String,
+    /// The finding from which the record was made.
+    #[serde(skip)]
+    pub(super) finding: Value,
+}
+
+/// The same bug in one or more agents.
+pub(super) struct UnsafeBug {
+    /// The title that its records have in common.
+    pub(super) title: String,
+    /// Those with a source for their product come first, and then the most used agents.
+    pub(super) records: Vec<UnsafeRecord>,
+}
+
+/// Returns the records of the unsafe causes of an agent.
+pub(super) fn of_agent(agent: &SurveyedAgent) -> Vec<UnsafeRecord> {
+    let record_of_cause = |report: &Value, cause: &Value| {
+        let findings =
+            items(&report["findings"]).filter(|it| it["cause"] == cause["id"] && it["harm"] == "unsafe");
+        let records = findings.map(|finding| UnsafeRecord::new(agent, finding).without_trade(report));
+        // The report has the gravest finding first, and the first of equal ones wins.
+        records.min_by_key(|record| (record.rank_of_basis(), record.situation))
+    };
+    let reports = agent.report.iter().chain(&agent.replays);
+    let causes = reports.flat_map(|report| items(&report["causes"]).map(move |cause| (report, cause)));
+
+    // A report has the cause with the fewest conditions first.
+    let mut records: Vec<UnsafeRecord> = Vec::new();
+    for record in causes.filter_map(|(report, cause)| record_of_cause(report, cause)) {
+        if !records.iter().any(|earlier| earlier.includes(&record)) {
+            records.push(record);
+        }
+    }
+    records
+}
+
+/// Groups records by their bugs. Those with a source come first, and then those of the most used agents.
+pub(super) fn by_bug(records: impl Iterator<Item = UnsafeRecord>) -> Vec<UnsafeBug> {
+    let mut records = Vec::from_iter(records);
+    records.sort_by_key(|it| (!it.has_source(), rank_of_use(&it.names), it.situation, it.agent.clone()));
+
+    let mut bugs: Vec<UnsafeBug> = Vec::new();
+    for record in records {
+        let title = record.general_title();
+        match bugs.iter_mut().find(|bug| bug.title == title) {
+            Some(bug) => bug.records.push(record),
+            None => bugs.push(UnsafeBug { title, records: vec![record] }),
+        }
+    }
+    bugs
+}
+
+/// Returns the file that `check` reads, with one record in each line.
+pub(super) fn render(bugs: &[UnsafeBug]) -> anyhow::Result<String> {
+    let records = bugs.iter().flat_map(|bug| &bug.records);
+    records.map(|record| Ok(serde_json::to_string(record)? + "\n")).collect()
+}
+
+impl UnsafeRecord {
+    fn new(agent: &SurveyedAgent, finding: &Value) -> Self {
+        let name = file_name(&finding["agent"]);
+        let place = &finding["place"];
+        let options =
+            items(&finding["triggers"]).map(|trigger| &trigger["option"]).filter(|it| it.is_array());
+
+        UnsafeRecord {
+            agent: name.to_owned(),
+            names: agent.names.clone(),
+            release: agent.version.clone(),
+            device: text(&finding["device"]).to_owned(),
+            title: text(&finding["title"]).to_owned(),
+            action: text(&finding["action"]).to_owned(),
+            situation: situation(finding),
+            settings: options.map(|it| (text(&it[0]).to_owned(), text(&it[1]).to_owned())).collect(),
+            several_plugs: items(&finding["triggers"]).any(|trigger| trigger == "several-plugs"),
+            basis: text(&finding["basis"]).to_owned(),
+            sources: items(&finding["condition-sources"]).map(describe_source).collect(),
+            workaround: finding["workaround"].as_str().map(str::to_owned),
+            workaround_option: finding["workaround-option"].clone(),
+            line: place["line"].as_u64().map(|line| format!("{}:{line}", file_name(&place["path"]))),
+            again: text(&finding["replay"]).replace(text(&finding["agent"]), name),
+            finding: finding.clone(),
+        }
+    }
+
+    /// Removes the workaround if its setting makes the agent unsafe in another case of the report.
+    fn without_trade(self, report: &Value) -> Self {
+        let unsafe_findings = items(&report["findings"]).filter(|finding| finding["harm"] == "unsafe");
+        let mut triggers = unsafe_findings.flat_map(|finding| items(&finding["triggers"]));
+
+        if self.workaround_option.is_array() && triggers.any(|it| it["option"] == self.workaround_option) {
+            return UnsafeRecord { workaround: None, workaround_option: Value::Null, ..self };
+        }
+        self
+    }
+
+    /// Returns whether its condition is documented for its product, or was seen there.
+    pub(super) fn has_source(&self) -> bool {
+        self.rank_of_basis() == 0
+    }
+
+    /// Returns whether another record only shows this bug again, perhaps with further conditions.
+    fn includes(&self, other: &Self) -> bool {
+        let is_needed_there = |trigger| items(&other.finding["triggers"]).any(|it| it == trigger);
+        let has_same_line = self.line.is_some() && self.line == other.line;
+        let adds_nothing =
+            has_same_line && self.has_source() && !other.has_source() && other.settings.is_empty();
+        let adds_conditions = self.rank_of_basis() <= other.rank_of_basis()
+            && items(&self.finding["triggers"]).all(is_needed_there);
+
+        adds_nothing || adds_conditions && (has_same_line || self.general_title() == other.general_title())
+    }
+
+    fn rank_of_basis(&self) -> u8 {
+        match self.basis.as_str() {
+            "seen" | "documented" => 0,
+            "seen-elsewhere" => 1,
+            _ => 2,
+        }
+    }
+
+    /// Returns the name of the state that the device reports in its case.
+    pub(super) fn state(&self) -> Option<&str> {
+        text(&self.finding["fault"]).strip_prefix("state(")?.split(')').next()
+    }
+
+    /// Returns the title without what differs between agents with the same bug: the action, and the names of states and flags.
+    fn general_title(&self) -> String {
+        if self.finding["cause-key"]["library-bug"] == "false-flag-is-set" {
+            return "The library takes a flag for set although it is given as 0 or false".to_owned();
+        }
+
+        let is_false_off = self.finding["symptom"] == "false-off";
+        if is_false_off && self.situation == Situation::Sleep {
+            return "The agent takes a paused, suspended or hibernated machine for off".to_owned();
+        }
+        if is_false_off && self.settings.iter().any(|(name, value)| name == "method" && value == "cycle") {
+            return "With method=cycle, the agent reports a reboot without checking that the power went off"
+                .to_owned();
+        }
+
+        let words = self.title.split_once("` ").map_or(self.title.as_str(), |(_action, words)| words);
+        let state = format!("the state \"{}\"", self.state().unwrap_or_default());
+        format!("The agent {}", words.replace(&state, "a state that means neither on nor off"))
+    }
+}
+
+fn situation(finding: &Value) -> Situation {
+    // A device answers that it has no such plug if the configuration names a wrong one.
+    let has_wrong_plug = text(&finding["fault-class"]).contains("plug-absent");
+
+    if finding["asleep"] == true {
+        Situation::Sleep
+    } else if has_wrong_plug || items(&finding["triggers"]).any(is_setting) {
+        Situation::Setting
+    } else {
+        Situation::Defaults
+    }
+}
+
+/// Returns whether the configuration decides a condition.
+fn is_setting(trigger: &Value) -> bool {
+    if let Some(detail) = trigger["call"].as_str() {
+        return !detail.starts_with("pacemaker");
+    }
+    ["several-plugs", "missing-plug", "by-name", "other-device"].contains(&text(trigger))
+        || trigger["option"].is_array()
+        || trigger["login"].is_string()
+        || trigger["shape"][0] == "names"
+}
+
+fn describe_source(source: &Value) -> String {
+    match source["seen-on"].as_str() {
+        Some(product) => format!("{} (seen on {product})", text(&source["source"])),
+        None => text(&source["source"]).to_owned(),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    fn finding(state: &str, basis: &str, asleep: bool) -> Value {
+        let event = if asleep { "the machine only sleeps, in" } else { "the device reports" };
+        json!({
+            "agent": "/opt/fence_a", "cause": "C1", "harm": "unsafe", "triggers": ["no-state"],
+            "title": format!("`off` reports a running node as off if {event} the state \"{state}\""),
+            "fault": format!("state({state})"), "basis": basis, "asleep": asleep,
+        })
+    }
+
+    fn records(name: &str, findings: &[Value]) -> Vec<UnsafeRecord> {
+        let report = Some(json!({"causes": [{"id": "C1"}, {"id": "C2"}], "findings": findings}));
+        of_agent(&SurveyedAgent {
+            names: vec![name.to_owned()],
+            version: "1".to_owned(),
+            has_device: true,
+            report,
+            replays: Vec::new(),
+        })
+    }
+
+    #[test]
+    fn a_cause_is_recorded_with_its_most_common_situation_that_has_a_source() {
+        let (guessed, asleep) = (finding("odd", "possible", false), finding("paused", "documented", true));
+
+        let only_asleep = records("fence_a", &[guessed.clone(), asleep.clone()]);
+        let also_awake = records("fence_a", &[guessed, asleep, finding("busy", "documented", false)]);
+
+        assert_eq!((only_asleep.len(), only_asleep[0].situation), (1, Situation::Sleep));
+        assert_eq!((also_awake[0].state(), also_awake[0].situation), (Some("busy"), Situation::Defaults));
+    }
+
+    #[test]
+    fn agents_that_misread_different_states_have_one_bug_and_the_most_used_one_leads() {
+        let rare = records("fence_rare", &[finding("busy", "documented", false)]);
+        let common = records("fence_ipmilan", &[finding("unknown", "documented", false)]);
+
+        let bugs = by_bug(rare.into_iter().chain(common));
+
+        assert_eq!(bugs.len(), 1);
+        assert_eq!(bugs[0].records[0].names, ["fence_ipmilan"]);
+        assert!(bugs[0].title.ends_with("if the device reports a state that means neither on nor off"));
+    }
+
+    #[test]
+    fn a_cause_that_only_adds_a_setting_to_another_at_the_same_line_is_no_bug_of_its_own() {
+        let mut plain = finding("busy", "documented", false);
+        plain["place"] = json!({"path": "fence_a", "line": 7});
+        let mut with_setting = plain.clone();
+        with_setting["cause"] = "C2".into();
+        with_setting["title"] = "`reboot` reports a running node as off with method=onoff".into();
+        with_setting["triggers"] = json!(["no-state", {"option": ["method", "onoff"]}]);
+
+        assert_eq!(records("fence_a", &[plain.clone(), with_setting.clone()]).len(), 1);
+        with_setting["place"]["line"] = 8.into();
+        assert_eq!(records("fence_a", &[plain, with_setting]).len(), 2);
+    }
+
+    #[test]
+    fn a_setting_that_causes_another_unsafe_finding_is_no_workaround() {
+        let mut avoided = finding("busy", "documented", false);
+        avoided["workaround"] = "set method=onoff".into();
+        avoided["workaround-option"] = json!(["method", "onoff"]);
+        let mut caused = finding("odd", "possible", false);
+        caused["triggers"] = json!([{"option": ["method", "onoff"]}]);
+
+        assert_eq!(records("fence_a", &[avoided.clone(), caused])[0].workaround, None);
+        assert!(records("fence_a", &[avoided])[0].workaround.is_some());
+    }
+
+    #[test]
+    fn a_wrong_plug_is_a_setting_and_the_call_of_pacemaker_is_not() {
+        assert_eq!(situation(&json!({"fault-class": "plug-absent"})), Situation::Setting);
+        assert_eq!(situation(&json!({"triggers": [{"option": ["method", "cycle"]}]})), Situation::Setting);
+        assert_eq!(situation(&json!({"triggers": [{"call": "pacemaker=3"}, "error"]})), Situation::Defaults);
+    }
+}
