@@ -226,6 +226,9 @@ fn harm_and_remedy(kind: FindingKind) -> (&'static str, &'static str) {
         Kind::SingleFailure | Kind::SharedPower => {
             ("One failure can prevent fencing", "Add a second way to fence the node")
         }
+        Kind::FenceLoop => {
+            ("Two nodes can fence each other in turn", "Let a node wait for the other at boot")
+        }
         Kind::FenceRace => ("Two nodes can fence each other", "Add a delay"),
         Kind::NoQuorum => ("The surviving node does not fence", "Add a quorum device"),
         Kind::ShortTimeout => ("Fencing can time out", "Raise the timeout"),

@@ -15,7 +15,7 @@ use crate::rules::{self, RuleContext};
 use crate::sbd::SbdSetup;
 use crate::setup::ClusterSetup;
 use crate::simulation::FencingSimulator;
-use crate::{CheckInput, CheckReport, CheckVerdict, version};
+use crate::{CheckInput, CheckReport, CheckVerdict, NodeReport, detection, version};
 
 /// The limits on the size of a cluster. The work grows with their product.
 const MEMBERS_MAX: usize = 64;
@@ -137,6 +137,10 @@ fn check_configuration(
     findings.sort_by_key(|finding| (finding.severity, finding.kind));
     let mut nodes = plans.iter().map(|plan| rehearsal.node_report(plan)).collect();
     gaps.apply(&setup.cib, &mut findings, &mut nodes);
+    // The file that is made up from commands or a listing lacks the timeouts.
+    if let Some(corosync) = file.as_ref().filter(|file| !file.sections("totem").is_empty()) {
+        count_from_failure(&mut nodes, &setup, corosync);
+    }
     if setup.cib.depends_on_time {
         remarks.push(format!("Rules about dates were evaluated for {}.", now.strftime("%F %R %:z")));
     }
@@ -150,6 +154,15 @@ fn check_configuration(
         fencings: Vec::new(),
         remarks,
     })
+}
+
+/// Adds the times from the failure to the members of the cluster. corosync does not watch remote nodes.
+fn count_from_failure(nodes: &mut [NodeReport], setup: &ClusterSetup, corosync: &ConfSection) {
+    let detection = detection::seconds(corosync, setup.members().count());
+    let priority_delay = setup.cib.options.priority_fencing_delay().unwrap_or(0);
+    for node in nodes.iter_mut().filter(|node| setup.members().any(|member| member == node.name)) {
+        node.count_from_failure(detection, priority_delay.into());
+    }
 }
 
 /// Marks the containers of bundles as guests. The CIB lists them as remote nodes.

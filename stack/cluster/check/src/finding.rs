@@ -110,6 +110,8 @@ kinds! {
     FencingTrouble "fencing-trouble" Warning,
     /// Two nodes fence each other at the same time.
     FenceRace "fence-race" Warning,
+    /// Two nodes fence each other in turn, because each has quorum when it boots alone.
+    FenceLoop "fence-loop" Warning,
     /// One of two nodes has no quorum alone, so it does not fence.
     NoQuorum "no-quorum" Warning,
     /// Pacemaker ends an agent that is still within its own timeouts.

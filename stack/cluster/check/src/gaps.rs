@@ -232,7 +232,7 @@ fn needed_parts(cib: &FencingCib, finding: &CheckFinding) -> &'static [ConfigPar
         FindingKind::UnusableDevice if !resources.iter().copied().any(is_disabled) => {
             &[Nodes, NodeAttributes, Constraints]
         }
-        FindingKind::FenceRace | FindingKind::NoQuorum => &[Nodes, Properties],
+        FindingKind::FenceRace | FindingKind::FenceLoop | FindingKind::NoQuorum => &[Nodes, Properties],
         FindingKind::ShortTimeout if !has_timeout(cib, &resources) => &[Properties],
         FindingKind::SbdSetting if finding.devices == [crate::sbd::WATCHDOG_ID] => &[Properties],
         _ => &[],

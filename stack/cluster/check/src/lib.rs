@@ -16,6 +16,7 @@ mod acceptance;
 mod agents;
 mod answer;
 mod check;
+mod detection;
 mod finding;
 mod fix;
 mod gaps;

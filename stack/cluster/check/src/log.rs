@@ -21,6 +21,7 @@ mod header;
 mod hints;
 mod history;
 mod known_setup;
+mod lifetimes;
 mod membership;
 mod messages;
 mod passwords;

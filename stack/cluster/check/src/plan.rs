@@ -103,6 +103,8 @@ impl<'a> NodePlan<'a> {
             calls: calls.collect(),
             best_seconds: self.best.is_fenced.then_some(self.best.seconds),
             worst_seconds: self.best.is_fenced.then_some(self.worst.seconds.max(self.best.seconds)),
+            best_from_failure_seconds: None,
+            worst_from_failure_seconds: None,
         }
     }
 }

@@ -78,6 +78,12 @@ pub struct NodeReport {
     pub best_seconds: Option<u64>,
     /// The time until fencing has succeeded or failed, if every agent runs until its timeout.
     pub worst_seconds: Option<u64>,
+    /// The best time, counted from the failure of the node. It needs corosync.conf.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub best_from_failure_seconds: Option<u64>,
+    /// The worst time, counted from the failure, and with `priority-fencing-delay`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub worst_from_failure_seconds: Option<u64>,
 }
 
 /// One way to fence a node: a list of devices that must all succeed.
@@ -172,11 +178,24 @@ impl CheckReport {
 }
 
 impl NodeReport {
+    /// Adds the times from the failure. `priority_delay` is the seconds that the request may be delayed.
+    pub(crate) fn count_from_failure(&mut self, detection: u64, priority_delay: u64) {
+        let Some((best, worst)) = self.best_seconds.zip(self.worst_seconds) else { return };
+        self.best_from_failure_seconds = Some(detection + best);
+        self.worst_from_failure_seconds = Some(detection + priority_delay + worst);
+    }
+
     /// Returns in words whether the node can be fenced, and how long that takes.
     #[must_use]
     pub fn summary(&self) -> String {
         let times = self.best_seconds.zip(self.worst_seconds);
-        match (self.fenceable, times.map(|(best, worst)| format!("{best} s at best, {worst} s at worst"))) {
+        let from_failure = self.best_from_failure_seconds.zip(self.worst_from_failure_seconds);
+        let from_failure =
+            from_failure.map(|(best, worst)| format!(" ({best} to {worst} s after its failure)"));
+        let from_failure = from_failure.unwrap_or_default();
+        let times = times.map(|(best, worst)| format!("{best} s at best, {worst} s at worst{from_failure}"));
+
+        match (self.fenceable, times) {
             (NodeFenceability::Yes, Some(times)) => format!("fenced in {times}"),
             (NodeFenceability::Unknown, Some(times)) => format!("unknown; if its devices know it, {times}"),
             (NodeFenceability::Yes | NodeFenceability::Unknown, None) => "unknown".to_owned(),

@@ -9,6 +9,7 @@ mod known_bugs;
 mod names;
 mod options;
 mod plugs;
+mod priorities;
 mod race;
 mod recommended;
 mod redundancy;

@@ -266,6 +266,9 @@ causes! {
     FenceRace "fence-race" [FenceRace]
         "NODE and DETAIL tried to fence each other at the same time."
         "Give one of them a head start with pcmk_delay_base or priority-fencing-delay.",
+    FenceLoop "fence-loop" [FenceLoop]
+        "DETAIL was fenced by NODE, started again without reaching it, and then fenced NODE in turn."
+        "Repair the network between them. To prevent this, let a node wait for the other at boot: wait_for_all in corosync.conf, and no no-quorum-policy=ignore.",
 }
 
 /// A cause that lines of the logs prove.

@@ -2,6 +2,7 @@
 
 use super::cause::CauseKind;
 use super::episode::Episode;
+use super::header::is_same_node;
 use super::history::{LogEvent, LogHistory};
 use super::known_setup::{KnownSetup, SbdMode};
 use super::membership;
@@ -121,6 +122,19 @@ fn why_running<'a>(
     }
 
     let heard = proof.events.last()?;
+    if heard.succeeded == Some(true) && !is_same_node(&heard.target, node) {
+        return Some(Conclusion {
+            statement: format!(
+                "{node} kept running after its fencing was reported as a success, and then fenced {}.",
+                heard.target
+            ),
+            advice: format!(
+                "Check that the device switches all plugs of {node}, and waits until it is off. Services may have run twice."
+            ),
+            events: Vec::new(),
+        });
+    }
+
     let before = history.between(episode.start() - LEAD_SECONDS, heard.second);
     let before = &before[..before.partition_point(|event| event.index < heard.index)];
     if let Some(events) = membership::return_of(node, before) {

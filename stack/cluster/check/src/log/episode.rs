@@ -26,6 +26,8 @@ pub(super) struct Episode<'a> {
     clients: Vec<Option<&'a str>>,
     /// The first line in which each node logged the success. Such a node is called informed.
     informed: Vec<&'a LogEvent>,
+    /// Whether the only node that knew of it has started anew before any result.
+    is_forgotten: bool,
 }
 
 impl<'a> Episode<'a> {
@@ -64,6 +66,17 @@ impl<'a> Episode<'a> {
             .any(|event| !matches!(event.fact, Fact::Unclean | Fact::Scheduled) && !is_unclean_status(event))
     }
 
+    /// Returns the node that has logged all its lines, if the logs name one.
+    pub(super) fn only_host(&self) -> Option<&'a str> {
+        let host = self.events[0].entry.host.as_str();
+        (!host.is_empty() && self.events.iter().all(|event| event.is_from(host))).then_some(host)
+    }
+
+    /// Returns whether nothing says how it ended.
+    pub(super) fn is_open(&self) -> bool {
+        self.success.is_none() && self.failures().next().is_none()
+    }
+
     /// Returns whether both fence the same node, or both unfence it.
     pub(super) fn is_like(&self, other: &Self) -> bool {
         self.is_unfencing == other.is_unfencing && is_same_node(self.target, other.target)
@@ -75,7 +88,7 @@ impl<'a> Episode<'a> {
 
     /// Returns whether a line about the same target belongs to this fencing, and not to a later one.
     fn takes(&self, event: &LogEvent) -> bool {
-        if event.second > self.end() + RETRY_PAUSE_SECONDS {
+        if self.is_forgotten || event.second > self.end() + RETRY_PAUSE_SECONDS {
             return false;
         }
         // After a result, a line of another client begins a new fencing.
@@ -162,6 +175,9 @@ pub(super) fn episodes(history: &LogHistory) -> Vec<Episode<'_>> {
     let is_undated = |event: &&LogEvent| event.fact == Fact::Summary && event.entry.timestamp.is_none();
     let (undated, dated): (Vec<_>, Vec<_>) = history.events.iter().partition(is_undated);
     for event in dated {
+        if event.fact == Fact::Started {
+            forget_requests(&mut episodes, event);
+        }
         place(&mut episodes, event);
     }
     let logged = episodes.len();
@@ -181,6 +197,14 @@ pub(super) fn episodes(history: &LogHistory) -> Vec<Episode<'_>> {
     episodes.iter_mut().for_each(|episode| episode.events.sort_by_key(|event| event.second));
     episodes.sort_by_key(Episode::start);
     episodes
+}
+
+/// Ends the open requests that only a node knew which now starts anew.
+fn forget_requests(episodes: &mut [Episode<'_>], start: &LogEvent) {
+    for episode in episodes.iter_mut().rev().take(LOOK_BACK).filter(|episode| episode.was_requested()) {
+        episode.is_forgotten |=
+            episode.is_open() && episode.only_host().is_some_and(|host| start.is_from(host));
+    }
 }
 
 /// Adds a line to the fencing that it belongs to, or starts a new one with it.
@@ -224,6 +248,7 @@ fn place<'a>(episodes: &mut Vec<Episode<'a>>, event: &'a LogEvent) {
             result: None,
             clients: Vec::new(),
             informed: Vec::new(),
+            is_forgotten: false,
         });
     }
     episodes[index].add(event);

@@ -32,6 +32,8 @@ const ORDINARY: &[&str] = &[
     // An agent for disks has no reboot, and Pacemaker makes up for these values.
     r"does not (?:advertise support for|support) '?reboot|limiting to max(?:imum |-)delay|No match for //@st_delegate",
     r"Could not (?:increase RLIMIT_MEMLOCK|set SCHED_RR)|missing process priority setting|member section is used",
+    // Pacemaker 2.1.5 logs this for a delay that names no node, and then heeds the delay.
+    r"pcmk_delay_base: empty value in mapping",
     // A client has left before its answer.
     r"(?:[Nn]otification of|reply to) client .* failed|new_event_notification .*(?:Broken pipe|Bad file)",
 ];

@@ -2,7 +2,7 @@
 
 use fencelab_cib::Element;
 
-use super::cause::LoggedCause;
+use super::cause::{CauseKind, LoggedCause};
 use super::collector::{LINES_MAX, LogCollector};
 use super::devices::{self, DeviceTrouble};
 use super::episode::{self, Episode};
@@ -14,7 +14,7 @@ use super::messages::Fact;
 use super::proof::Proof;
 use super::trigger::{self, LEAD_SECONDS};
 use super::wording::Narrator;
-use super::{conclusion, membership, undefined};
+use super::{conclusion, lifetimes, membership, undefined};
 use crate::{CheckFinding, FindingKind};
 
 /// The number of fencings that a report shows.
@@ -183,7 +183,11 @@ fn explain_episode<'a>(
 ) -> LoggedFencing {
     let trigger = trigger::trigger(episode, history);
     let mut diagnosis = failure::diagnose(episode, history, setup);
+    if diagnosis.proofs.iter().all(|proof| proof.kind != CauseKind::TargetSurvived) {
+        diagnosis.proofs.extend(lifetimes::survival(episode, all, history));
+    }
     diagnosis.proofs.extend(failure::race(episode, all, history, setup));
+    diagnosis.proofs.extend(lifetimes::fence_loop(episode, all, history));
     let is_blocked = !episode.was_requested() && !diagnosis.proofs.is_empty();
     let outcome = if is_blocked { FencingOutcome::Blocked } else { outcome(episode) };
     let mut gaps = Vec::new();
@@ -208,7 +212,9 @@ fn explain_episode<'a>(
             misleading_result(episode)
         ));
     }
-    if outcome == FencingOutcome::Unknown {
+    let ended_with_its_node =
+        outcome == FencingOutcome::Unknown && lifetimes::ended_with_its_node(episode, all);
+    if outcome == FencingOutcome::Unknown && !ended_with_its_node {
         gaps.push("The lines do not show how it ended.".to_owned());
     }
     let proved = trigger.iter().chain(&diagnosis.proofs).flat_map(|proof| &proof.events);
@@ -224,6 +230,7 @@ fn explain_episode<'a>(
         time: episode.events.iter().find_map(|event| event.entry.timestamp).map(|time| time.to_string()),
         outcome,
         recovered: false,
+        ended_with_its_node,
         trigger: trigger.as_ref().map(|proof| cause(proof, episode, history, narrator, setup)),
         causes: diagnosis
             .proofs
@@ -312,6 +319,7 @@ fn explain_trouble(trouble: DeviceTrouble<'_>, narrator: &Narrator, setup: &Know
             FencingOutcome::Failed
         },
         recovered: recovery.is_some(),
+        ended_with_its_node: false,
         trigger: None,
         causes: diagnosis.proofs.iter().map(|proof| narrator.cause(proof, "the node", None, setup)).collect(),
         gaps: unexplained_runs(&diagnosis, narrator),

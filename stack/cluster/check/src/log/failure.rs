@@ -311,8 +311,9 @@ pub(super) fn race<'a>(
             let is_race = ours.second.abs_diff(theirs.second) <= RACE_SECONDS_MAX
                 && precedes_end(ours, other)
                 && precedes_end(theirs, episode);
-            // With a delay on one side, both ask and one wins. That is the intended result.
-            let has_winner = episode.success().is_some() != other.success().is_some();
+            // With a delay on one side, both ask and one wins. That is the intended result. If both succeed, the
+            // first has not stopped its target, which no further delay would change.
+            let has_winner = episode.success().is_some() || other.success().is_some();
             // Up to 2.0.2, the line about a delay names no target, so it is part of neither fencing.
             let during = history.between(episode.start().min(other.start()), episode.end().max(other.end()));
             let has_delay = setup.has_agent_delay || during.iter().any(|event| event.fact == Fact::Delayed);

@@ -6,6 +6,9 @@ use super::cause::{CauseKind, LoggedCause};
 use super::header::is_same_node;
 use crate::{CheckFinding, FindingKind};
 
+const ENDED_WITH_ITS_NODE: &str =
+    "ended without a result, because the node that asked for it was fenced first";
+
 /// A fencing in the logs, with all its attempts. Without a target, it is a failure of a device outside any fencing.
 #[derive(Clone, Debug, Serialize)]
 pub struct LoggedFencing {
@@ -21,6 +24,9 @@ pub struct LoggedFencing {
     pub outcome: FencingOutcome,
     /// Whether it did not succeed, but a later one did.
     pub recovered: bool,
+    /// Whether it has no result because the node that asked for it was fenced first.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub ended_with_its_node: bool,
     /// Why it began, if the lines prove that.
     pub trigger: Option<LoggedCause>,
     /// What went wrong, as far as the lines prove it. A fencing can succeed after a device has failed.
@@ -132,6 +138,9 @@ impl LoggedFencing {
     /// Returns how it ended in words.
     #[must_use]
     pub fn summary(&self) -> String {
+        if self.ended_with_its_node {
+            return ENDED_WITH_ITS_NODE.to_owned();
+        }
         format!("{}{}", self.outcome.words(), if self.recovered { ", but a later one succeeded" } else { "" })
     }
 
@@ -139,6 +148,7 @@ impl LoggedFencing {
     pub(super) fn judgement(&self) -> (Option<FindingKind>, &'static str) {
         let is_suspect = self.has(CauseKind::TargetSurvived)
             || self.has(CauseKind::FenceRace)
+            || self.has(CauseKind::FenceLoop)
             || self.has(CauseKind::LeftOff);
         match self.outcome {
             FencingOutcome::Failed if self.target.is_some() => {
@@ -155,6 +165,7 @@ impl LoggedFencing {
             }
             FencingOutcome::Blocked => (Some(FindingKind::FencingTrouble), "was not attempted"),
             _ if is_suspect => (Some(FindingKind::FencingTrouble), "did not go as it should"),
+            FencingOutcome::Unknown if self.ended_with_its_node => (None, ENDED_WITH_ITS_NODE),
             FencingOutcome::Unknown if self.target.is_none() => {
                 (Some(FindingKind::LogIncomplete), "gave a warning")
             }

@@ -11,6 +11,8 @@ use super::header::compile;
 #[derive(Clone, Copy, Debug, Eq, Hash, Ord, PartialEq, PartialOrd)]
 pub(super) enum Fact {
     // These are in the order in which they occur in a fencing.
+    /// The cluster software starts on a node, which has forgotten all its requests.
+    Started,
     KernelTrouble,
     LinkDown,
     TokenLost,
@@ -83,6 +85,7 @@ const MESSAGES: &[(Fact, &str)] = &[
     // The kernel. These lines count only on a node that is then fenced.
     (Fact::KernelTrouble, r"kernel: .*?(?<text>Kernel panic|soft lockup|hard LOCKUP|Out of memory)"),
     (Fact::LinkDown, r"kernel: .*?(?<text>[Ll]ink (?:is )?[Dd]own)"),
+    (Fact::Started, r"Corosync Cluster Engine \S+ starting up|Starting Pacemaker \d"),
     // corosync.
     (Fact::TokenLost, r"A processor failed, forming new"),
     (Fact::MessagesLost, r"\] FAILED TO RECEIVE"),

@@ -221,6 +221,7 @@ fn describe(event: &LogEvent) -> (StepKind, String) {
     let (target, device, action, text) = (&event.target, &event.device, &event.action, &event.text);
     let (by, result) = (part(" on ", &event.by), part(": ", &event.result));
     match (event.fact, event.succeeded) {
+        (Fact::Started, _) => (Progress, "The cluster software starts".to_owned()),
         (Fact::TokenLost, _) => (Trigger, "corosync loses the token".to_owned()),
         (Fact::MessagesLost, _) => (Trigger, "corosync fails to receive messages".to_owned()),
         (Fact::CorosyncStalled, _) => {

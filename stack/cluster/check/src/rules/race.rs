@@ -7,8 +7,8 @@ use fencelab_fenced::cib::VersionSource;
 use fencelab_quorum::cluster::QuorumCluster;
 use fencelab_quorum::rules::QuorumRules;
 
-use super::RuleContext;
 use super::names::map_entry;
+use super::{RuleContext, priorities};
 use crate::agents::HardwareKind;
 use crate::finding::{CheckFinding, FindingKind, join_with_and};
 use crate::fix::ConfigChange;
@@ -20,6 +20,8 @@ use crate::version::knows_delay_maps;
 /// effect.
 const HEAD_START_MIN: u64 = 3;
 const ADVISED_DELAY: u64 = 15;
+/// The delay that is advised beside a longer `priority-fencing-delay`, which must still decide.
+const ADVISED_SHORT_DELAY: u64 = 5;
 
 /// Returns how many of two nodes have quorum after a split.
 pub(super) fn quorate_halves(rules: &QuorumRules) -> usize {
@@ -53,8 +55,8 @@ fn command_time(context: &RuleContext<'_>, plan: &NodePlan<'_>) -> Option<Comman
     })
 }
 
-/// Returns whether `priority-fencing-delay` gives one of the nodes a head start.
-fn has_priority_delay(context: &RuleContext<'_>) -> bool {
+/// Returns the seconds by which `priority-fencing-delay` favours a node with a higher priority, if it applies.
+fn priority_delay(context: &RuleContext<'_>) -> Option<u64> {
     let options = &context.setup.cib.options;
     let mut pairs = context.root.all("meta_attributes").into_iter().flat_map(|set| set.named("nvpair"));
     let has_priorities =
@@ -63,9 +65,8 @@ fn has_priority_delay(context: &RuleContext<'_>) -> bool {
     let release = options.version.release;
     let knows_option = release >= PacemakerRelease(2, 0, 3)
         || (PacemakerRelease(1, 1, 23)..PacemakerRelease(2, 0, 0)).contains(&release);
-    has_priorities
-        && knows_option
-        && options.priority_fencing_delay().is_ok_and(|delay| u64::from(delay) >= HEAD_START_MIN)
+    let delay = options.priority_fencing_delay().ok().map(u64::from);
+    delay.filter(|delay| has_priorities && knows_option && *delay > 0)
 }
 
 /// Finds the delays for each node that this Pacemaker cannot read. A race that follows is a finding of its own.
@@ -105,6 +106,30 @@ pub(super) fn two_nodes(context: &RuleContext<'_>) -> Vec<CheckFinding> {
     }
 }
 
+/// Finds two nodes that fence each other in turn for as long as the network stays split.
+pub(super) fn fence_loop(context: &RuleContext<'_>) -> Vec<CheckFinding> {
+    let options = &context.setup.cib.options;
+    let has_quorum_at_boot = context.quorum.is_some_and(|rules| rules.two_node && !rules.wait_for_all);
+    let fences_unseen_nodes = options.flag("startup-fencing", true) == Ok(true);
+    let members = || context.plans.iter().filter(|plan| context.setup.members().any(|it| it == plan.name));
+    // A node that only loses its disks, or stays off, does not come back by itself.
+    let comes_back = |plan: &NodePlan<'_>| {
+        plan.best.is_fenced && plan.best.calls.iter().any(|call| ["reboot", "on"].contains(&&*call.command))
+    };
+    if !has_quorum_at_boot || !fences_unseen_nodes || members().count() != 2 || !members().all(comes_back) {
+        return Vec::new();
+    }
+
+    let reason = "With wait_for_all: 0, a node that boots alone has quorum and fences the other. \
+                  While the network stays split, the two nodes reboot each other in turn.";
+    let remedy = "Remove wait_for_all: 0 from corosync.conf, or do not start the cluster at boot.";
+    vec![
+        CheckFinding::new(FindingKind::FenceLoop, reason)
+            .remedy(remedy)
+            .nodes(members().map(|plan| plan.name)),
+    ]
+}
+
 /// Returns the finding for two nodes of which neither has quorum alone.
 fn no_quorum(first: &NodePlan<'_>, second: &NodePlan<'_>) -> CheckFinding {
     let reason = format!(
@@ -125,7 +150,14 @@ fn is_race(context: &RuleContext<'_>, first: &NodePlan<'_>, second: &NodePlan<'_
         return false;
     };
     let fixed_lead = first_time.earliest.abs_diff(second_time.earliest);
-    let has_head_start = fixed_lead >= HEAD_START_MIN || has_priority_delay(context);
+    let is_ahead = fixed_lead >= HEAD_START_MIN;
+    let has_head_start = match priority_delay(context) {
+        // Either node may have the higher priority, so its delay may cancel the fixed one.
+        Some(delay) => {
+            delay.abs_diff(fixed_lead) >= HEAD_START_MIN && (is_ahead || !priorities::can_tie(context.root))
+        }
+        None => is_ahead,
+    };
     // A random delay favours neither node, but it makes a tie unlikely.
     let has_random_delay = first_time.random_delay.max(second_time.random_delay) >= HEAD_START_MIN;
     !has_head_start && !has_random_delay
@@ -150,8 +182,15 @@ fn fence_race(
     } else {
         " This Pacemaker ignores a pcmk_delay_base that names nodes."
     };
+    let priority = match priority_delay(context) {
+        Some(_) if priorities::can_tie(context.root) => {
+            " priority-fencing-delay does not help while both have resources of the same priority."
+        }
+        Some(_) => " priority-fencing-delay and the delays of the devices can cancel each other.",
+        None => "",
+    };
     let reason = format!(
-        "If {} and {} lose contact, each fences the other at the same time, and both may go down.{ignored} A delay on the devices of {0} lets it win.{proviso}",
+        "If {} and {} lose contact, each fences the other at the same time, and both may go down.{ignored}{priority} A delay on the devices of {0} lets it win.{proviso}",
         first.name, second.name
     );
     let leading = first.routes.iter().filter_map(|ids| first.candidate(ids.first()?));
@@ -185,7 +224,9 @@ fn head_start(
 
     let (first_base, _) = candidate.device.delays(context.simulation.action, first.name);
     let (second_base, _) = candidate.device.delays(context.simulation.action, second.name);
-    let mut delay = format!("{}s", u64::from(first_base) + ADVISED_DELAY);
+    let is_priority_long = priority_delay(context).is_some_and(|delay| delay >= 2 * ADVISED_SHORT_DELAY);
+    let advised = if is_priority_long { ADVISED_SHORT_DELAY } else { ADVISED_DELAY };
+    let mut delay = format!("{}s", u64::from(first_base) + advised);
     if is_shared {
         delay = [map_entry(first.name, &delay), map_entry(second.name, &format!("{second_base}s"))].join(";");
     }

@@ -45,6 +45,7 @@ const RULES: &[fn(&RuleContext<'_>) -> Vec<CheckFinding>] = &[
     redundancy::single_failures,
     redundancy::shared_power,
     race::two_nodes,
+    race::fence_loop,
     race::ignored_delay_maps,
     options::against_metadata,
     options::weak_privileges,

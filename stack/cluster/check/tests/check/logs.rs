@@ -2,6 +2,7 @@
 
 mod combined;
 mod forms;
+mod lifetimes;
 mod posted;
 mod real;
 mod signatures;

@@ -100,6 +100,34 @@ fn what_cannot_be_evaluated_is_unknown() {
 }
 
 #[test]
+fn priorities_prevent_a_race_only_if_they_always_leave_one_node_ahead() {
+    let priorities = "resources + <primitive id='db' class='ocf'/> | resources + <primitive id='web' class='ocf'/> | \
+        cib-bootstrap-options + <nvpair id='p' name='priority-fencing-delay' value='15'/> | \
+        configuration + <rsc_defaults><meta_attributes id='m'><nvpair id='q' name='priority' value='1'/></meta_attributes></rsc_defaults>";
+    // Each node can run one service and two of the four devices.
+    for (delay, expected) in
+        [("bmc1-delay -", "fence-race"), ("bmc1-delay value=15s", "fence-race"), ("bmc1-delay value=5s", "")]
+    {
+        let report = run_check(edit_example(&format!("{delay} | {priorities}")), None);
+        assert_eq!(kinds(&report), expected, "{delay}\n{report}");
+    }
+}
+
+#[test]
+fn with_corosync_the_times_also_count_from_the_failure() {
+    let nodes =
+        "node {\nnodeid: 1\nname: n1\nring0_addr: a\n}\nnode {\nnodeid: 2\nname: n2\nring0_addr: b\n}";
+    let conf = format!(
+        "totem {{\ntoken: 30000\n}}\nquorum {{\nprovider: corosync_votequorum\ntwo_node: 1\n}}\nnodelist {{\n{nodes}\n}}\n"
+    );
+
+    let node = &run_check(edit_example(""), Some(&conf)).nodes[0];
+
+    assert_eq!((node.best_from_failure_seconds, node.worst_from_failure_seconds), (Some(82), Some(261)));
+    assert!(node.summary().ends_with("(82 to 261 s after its failure)"));
+}
+
+#[test]
 fn corosync_decides_whether_two_nodes_race() {
     let ignore =
         "bmc1-delay - | cib-bootstrap-options + <nvpair id='q' name='no-quorum-policy' value='ignore'/>";
@@ -110,6 +138,7 @@ fn corosync_decides_whether_two_nodes_race() {
         ("bmc1-delay -", device, ""),
         (ignore, device, "fence-race"),
         ("", "", "no-quorum"),
+        ("", "two_node: 1\nwait_for_all: 0", "fence-loop"),
         ("", "two_node: maybe", "not-evaluated"),
         ("nodes -", "two_node: 1", ""),
     ] {
