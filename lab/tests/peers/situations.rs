@@ -25,6 +25,21 @@ fn fence_sbd_reboots_with_its_default_method_and_the_workaround_passes() {
 }
 
 #[test]
+fn an_old_baseline_of_fence_sbd_is_played_with_the_method_that_it_had() {
+    let fixture = Fixture::new();
+    let test = "test clusterlabs/sbd --agent /usr/sbin/fence_sbd --suite properties --property no-false-off --no-expected";
+    let case = "--action reboot --power on --shape variant=just-written --option method=onoff --fault=";
+    let mut old = fixture.run_with_report(&format!("{test} {case}")).report().clone();
+    // That method was the lab's own, so a report did not list it among the options.
+    old["findings"][0]["options"] = serde_json::json!([]);
+    fixture.write("old.json", old.to_string());
+
+    let run = fixture.run(&format!("{test} --action reboot --cases 1 --baseline old.json"));
+
+    run.assert_success().assert_prints("0 new, 1 unchanged");
+}
+
+#[test]
 fn naming_the_system_is_the_workaround_for_a_bmc_with_several() {
     let case = "--property no-false-off --action off --shape quirk=hypervisor --fault=";
     let run = fence("generic/redfish", "fence_redfish", case);

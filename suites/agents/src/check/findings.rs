@@ -6,6 +6,7 @@ use super::definition::FindingKey;
 use super::{definition, required_runs};
 use crate::model::case::Case;
 use crate::model::case_runs::RequiredRuns;
+use crate::model::condition::Condition;
 use crate::model::coverage::CaseKey;
 use crate::model::crash;
 use crate::model::finding::Finding;
@@ -72,6 +73,11 @@ impl Finding {
         }
         let property = self.property()?;
         let (plug, also) = self.plugs.split_first()?;
+        // Up to format 1.10, the lab gave fence_sbd another method than its default, which only the conditions show.
+        base.options.extend(self.conditions.iter().filter_map(|condition| match condition {
+            Condition::Option(name, value) if name == "method" => Some((name.clone(), value.clone())),
+            _ => None,
+        }));
         let options = self.options.iter().filter_map(|option| option.split_once('='));
         base.options.extend(options.map(|(key, value)| (key.to_owned(), value.to_owned())));
         let case = Case {
