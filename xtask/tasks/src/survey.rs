@@ -23,7 +23,7 @@ use crate::{newest, tools};
 /// One run keeps all processors busy, except while it confirms its findings in real time.
 const AGENTS_AT_ONCE: usize = 3;
 
-/// The agents that the newest release has only as programs for a newer C library. The installed ones take their place.
+/// These agents are written in C, and only those in Python are unpacked from the newest release. The installed ones take their place.
 const COMPILED_AGENTS: [&str; 2] = ["fence_virt", "fence_xvm"];
 
 /// The agents that most clusters use, in our judgement. They are tested and listed first.
