@@ -4,9 +4,9 @@ use clap::{CommandFactory, Parser, Subcommand};
 
 use crate::exit::{ExitKind, VerbError};
 use crate::verb::{
-    beat, bench, blackbox, check, compare, completions, contribute, demo, emulate, export, fmt, import,
-    keep_machine, lab, learn, lint, list, man, merge, new, ocf, quorum, record, replay, reproduce, show,
-    stack, test, verify,
+    beat, bench, blackbox, check, compare, completions, contribute, demo, drill, emulate, export, fmt,
+    import, keep_machine, lab, learn, lint, list, man, merge, new, ocf, quorum, record, replay, reproduce,
+    show, stack, test, verify,
 };
 
 /// The text below the options of `fencelab --help`.
@@ -89,6 +89,8 @@ pub(crate) enum Verb {
     Ocf(Box<ocf::OcfArgs>),
     /// Show who fences each node of a Pacemaker cluster, and find mistakes in its fencing.
     Check(check::CheckArgs),
+    /// Run a Pacemaker cluster from its files, break it, and show whether it survives.
+    Drill(Box<drill::DrillArgs>),
     /// Show which nodes of a corosync.conf stay quorate after splits and failures.
     Quorum(quorum::QuorumArgs),
     /// Test the cluster stack: fencing, quorum, tickets, agents under Pacemaker, and init scripts.
@@ -141,6 +143,7 @@ pub(crate) fn run(verb: Verb) -> Result<ExitKind, VerbError> {
         Verb::Bench(args) => bench::run(args),
         Verb::Ocf(args) => ocf::run(&args),
         Verb::Check(args) => check::run(&args),
+        Verb::Drill(args) => drill::run(&args),
         Verb::Quorum(args) => quorum::run(&args),
         Verb::Stack(args) => stack::run(args),
         Verb::Blackbox(args) => blackbox::run(&args),

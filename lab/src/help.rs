@@ -17,7 +17,7 @@ const GROUPS: [(&str, &[&str]); 7] = [
     ("Test fence agents", &["demo", "test", "hunt", "show", "emulate", "list"]),
     ("Add a device", &["new", "record", "learn", "import", "verify", "contribute"]),
     ("Use real hardware", &["lab", "beat"]),
-    ("Measure and test a cluster", &["check", "bench", "ocf", "quorum", "stack", "blackbox"]),
+    ("Measure and test a cluster", &["check", "drill", "bench", "ocf", "quorum", "stack", "blackbox"]),
     ("Work with reports", &["reproduce", "compare", "merge"]),
     ("Work with transcripts", &["replay", "lint", "fmt", "export"]),
     ("Set up", &["completions", "man"]),

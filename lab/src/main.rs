@@ -51,6 +51,9 @@ fn main() -> ExitCode {
     if let Some(exit) = fencelab_exec::sandbox::run_helper() {
         return exit;
     }
+    if let Some(exit) = fencelab_drill::run_helper() {
+        return exit;
+    }
     if let Some(exit) = protocol::stand_ins::run_if_started_as_one() {
         return exit;
     }

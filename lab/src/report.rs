@@ -13,6 +13,7 @@ mod check_tables;
 pub(crate) mod compare;
 mod dialogue_text;
 mod differences;
+pub(crate) mod drill;
 pub(crate) mod fabric;
 mod fencings;
 mod finding_card;

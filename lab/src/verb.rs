@@ -9,6 +9,7 @@ pub(crate) mod compare;
 pub(crate) mod completions;
 pub(crate) mod contribute;
 pub(crate) mod demo;
+pub(crate) mod drill;
 pub(crate) mod emulate;
 pub(crate) mod export;
 pub(crate) mod fmt;

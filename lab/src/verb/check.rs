@@ -10,6 +10,7 @@ use fencelab_check::{CheckAnswer, CheckInput, CheckReport, CheckVerdict, InputRe
 use fencelab_exec::testability;
 use fencelab_host::terminal::harmless;
 
+pub(super) use self::rehearsal::find_models;
 use crate::corpus::CorpusArgs;
 use crate::exit::{ExitKind, OrExit, VerbError};
 use crate::output;
@@ -58,9 +59,8 @@ struct JsonReport<'a> {
 
 pub(crate) fn run(args: &CheckArgs) -> Result<ExitKind, VerbError> {
     args.json.iter().chain(&args.html).try_for_each(|path| output::check_writable(path, true))?;
-    let names: Vec<_> = args.files.iter().map(|path| source_name(path)).collect();
-    let source = if names.is_empty() { "this node".to_owned() } else { names.join(", ") };
-    let input = read_input(args, &source).or_exit(ExitKind::Input)?;
+    let source = source_of(&args.files);
+    let input = read_files(&args.files, args.corosync.as_deref(), &source).or_exit(ExitKind::Input)?;
     let corpus = args.corpus.all()?;
     let rehearse: &Rehearser<'_> = &|calls| rehearsal::rehearse(&corpus, calls);
     let rehearse = (!args.no_rehearsal).then_some(rehearse);
@@ -91,31 +91,41 @@ pub(crate) fn run(args: &CheckArgs) -> Result<ExitKind, VerbError> {
     })
 }
 
+/// Returns the name of all input in messages.
+pub(super) fn source_of(files: &[PathBuf]) -> String {
+    let names: Vec<_> = files.iter().map(|path| source_name(path)).collect();
+    if names.is_empty() { "this node".to_owned() } else { names.join(", ") }
+}
+
 fn source_name(path: &Path) -> String {
     if path == "-" { "standard input".to_owned() } else { path.display().to_string() }
 }
 
 /// Reads the files, or this cluster node if there are none.
-fn read_input(args: &CheckArgs, source: &str) -> anyhow::Result<CheckInput> {
+pub(super) fn read_files(
+    files: &[PathBuf],
+    corosync: Option<&Path>,
+    source: &str,
+) -> anyhow::Result<CheckInput> {
     let mut reader = InputReader::default();
-    for path in &args.files {
+    for path in files {
         let size = path.metadata().map_or(0, |file| file.len());
         if size >= LARGE_FILE_BYTES && std::io::stderr().is_terminal() {
             eprintln!("Reading {} ({} MiB)", harmless(&source_name(path)), size >> 20);
         }
         reader.add_path(path).with_context(|| format!("cannot read {}", source_name(path)))?;
     }
-    if args.files.is_empty() {
+    if files.is_empty() {
         reader.add_local_node().context("cannot read this node")?;
     }
-    if let Some(path) = &args.corosync {
+    if let Some(path) = corosync {
         reader.set_corosync(fencelab_host::file::text(path)?);
     }
     reader.finish().with_context(|| format!("cannot read {source}"))
 }
 
 /// Returns the metadata of an agent. A confined one is asked in a sandbox, or not at all.
-fn describe_agent(name: &str) -> Option<fencelab_check::DescribedAgent> {
+pub(super) fn describe_agent(name: &str) -> Option<fencelab_check::DescribedAgent> {
     let path = Path::new(fencelab_check::AGENT_FOLDER).join(name);
     // The name comes from a document, which must not be able to choose another program.
     if name.starts_with("fence_") && !name.contains('/') && testability::is_confined(&path) {
@@ -128,7 +138,7 @@ fn describe_agent(name: &str) -> Option<fencelab_check::DescribedAgent> {
 }
 
 /// Escapes all that is not ASCII in JSON, which would otherwise pass some control characters on to a terminal.
-fn escape_non_ascii(json: &str) -> String {
+pub(super) fn escape_non_ascii(json: &str) -> String {
     let unit = |unit: u16| match u8::try_from(unit) {
         Ok(byte @ ..0x7f) => char::from(byte).to_string(),
         _ => format!("\\u{unit:04x}"),

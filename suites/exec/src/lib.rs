@@ -17,7 +17,7 @@ pub mod isolation;
 pub mod library;
 pub mod lines;
 pub mod modules;
-mod namespaces;
+pub mod namespaces;
 mod needs;
 mod observed;
 pub mod origin;

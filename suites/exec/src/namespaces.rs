@@ -1,4 +1,4 @@
-//! The steps in Linux namespaces that sandboxes and the network of agents share.
+//! The steps in Linux namespaces that sandboxes, the network of agents and the nodes of a drill share.
 
 use std::convert::Infallible;
 use std::ffi::{OsStr, OsString};
@@ -7,20 +7,38 @@ use std::io;
 use std::net::IpAddr;
 use std::os::fd::AsRawFd;
 use std::os::unix::process::CommandExt;
+use std::path::Path;
 use std::process::Command;
 
 use nix::libc;
+use nix::sched::{CloneFlags, unshare};
 use nix::sys::socket::{self, AddressFamily, MsgFlags, SockFlag, SockProtocol, SockType};
+use nix::unistd::{getegid, geteuid};
 
 const LOOPBACK_INDEX: u32 = 1;
 
 /// Says in an error which step has failed.
-pub(crate) fn step<T>(name: impl Display, result: Result<T, impl Display>) -> io::Result<T> {
+pub fn step<T>(name: impl Display, result: Result<T, impl Display>) -> io::Result<T> {
     result.map_err(|error| io::Error::other(format!("{name}: {error}")))
 }
 
+/// The folder of this process in `/proc`.
+pub const OWN_PROCESS: &str = "/proc/self";
+
+/// Makes a user namespace in which the present user is root (user_namespaces(7)). `process` is a path of
+/// [`OWN_PROCESS`] that can be written to.
+pub fn become_root_of_new_namespace(process: impl AsRef<Path>) -> io::Result<()> {
+    let files = [
+        ("setgroups", "deny".to_owned()),
+        ("uid_map", format!("0 {} 1", geteuid())),
+        ("gid_map", format!("0 {} 1", getegid())),
+    ];
+    step("a new user namespace", unshare(CloneFlags::CLONE_NEWUSER))?;
+    files.iter().try_for_each(|(name, text)| step(name, std::fs::write(process.as_ref().join(name), text)))
+}
+
 /// Replaces this process by a program.
-pub(crate) fn become_program(program: &OsStr, args: &[OsString]) -> io::Result<Infallible> {
+pub fn become_program(program: &OsStr, args: &[OsString]) -> io::Result<Infallible> {
     loop {
         // The file is busy for a moment if a thread of our parent has forked while it was being written.
         let error = Command::new(program).args(args).exec();

@@ -56,7 +56,10 @@ fn installed(agent: &str) -> Option<PathBuf> {
 }
 
 /// Returns the devices that list each of these agents. A device that cannot be loaded is left out; `fencelab lint` reports it.
-fn find_models<'a>(corpus: &Corpus, agents: &BTreeSet<&'a str>) -> BTreeMap<&'a str, Vec<Arc<DeviceSpec>>> {
+pub(crate) fn find_models<'a>(
+    corpus: &Corpus,
+    agents: &BTreeSet<&'a str>,
+) -> BTreeMap<&'a str, Vec<Arc<DeviceSpec>>> {
     if agents.is_empty() {
         return BTreeMap::new();
     }

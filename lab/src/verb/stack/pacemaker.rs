@@ -1,17 +1,20 @@
-//! `fencelab stack pacemaker`. The suite consists of an administrator's commands, so it is a shell script.
+//! `fencelab stack pacemaker`: our agents and our fencing daemon under real Pacemaker.
 
-use std::path::{Path, PathBuf};
-use std::process::Command;
+use std::path::PathBuf;
+use std::time::Duration;
 
-use anyhow::Context;
+use fencelab_check::InputReader;
+use fencelab_drill::{DrillError, DrillSetup, stack_suite};
+use fencelab_host::terminal::harmless;
+use fencelab_suites::StopHandle;
 
+use crate::corpus::CorpusArgs;
 use crate::exit::{ExitKind, OrExit, VerbError};
+use crate::verb::drill;
+use crate::{output, scratch, signals};
 
-const CLUSTER: &str = include_str!("../../../../suites/cluster/pacemaker/cluster.sh");
-const SCENARIOS: &str = include_str!("../../../../suites/cluster/pacemaker/scenarios.sh");
-
-/// The exit code of the script if the cluster has worked and a scenario has failed.
-const SCENARIO_FAILED: i32 = 99;
+/// A node that is back before the result of its fencing would hear that result, and stop.
+const BOOT_TIME: Duration = Duration::from_secs(10);
 
 // Options of `stack pacemaker`.
 #[derive(clap::Args, Debug)]
@@ -28,44 +31,43 @@ pub(super) struct PacemakerArgs {
 }
 
 pub(super) fn run(args: &PacemakerArgs) -> Result<ExitKind, VerbError> {
-    let program = std::env::current_exe().or_exit(ExitKind::System)?;
-    let mut ours = Vec::new();
-    if !args.installed_agents {
-        ours.push(program.with_file_name("fence-agents"));
-    }
-    if !args.our_fencer.is_empty() {
-        ours.push(program.with_file_name("fencelab-fenced"));
-    }
-    let theirs = ["corosync", "pacemakerd", "stonith_admin", "fence_ilo4"]
-        .map(|name| Path::new("/usr/sbin").join(name));
-    if let Some(missing) = ours.into_iter().chain(theirs).find(|path| !path.exists()) {
-        return Err(VerbError::new(
-            ExitKind::Untested,
-            format!("{} is missing; docs/stack/pacemaker.md says what to install", missing.display()),
-        ));
-    }
-    if !nix::unistd::geteuid().is_root() {
-        return Err(VerbError::new(ExitKind::Untested, "Pacemaker runs as two users, so this needs root"));
-    }
-    let keep = match &args.keep {
-        Some(folder) => std::path::absolute(folder).or_exit(ExitKind::Input)?,
-        None => PathBuf::new(),
+    let setup = prepare(args)?;
+    let logs = match &args.keep {
+        Some(folder) => folder.clone(),
+        None => scratch::folder_until_exit().or_exit(ExitKind::System)?,
     };
-    let status = Command::new("setpriv")
-        .args(
-            "--pdeathsig KILL unshare --mount --net --pid --fork --kill-child --mount-proc bash -c"
-                .split(' '),
-        )
-        .arg([CLUSTER, SCENARIOS].concat())
-        .env_clear()
-        .env("PROGRAMS", program.with_file_name(""))
-        .env("AGENTS", if args.installed_agents { "installed" } else { "ours" })
-        .env("OUR_FENCER", args.our_fencer.join(" "))
-        .env("KEEP", keep)
-        .status();
-    match status.context("cannot run setpriv of util-linux").or_exit(ExitKind::Command)?.code() {
-        Some(0) => Ok(ExitKind::Success),
-        Some(SCENARIO_FAILED) => Ok(ExitKind::Findings),
-        _ => Err(VerbError::new(ExitKind::Untested, "the cluster did not work; --keep DIR saves its logs")),
+    let stop = StopHandle::default();
+    signals::ask_to_stop(stop.clone())?;
+
+    output::line("Starting three nodes. The suite takes about two minutes.")?;
+    // The exit code still has the result if nobody reads the lines.
+    match stack_suite::run(&setup, &logs, &stop, &|line| drop(output::line(harmless(line)))) {
+        Ok(true) => {
+            output::line("All holds: each node lost its power and came back, and the histories agree.")?;
+            Ok(ExitKind::Success)
+        }
+        Ok(false) => Ok(ExitKind::Findings),
+        Err(error @ DrillError::Unhealthy(_)) => {
+            Err(VerbError::new(ExitKind::Untested, format!("{error}; --keep DIR saves its logs")))
+        }
+        Err(error) => Err(error.into()),
     }
+}
+
+fn prepare(args: &PacemakerArgs) -> Result<DrillSetup, VerbError> {
+    let mut reader = InputReader::default();
+    for text in stack_suite::CONFIGURATION {
+        reader.add_stream("the suite", text.as_bytes()).or_exit(ExitKind::System)?;
+    }
+    let (wiring, check) =
+        drill::read_wiring(reader.finish().or_exit(ExitKind::System)?).or_exit(ExitKind::System)?;
+
+    let mut options = drill::local_options(
+        &CorpusArgs { corpus: None },
+        &wiring,
+        !args.installed_agents,
+        &args.our_fencer,
+    )?;
+    options.boot_time = BOOT_TIME;
+    Ok(DrillSetup::new(wiring, check, &options)?)
 }

@@ -74,17 +74,19 @@ pub fn check_and_rehearse(
     let mut report = if has_only_logs {
         CheckReport { findings: input.gaps.findings(), ..CheckReport::without_configuration(input.remarks) }
     } else {
-        check_configuration(input, find_agent, rehearse, now)?
+        check_configuration(input, find_agent, rehearse, now, &mut |_, _| {})?
     };
     report.add_logs(explanation);
     Ok(report)
 }
 
-fn check_configuration(
+/// Checks a configuration. `inspect` is shown what the rules see.
+pub(crate) fn check_configuration(
     input: CheckInput,
     find_agent: &dyn Fn(&str) -> Option<DescribedAgent>,
     rehearse: Option<&Rehearser<'_>>,
     now: &Zoned,
+    inspect: &mut dyn FnMut(&RuleContext<'_>, &SbdSetup),
 ) -> Result<CheckReport, CheckError> {
     let CheckInput { cib, corosync, gaps, sbd_settings, sbd_dump, mut remarks, .. } = input;
     let mut root = cib.ok_or(CheckError::NoInput)?;
@@ -123,6 +125,7 @@ fn check_configuration(
         quorum: quorum.as_ref(),
         quorum_error,
     };
+    inspect(&context, &sbd);
     remarks.push(version::remark(&setup.cib.options.version));
     remarks.extend(setup.remarks());
     let mut findings = rules::findings(&context);

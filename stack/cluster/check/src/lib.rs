@@ -35,6 +35,7 @@ mod simulation;
 mod text;
 mod unsafe_bugs;
 mod version;
+mod wiring;
 
 pub use acceptance::{Acceptance, AcceptanceError};
 pub use agents::{DescribedAgent, MetadataOrigin, installed_or_known, known_agent, printed_or_known};
@@ -54,3 +55,4 @@ pub use report::{
     RouteDevice,
 };
 pub use version::ReportedVersion;
+pub use wiring::{ClusterWiring, WiredDevice, WiredOutlet, read_wiring};

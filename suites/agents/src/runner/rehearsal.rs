@@ -6,6 +6,7 @@
 //! A *model* is an emulated device that lists the agent. The *usual call* has that device's own first plug, and none of the
 //! cluster's options.
 
+mod fitting;
 mod options;
 mod plugs;
 mod stage;
@@ -19,7 +20,9 @@ use fencelab_base::sync::lock;
 use fencelab_devices::DeviceSpec;
 use fencelab_exec::testability;
 
-use self::options::{PassedOptions, is_harmless_plug};
+pub use self::fitting::{FittedDevice, FittedOptions, harmless_options};
+use self::options::PassedOptions;
+pub use self::options::is_harmless_plug;
 use self::plugs::FittedPlugs;
 use self::stage::{CallResult, RehearsalStage};
 use crate::exec::loopback::ProcessEnvironment;

@@ -13,11 +13,10 @@ use std::process::{Command, ExitCode};
 
 use fencelab_serve::Network;
 use nix::sched::{CloneFlags, setns, unshare};
-use nix::unistd::{getegid, geteuid};
 
 use super::{SandboxError, mounts};
 use crate::isolation::helper as network;
-use crate::namespaces::{become_program, start_loopback, step};
+use crate::namespaces::{OWN_PROCESS, become_program, become_root_of_new_namespace, start_loopback, step};
 use crate::sandbox_entry::{
     ENTER, ENTER_FOR_FORKS, HELPER, NOT_STARTED_CODE, NOT_STARTED_WORDS, own_program, use_helper,
 };
@@ -72,7 +71,7 @@ fn keep(user_namespace: Option<&Path>) -> io::Result<()> {
         Some(path) => {
             step("joining the user namespace", setns(File::open(path)?, CloneFlags::CLONE_NEWUSER))?
         }
-        None => become_root_of_new_namespace()?,
+        None => become_root_of_new_namespace(OWN_PROCESS)?,
     }
     step("new network and mount namespaces", unshare(CloneFlags::CLONE_NEWNET | CloneFlags::CLONE_NEWNS))?;
     step("starting the loopback interface", start_loopback())?;
@@ -96,19 +95,8 @@ fn enter(keeper: &OsStr, keeps_rights: bool, program: &OsStr, args: &[OsString])
     }
     // Root of a nested namespace has no rights over the mounts and the network, so it cannot uncover the home.
     if !keeps_rights {
-        become_root_of_new_namespace()?;
+        become_root_of_new_namespace(OWN_PROCESS)?;
     }
     step(folder.display(), std::env::set_current_dir(&folder))?;
     become_program(program, args)
-}
-
-/// Makes a user namespace in which the present user is root (user_namespaces(7)).
-fn become_root_of_new_namespace() -> io::Result<()> {
-    let files = [
-        ("setgroups", "deny".to_owned()),
-        ("uid_map", format!("0 {} 1", geteuid())),
-        ("gid_map", format!("0 {} 1", getegid())),
-    ];
-    step("a new user namespace", unshare(CloneFlags::CLONE_NEWUSER))?;
-    files.iter().try_for_each(|(name, text)| step(name, fs::write(format!("/proc/self/{name}"), text)))
 }

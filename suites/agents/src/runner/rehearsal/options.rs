@@ -5,8 +5,11 @@
 
 use std::collections::BTreeMap;
 
+use fencelab_devices::DeviceSpec;
+
+use crate::model::flag;
 use crate::model::metadata::AgentMetadata;
-use crate::model::protocol::AgentOptions;
+use crate::model::protocol::{self, AgentOptions};
 use crate::model::required::are_alternatives;
 
 /// The options that decide which plug a word means.
@@ -88,6 +91,32 @@ impl PassedOptions {
     }
 }
 
+/// Returns the options that reach an emulated device, in the way that is most like the cluster's, such as SSH or telnet.
+pub(super) fn connection_options(
+    spec: &DeviceSpec,
+    given: &BTreeMap<String, String>,
+    metadata: &AgentMetadata,
+) -> AgentOptions {
+    let agreement = |way: &AgentOptions| {
+        way.iter().filter(|(name, value)| has_value(name, value, given, metadata)).count()
+    };
+    let ways = protocol::for_device(spec).connection_options(metadata);
+    // Of equal ways, `max_by_key` takes the last, and the usual way is the first.
+    ways.into_iter().rev().max_by_key(agreement).unwrap_or_default()
+}
+
+/// Returns whether an option has this value in the cluster's call, be it by default. All words for a flag that is set are alike.
+pub(super) fn has_value(
+    name: &str,
+    value: &str,
+    given: &BTreeMap<String, String>,
+    metadata: &AgentMetadata,
+) -> bool {
+    let default = metadata.parameters.get(name).and_then(|parameter| parameter.default.as_ref());
+    let Some(actual) = given.get(name).or(default) else { return false };
+    actual == value || (flag::is_set(actual) && flag::is_set(value))
+}
+
 /// Returns whether an option has a default, or a value under any of its names or from a script.
 pub(super) fn is_given(name: &str, given: &BTreeMap<String, String>, metadata: &AgentMetadata) -> bool {
     let parameter = metadata.parameters.get(name);
@@ -124,7 +153,8 @@ fn is_harmless_word(word: &str) -> bool {
 }
 
 /// Returns whether a plug consists of harmless words. Names of machines have blanks, and ports of switches have slashes.
-pub(super) fn is_harmless_plug(plug: &str) -> bool {
+#[must_use]
+pub fn is_harmless_plug(plug: &str) -> bool {
     let is_harmless = |part: &str| part.trim().split([' ', '/']).all(is_harmless_word);
     plug.len() <= PLUG_MAX
         && !plug.contains("..")

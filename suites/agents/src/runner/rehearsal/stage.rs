@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use fencelab_devices::{DeviceSpec, Power, RequestOutcome};
 
-use super::options::{is_given, is_supplied};
+use super::options::{connection_options, is_given, is_supplied};
 use super::plugs::FittedPlugs;
 use super::{CallMistake, ClusterCall, RehearsalObstacle, WrongSetting};
 use crate::exec::discovery::AgentUnderTest;
@@ -18,7 +18,6 @@ use crate::model::call_detail::CallDetail;
 use crate::model::case::{Action, Case, SWITCH};
 use crate::model::case_runs::RequiredRuns;
 use crate::model::environment::AgentVariables;
-use crate::model::flag;
 use crate::model::metadata::AgentMetadata;
 use crate::model::protocol::{self, AgentOptions};
 use crate::model::run::{AgentExit, AgentRun};
@@ -267,7 +266,7 @@ impl<'a> RehearsalStage<'a> {
         // With this seed, all other plugs have their described states.
         case.seed = 0;
         case.also = others.to_vec();
-        case.options = self.connection_options(&spec);
+        case.options = connection_options(&spec, &self.call.options, self.metadata());
         case.options.extend(options.clone());
         // The case names the plugs by their ids. With `names`, the agent gets the cluster's words in their place.
         if plugs.is_usual && self.metadata().parameters.contains_key(SWITCH) {
@@ -287,22 +286,6 @@ impl<'a> RehearsalStage<'a> {
             None if self.stop.is_requested() => Err(RehearsalObstacle::Interrupted),
             None => Err(RehearsalObstacle::Machine("the emulated device could not be started".to_owned())),
         }
-    }
-
-    /// Returns the options that reach the emulated device, in the way that is most like the cluster's, such as SSH or telnet.
-    fn connection_options(&self, spec: &DeviceSpec) -> AgentOptions {
-        let agreement =
-            |way: &AgentOptions| way.iter().filter(|(name, value)| self.cluster_has(name, value)).count();
-        let ways = protocol::for_device(spec).connection_options(self.metadata());
-        // Of equal ways, `max_by_key` takes the last, and the usual way is the first.
-        ways.into_iter().rev().max_by_key(agreement).unwrap_or_default()
-    }
-
-    /// Returns whether an option has this value in the cluster's call, be it by default. All words for a flag that is set are alike.
-    fn cluster_has(&self, name: &str, value: &str) -> bool {
-        let default = self.metadata().parameters.get(name).and_then(|parameter| parameter.default.as_ref());
-        let Some(actual) = self.call.options.get(name).or(default) else { return false };
-        actual == value || (flag::is_set(actual) && flag::is_set(value))
     }
 
     /// Returns the device with a sandbox, so that no packet can leave whatever the agent makes of its options.

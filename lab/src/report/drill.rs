@@ -1,0 +1,183 @@
+//! Renders the result of `fencelab drill` as text, as a page and as JUnit, and reads its JSON.
+
+mod lanes;
+
+use std::fmt::Write;
+use std::path::Path;
+
+use anyhow::Context;
+use fencelab_base::input::InputKind;
+use fencelab_drill::{DrillReport, DrillVerdict, ScenarioReport, ScenarioVerdict};
+use fencelab_host::terminal::{harmless_lines, harmless_page};
+use maud::{Markup, PreEscaped, html};
+use quick_junit::{NonSuccessKind, Report, TestCase, TestCaseStatus, TestSuite};
+
+use super::answer::with_code;
+use super::page;
+use crate::exit::{ExitKind, OrExit, VerbError};
+use crate::wording::counted;
+use crate::{output, terminal};
+
+/// Reads the JSON of a drill.
+pub(crate) fn read(path: &Path) -> Result<DrillReport, VerbError> {
+    let bytes = output::read(path, InputKind::Report)?;
+    let text = String::from_utf8_lossy(&bytes);
+    let report = serde_json::from_str::<DrillReport>(text.trim_start_matches('\u{feff}'))
+        .with_context(|| format!("{} is not what `fencelab drill --json` writes", path.display()))
+        .or_exit(ExitKind::Input)?;
+
+    if report.format.split('.').next() != DrillReport::FORMAT.split('.').next() {
+        let words = format!("{} has the format {}; use a newer fencelab", path.display(), report.format);
+        return Err(VerbError::new(ExitKind::Input, words));
+    }
+    Ok(report)
+}
+
+fn cluster_name(report: &DrillReport) -> String {
+    format!(
+        "{} ({})",
+        report.cluster.as_deref().unwrap_or("The cluster"),
+        counted(report.nodes.len(), "node")
+    )
+}
+
+/// Returns how the result differs from the baseline.
+fn comparison(report: &DrillReport) -> Option<String> {
+    match report.regressions.as_deref()? {
+        [] if report.verdict == DrillVerdict::NotDrilled => None,
+        [] => Some("No worse than the baseline.".to_owned()),
+        regressions => Some(format!("WORSE than the baseline. {}", regressions.join(" "))),
+    }
+}
+
+/// Returns the sentences about what the result rests on.
+fn basis(report: &DrillReport) -> Vec<String> {
+    let mut lines = Vec::new();
+    if !report.real.is_empty() {
+        let devices = String::from_iter(report.emulated.iter().map(|device| format!("{device}; ")));
+        lines.push(format!("Real: {}. Emulated: {devices}all services.", report.real.join(", ")));
+    }
+    lines.extend(report.remarks.iter().cloned());
+    lines.extend(report.logs.iter().map(|folder| format!("The logs of the nodes are in {folder}.")));
+    lines
+}
+
+pub(crate) fn text(report: &DrillReport) -> String {
+    let wrap = |text: &str, indent| terminal::wrap_text(text, indent, terminal::width());
+    let headline = format!("{}: {}. {}", cluster_name(report), report.verdict.label(), report.answer.what);
+    let mut text =
+        String::from_iter(comparison(report).iter().chain([&headline]).map(|line| wrap(line, 0) + "\n"));
+    if let Some(advice) = &report.answer.advice {
+        let _ = writeln!(text, "Do:  {}", advice.replace('\n', "\n     "));
+    }
+
+    let widest =
+        |width: fn(&ScenarioReport) -> usize| report.scenarios.iter().map(width).max().unwrap_or_default();
+    let (label_width, title_width) =
+        (widest(|it| it.verdict.label().len()), widest(|it| it.title.chars().count()));
+    if !report.scenarios.is_empty() {
+        text.push('\n');
+    }
+    for scenario in &report.scenarios {
+        let mut start =
+            format!("  {:label_width$}  {:title_width$}  ", scenario.verdict.label(), scenario.title);
+        let indent = start.chars().count();
+        for outcome in &scenario.outcomes {
+            let _ = writeln!(text, "{start}{}", wrap(outcome, indent));
+            start = " ".repeat(indent);
+        }
+    }
+
+    let basis = basis(report);
+    if !basis.is_empty() {
+        let _ = writeln!(text, "\n{}", Vec::from_iter(basis.iter().map(|line| wrap(line, 0))).join("\n"));
+    }
+    harmless_lines(&text)
+}
+
+pub(crate) fn html(report: &DrillReport) -> String {
+    let look = match report.verdict {
+        DrillVerdict::Survives => "good",
+        DrillVerdict::Fails => "bad",
+        DrillVerdict::NotDrilled => "odd",
+    };
+    let title = format!("Drill of {}", report.cluster.as_deref().unwrap_or("a cluster"));
+    let mut scenarios = Vec::from_iter(&report.scenarios);
+    scenarios.sort_by_key(|scenario| scenario.verdict != ScenarioVerdict::Failed);
+
+    let body = html! {
+        style { (PreEscaped(lanes::STYLE)) }
+        (page::head(&title, &html! { (report.nodes.join(", ")) }, (look, report.verdict.label())))
+        div.card.(look) {
+            @if let Some(comparison) = comparison(report) { p { b { (comparison) } } }
+            h3 { (with_code(&report.answer.what)) }
+            @match &report.answer.advice {
+                Some(advice) if advice.starts_with("pcs ") => { (page::copyable("fix", advice)) }
+                Some(advice) => { p { b { "Do: " } (with_code(advice)) } }
+                None => {}
+            }
+        }
+        @for scenario in scenarios { (scenario_card(scenario, &report.nodes)) }
+        footer {
+            @for line in basis(report) { p { (with_code(&line)) } }
+            p { "fencelab " (env!("CARGO_PKG_VERSION")) ". No real device was contacted." }
+        }
+    };
+    page::render(&title, body)
+}
+
+fn scenario_card(scenario: &ScenarioReport, nodes: &[String]) -> Markup {
+    let look = match scenario.verdict {
+        ScenarioVerdict::Survived => "good",
+        ScenarioVerdict::Failed => "bad",
+        ScenarioVerdict::Blocked | ScenarioVerdict::NotDrilled => "odd",
+    };
+    let runs = scenario.typical_runs();
+    html! {
+        details.card.(look) open {
+            summary { span.pill.(look) { (scenario.verdict.label()) } h3 { "If " (scenario.title) } }
+            @for (number, outcome) in scenario.outcomes.iter().enumerate() {
+                p { (outcome) }
+                @if let Some(run) = runs.get(number) { div.scroll { (lanes::drawing(run, nodes)) } }
+            }
+        }
+    }
+}
+
+/// Renders a case for each scenario. With a baseline, only the case of the comparison can fail.
+pub(crate) fn junit(report: &DrillReport) -> Result<String, VerbError> {
+    let mut suite = TestSuite::new(cluster_name(report));
+    let mut add_case = |name: &str, mut status: TestCaseStatus, text: &str| {
+        status.set_message(text);
+        let mut case = TestCase::new(name, status);
+        case.set_classname("drill").set_system_out(text);
+        suite.add_test_case(case);
+    };
+    let error = || TestCaseStatus::non_success(NonSuccessKind::Error);
+    let failure = || TestCaseStatus::non_success(NonSuccessKind::Failure);
+
+    if report.verdict == DrillVerdict::NotDrilled {
+        add_case("the drill is complete", error(), &report.answer.what);
+    }
+    if let Some(text) = comparison(report) {
+        let is_worse = report.regressions.as_ref().is_some_and(|regressions| !regressions.is_empty());
+        add_case(
+            "no worse than the baseline",
+            if is_worse { failure() } else { TestCaseStatus::success() },
+            &text,
+        );
+    }
+    for scenario in &report.scenarios {
+        let status = match scenario.verdict {
+            ScenarioVerdict::Survived => TestCaseStatus::success(),
+            ScenarioVerdict::Failed if report.regressions.is_none() => failure(),
+            ScenarioVerdict::Failed | ScenarioVerdict::Blocked => TestCaseStatus::skipped(),
+            ScenarioVerdict::NotDrilled => error(),
+        };
+        add_case(&scenario.title, status, &scenario.outcomes.join("\n"));
+    }
+
+    let mut junit = Report::new("fencelab drill");
+    junit.add_test_suite(suite);
+    junit.to_string().map(|text| harmless_page(&text)).or_exit(ExitKind::System)
+}

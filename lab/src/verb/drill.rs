@@ -1,0 +1,261 @@
+//! `fencelab drill`: runs a cluster from its files, breaks it, and judges it by the true state.
+
+mod progress;
+
+use std::collections::BTreeSet;
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use anyhow::Context;
+use fencelab_check::{CheckInput, CheckReport, ClusterWiring};
+use fencelab_devices::fault::Fault;
+use fencelab_drill::{
+    Cable, DrillError, DrillReport, DrillRequest, DrillSetup, DrillVerdict, EventKind, ModelChoice,
+    ScenarioChoice, ScenarioVerdict, SetupOptions,
+};
+use fencelab_suites::StopHandle;
+
+use self::progress::DrillProgressBar;
+use super::check;
+use crate::corpus::CorpusArgs;
+use crate::exit::{ExitKind, OrExit, VerbError};
+use crate::report::drill as pages;
+use crate::{output, signals};
+
+/// The folder in which each drill gets a folder for its logs.
+const LOGS: &str = "drill-logs";
+
+/// Options of `drill`.
+#[derive(clap::Args, Debug)]
+#[command(after_help = "Examples:\n  fencelab drill cib.xml corosync.conf --html drill.html\n  \
+    fencelab drill cib.xml corosync.conf --event split --runs 10\n  \
+    fencelab drill cib.xml corosync.conf --baseline before.json\n\n\
+    It needs corosync, Pacemaker and the fence agents, but not root. It contacts no real device, and runs no real service.\n\
+    The exit code is 1 if the cluster fails, and 8 if it was not drilled (docs/drill.md).")]
+pub(crate) struct DrillArgs {
+    /// The configuration, in any form that `check` reads. Without a file, this cluster node is read.
+    #[arg(value_name = "FILE")]
+    files: Vec<PathBuf>,
+    /// Play only these events: split, hang, power-loss, stop-fails or dead-device. The cluster must survive each.
+    #[arg(long, value_name = "EVENT", value_delimiter = ',')]
+    event: Vec<EventKind>,
+    /// Let the events happen to these nodes, instead of one of each kind.
+    #[arg(long, value_name = "NODE", value_delimiter = ',')]
+    node: Vec<String>,
+    /// Play each scenario N times. By default, a split of two nodes is played 4 times and all else once.
+    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u16).range(1..=1000))]
+    runs: Option<u16>,
+    /// Give all devices, or one, a fault from the event on, for example 'bmc1=not-done@off'.
+    #[arg(long, value_name = "[RESOURCE=]EXPR")]
+    fault: Vec<String>,
+    /// Emulate a fence device by this model, or by a folder of `fencelab new`.
+    #[arg(long, value_name = "[RESOURCE=]DEVICE")]
+    device: Vec<String>,
+    /// Say which node a plug really powers, if the configuration is wrong about it.
+    #[arg(long, value_name = "RESOURCE[:PLUG]=NODE")]
+    cable: Vec<Cable>,
+    /// The time that a node takes from the return of its power to the start of corosync.
+    #[arg(long, value_name = "SECONDS", default_value_t = 30)]
+    boot: u16,
+    /// Run the programs of the system that is unpacked in this folder, to try another version.
+    #[arg(long, value_name = "DIR")]
+    system: Option<PathBuf>,
+    /// Run our fence agents instead of the installed ones.
+    #[arg(long)]
+    our_agents: bool,
+    /// Run our fencing daemon instead of Pacemaker's on these nodes.
+    #[arg(long, value_name = "NODE", value_delimiter = ',')]
+    our_fencer: Vec<String>,
+    /// The number of clusters that run at the same time.
+    #[arg(long, short, value_name = "N", value_parser = clap::value_parser!(u16).range(1..))]
+    jobs: Option<u16>,
+    /// Fail only if an outcome is worse than in this JSON report, or a recovery is clearly slower.
+    #[arg(long, value_name = "FILE")]
+    baseline: Option<PathBuf>,
+    /// Keep the logs of the nodes in this new folder, instead of one below drill-logs.
+    #[arg(long, value_name = "DIR")]
+    logs: Option<PathBuf>,
+    /// Write the result as JSON. With `-`, it is printed instead of the text.
+    #[arg(long, value_name = "FILE", num_args = 0..=1, default_missing_value = "-")]
+    json: Option<PathBuf>,
+    /// Write the result as a page with a lane for each node.
+    #[arg(long, value_name = "FILE")]
+    html: Option<PathBuf>,
+    /// Write the result as JUnit.
+    #[arg(long, value_name = "FILE")]
+    junit: Option<PathBuf>,
+    #[command(flatten)]
+    corpus: CorpusArgs,
+}
+
+impl From<DrillError> for VerbError {
+    fn from(error: DrillError) -> Self {
+        let exit = if matches!(error, DrillError::Usage(_)) { ExitKind::Usage } else { ExitKind::Untested };
+        Self { exit, error: error.into() }
+    }
+}
+
+pub(crate) fn run(args: &DrillArgs) -> Result<ExitKind, VerbError> {
+    [&args.json, &args.html, &args.junit]
+        .into_iter()
+        .flatten()
+        .try_for_each(|path| output::check_writable(path, true))?;
+    let baseline = args.baseline.as_deref().map(pages::read).transpose()?;
+    let source = check::source_of(&args.files);
+    let input = check::read_files(&args.files, None, &source).or_exit(ExitKind::Input)?;
+    let (wiring, check) =
+        read_wiring(input).with_context(|| format!("cannot drill {source}")).or_exit(ExitKind::Input)?;
+
+    let options = setup_options(args, &wiring)?;
+    let request = request(args, &wiring, baseline.as_ref())?;
+    let mut report = match DrillSetup::new(wiring, check.clone(), &options) {
+        Ok(setup) => play(&setup, &request)?,
+        Err(error @ DrillError::Usage(_)) => return Err(error.into()),
+        Err(reason) => DrillReport::not_drilled(&check, &reason),
+    };
+    report.regressions = baseline.map(|baseline| fencelab_drill::compare(&baseline, &report));
+
+    save(args, &report)?;
+    Ok(exit_kind(&report))
+}
+
+/// Checks a configuration, and finds out which outlet powers which node.
+pub(crate) fn read_wiring(input: CheckInput) -> anyhow::Result<(ClusterWiring, CheckReport)> {
+    Ok(fencelab_check::read_wiring(input, &check::describe_agent, &jiff::Zoned::now())?)
+}
+
+/// Returns the options for a cluster on this machine, with our own programs where they are asked for.
+pub(crate) fn local_options(
+    corpus: &CorpusArgs,
+    wiring: &ClusterWiring,
+    uses_our_agents: bool,
+    our_fencer: &[String],
+) -> Result<SetupOptions, VerbError> {
+    let agents = BTreeSet::from_iter(wiring.devices.iter().map(|device| device.agent.as_str()));
+    let models = check::find_models(&corpus.all()?, &agents);
+    let fencer = (!our_fencer.is_empty()).then(|| own_program("fencelab-fenced")).transpose()?;
+    Ok(SetupOptions {
+        system: PathBuf::from("/"),
+        models: models.into_iter().map(|(agent, models)| (agent.to_owned(), models)).collect(),
+        chosen_models: Vec::new(),
+        cables: Vec::new(),
+        boot_time: Duration::ZERO,
+        agents: uses_our_agents.then(|| own_program("fence-agents")).transpose()?,
+        fencer: fencer.map(|program| (program, our_fencer.to_vec())),
+    })
+}
+
+/// Returns the path of another of our programs, which is installed beside this one.
+fn own_program(name: &str) -> Result<PathBuf, VerbError> {
+    let path = std::env::current_exe().or_exit(ExitKind::System)?.with_file_name(name);
+    if !path.is_file() {
+        let words = format!("{} is missing; docs/stack/pacemaker.md says what to install", path.display());
+        return Err(VerbError::new(ExitKind::Untested, words));
+    }
+    Ok(path)
+}
+
+fn setup_options(args: &DrillArgs, wiring: &ClusterWiring) -> Result<SetupOptions, VerbError> {
+    let mut options = local_options(&args.corpus, wiring, args.our_agents, &args.our_fencer)?;
+    options.cables.clone_from(&args.cable);
+    options.boot_time = Duration::from_secs(args.boot.into());
+    if let Some(folder) = &args.system {
+        let root =
+            folder.canonicalize().with_context(|| format!("cannot use the system in {}", folder.display()));
+        options.system = root.or_exit(ExitKind::Input)?;
+    }
+
+    for word in &args.device {
+        let named = word.split_once('=').filter(|_| !Path::new(word).exists());
+        let model = args.corpus.device(named.map_or(word.as_str(), |(_, device)| device))?;
+        options.chosen_models.push(ModelChoice { resource: named.map(|(id, _)| id.to_owned()), model });
+    }
+    Ok(options)
+}
+
+fn request(
+    args: &DrillArgs,
+    wiring: &ClusterWiring,
+    baseline: Option<&DrillReport>,
+) -> Result<DrillRequest, VerbError> {
+    let mut faults = Vec::new();
+    for word in &args.fault {
+        // An expression may have a `=` of its own.
+        let named =
+            word.split_once('=').filter(|(id, _)| wiring.devices.iter().any(|device| device.id == *id));
+        let parsed = Fault::parse_all(named.map_or(word.as_str(), |(_, expression)| expression));
+        faults
+            .push((named.map(|(id, _)| id.to_owned()), parsed.context("--fault").or_exit(ExitKind::Usage)?));
+    }
+
+    let earlier = baseline.iter().flat_map(|baseline| &baseline.scenarios).map(|old| old.scenario.clone());
+    let choice = ScenarioChoice {
+        events: args.event.clone(),
+        nodes: args.node.clone(),
+        runs: args.runs.map(usize::from),
+        earlier: earlier.collect(),
+    };
+    Ok(DrillRequest {
+        choice,
+        faults,
+        jobs: args.jobs.map(usize::from),
+        logs: log_folder(args.logs.as_deref())?,
+    })
+}
+
+fn log_folder(named: Option<&Path>) -> Result<PathBuf, VerbError> {
+    let Some(folder) = named else {
+        let time = jiff::Zoned::now().strftime("%Y%m%d-%H%M%S").to_string();
+        return Ok(Path::new(LOGS).join(format!("{time}-{}", std::process::id())));
+    };
+    if folder.read_dir().map_or(folder.exists(), |mut entries| entries.next().is_some()) {
+        return Err(VerbError::new(
+            ExitKind::Refused,
+            format!("{} is not empty; give --logs a new folder", folder.display()),
+        ));
+    }
+    Ok(folder.to_owned())
+}
+
+fn play(setup: &DrillSetup, request: &DrillRequest) -> Result<DrillReport, VerbError> {
+    let stop = StopHandle::default();
+    signals::ask_to_stop(stop.clone())?;
+    signals::raise_file_limit();
+
+    let bar = DrillProgressBar::start();
+    let result = fencelab_drill::run_drill(setup, request, &stop, &|progress| bar.show(progress));
+    bar.finish();
+    match result {
+        Err(DrillError::Machine(reason)) => Err(VerbError::new(
+            ExitKind::System,
+            format!("cannot write the logs to {}: {reason}", request.logs.display()),
+        )),
+        other => Ok(other?),
+    }
+}
+
+/// Prints the report and writes its files. Each output is tried, even if an earlier one fails.
+fn save(args: &DrillArgs, report: &DrillReport) -> Result<(), VerbError> {
+    let json =
+        check::escape_non_ascii(&serde_json::to_string_pretty(report).or_exit(ExitKind::System)?) + "\n";
+    let json_file = args.json.as_ref().filter(|path| *path != Path::new("-"));
+    let text = if args.json.is_some() && json_file.is_none() { json.clone() } else { pages::text(report) };
+
+    let results = [
+        Some(output::to_stdout(text.as_bytes())),
+        json_file.map(|path| output::to_file(path, json.as_bytes())),
+        args.html.as_ref().map(|path| output::to_file(path, pages::html(report).as_bytes())),
+        args.junit.as_ref().map(|path| output::to_file(path, pages::junit(report)?.as_bytes())),
+    ];
+    results.into_iter().flatten().collect()
+}
+
+fn exit_kind(report: &DrillReport) -> ExitKind {
+    let is_complete = report.scenarios.iter().all(|scenario| scenario.verdict != ScenarioVerdict::NotDrilled);
+    match (report.verdict, report.regressions.as_deref()) {
+        (_, Some([_, ..])) | (DrillVerdict::Fails, None) => ExitKind::Findings,
+        (DrillVerdict::Survives, _) => ExitKind::Success,
+        (DrillVerdict::Fails, Some([])) if is_complete => ExitKind::Success,
+        (DrillVerdict::Fails | DrillVerdict::NotDrilled, _) => ExitKind::Untested,
+    }
+}

@@ -1,0 +1,147 @@
+//! The jobs for which the program starts itself, because only a process without threads can change its user namespace.
+//!
+//! Each cluster has a *hub*, which owns its user namespace, its switch and the disks of its nodes. Each boot of a node has
+//! a launcher, which makes the node's namespaces, and an init, which takes requests from the drill. The hub and the init
+//! end when their standard input does, so nothing outlives the drill.
+
+mod init;
+mod root;
+
+use std::ffi::{OsStr, OsString};
+use std::fs::File;
+use std::io::{self, Write};
+use std::os::fd::AsFd;
+use std::os::unix::net::UnixStream;
+use std::os::unix::process::CommandExt;
+use std::path::{Path, PathBuf};
+use std::process::{Command, ExitCode};
+
+use fencelab_exec::namespaces::{OWN_PROCESS, become_program, become_root_of_new_namespace, step};
+use fencelab_serve::Network;
+use nix::mount::{MsFlags, mount};
+use nix::sched::{CloneFlags, setns, unshare};
+use serde::{Deserialize, Serialize};
+
+/// The first argument of a hub.
+pub(crate) const HUB: &str = "drill-hub";
+/// The first argument of a launcher. The process id of the hub follows.
+pub(crate) const LAUNCHER: &str = "drill-node";
+/// The first argument of a process that runs a program in the network of another. Its id and the program follow.
+pub(crate) const IN_NETWORK: &str = "drill-network";
+const INIT: &str = "drill-init";
+
+/// The line that a hub prints when it is ready. Any other line says what has failed.
+pub(crate) const READY: &str = "ready";
+/// The file of a node to which its witnesses and alerts append.
+pub(crate) const JOURNAL: &str = "/run/drill/journal";
+/// The folder of resource agents. A node has only the witness there.
+pub(crate) const RESOURCE_AGENTS: &str = "/usr/lib/ocf/resource.d";
+/// The hub covers this folder with its own memory. No file of the user can lie below it.
+const HUB_MEMORY: &str = "/sys";
+
+/// What the file system of a node consists of.
+#[derive(Clone, Debug, Default, Deserialize, Serialize)]
+pub(crate) struct NodeLayout {
+    pub(crate) name: String,
+    /// The number of its disk, which outlasts a boot.
+    pub(crate) disk: usize,
+    /// The root of the system whose programs it runs.
+    pub(crate) system: PathBuf,
+    /// The files and folders of this machine that it may write to, each with its path inside.
+    pub(crate) shared: Vec<(PathBuf, PathBuf)>,
+    /// The programs that take the place of installed ones, each with the path inside.
+    pub(crate) replacements: Vec<(PathBuf, PathBuf)>,
+    /// The paths and texts of the files that it gets, unless its disk has them.
+    pub(crate) files: Vec<(PathBuf, String)>,
+}
+
+/// A request to an init, which is one line of JSON.
+#[derive(Debug, Deserialize, Serialize)]
+pub(crate) enum NodeRequest {
+    /// Builds the file system. It is the first request.
+    Prepare(NodeLayout),
+    /// Starts a shell script, whose output goes to the console's log.
+    Start(String),
+    /// Runs a shell script, and answers with its output when it has ended.
+    Run(String),
+    /// Stops all processes.
+    Freeze,
+}
+
+/// The answer of an init.
+#[derive(Debug, Deserialize, Serialize)]
+pub(crate) enum NodeReply {
+    Done,
+    Failed(String),
+    Output(CommandOutput),
+}
+
+/// The result of a command on a node.
+#[derive(Clone, Debug, Default, Deserialize, Serialize)]
+pub(crate) struct CommandOutput {
+    pub(crate) is_success: bool,
+    /// Standard output and standard error.
+    pub(crate) text: String,
+}
+
+/// Returns the command that starts this program for a job. Ctrl-C does not reach it.
+pub(crate) fn command(job: &str) -> Command {
+    let mut command = Command::new("/proc/self/exe");
+    command.arg0("fencelab").arg(job).env_clear().current_dir("/").process_group(0);
+    command
+}
+
+/// Does a job for a drill if this process was started for one, and returns its exit code. Drills work only in a
+/// program whose `main` calls this first.
+#[must_use]
+pub fn run_helper() -> Option<ExitCode> {
+    let words: Vec<OsString> = std::env::args_os().skip(1).collect();
+    let result = match words.as_slice() {
+        [job] if job == HUB => keep_hub(),
+        [job, hub] if job == LAUNCHER => launch_node(hub),
+        [job] if job == INIT => init::run(),
+        [job, process, program, args @ ..] if job == IN_NETWORK => {
+            join(process, &["user", "net"]).and_then(|()| become_program(program, args)).map(drop)
+        }
+        _ => return None,
+    };
+
+    let Err(error) = result else { return Some(ExitCode::SUCCESS) };
+    let _ = writeln!(io::stdout(), "{}", error.to_string().replace('\n', " "));
+    Some(ExitCode::FAILURE)
+}
+
+/// Makes the namespaces of a cluster, and then the sockets of its devices until standard input ends.
+fn keep_hub() -> io::Result<()> {
+    become_root_of_new_namespace(OWN_PROCESS)?;
+    step("new network and mount namespaces", unshare(CloneFlags::CLONE_NEWNET | CloneFlags::CLONE_NEWNS))?;
+    let private = MsFlags::MS_REC | MsFlags::MS_PRIVATE;
+    step("making all mounts private", mount(None::<&str>, "/", None::<&str>, private, None::<&str>))?;
+    root::mount_memory(Path::new(HUB_MEMORY))?;
+
+    writeln!(io::stdout(), "{READY}")?;
+    Network::provide_sockets(&UnixStream::from(io::stdin().as_fd().try_clone_to_owned()?))
+}
+
+/// Makes the namespaces of a node, and waits until its init and all other processes in them have ended.
+fn launch_node(hub: &OsStr) -> io::Result<()> {
+    join(hub, &["user", "mnt"])?;
+    let namespaces = CloneFlags::CLONE_NEWNET
+        | CloneFlags::CLONE_NEWNS
+        | CloneFlags::CLONE_NEWUTS
+        | CloneFlags::CLONE_NEWIPC
+        | CloneFlags::CLONE_NEWPID;
+    step("the namespaces of a node", unshare(namespaces))?;
+
+    let mut init = Command::new("/proc/self/exe");
+    init.arg0("fencelab").arg(INIT).status().map(drop)
+}
+
+fn join(process: &OsStr, names: &[&str]) -> io::Result<()> {
+    let folder = Path::new("/proc").join(process).join("ns");
+    let files: io::Result<Vec<File>> = names.iter().map(|name| File::open(folder.join(name))).collect();
+    for file in step("opening a namespace", files)? {
+        step("joining a namespace", setns(file, CloneFlags::empty()))?;
+    }
+    Ok(())
+}

@@ -1,0 +1,236 @@
+//! Judges a timeline by the true state.
+
+use serde::{Deserialize, Serialize};
+
+use crate::service::Service;
+use crate::state::ClusterState;
+use crate::wording::join_with_and;
+use crate::{NodeChange, TimelineEntry};
+
+/// The number of times after which a node that goes off again and again is in a loop.
+const LOOP_LENGTH: usize = 3;
+
+/// The ways in which a cluster can fail, from the gravest.
+#[derive(Clone, Copy, Debug, Deserialize, Eq, Ord, PartialEq, PartialOrd, Serialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum ProblemKind {
+    /// A service is active on more nodes than it may be.
+    RunsTwice,
+    /// The cluster counts a node as fenced that never went off.
+    FalseFencing,
+    /// All nodes are off at the same time.
+    NobodySurvives,
+    /// A node goes off that had nothing to do with the event.
+    WrongNodeOff,
+    /// The fencing goes on after the first loser has booted.
+    FenceLoop,
+    /// The failed node is not fenced.
+    NotFenced,
+    /// A service does not return.
+    ServiceDown,
+}
+
+impl ProblemKind {
+    /// Returns whether the cluster only waits, which harms no data and no other node.
+    pub(crate) fn is_waiting(self) -> bool {
+        matches!(self, Self::NotFenced | Self::ServiceDown)
+    }
+}
+
+/// Something that has gone wrong in a run.
+#[derive(Clone, Debug, Deserialize, PartialEq, Serialize)]
+pub struct Problem {
+    /// Its kind.
+    pub kind: ProblemKind,
+    /// What has happened, as a part of a sentence.
+    pub text: String,
+}
+
+/// What has come of an event.
+#[derive(Clone, Debug, Default, Deserialize, PartialEq, Serialize)]
+pub struct RunOutcome {
+    /// The outcome in one line.
+    pub summary: String,
+    /// What has gone wrong, from the gravest.
+    pub problems: Vec<Problem>,
+    /// The nodes that have gone off, in order.
+    pub went_off: Vec<String>,
+    /// The time from the failure until a node was off and the cluster knew that.
+    pub fenced_seconds: Option<f64>,
+    /// The time from the failure until the fencing had ended and all services ran.
+    pub recovered_seconds: Option<f64>,
+}
+
+/// What a cluster should do after an event.
+pub(crate) struct Expectation<'a> {
+    pub(crate) services: &'a [Service],
+    /// The nodes of which one should be fenced. After a split of two nodes, either may lose.
+    pub(crate) losers: Vec<&'a str>,
+}
+
+/// Judges the timeline of a run, in which the failure is at the time 0.
+pub(crate) fn judge(timeline: &[TimelineEntry], expectation: &Expectation<'_>) -> RunOutcome {
+    let (before, after) = timeline.split_at(timeline.partition_point(|entry| entry.seconds < 0.0));
+    let mut judge = Judge {
+        expectation,
+        state: ClusterState::after(before),
+        outcome: RunOutcome::default(),
+        reported: None,
+        has_rebooted: false,
+    };
+    let first_state = judge.state.clone();
+    after.iter().for_each(|entry| judge.follow(entry));
+    judge.finish(&first_state, after)
+}
+
+struct Judge<'a> {
+    expectation: &'a Expectation<'a>,
+    state: ClusterState<'a>,
+    outcome: RunOutcome,
+    /// The first report of a successful fencing of a node that may lose.
+    reported: Option<&'a TimelineEntry>,
+    has_rebooted: bool,
+}
+
+impl<'a> Judge<'a> {
+    fn follow(&mut self, entry: &'a TimelineEntry) {
+        self.state.apply(entry);
+        match entry.change {
+            NodeChange::PowerOff => self.follow_power_off(entry),
+            NodeChange::Booted => self.has_rebooted = true,
+            NodeChange::FencingSucceeded if self.expectation.losers.contains(&entry.subject.as_str()) => {
+                self.reported.get_or_insert(entry);
+            }
+            NodeChange::Started | NodeChange::Promoted => self.find_doubles(entry),
+            _ => {}
+        }
+
+        if self.reported.is_some_and(|report| self.outcome.went_off.contains(&report.subject)) {
+            self.outcome.fenced_seconds.get_or_insert(entry.seconds);
+        }
+        if self.outcome.fenced_seconds.is_some() && self.unavailable().is_empty() {
+            self.outcome.recovered_seconds.get_or_insert(entry.seconds);
+        }
+    }
+
+    fn follow_power_off(&mut self, entry: &TimelineEntry) {
+        let (node, seconds) = (&entry.node, entry.seconds);
+        let is_first_loser = self.outcome.went_off.first().is_none_or(|first| first == node);
+        self.outcome.went_off.push(node.clone());
+        let count = self.outcome.went_off.iter().filter(|other| *other == node).count();
+
+        if self.has_rebooted && !is_first_loser {
+            let first = &self.outcome.went_off[0];
+            self.add(
+                ProblemKind::FenceLoop,
+                format!("{first} boots again, and {node} goes off after {seconds:.0} s"),
+            );
+        } else if self.state.up.is_empty() {
+            let nodes = if self.expectation.losers.len() == 2 { "both" } else { "all" };
+            self.add(ProblemKind::NobodySurvives, format!("{nodes} nodes are off after {seconds:.0} s"));
+        } else if !self.expectation.losers.contains(&node.as_str()) {
+            self.add(
+                ProblemKind::WrongNodeOff,
+                format!("the wrong node, {node}, goes off after {seconds:.0} s"),
+            );
+        } else if count >= LOOP_LENGTH {
+            self.add(ProblemKind::FenceLoop, format!("{node} goes off {count} times"));
+        }
+    }
+
+    fn find_doubles(&mut self, entry: &TimelineEntry) {
+        let mut services = self.expectation.services.iter();
+        if let Some(service) =
+            services.find(|service| service.id == entry.subject && self.state.runs_too_often(service))
+        {
+            let text = format!("{} after {:.0} s", describe_place(service, &self.state), entry.seconds);
+            self.add(ProblemKind::RunsTwice, text);
+        }
+    }
+
+    fn unavailable(&self) -> Vec<&'a str> {
+        let services = self.expectation.services.iter().filter(|service| !self.state.is_available(service));
+        services.map(|service| service.id.as_str()).collect()
+    }
+
+    /// Adds a problem, unless there is one of its kind.
+    fn add(&mut self, kind: ProblemKind, text: String) {
+        if self.outcome.problems.iter().all(|problem| problem.kind != kind) {
+            self.outcome.problems.push(Problem { kind, text });
+        }
+    }
+
+    fn finish(mut self, first_state: &ClusterState<'_>, timeline: &[TimelineEntry]) -> RunOutcome {
+        if let Some(report) = self.reported.filter(|_| self.outcome.fenced_seconds.is_none()) {
+            self.add(
+                ProblemKind::FalseFencing,
+                format!("{} counts as fenced, but never goes off", report.subject),
+            );
+        }
+
+        // A run ends soon after any harm, so it does not show whether the cluster would still recover.
+        if self.outcome.problems.is_empty() {
+            if self.reported.is_none() {
+                let text = match self.expectation.losers[..] {
+                    [node] => format!("{node} is not fenced"),
+                    _ => "no node is fenced".to_owned(),
+                };
+                self.add(ProblemKind::NotFenced, text);
+            }
+            match self.unavailable()[..] {
+                [] => {}
+                [service] => self.add(ProblemKind::ServiceDown, format!("{service} stays down")),
+                ref services => {
+                    self.add(ProblemKind::ServiceDown, format!("{} stay down", name_some(services)))
+                }
+            }
+        }
+
+        self.outcome.problems.sort_by_key(|problem| problem.kind);
+        if self.outcome.problems.is_empty() {
+            self.outcome.summary = self.describe_recovery(first_state, timeline);
+        } else {
+            self.outcome.recovered_seconds = None;
+            self.outcome.summary =
+                Vec::from_iter(self.outcome.problems.iter().map(|it| it.text.as_str())).join("; ");
+        }
+        self.outcome
+    }
+
+    fn describe_recovery(&self, first_state: &ClusterState<'_>, timeline: &[TimelineEntry]) -> String {
+        let loser = self.reported.map_or("", |report| report.subject.as_str());
+        let fenced =
+            format!("{loser} is fenced after {:.0} s", self.outcome.fenced_seconds.unwrap_or_default());
+        let recovered = self.outcome.recovered_seconds.unwrap_or_default();
+
+        // Services may move again later, when the loser has returned.
+        let mut state = first_state.clone();
+        timeline.iter().take_while(|entry| entry.seconds <= recovered).for_each(|entry| state.apply(entry));
+        let has_moved = |service: &&Service| {
+            state.places(service).iter().any(|node| !first_state.places(service).contains(node))
+        };
+        match Vec::from_iter(self.expectation.services.iter().filter(has_moved))[..] {
+            [] => format!("{fenced}; no service moves"),
+            [service] => format!("{fenced}; {} after {recovered:.0} s", describe_place(service, &state)),
+            ref services => format!("{fenced}; {} services run again after {recovered:.0} s", services.len()),
+        }
+    }
+}
+
+fn describe_place(service: &Service, state: &ClusterState<'_>) -> String {
+    let verb = if service.promoted_max.is_some() { "is promoted" } else { "runs" };
+    format!("{} {verb} on {}", service.id, join_with_and(state.places(service)))
+}
+
+/// Names the first few of many services.
+pub(crate) fn name_some(services: &[&str]) -> String {
+    match services {
+        [first, second, others @ ..] if others.len() > 1 => {
+            format!("{first}, {second} and {} more", others.len())
+        }
+        _ => join_with_and(services),
+    }
+}
+
+#[cfg(test)]
+mod tests;

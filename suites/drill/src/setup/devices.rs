@@ -1,0 +1,280 @@
+//! Puts an emulated device in the place of each fence device, and connects its plugs to the nodes.
+
+use std::collections::BTreeMap;
+use std::net::{IpAddr, SocketAddr};
+use std::sync::Arc;
+
+use fencelab_check::{WiredDevice, WiredOutlet};
+use fencelab_cib::Element;
+use fencelab_cib::hardware::HardwareKind;
+use fencelab_devices::time::Pace;
+use fencelab_devices::{Credentials, DeviceSpec};
+use fencelab_suites::model::metadata::AgentMetadata;
+use fencelab_suites::rehearsal::{FittedDevice, FittedOptions, harmless_options};
+
+use super::addresses::AddressBook;
+use super::device_options::{self, DeviceLocation};
+use super::resources::DeviceOptions;
+use super::{ModelChoice, SetupOptions};
+use crate::DrillError;
+use crate::harness::{DevicePlan, Outlet, PowerSupplies};
+use crate::wording::join_with_and;
+
+/// A race depends on how long a device takes to switch. These models are common, and are not instant as generic ones are.
+const PREFERRED: [&str; 4] = ["dell/idrac9", "dell/idrac9-redfish", "apc/rpdu", "apc/rpdu-cli"];
+
+/// The emulated devices of a cluster.
+#[derive(Default)]
+pub(super) struct DeviceSetup {
+    pub(super) plans: Vec<DevicePlan>,
+    pub(super) options: DeviceOptions,
+    /// The supplies of each node, by its name.
+    pub(super) supplies: BTreeMap<String, PowerSupplies>,
+    /// The index of each feed among those of its node, by the PDU and the plug.
+    feeds: BTreeMap<(usize, String), usize>,
+    /// The resources whose options were changed, by the names of those options.
+    changes: BTreeMap<Vec<String>, Vec<String>>,
+}
+
+/// A resource with its options and the metadata of its agent.
+struct DeviceUser<'a> {
+    device: &'a WiredDevice,
+    given: &'a BTreeMap<String, String>,
+    metadata: AgentMetadata,
+}
+
+impl<'a> DeviceUser<'a> {
+    fn new(device: &'a WiredDevice) -> Result<Self, DrillError> {
+        let refuse = |reason: &str| {
+            DrillError::Unsupported(format!("{} cannot be drilled, because {reason}", device.id))
+        };
+        if [HardwareKind::Fabric, HardwareKind::Nothing].contains(&device.hardware) {
+            return Err(refuse(&format!("{} switches no power", device.agent)));
+        }
+        let given = device
+            .options
+            .as_ref()
+            .ok_or_else(|| refuse("its options cannot be read, or depend on rules"))?;
+        let named = Element::parse(&device.metadata).unwrap_or_default().with("name", &device.agent);
+        let metadata =
+            AgentMetadata::parse(&named.to_string()).map_err(|error| refuse(&error.to_string()))?;
+        Ok(Self { device, given, metadata })
+    }
+
+    fn outlets_on(&self, unit: usize) -> impl Iterator<Item = &'a WiredOutlet> {
+        self.device.outlets.iter().filter(move |outlet| outlet.unit == unit)
+    }
+}
+
+impl DeviceSetup {
+    /// `taken` has the addresses of the nodes.
+    pub(super) fn new(
+        devices: &[WiredDevice],
+        options: &SetupOptions,
+        taken: &[IpAddr],
+        book: &mut AddressBook,
+    ) -> Result<Self, DrillError> {
+        let users = devices.iter().map(DeviceUser::new).collect::<Result<Vec<_>, _>>()?;
+        let mut setup = Self::default();
+
+        // The resources with the same hardware and agent share one emulated device.
+        let mut groups = BTreeMap::<_, Vec<&DeviceUser<'_>>>::new();
+        for user in &users {
+            // fence_kdump only listens, and no node of a drill writes a dump.
+            if user.device.hardware == HardwareKind::CrashWatcher {
+                setup.add_options(user, harmless_options(user.given, &user.metadata), None)?;
+                continue;
+            }
+            let mut units = Vec::from_iter(user.device.outlets.iter().map(|outlet| outlet.unit));
+            units.sort_unstable();
+            units.dedup();
+            for unit in units {
+                groups.entry((unit, &user.device.agent)).or_default().push(user);
+            }
+        }
+
+        for ((unit, _), users) in groups {
+            let fitted = setup.add_device(unit, &users, options)?;
+            setup.add_endpoints(unit, &users, &fitted, taken, book)?;
+        }
+        Ok(setup)
+    }
+
+    /// Chooses the model of a piece of hardware, and connects its plugs.
+    fn add_device(
+        &mut self,
+        unit: usize,
+        users: &[&DeviceUser<'_>],
+        options: &SetupOptions,
+    ) -> Result<FittedDevice, DrillError> {
+        let mut outlets = Vec::from_iter(users.iter().flat_map(|user| user.outlets_on(unit)));
+        outlets.sort_by_key(|outlet| &outlet.plug);
+        outlets.dedup_by_key(|outlet| &outlet.plug);
+        let words = Vec::from_iter(outlets.iter().filter_map(|outlet| outlet.plug.as_deref()));
+
+        let first = users[0];
+        let models = models_for(users, options)?;
+        let fitted =
+            models.iter().find_map(|model| FittedDevice::new(model, &words, first.given, &first.metadata));
+        let fitted = fitted.ok_or_else(|| {
+            let id = &first.device.id;
+            DrillError::Unsupported(format!(
+                "no emulated device can have the plugs of {id}; name one with --device {id}=DEVICE"
+            ))
+        })?;
+
+        let device = self.plans.len();
+        for (outlet, plug) in outlets.iter().zip(&fitted.plugs) {
+            if let (Some(node), Some(plug)) = (&outlet.node, *plug) {
+                self.connect(node, first.device.hardware, unit, &fitted.spec, Outlet { device, plug });
+            }
+        }
+
+        let spec = if fitted.spec.is_draft() {
+            fitted.spec.at_pace(Pace::RECORDED)
+        } else {
+            Arc::clone(&fitted.spec)
+        };
+        let resources = users.iter().map(|user| user.device.id.clone()).collect();
+        self.plans.push(DevicePlan { resources, spec, endpoints: Vec::new() });
+        Ok(fitted)
+    }
+
+    fn connect(
+        &mut self,
+        node: &str,
+        hardware: HardwareKind,
+        unit: usize,
+        spec: &DeviceSpec,
+        outlet: Outlet,
+    ) {
+        // Two spellings of one number lead to the same plug.
+        if self.supplies.values().any(|supplies| supplies.outlets().any(|other| other == outlet)) {
+            return;
+        }
+
+        let supplies = self.supplies.entry(node.to_owned()).or_default();
+        match hardware {
+            HardwareKind::Bmc => supplies.bmcs.push(outlet),
+            HardwareKind::Pdu => {
+                let key = (unit, format!("{node} {}", spec.plant.plugs[outlet.plug].0));
+                let feed = *self.feeds.entry(key).or_insert_with(|| {
+                    supplies.feeds.push(Vec::new());
+                    supplies.feeds.len() - 1
+                });
+                supplies.feeds[feed].push(outlet);
+            }
+            _ => supplies.managers.push(outlet),
+        }
+    }
+
+    /// Gives the last device the endpoints that its resources use, and writes their options.
+    fn add_endpoints(
+        &mut self,
+        unit: usize,
+        users: &[&DeviceUser<'_>],
+        fitted: &FittedDevice,
+        taken: &[IpAddr],
+        book: &mut AddressBook,
+    ) -> Result<(), DrillError> {
+        let own = self.plans.len() - 1;
+        for user in users {
+            let options = fitted.options(user.given, &user.metadata, &Credentials::default());
+            let face = &fitted.spec.faces[options.face];
+            let configured = user.outlets_on(unit).find_map(|outlet| outlet.address.as_deref());
+            let mut location = DeviceLocation::new(configured, user.given, face.default_port(), book);
+
+            let is_used = |address: SocketAddr| {
+                let mut all = self.plans.iter().enumerate().flat_map(|(number, plan)| {
+                    plan.endpoints.iter().map(move |(face, address)| ((number, *face), *address))
+                });
+                all.any(|(endpoint, other)| other == address && endpoint != (own, options.face))
+            };
+            if is_used(location.socket) || taken.contains(&location.socket.ip()) {
+                location = DeviceLocation::spare(location.socket.port(), book);
+            }
+            // Devices that listen for multicast can differ only in their ports.
+            if face.call_back().is_some() {
+                location.socket.set_port(face.default_port() + own as u16);
+            }
+
+            let endpoints = &mut self.plans[own].endpoints;
+            let known =
+                endpoints.iter().find(|(face, _)| *face == options.face && !location.is_as_configured);
+            match known {
+                Some((_, socket)) => location = DeviceLocation::at(*socket),
+                None if endpoints.contains(&(options.face, location.socket)) => {}
+                None => endpoints.push((options.face, location.socket)),
+            }
+            self.add_options(user, options, Some(&location))?;
+        }
+        Ok(())
+    }
+
+    fn add_options(
+        &mut self,
+        user: &DeviceUser<'_>,
+        fitted: FittedOptions,
+        location: Option<&DeviceLocation>,
+    ) -> Result<(), DrillError> {
+        let id = &user.device.id;
+        if !fitted.changed.is_empty() && !self.options.contains_key(id) {
+            self.changes.entry(fitted.changed.clone()).or_default().push(id.clone());
+        }
+
+        let options = device_options::complete(fitted, user.given, &user.metadata, location)
+            .map_err(|reason| DrillError::Unsupported(format!("{id} cannot be drilled, because {reason}")))?;
+        self.options.insert(id.clone(), options);
+        Ok(())
+    }
+
+    /// Returns sentences about the options that are not as in the cluster.
+    pub(super) fn remarks(&self) -> impl Iterator<Item = String> {
+        self.changes.iter().map(|(names, ids)| {
+            format!(
+                "For the emulated {}, the drill has set or removed {}.",
+                join_with_and(ids),
+                join_with_and(names)
+            )
+        })
+    }
+}
+
+/// Returns the models that may stand for the hardware of these resources, the best first.
+fn models_for(users: &[&DeviceUser<'_>], options: &SetupOptions) -> Result<Vec<Arc<DeviceSpec>>, DrillError> {
+    let WiredDevice { id, agent, .. } = users[0].device;
+    let is_named =
+        |choice: &&ModelChoice| users.iter().any(|user| choice.resource.as_ref() == Some(&user.device.id));
+    let is_for_agent =
+        |choice: &&ModelChoice| choice.resource.is_none() && choice.model.agents.contains(agent);
+    let chosen = options
+        .chosen_models
+        .iter()
+        .find(is_named)
+        .or_else(|| options.chosen_models.iter().find(is_for_agent));
+
+    let mut models = match chosen {
+        Some(choice) => vec![Arc::clone(&choice.model)],
+        None => options.models.get(agent).cloned().unwrap_or_default(),
+    };
+    if models.is_empty() {
+        return Err(DrillError::Unsupported(format!(
+            "there is no emulated device for {agent} of {id}; make one with `fencelab new`, and name it with --device {id}=FOLDER"
+        )));
+    }
+
+    models.retain(|model| is_on_network(model));
+    if models.is_empty() {
+        return Err(DrillError::Unsupported(format!(
+            "{id} cannot be drilled, because {agent} needs a cloud, shared disks or a program of its vendor"
+        )));
+    }
+    models.sort_by_key(|model| !PREFERRED.contains(&model.id.as_str()));
+    Ok(models)
+}
+
+/// Returns whether an agent needs only an address to reach a device.
+fn is_on_network(model: &DeviceSpec) -> bool {
+    let needs_surroundings = model.sandbox.as_ref().is_some_and(|sandbox| *sandbox != Default::default());
+    !needs_surroundings && model.faces.iter().all(|face| face.programs().is_empty())
+}

@@ -1,0 +1,130 @@
+//! Waits until a new cluster is healthy. Otherwise a fault of the drill would be blamed on the cluster.
+
+use std::path::Path;
+
+use fencelab_cib::Element;
+
+use crate::harness::Cluster;
+use crate::judge::name_some;
+use crate::state::ClusterState;
+use crate::{DrillError, DrillSetup, NodeChange, TimelineEntry};
+
+/// How long a start may take after the nodes have stopped waiting for each other.
+const START_SECONDS: f64 = 120.0;
+const POLL_SECONDS: f64 = 2.0;
+/// The number of polls for which an idle cluster may still start a service. Node attributes arrive late.
+const IDLE_POLLS: usize = 4;
+/// Pacemaker's fencing daemon can miss the devices of the first CIB (ClusterLabs/pacemaker#3855). It reads them again
+/// for a new constraint. This one matches no resource.
+const READ_DEVICES_AGAIN: &str = "cibadmin --modify --allow-create --scope constraints --xml-text \
+    '<rsc_location id=\"drill-start\" rsc-pattern=\"^$\" node=\"none\" score=\"0\"/>'";
+
+/// Returns when all nodes are online, all devices have started, all services run, and the cluster is idle.
+pub(crate) fn wait_for_health(cluster: &mut Cluster<'_>, setup: &DrillSetup) -> Result<(), DrillError> {
+    // Asking Pacemaker costs more than all else in a start, so it begins only when something has happened.
+    let has_news = |entry: &TimelineEntry| entry.change == NodeChange::Started || is_accident(entry);
+    cluster.wait_until(setup.deadtime_seconds + 15.0, |cluster| cluster.timeline().iter().any(has_news))?;
+
+    let deadline = cluster.now() + START_SECONDS;
+    let mut idle_polls = 0;
+    while cluster.now() < deadline {
+        cluster.wait(POLL_SECONDS)?;
+        check_accidents(cluster)?;
+        if !is_idle(cluster, setup)? {
+            continue;
+        }
+
+        idle_polls += 1;
+        if idle_polls == 1 {
+            cluster.run(0, READ_DEVICES_AGAIN)?;
+            continue;
+        }
+        let state = ClusterState::after(cluster.timeline());
+        let missing = setup.services.iter().filter(|service| !state.is_available(service));
+        match &Vec::from_iter(missing.map(|service| service.id.as_str()))[..] {
+            [] => return Ok(()),
+            missing if idle_polls > IDLE_POLLS => return Err(services_missing(missing, cluster, setup)),
+            _ => {}
+        }
+    }
+
+    let evidence = first_error(cluster.logs(), &setup.blueprint.nodes[0].name);
+    Err(DrillError::Unhealthy(format!(
+        "its nodes were not all online and idle after {:.0} s{evidence}",
+        cluster.now()
+    )))
+}
+
+fn services_missing(missing: &[&str], cluster: &Cluster<'_>, setup: &DrillSetup) -> DrillError {
+    let evidence =
+        setup.node_names().map(|node| first_error(cluster.logs(), node)).find(|text| !text.is_empty());
+    let hint =
+        "; look for a maintenance mode, or for a rule on a node attribute that only the real agent sets";
+    DrillError::Unhealthy(format!(
+        "Pacemaker does not start {}{}",
+        name_some(missing),
+        evidence.as_deref().unwrap_or(hint)
+    ))
+}
+
+fn is_accident(entry: &TimelineEntry) -> bool {
+    matches!(entry.change, NodeChange::PowerOff | NodeChange::PacemakerEnded)
+}
+
+fn check_accidents(cluster: &Cluster<'_>) -> Result<(), DrillError> {
+    let Some(TimelineEntry { node, change, .. }) = cluster.timeline().iter().find(|entry| is_accident(entry))
+    else {
+        return Ok(());
+    };
+    Err(DrillError::Unhealthy(match change {
+        NodeChange::PowerOff => format!("{node} was fenced"),
+        _ => format!("corosync or Pacemaker has ended on {node}{}", first_error(cluster.logs(), node)),
+    }))
+}
+
+/// Returns whether all nodes are online and have nothing left to do. It fails if an action has failed.
+fn is_idle(cluster: &mut Cluster<'_>, setup: &DrillSetup) -> Result<bool, DrillError> {
+    let Ok(status) = Element::parse(&cluster.run(0, "crm_mon --output-as xml")?.text) else {
+        return Ok(false);
+    };
+    if let Some(failure) = status.all("failure").first() {
+        return Err(action_failed(failure, cluster.logs()));
+    }
+
+    let nodes = Vec::from_iter(status.named("nodes").flat_map(|nodes| nodes.named("node")));
+    let leader =
+        nodes.iter().find(|node| node.is("is_dc")).and_then(|node| setup.node_number(node.get("name")));
+    match leader {
+        Some(leader) if nodes.iter().all(|node| node.is("online") && !node.is("pending")) => {
+            Ok(cluster.run(leader, "crmadmin --status \"$(uname -n)\"")?.text.contains("S_IDLE"))
+        }
+        _ => Ok(false),
+    }
+}
+
+fn action_failed(failure: &Element, logs: &Path) -> DrillError {
+    let (node, task) = (failure.get("node"), failure.get("task"));
+    let resource = failure.get("op_key").rsplitn(3, '_').last().unwrap_or_default();
+    DrillError::Unhealthy(format!(
+        "the {task} of {resource} has failed on {node}{}; `fencelab check` rehearses its options, and --device chooses another model",
+        first_error(logs, node)
+    ))
+}
+
+/// Quotes the first error in the logs of a node, as the end of a sentence.
+fn first_error(logs: &Path, node: &str) -> String {
+    const MARKS: [&str; 4] = ["ERROR: ", " error: ", " crit: ", " error   "];
+    for name in ["pacemaker.log", "corosync.log", "console.log"] {
+        let bytes = std::fs::read(logs.join(node).join(name)).unwrap_or_default();
+        let text = String::from_utf8_lossy(&bytes).replace('\t', " ");
+        let is_console = name == "console.log";
+        let mut errors = text.lines().filter_map(|line| {
+            let marked = MARKS.iter().find_map(|mark| Some(line.split_once(mark)?.1));
+            marked.or(is_console.then_some(line))
+        });
+        if let Some(error) = errors.find(|error| !error.trim().is_empty()) {
+            return format!(" (\"{}\")", String::from_iter(error.trim_matches([' ', ']']).chars().take(200)));
+        }
+    }
+    String::new()
+}

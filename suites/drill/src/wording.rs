@@ -1,0 +1,17 @@
+//! Words that several messages share.
+
+/// Joins words as a sentence does: `a, b and c`.
+pub(crate) fn join_with_and(words: impl IntoIterator<Item = impl AsRef<str>>) -> String {
+    let words = Vec::from_iter(words.into_iter().map(|word| word.as_ref().to_owned()));
+    match words.split_last() {
+        Some((last, others)) if !others.is_empty() => format!("{} and {last}", others.join(", ")),
+        _ => words.concat(),
+    }
+}
+
+/// Returns a text with a capital letter and a full stop.
+pub(crate) fn sentence(text: &str) -> String {
+    let mut letters = text.chars();
+    let first = letters.next().into_iter().flat_map(char::to_uppercase);
+    String::from_iter(first.chain(letters)).trim_end_matches('.').to_owned() + "."
+}
