@@ -16,7 +16,7 @@ jobs:
       matrix:
         # `recordings` is missing, because it needs files that this repository may not contain.
         campaign:
-          [agents, agreement, benches, check, checkouts, cited-lines, clocks, clouds, cts, docs, fencing, fuzz, history, hunts,
+          [agents, agreement, benches, check, checkouts, cited-lines, clocks, clouds, cts, docs, drill, fencing, fuzz, history, hunts,
            known-bugs, logs, long, matrix, platforms, quorum, safety, servers, signatures, slips, storage, tickets, user-mode, variants]
     runs-on: ubuntu-latest
     timeout-minutes: 360

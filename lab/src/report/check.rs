@@ -68,11 +68,15 @@ pub(crate) fn html(source: &str, report: &CheckReport) -> String {
             p.faint { "The agents of this machine were run with the cluster's plugs and options, against emulated devices." }
             ul { @for rehearsal in &report.rehearsals { li { b { (rehearsal.device) } ": " (rehearsal.summary()) } } }
         }
+        @if let Some(probe) = &report.probe {
+            h2 { "The real devices, asked from " (probe.from) }
+            ul { @for plug in &probe.plugs { li { b { (plug.device) } " for " (plug.nodes.join(", ")) ": " (plug.state) } } }
+        }
         @if !notes.is_empty() { h2 { "Notes" } }
         @for note in notes { (card(note)) }
         footer {
             @for remark in &report.remarks { p { (with_code(remark)) } }
-            p { "fencelab " (env!("CARGO_PKG_VERSION")) ". No real device was contacted. In commands, words in capitals stand for your own values." }
+            p { "fencelab " (env!("CARGO_PKG_VERSION")) ". " @if report.probe.is_none() { "No real device was contacted. " } "In commands, words in capitals stand for your own values." }
         }
     };
     page::render(&title, body)

@@ -1,29 +1,33 @@
 //! `fencelab check`: whether the fencing of a Pacemaker cluster is set up right.
 
+mod probe;
 mod rehearsal;
 
 use std::io::IsTerminal;
 use std::path::{Path, PathBuf};
 
 use anyhow::Context;
-use fencelab_check::{CheckAnswer, CheckInput, CheckReport, CheckVerdict, InputReader, Rehearser};
+use fencelab_check::{CheckAnswer, CheckInput, CheckReport, CheckVerdict, InputReader, ProbeHost, Rehearser};
 use fencelab_exec::testability;
 use fencelab_host::terminal::harmless;
+use fencelab_suites::StopHandle;
 
 pub(super) use self::rehearsal::find_models;
 use crate::corpus::CorpusArgs;
 use crate::exit::{ExitKind, OrExit, VerbError};
-use crate::output;
 use crate::report::check as page;
+use crate::{output, signals};
 
 /// Unpacking a file of this size takes some seconds, so the user is told.
 const LARGE_FILE_BYTES: u64 = 16 << 20;
 
 /// Options of `check`.
 #[derive(clap::Args, Debug)]
-#[command(after_help = "Examples:\n  fencelab check\n  pcs config | fencelab check -\n  \
+#[command(
+    after_help = "Examples:\n  fencelab check\n  fencelab check --probe\n  pcs config | fencelab check -\n  \
     fencelab check crm.txt corosync.conf sbd messages\n  fencelab check report.tar.bz2 --html check.html\n\n\
-    The exit code is 1 for an error or a warning, and 8 if there is none but something could not be evaluated.")]
+    The exit code is 1 for an error or a warning, and 8 if there is none but something could not be evaluated."
+)]
 pub(crate) struct CheckArgs {
     /// A CIB, the output or commands of pcs or crmsh, corosync.conf, the settings of sbd, a log, any of these
     /// pasted together, or a cluster report. `-` is standard input. Without a file, this cluster node is read.
@@ -42,6 +46,11 @@ pub(crate) struct CheckArgs {
     /// Write the result as a page with a drawing.
     #[arg(long, value_name = "FILE")]
     html: Option<PathBuf>,
+    /// Ask the real devices for the state of each node, with the configured agents. It switches nothing.
+    ///
+    /// It runs the programs and contacts the hosts that the configuration names, so use it only on your own.
+    #[arg(long)]
+    probe: bool,
     /// Do not run the installed agents against emulated devices.
     #[arg(long)]
     no_rehearsal: bool,
@@ -62,10 +71,16 @@ pub(crate) fn run(args: &CheckArgs) -> Result<ExitKind, VerbError> {
     let source = source_of(&args.files);
     let input = read_files(&args.files, args.corosync.as_deref(), &source).or_exit(ExitKind::Input)?;
     let corpus = args.corpus.all()?;
-    let rehearse: &Rehearser<'_> = &|calls| rehearsal::rehearse(&corpus, calls);
+    let stop = StopHandle::default();
+    let machine = probe::ThisMachine::new(stop.clone());
+    if args.probe || !args.no_rehearsal {
+        signals::ask_to_stop(stop.clone())?;
+    }
+    let probe = args.probe.then_some(&machine as &dyn ProbeHost);
+    let rehearse: &Rehearser<'_> = &|calls| rehearsal::rehearse(&corpus, calls, &stop);
     let rehearse = (!args.no_rehearsal).then_some(rehearse);
     let mut report =
-        fencelab_check::check_and_rehearse(input, &describe_agent, rehearse, &jiff::Zoned::now())
+        fencelab_check::check_and_probe(input, &describe_agent, rehearse, probe, &jiff::Zoned::now())
             .with_context(|| format!("cannot check {source}"))
             .or_exit(ExitKind::Input)?;
     for acceptance in &args.accept {

@@ -24,6 +24,7 @@ mod network;
 mod new_certificates;
 mod pages;
 mod platforms;
+mod probe;
 #[path = "../program/process.rs"]
 #[allow(dead_code, reason = "each test program uses a part of it")]
 mod process;

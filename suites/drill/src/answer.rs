@@ -66,7 +66,8 @@ fn conclude(setup: &DrillSetup, scenarios: &[ScenarioReport]) -> (DrillVerdict, 
     if let Some(failed) =
         with_verdict(ScenarioVerdict::Failed).min_by_key(|scenario| scenario.gravest_problem())
     {
-        let what = format!("If {}, {}.", failed.title, failed.outcomes[0]);
+        let doubt = setup.gaps.first().map(|gap| format!(" {gap}")).unwrap_or_default();
+        let what = format!("If {}, {}.{doubt}", failed.title, failed.outcomes[0]);
         return (DrillVerdict::Fails, DrillAnswer { what, advice: Some(advice(setup, failed)) });
     }
     if let Some(missing) = with_verdict(ScenarioVerdict::NotDrilled).next() {
@@ -77,10 +78,11 @@ fn conclude(setup: &DrillSetup, scenarios: &[ScenarioReport]) -> (DrillVerdict, 
         return (DrillVerdict::NotDrilled, DrillAnswer { what, advice: None });
     }
     if let Some(gap) = setup.gaps.first() {
-        let advice = Some("Pass the CIB and corosync.conf of the cluster.".to_owned());
+        let advice =
+            Some("Pass the whole CIB of the cluster in normal operation, with corosync.conf.".to_owned());
         return (
             DrillVerdict::NotDrilled,
-            DrillAnswer { what: format!("Nothing has failed, but the input is not complete. {gap}"), advice },
+            DrillAnswer { what: format!("Nothing has failed, but that is no pass. {gap}"), advice },
         );
     }
 
@@ -113,10 +115,13 @@ fn advice(setup: &DrillSetup, failed: &ScenarioReport) -> String {
             (ProblemKind::NobodySurvives, kind) => kind == FindingKind::FenceRace,
             (ProblemKind::FenceLoop, kind) => kind == FindingKind::FenceLoop,
             (_, FindingKind::FenceRace | FindingKind::FenceLoop) => false,
+            (_, FindingKind::SingleFailure) => concerns_node && failed.scenario.leaves_no_route(setup),
             _ => concerns_node,
         }
     };
-    if let Some(finding) = setup.check.findings.iter().find(fits) {
+    // This kind only says that something else is wrong.
+    let is_general = |finding: &&CheckFinding| finding.kind == FindingKind::UnfenceableNode;
+    if let Some(finding) = setup.check.findings.iter().filter(fits).min_by_key(is_general) {
         return if finding.fix.pcs.is_empty() {
             sentence(&finding.reason)
         } else {

@@ -149,7 +149,11 @@ impl<'a> Judge<'a> {
     }
 
     fn unavailable(&self) -> Vec<&'a str> {
-        let services = self.expectation.services.iter().filter(|service| !self.state.is_available(service));
+        // The return of a failed node is no recovery. Afterwards, a service may move back to it.
+        let has_recovered = self.outcome.recovered_seconds.is_some();
+        let losers: &[String] = if has_recovered { &[] } else { &self.outcome.went_off };
+        let services =
+            self.expectation.services.iter().filter(|service| !self.state.is_available(service, losers));
         services.map(|service| service.id.as_str()).collect()
     }
 
@@ -171,8 +175,12 @@ impl<'a> Judge<'a> {
         // A run ends soon after any harm, so it does not show whether the cluster would still recover.
         if self.outcome.problems.is_empty() {
             if self.reported.is_none() {
-                let text = match self.expectation.losers[..] {
-                    [node] => format!("{node} is not fenced"),
+                let was_ordered = timeline.iter().any(|entry| entry.change == NodeChange::OffOrdered);
+                let text = match (self.outcome.went_off.first(), &self.expectation.losers[..]) {
+                    (Some(node), _) if was_ordered => {
+                        format!("{node} goes off, but its fencing counts as failed")
+                    }
+                    (_, [node]) => format!("{node} is not fenced"),
                     _ => "no node is fenced".to_owned(),
                 };
                 self.add(ProblemKind::NotFenced, text);
@@ -199,8 +207,18 @@ impl<'a> Judge<'a> {
 
     fn describe_recovery(&self, first_state: &ClusterState<'_>, timeline: &[TimelineEntry]) -> String {
         let loser = self.reported.map_or("", |report| report.subject.as_str());
-        let fenced =
-            format!("{loser} is fenced after {:.0} s", self.outcome.fenced_seconds.unwrap_or_default());
+        let is_failure = |entry: &&TimelineEntry| {
+            entry.change == NodeChange::FencingFailed
+                && self.reported.is_some_and(|it| it.node == entry.node && it.seconds >= entry.seconds)
+        };
+        let attempt = match timeline.iter().filter(is_failure).count() {
+            0 => String::new(),
+            failures => format!(", at attempt {}", failures + 1),
+        };
+        let fenced = format!(
+            "{loser} is fenced after {:.0} s{attempt}",
+            self.outcome.fenced_seconds.unwrap_or_default()
+        );
         let recovered = self.outcome.recovered_seconds.unwrap_or_default();
 
         // Services may move again later, when the loser has returned.

@@ -23,6 +23,8 @@ const RECOVERY_SECONDS: f64 = 60.0;
 const SETTLE_SECONDS: f64 = 6.0;
 /// How long a node that counts as fenced may still take to go off.
 const LATE_POWER_SECONDS: f64 = 20.0;
+/// How much later the devices switch off in each run of a race. Real ones vary, and an idle machine would repeat one timing.
+const RACE_LAGS_MILLIS: [u64; 4] = [0, 500, 1000, 1500];
 /// A pause of the harness from which on the machine counts as overloaded.
 const STALL: Duration = Duration::from_secs(1);
 
@@ -34,6 +36,8 @@ pub(crate) struct Run<'a> {
     pub(crate) faults: &'a [Vec<Fault>],
     /// Whether a split lasts until the loser has booted, and then heals.
     pub(crate) is_long: bool,
+    /// Its number among the runs of the scenario, from 1.
+    pub(crate) number: usize,
 }
 
 /// A run whose event has happened.
@@ -74,6 +78,11 @@ impl Run<'_> {
         let node = self.setup.node_number(&self.scenario.node).unwrap_or_default();
         for (device, faults) in self.faults.iter().enumerate().filter(|(_, faults)| !faults.is_empty()) {
             cluster.set_faults(device, faults.clone());
+        }
+
+        if self.scenario.is_race(self.setup) {
+            cluster
+                .set_lag(Duration::from_millis(RACE_LAGS_MILLIS[(self.number - 1) % RACE_LAGS_MILLIS.len()]));
         }
 
         let zero = cluster.now();
@@ -147,9 +156,13 @@ impl Watch<'_, '_> {
     fn wait_for_outcome(&mut self) -> Result<(), DrillError> {
         let longest = self.longest(|node| node.worst_from_failure_seconds.or(node.worst_seconds));
         let limit = (longest + 30.0).clamp(*FENCING_SECONDS.start(), *FENCING_SECONDS.end());
-        self.wait_until(limit, |_, timeline| {
+        let has_ended = |_: &RunOutcome, timeline: &[TimelineEntry]| {
             has_change(timeline, NodeChange::FencingSucceeded) || has_given_up(timeline)
-        })?;
+        };
+        // A device that answers may only have been too slow for the first attempt.
+        if !self.wait_until(limit, has_ended)? && has_change(&self.timeline(), NodeChange::OffOrdered) {
+            self.wait_until(limit, has_ended)?;
+        }
 
         if has_change(&self.timeline(), NodeChange::FencingSucceeded)
             && self.wait_until(LATE_POWER_SECONDS, |outcome, _| outcome.fenced_seconds.is_some())?

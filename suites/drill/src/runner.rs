@@ -211,8 +211,14 @@ impl<'a> Runner<'a> {
     }
 
     fn play(&self, job: Job<'_>, cluster: &mut Cluster<'_>) -> Result<RunReport, DrillError> {
-        Run { setup: self.setup, scenario: job.scenario, faults: &self.faults, is_long: job.is_long() }
-            .play(cluster)
+        Run {
+            setup: self.setup,
+            scenario: job.scenario,
+            faults: &self.faults,
+            is_long: job.is_long(),
+            number: job.number,
+        }
+        .play(cluster)
     }
 
     fn announce(&self, job: Job<'_>, result: &Result<RunReport, DrillError>, may_repeat: bool) {

@@ -117,6 +117,10 @@ impl DrillSetup {
         check_names(&wiring, options)?;
         move_cables(&mut wiring, &options.cables)?;
 
+        if check.pacemaker.as_ref().is_some_and(|pacemaker| pacemaker.version.starts_with('3')) {
+            cib::use_old_property_names(&mut wiring.cib);
+        }
+
         let mut book = AddressBook::default();
         let listed = cib::entries(&wiring.cib, "nodes");
         let find_node = |name: &String| listed.iter().find(|node| node.get("uname") == name);
@@ -139,7 +143,7 @@ impl DrillSetup {
         let schema = system.schema(wiring.cib.get("validate-with"));
         let cib = DrillCib::new(&wiring.cib, &corosync.members, &devices.options, &schema);
         let mut remarks = [cib.remarks, corosync.remarks.clone(), devices.remarks().collect()].concat();
-        let mut gaps = wiring.gaps.clone();
+        let mut gaps = [wiring.gaps.clone(), cib.gaps].concat();
         note_unread_constraints(&wiring.cib, &cib.services, &mut remarks, &mut gaps);
 
         let mut nodes = Vec::new();

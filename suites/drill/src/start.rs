@@ -30,7 +30,7 @@ pub(crate) fn wait_for_health(cluster: &mut Cluster<'_>, setup: &DrillSetup) -> 
     while cluster.now() < deadline {
         cluster.wait(POLL_SECONDS)?;
         check_accidents(cluster)?;
-        if !is_idle(cluster, setup)? {
+        if !is_idle(cluster, setup)? || !has_quorum_device_voted(cluster, setup)? {
             continue;
         }
 
@@ -40,7 +40,7 @@ pub(crate) fn wait_for_health(cluster: &mut Cluster<'_>, setup: &DrillSetup) -> 
             continue;
         }
         let state = ClusterState::after(cluster.timeline());
-        let missing = setup.services.iter().filter(|service| !state.is_available(service));
+        let missing = setup.services.iter().filter(|service| !state.is_available(service, &[]));
         match &Vec::from_iter(missing.map(|service| service.id.as_str()))[..] {
             [] => return Ok(()),
             missing if idle_polls > IDLE_POLLS => return Err(services_missing(missing, cluster, setup)),
@@ -50,7 +50,7 @@ pub(crate) fn wait_for_health(cluster: &mut Cluster<'_>, setup: &DrillSetup) -> 
 
     let evidence = first_error(cluster.logs(), &setup.blueprint.nodes[0].name);
     Err(DrillError::Unhealthy(format!(
-        "its nodes were not all online and idle after {:.0} s{evidence}",
+        "its nodes were not all online, connected and idle after {:.0} s{evidence}",
         cluster.now()
     )))
 }
@@ -58,8 +58,7 @@ pub(crate) fn wait_for_health(cluster: &mut Cluster<'_>, setup: &DrillSetup) -> 
 fn services_missing(missing: &[&str], cluster: &Cluster<'_>, setup: &DrillSetup) -> DrillError {
     let evidence =
         setup.node_names().map(|node| first_error(cluster.logs(), node)).find(|text| !text.is_empty());
-    let hint =
-        "; look for a maintenance mode, or for a rule on a node attribute that only the real agent sets";
+    let hint = "; look for a maintenance mode, a constraint with a stopped resource, or a rule on a node attribute that only the real agent sets";
     DrillError::Unhealthy(format!(
         "Pacemaker does not start {}{}",
         name_some(missing),
@@ -100,6 +99,18 @@ fn is_idle(cluster: &mut Cluster<'_>, setup: &DrillSetup) -> Result<bool, DrillE
         }
         _ => Ok(false),
     }
+}
+
+fn has_quorum_device_voted(cluster: &mut Cluster<'_>, setup: &DrillSetup) -> Result<bool, DrillError> {
+    if setup.blueprint.arbiter.is_none() {
+        return Ok(true);
+    }
+    for node in 0..setup.blueprint.nodes.len() {
+        if !cluster.run(node, "corosync-qdevice-tool -s")?.text.contains("Connected") {
+            return Ok(false);
+        }
+    }
+    Ok(true)
 }
 
 fn action_failed(failure: &Element, logs: &Path) -> DrillError {

@@ -62,8 +62,10 @@ impl<'a> ClusterState<'a> {
         service.promoted_max.or(service.running_max).is_some_and(|limit| self.places(service).len() > limit)
     }
 
-    /// Returns whether a service is active on a node that works.
-    pub(crate) fn is_available(&self, service: &Service) -> bool {
-        self.places(service).iter().any(|node| !self.impaired.contains(node))
+    /// Returns whether a service is active on a node that works, and that is not excluded.
+    pub(crate) fn is_available(&self, service: &Service, excluded: &[String]) -> bool {
+        self.places(service)
+            .iter()
+            .any(|node| !self.impaired.contains(node) && !excluded.iter().any(|it| it == node))
     }
 }

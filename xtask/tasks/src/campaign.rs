@@ -53,6 +53,8 @@ enum Campaign {
     Check,
     /// Real Pacemaker 2 and 3 fence for planted causes, which `fencelab check` must name from their logs. It needs root.
     Logs,
+    /// Seeded setups are drilled, and `fencelab check` must agree with what really happens.
+    Drill,
     /// 2,000 generated fencing configurations, played against Pacemaker's daemon and ours. It needs root.
     Fencing,
     /// Long searches for faults in our agents and daemons.
@@ -141,6 +143,9 @@ impl Campaign {
             Self::Cts => stack::cts_needs(),
             Self::Check => stack::check_needs(),
             Self::Logs => stack::logs_needs(),
+            Self::Drill => {
+                Prerequisites { programs: [peers::LAB, peers::CLUSTER].concat(), ..Prerequisites::default() }
+            }
             Self::Fencing => stack::fencing_needs(),
             Self::Hunts => Prerequisites::default(),
             Self::Clocks | Self::Slips | Self::Servers => {
@@ -176,6 +181,7 @@ impl Campaign {
             Self::Quorum => quorum_scenarios(),
             Self::Cts => all_of([stack::cts_with_known_failure(), stack::cts_cli()]),
             Self::Logs => stack::logs_campaign(),
+            Self::Drill => stack::drill_campaign(),
             Self::Check => {
                 all_of([stack::check_fixes(), stack::check_readers(), stack::check_scheduler_inputs()])
             }

@@ -99,6 +99,8 @@ pub(crate) fn scripts() -> anyhow::Result<()> {
         "lab/src/reproducer/parts",
         "lab/tests/peers/clients/power",
         "suites/cluster/scripts",
+        "suites/drill/scripts",
+        "benches/compare/drill.py",
         "stack/cluster/cib/agents.py",
         "xtask/cited-lines.py",
         "xtask/history.py",
@@ -117,6 +119,7 @@ pub(crate) fn scripts() -> anyhow::Result<()> {
     for sources in [
         "suites/exec/src/library/probe.py suites/exec/src/testability",
         "python/fencelab packaging/ci benches/compare/src/static_server.py",
+        "--python-version=3.11 suites/drill/scripts benches/compare/drill.py",
         "lab/src/reproducer/parts",
         "suites/exec/src/warm/plan.py suites/exec/src/warm/shortcuts.py suites/exec/src/warm/server.py \
          suites/exec/src/lines/follow.py",

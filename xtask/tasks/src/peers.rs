@@ -69,6 +69,7 @@ pub(crate) const CLUSTER: &[AptPackage] = &[
     ("dig", "bind9-dnsutils"),
     ("fence_ipmilan", "fence-agents"),
     ("ip", "iproute2"),
+    ("ipmitool", "ipmitool"),
     ("ldapadd", "ldap-utils"),
     ("named", "bind9"),
     ("nft", "nftables"),

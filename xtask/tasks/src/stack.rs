@@ -41,7 +41,7 @@ pub(crate) fn kdump(step: &str) -> anyhow::Result<()> {
 }
 
 pub(crate) fn pacemaker(step: &str) -> anyhow::Result<()> {
-    run(step, as_root(programs().join("fencelab")).args(["stack", "pacemaker", "--our-fencer", "n1"]))
+    run(step, guarded(programs().join("fencelab")).args(["stack", "pacemaker", "--our-fencer", "n1"]))
 }
 
 /// Runs a script of `suites/cluster/scripts` as root, for a campaign. Blanks separate the arguments.
@@ -143,6 +143,17 @@ pub(crate) fn logs_campaign() -> anyhow::Result<()> {
     let mut test = cargo_test("check");
     test.args(["--", "logs::real", "--include-ignored"]);
     run("logs: causes", test.env("FENCELAB_LOGS", folder.join("logs")))
+}
+
+/// Compares `fencelab check` with drills. The files and logs of each setup stay until the next run.
+pub(crate) fn drill_campaign() -> anyhow::Result<()> {
+    tools::build_for_tests(&[])?;
+    let folder = tools::own_root().join("drills");
+    if folder.exists() {
+        std::fs::remove_dir_all(&folder)?;
+    }
+    let mut oracle = Command::new(workspace_root().join("suites/drill/scripts/oracle.py"));
+    run("drill", oracle.arg(programs().join("fencelab")).arg(folder))
 }
 
 /// Applies the commands that `fencelab check` prints.

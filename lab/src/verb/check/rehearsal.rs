@@ -15,12 +15,10 @@ use fencelab_suites::rehearsal::{
 use fencelab_suites::{Action, StopHandle};
 use indicatif::{ProgressBar, ProgressStyle};
 
-use crate::signals;
-
 /// The number of different calls that one check rehearses.
 const CALLS_MAX: usize = 256;
 
-pub(super) fn rehearse(corpus: &Corpus, planned: &[PlannedCall]) -> Vec<CallOutcome> {
+pub(super) fn rehearse(corpus: &Corpus, planned: &[PlannedCall], stop: &StopHandle) -> Vec<CallOutcome> {
     let agents = planned.iter().map(|call| call.agent.as_str()).filter(|agent| installed(agent).is_some());
     let models = find_models(corpus, &agents.collect());
     let mut calls = Vec::new();
@@ -39,7 +37,7 @@ pub(super) fn rehearse(corpus: &Corpus, planned: &[PlannedCall]) -> Vec<CallOutc
     }
 
     // Each planned call without an obstacle takes the next result.
-    let mut played = play(&calls).into_iter().map(outcome);
+    let mut played = play(&calls, stop).into_iter().map(outcome);
     obstacles
         .into_iter()
         .map_while(|obstacle| match obstacle {
@@ -50,7 +48,7 @@ pub(super) fn rehearse(corpus: &Corpus, planned: &[PlannedCall]) -> Vec<CallOutc
 }
 
 /// Returns the program of an agent. The name comes from a document, which must not be able to choose another program.
-fn installed(agent: &str) -> Option<PathBuf> {
+pub(super) fn installed(agent: &str) -> Option<PathBuf> {
     let path = Path::new(AGENT_FOLDER).join(agent);
     (agent.starts_with("fence_") && !agent.contains('/') && path.is_file()).then_some(path)
 }
@@ -94,22 +92,18 @@ fn prepare(call: &PlannedCall, models: &BTreeMap<&str, Vec<Arc<DeviceSpec>>>) ->
     })
 }
 
-fn play(calls: &[ClusterCall]) -> Vec<Result<Rehearsal, RehearsalObstacle>> {
+fn play(calls: &[ClusterCall], stop: &StopHandle) -> Vec<Result<Rehearsal, RehearsalObstacle>> {
     if calls.is_empty() {
         return Vec::new();
     }
     let _scratch = crate::scratch::ScratchFolder::start();
-    let stop = StopHandle::default();
-    if let Err(error) = signals::ask_to_stop(stop.clone()) {
-        return vec![Err(RehearsalObstacle::Machine(error.error.to_string())); calls.len()];
-    }
     let bar = if std::io::stderr().is_terminal() { ProgressBar::new(100) } else { ProgressBar::hidden() };
     if let Ok(style) =
         ProgressStyle::with_template("Rehearsing with emulated devices [{bar:30}] {percent:>3}%")
     {
         bar.set_style(style.progress_chars("=> "));
     }
-    let results = rehearse_calls(calls, &stop, &mut |done| bar.set_position((done * 100.0) as u64));
+    let results = rehearse_calls(calls, stop, &mut |done| bar.set_position((done * 100.0) as u64));
     bar.finish_and_clear();
     results
 }

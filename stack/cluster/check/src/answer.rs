@@ -84,13 +84,37 @@ impl CheckReport {
                 "Add the configuration to have it checked too.",
             )
         } else {
-            (
-                "No mistake was found.",
-                "Each node can be fenced, if the devices work as they are configured.",
-                "Fence each node once, when it may reboot. Only that proves the passwords and the plugs.",
-            )
+            return self.answer_for_pass();
         };
         CheckAnswer { what: what.to_owned(), why: why.to_owned(), advice: advice.to_owned() }
+    }
+
+    /// Says what a pass rests on.
+    fn answer_for_pass(&self) -> CheckAnswer {
+        let is_rehearsed = self.rehearsals.iter().any(|rehearsal| !rehearsal.nodes.is_empty());
+        let probe = self.probe.as_ref().filter(|probe| !probe.plugs.is_empty());
+        let mut basis = vec!["the files".to_owned()];
+        basis.extend(is_rehearsed.then(|| "a rehearsal with emulated devices".to_owned()));
+        basis.extend(probe.map(|probe| format!("the real devices, asked from {}", probe.from)));
+
+        let (condition, advice) = match probe {
+            Some(_) => (
+                "switch what they report",
+                "Fence each node once, when it may reboot. Only that shows a wrong plug that is on.",
+            ),
+            None => (
+                "work as they are configured",
+                "Ask the real devices with `fencelab check --probe`. Then fence each node once, when it may reboot.",
+            ),
+        };
+        CheckAnswer {
+            what: "No mistake was found.".to_owned(),
+            why: format!(
+                "Each node can be fenced, if the devices {condition}. This rests on {}.",
+                crate::finding::join_with_and(basis)
+            ),
+            advice: advice.to_owned(),
+        }
     }
 }
 
@@ -200,7 +224,7 @@ fn harm_and_remedy(kind: FindingKind) -> (&'static str, &'static str) {
     const UNKNOWN: &str = "The check cannot say whether fencing works";
 
     match kind {
-        Kind::FencingFailed | Kind::FencingTrouble => ("The logs show a failure", "Read its timeline"),
+        Kind::FencingFailed | Kind::FencingTrouble => ("The cluster has had a failure", "Read its timeline"),
         Kind::FencingDisabled => ("Fencing is switched off", "Test the devices, and enable fencing"),
         Kind::UnfenceableNode => {
             ("A node cannot be fenced", "Give the node a device that other nodes can run")
@@ -242,7 +266,10 @@ fn harm_and_remedy(kind: FindingKind) -> (&'static str, &'static str) {
         Kind::FailedDevice => {
             ("A fence device has failed", "Add the log of that node, which has the agent's message")
         }
-        Kind::UnknownTargets => (UNKNOWN, "Name the nodes of the device"),
+        Kind::PlugOff => (UNSAFE, "Correct the plug or the address"),
+        Kind::PlugUnknown => ("A device does not know a node", "Use one of its plugs in pcmk_host_map"),
+        Kind::ProbeFailed => ("A fence device does not work", "Correct its options"),
+        Kind::UnknownTargets => (UNKNOWN, "Name the nodes of the device, or ask it with --probe"),
         Kind::LogIncomplete => (UNKNOWN, "Add the cluster's logs from all nodes"),
         Kind::UnknownVersion | Kind::UnknownAgent | Kind::NotEvaluated | Kind::SbdNotChecked => {
             (UNKNOWN, "Check that part by hand")

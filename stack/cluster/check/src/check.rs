@@ -10,6 +10,7 @@ use jiff::Zoned;
 use crate::agents::DescribedAgent;
 use crate::log;
 use crate::ownership::Ownership;
+use crate::probe::{Probe, ProbeHost};
 use crate::rehearsal::{RehearsalReport, Rehearser};
 use crate::rules::{self, RuleContext};
 use crate::sbd::SbdSetup;
@@ -31,6 +32,9 @@ pub enum CheckError {
     /// There is nothing to check.
     #[error("it has neither a configuration nor a log")]
     NoInput,
+    /// There are only logs, so no device is known.
+    #[error("a probe needs the configuration, and there are only logs; add the CIB")]
+    NothingToProbe,
     /// corosync would refuse the syntax of its file.
     #[error("corosync.conf: {0}")]
     Corosync(String),
@@ -61,20 +65,37 @@ pub fn check(
 /// # Errors
 /// As for [`check`].
 pub fn check_and_rehearse(
-    mut input: CheckInput,
+    input: CheckInput,
     find_agent: &dyn Fn(&str) -> Option<DescribedAgent>,
     rehearse: Option<&Rehearser<'_>>,
     now: &Zoned,
 ) -> Result<CheckReport, CheckError> {
+    check_and_probe(input, find_agent, rehearse, None, now)
+}
+
+/// Does the same as [`check_and_rehearse`], and lets `probe` ask the real devices.
+///
+/// # Errors
+/// As for [`check`].
+pub fn check_and_probe(
+    mut input: CheckInput,
+    find_agent: &dyn Fn(&str) -> Option<DescribedAgent>,
+    rehearse: Option<&Rehearser<'_>>,
+    probe: Option<&dyn ProbeHost>,
+    now: &Zoned,
+) -> Result<CheckReport, CheckError> {
     let logs = std::mem::take(&mut input.logs);
     let has_only_logs = input.cib.is_none() && !logs.is_empty();
+    if has_only_logs && probe.is_some() {
+        return Err(CheckError::NothingToProbe);
+    }
     let known =
         log::KnownSetup::new(input.cib.as_ref(), input.gaps.lists_all_nodes(), input.sbd_settings.as_ref());
     let explanation = log::explain(logs, input.cib.as_ref(), &known);
     let mut report = if has_only_logs {
         CheckReport { findings: input.gaps.findings(), ..CheckReport::without_configuration(input.remarks) }
     } else {
-        check_configuration(input, find_agent, rehearse, now, &mut |_, _| {})?
+        check_configuration(input, find_agent, rehearse, probe, now, &mut |_, _| {})?
     };
     report.add_logs(explanation);
     Ok(report)
@@ -85,6 +106,7 @@ pub(crate) fn check_configuration(
     input: CheckInput,
     find_agent: &dyn Fn(&str) -> Option<DescribedAgent>,
     rehearse: Option<&Rehearser<'_>>,
+    probe: Option<&dyn ProbeHost>,
     now: &Zoned,
     inspect: &mut dyn FnMut(&RuleContext<'_>, &SbdSetup),
 ) -> Result<CheckReport, CheckError> {
@@ -138,7 +160,11 @@ pub(crate) fn check_configuration(
     };
     findings.append(&mut rehearsal.findings);
     findings.sort_by_key(|finding| (finding.severity, finding.kind));
-    let mut nodes = plans.iter().map(|plan| rehearsal.node_report(plan)).collect();
+    let mut nodes: Vec<_> = plans.iter().map(|plan| rehearsal.node_report(plan)).collect();
+    let probe = probe.map(|host| Probe::run(&context, host));
+    if let Some(probe) = &probe {
+        probe.apply(&context, &mut findings, &mut nodes);
+    }
     gaps.apply(&setup.cib, &mut findings, &mut nodes);
     // The file that is made up from commands or a listing lacks the timeouts.
     if let Some(corosync) = file.as_ref().filter(|file| !file.sections("totem").is_empty()) {
@@ -153,6 +179,7 @@ pub(crate) fn check_configuration(
         verdict: CheckVerdict::from_findings(&findings),
         nodes,
         rehearsals: rehearsal.devices,
+        probe: probe.map(|probe| probe.report()),
         findings,
         fencings: Vec::new(),
         remarks,

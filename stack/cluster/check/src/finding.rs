@@ -98,6 +98,12 @@ kinds! {
     RehearsalLied "rehearsal-lied" Error,
     /// In a rehearsal, an agent could not use a plug or an option.
     RehearsalFailed "rehearsal-failed" Error,
+    /// A real device says that the plug of an online node is off.
+    PlugOff "plug-off" Error,
+    /// A real device does not have the plug of a node.
+    PlugUnknown "plug-unknown" Error,
+    /// An agent cannot read the state from its real device.
+    ProbeFailed "probe-failed" Error,
     /// In a rehearsal, an agent fenced only with a login that its device lacks.
     NoLogin "no-login" Warning,
     /// The address of a device cannot work, or dies with the node that it fences.

@@ -61,6 +61,8 @@ pub struct InputGaps {
     pub(crate) skipped: Vec<String>,
     /// The nodes whose slots on a disk of sbd hold a message that may keep sbd from starting.
     pub(crate) uncleared_slots: BTreeSet<String>,
+    /// Whether a text has a statement that decides where services may run, and that its reader skips.
+    pub(crate) skips_placement: bool,
     /// Whether the node [`STAND_IN`] was added.
     pub(crate) has_stand_in: bool,
 }

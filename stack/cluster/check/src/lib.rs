@@ -25,6 +25,7 @@ mod log;
 mod ownership;
 mod plan;
 mod plugins;
+mod probe;
 mod quote;
 mod rehearsal;
 mod report;
@@ -40,7 +41,7 @@ mod wiring;
 pub use acceptance::{Acceptance, AcceptanceError};
 pub use agents::{DescribedAgent, MetadataOrigin, installed_or_known, known_agent, printed_or_known};
 pub use answer::CheckAnswer;
-pub use check::{CheckError, check, check_and_rehearse};
+pub use check::{CheckError, check, check_and_probe, check_and_rehearse};
 pub use fencelab_cib::load::AGENT_FOLDER;
 pub use finding::{CheckFinding, FindingKind, Severity};
 pub use fix::FixCommands;
@@ -49,6 +50,7 @@ pub use input::{CheckInput, ClusterText, FileStart, InputError, InputReader};
 pub use log::{
     CauseKind, FencingOutcome, FencingStep, LogCollector, LogLine, LoggedCause, LoggedFencing, StepKind,
 };
+pub use probe::{AgentAnswer, AgentRequest, ContactError, ProbeHost, ProbeReport, ProbedPlug, Transport};
 pub use rehearsal::{CallOutcome, MistakenSetting, PlannedCall, RehearsedMistake, Rehearser};
 pub use report::{
     AgentCall, CheckReport, CheckVerdict, DeviceRehearsal, FencingRoute, NodeFenceability, NodeReport,

@@ -34,9 +34,12 @@ mod undefined;
 mod unexplained;
 mod wording;
 
+pub(crate) use agent_words::agent_causes;
+pub(crate) use candidates::cause_in_words;
 pub use cause::{CauseKind, LoggedCause};
 pub use collector::LogCollector;
 pub(crate) use explain::{LogExplanation, explain};
 pub use fencing::{FencingOutcome, FencingStep, LogLine, LoggedFencing, StepKind};
 pub(crate) use known_setup::KnownSetup;
 pub(crate) use text::fencing_lines;
+pub(crate) use unexplained::quote_agent;

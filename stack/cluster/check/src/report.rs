@@ -23,6 +23,9 @@ pub struct CheckReport {
     pub fencings: Vec<LoggedFencing>,
     /// The devices, each with the result of its rehearsal. It is empty without a rehearsal.
     pub rehearsals: Vec<DeviceRehearsal>,
+    /// What the real devices have answered, if they were asked.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub probe: Option<crate::ProbeReport>,
     /// Notes on which files were read, and on what was assumed.
     pub remarks: Vec<String>,
 }
@@ -133,6 +136,7 @@ impl CheckReport {
             nodes: Vec::new(),
             findings: Vec::new(),
             fencings: Vec::new(),
+            probe: None,
             rehearsals: Vec::new(),
             remarks,
         }

@@ -23,4 +23,5 @@ mod versions;
 mod watchdog;
 
 pub(crate) use names::map_entry;
+pub(crate) use status::is_present;
 pub(crate) use subject::{RuleContext, findings};

@@ -88,6 +88,16 @@ impl fmt::Display for CheckReport {
             );
         }
 
+        if let Some(probe) = &self.probe {
+            lines.extend([String::new(), format!("The real devices, asked from {}:", probe.from)]);
+            lines.extend(
+                probe
+                    .plugs
+                    .iter()
+                    .map(|plug| format!("  {} for {}: {}", plug.device, plug.nodes.join(", "), plug.state)),
+            );
+        }
+
         lines.extend(findings_lines(self, &[Severity::Note]));
         lines.push(String::new());
         lines.extend(self.remarks.iter().cloned());

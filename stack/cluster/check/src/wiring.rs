@@ -107,8 +107,14 @@ pub fn read_wiring(
         gaps: input.gaps.findings().into_iter().map(|finding| finding.reason).collect(),
         ..ClusterWiring::default()
     };
-    let report =
-        check_configuration(input, find_agent, None, now, &mut |context, sbd| wiring.add(context, sbd))?;
+    if input.gaps.skips_placement {
+        wiring.gaps.push(
+            "A negative colocation, or a command that moves or regroups services, was skipped.".to_owned(),
+        );
+    }
+    let report = check_configuration(input, find_agent, None, None, now, &mut |context, sbd| {
+        wiring.add(context, sbd)
+    })?;
     Ok((wiring, report))
 }
 

@@ -206,6 +206,11 @@ impl<'a> Cluster<'a> {
         self.isolated.take().map_or(Ok(()), |node| self.record(node, NodeChange::Reconnected))
     }
 
+    /// Makes all devices switch off later by this time.
+    pub(crate) fn set_lag(&mut self, lag: Duration) {
+        self.nodes.iter_mut().for_each(|node| node.power.lag = lag);
+    }
+
     /// Makes a device stop answering. Its plugs stay as they are.
     pub(crate) fn kill_device(&mut self, device: usize) {
         self.dead_devices.insert(device);

@@ -18,6 +18,8 @@ pub(super) struct NodePower {
     feeds: Vec<bool>,
     /// Whether the power has failed between the outlets and the node.
     is_cut: bool,
+    /// How much later than their descriptions say the devices switch it off.
+    pub(super) lag: Duration,
     /// The outlets that have a command to switch off, which is not yet due.
     announced: Vec<Outlet>,
     /// The commands that are carried out, and that the devices do not show yet.
@@ -46,6 +48,7 @@ impl NodePower {
             is_switched_on: true,
             feeds: vec![true; supplies.feeds.len()],
             is_cut: false,
+            lag: Duration::ZERO,
             announced: Vec::new(),
             done: Vec::new(),
         }
@@ -84,7 +87,9 @@ impl NodePower {
         let was_announced = std::mem::take(&mut self.announced);
         for outlet in Vec::from_iter(self.supplies.outlets()) {
             let (command, signals) = with_plant(devices, outlet, |plant, now| {
-                let command = plant.plugs()[outlet.plug].ordered().map(|(at, power)| (at <= now, power));
+                let is_due = |at, power| if power == Power::Off { at + self.lag <= now } else { at <= now };
+                let command =
+                    plant.plugs()[outlet.plug].ordered().map(|(at, power)| (is_due(at, power), power));
                 (command, plant.take_signals(outlet.plug))
             });
 

@@ -81,3 +81,9 @@ fn only_the_promoted_role_of_a_promotable_clone_is_limited() {
         "db is promoted on a and b after 11 s"
     );
 }
+
+#[test]
+fn a_service_that_returns_only_with_the_failed_node_has_not_recovered() {
+    let entries = "0 a hangs, 9 a power-off, 12 b fencing-succeeded a, 40 a booted, 45 a started db";
+    assert_eq!(summary(&["a"], entries), "db stays down");
+}

@@ -40,6 +40,8 @@ pub(super) struct DrillCib {
     pub(super) root: Element,
     pub(super) services: Vec<Service>,
     pub(super) remarks: Vec<String>,
+    /// Sentences about what keeps the cluster from passing.
+    pub(super) gaps: Vec<String>,
 }
 
 impl DrillCib {
@@ -58,7 +60,14 @@ impl DrillCib {
                 "The cluster has no service that can be drilled, so {ADDED_SERVICE} was added."
             ));
         }
-        let ResourceConverter { services, mut ids, left_out, .. } = converter;
+        let ResourceConverter { services, mut ids, left_out, stopped, unmanaged, .. } = converter;
+        if !stopped.is_empty() {
+            remarks.push(format!("Disabled, and so not judged: {}.", join_with_and(stopped)));
+        }
+        let unmanaged = Some(join_with_and(unmanaged)).filter(|ids| !ids.is_empty());
+        let gaps = Vec::from_iter(
+            unmanaged.map(|ids| format!("Pacemaker would not recover what is unmanaged: {ids}.")),
+        );
         if !left_out.is_empty() {
             remarks.push(format!("Left out: {}.", join_with_and(left_out)));
         }
@@ -87,8 +96,22 @@ impl DrillCib {
             ("tags", tags),
             ("alerts", vec![alert()]),
         ];
-        Self { root: document(sections, schema), services, remarks }
+        Self { root: document(sections, schema), services, remarks, gaps }
     }
+}
+
+/// Gives the properties that Pacemaker 3.0.2 has renamed their old names, which all versions know.
+pub(super) fn use_old_property_names(cib: &mut Element) {
+    const RENAMED: [&str; 4] = ["enabled", "action", "timeout", "max-attempts"];
+    cib.visit(&mut |set| {
+        for pair in set.children.iter_mut().filter(|_| set.name == "cluster_property_set") {
+            match pair.get("name").strip_prefix("fencing-") {
+                Some("reaction") => pair.set("name", "fence-reaction"),
+                Some(rest) if RENAMED.contains(&rest) => pair.set("name", format!("stonith-{rest}")),
+                _ => {}
+            }
+        }
+    });
 }
 
 /// Returns the children of all sections of this name.
@@ -142,8 +165,11 @@ fn remove_unwanted(element: &mut Element) {
     element.attributes.retain(|(name, _)| name != "description");
     element.children.retain(|child| {
         let name = child.get("name");
+        // Pacemaker's own options are words and numbers. Any other value may be a path, a URL or a login.
+        let is_plain =
+            !child.get("value").contains(['/', '@', '=']) && !["description", "comment"].contains(&name);
         !child.is_comment()
-            && (child.name != "nvpair" || !is_secret(name) && !DROPPED_PROPERTIES.contains(&name))
+            && (child.name != "nvpair" || is_plain && !is_secret(name) && !DROPPED_PROPERTIES.contains(&name))
     });
 }
 

@@ -56,6 +56,16 @@ impl CorosyncSetup {
     ) -> Result<Self, DrillError> {
         let file = ConfSection::parse(text.unwrap_or_default())
             .map_err(|error| DrillError::Unsupported(format!("corosync.conf: {error}")))?;
+        let sections = ["totem", "totem.interface", "quorum", "quorum.device", "quorum.device.net"];
+        // Such a name stands for an option of an inner section, which may be a command.
+        if let Some((name, _)) =
+            sections.iter().flat_map(|path| options_of(&file, path)).find(|(name, _)| name.contains('.'))
+        {
+            return Err(DrillError::Unsupported(format!(
+                "corosync.conf has a dot in the option {name}; write it as a section"
+            )));
+        }
+
         let members = read_members(&file, nodes, book)?;
         let cluster_name = file.get("totem.cluster_name").map(str::to_owned);
         let mut setup =

@@ -51,10 +51,9 @@ impl<'a> DeviceUser<'a> {
         if [HardwareKind::Fabric, HardwareKind::Nothing].contains(&device.hardware) {
             return Err(refuse(&format!("{} switches no power", device.agent)));
         }
-        let given = device
-            .options
-            .as_ref()
-            .ok_or_else(|| refuse("its options cannot be read, or depend on rules"))?;
+        let given = device.options.as_ref().ok_or_else(|| {
+            refuse("an option is malformed, which `fencelab check` would show, or depends on a rule")
+        })?;
         let named = Element::parse(&device.metadata).unwrap_or_default().with("name", &device.agent);
         let metadata =
             AgentMetadata::parse(&named.to_string()).map_err(|error| refuse(&error.to_string()))?;

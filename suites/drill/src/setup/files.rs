@@ -46,6 +46,8 @@ pub(super) fn node_script(name: &str, has_quorum_device: bool) -> String {
         "export DRILL_NODE={name} PCMK_logfile=/var/log/pacemaker.log PCMK_logfacility=none
          mkdir -p {FOLDERS}
          if corosync; then
+           # corosync returns before it takes clients.
+           for attempt in $(seq 100); do corosync-cmapctl totem >/dev/null 2>&1 && break; sleep 0.2; done
            {quorum_device}
            pacemakerd
          fi

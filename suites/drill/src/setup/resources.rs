@@ -21,7 +21,20 @@ pub(super) type DeviceOptions = BTreeMap<String, BTreeMap<String, String>>;
 struct Inherited {
     /// The limits of its members. The id is not used.
     limits: Service,
-    is_disabled: bool,
+    is_stopped: bool,
+    is_unmanaged: bool,
+}
+
+impl Inherited {
+    /// Returns what holds for a resource, whose own meta attributes count first.
+    fn for_member(&self, resource: &Element) -> Self {
+        let is_managed = meta(resource, "is-managed").map_or(!self.is_unmanaged, is_true);
+        Self {
+            limits: self.limits.clone(),
+            is_stopped: target_role(resource).map_or(self.is_stopped, |role| role == "stopped"),
+            is_unmanaged: !is_managed || meta(resource, "maintenance").is_some_and(is_true),
+        }
+    }
 }
 
 /// The resources of the drill's CIB, while they are converted.
@@ -34,22 +47,34 @@ pub(super) struct ResourceConverter<'a> {
     pub(super) ids: BTreeSet<String>,
     /// The resources that cannot be run, each with its kind.
     pub(super) left_out: Vec<String>,
+    /// The services that the configuration keeps stopped.
+    pub(super) stopped: Vec<String>,
+    /// The services that Pacemaker neither starts nor recovers.
+    pub(super) unmanaged: Vec<String>,
 }
 
 impl<'a> ResourceConverter<'a> {
     pub(super) fn new(original: &'a Element, devices: &'a DeviceOptions) -> Self {
-        Self { original, devices, services: Vec::new(), ids: BTreeSet::new(), left_out: Vec::new() }
+        Self {
+            original,
+            devices,
+            services: Vec::new(),
+            ids: BTreeSet::new(),
+            left_out: Vec::new(),
+            stopped: Vec::new(),
+            unmanaged: Vec::new(),
+        }
     }
 
     pub(super) fn convert_all(&mut self, resources: &[Element]) -> Vec<Element> {
         let defaults = self.original.all("rsc_defaults");
-        let is_disabled = defaults.first().is_some_and(|defaults| is_disabled(defaults, false));
-        let inherited = Inherited { limits: Service::single(""), is_disabled };
+        let plain = Inherited { limits: Service::single(""), is_stopped: false, is_unmanaged: false };
+        let inherited = defaults.first().map_or(plain.clone(), |defaults| plain.for_member(defaults));
         resources.iter().filter_map(|resource| self.convert(resource, &inherited)).collect()
     }
 
     fn convert(&mut self, resource: &Element, outer: &Inherited) -> Option<Element> {
-        let inherited = Inherited { is_disabled: is_disabled(resource, outer.is_disabled), ..outer.clone() };
+        let inherited = outer.for_member(resource);
         let converted = match resource.name.as_str() {
             "primitive" => self.convert_primitive(resource, &inherited)?,
             "template" => with_agent(skeleton(resource), resource),
@@ -66,8 +91,13 @@ impl<'a> ResourceConverter<'a> {
     }
 
     fn convert_members(&mut self, container: &Element, inherited: &Inherited) -> Option<Element> {
-        let members =
-            Vec::from_iter(container.children.iter().filter_map(|member| self.convert(member, inherited)));
+        let mut inherited = inherited.clone();
+        let mut members = Vec::new();
+        for member in &container.children {
+            members.extend(self.convert(member, &inherited));
+            // The members of a group start in their order.
+            inherited.is_stopped |= member.name == "primitive" && inherited.for_member(member).is_stopped;
+        }
         (!members.is_empty()).then(|| skeleton(container).with_children(members))
     }
 
@@ -106,8 +136,12 @@ impl<'a> ResourceConverter<'a> {
             self.left_out.push(format!("the guest node {guest}"));
             return None;
         } else {
-            if !inherited.is_disabled {
-                self.services.push(Service { id: id.to_owned(), ..inherited.limits.clone() });
+            match inherited {
+                Inherited { is_stopped: true, .. } => self.stopped.push(id.to_owned()),
+                Inherited { is_unmanaged: true, .. } => self.unmanaged.push(id.to_owned()),
+                Inherited { limits, .. } => {
+                    self.services.push(Service { id: id.to_owned(), ..limits.clone() })
+                }
             }
             witness_options(primitive, agent.get("type"), inherited)
         };
@@ -181,13 +215,6 @@ fn witness_options(primitive: &Element, agent: &str, inherited: &Inherited) -> B
         options.insert("promotable".to_owned(), "true".to_owned());
     }
     options
-}
-
-/// Returns whether Pacemaker leaves a resource stopped. `inherited` counts if the resource itself says nothing.
-fn is_disabled(resource: &Element, inherited: bool) -> bool {
-    let is_unmanaged = meta(resource, "is-managed").is_some_and(|value| !is_true(value));
-    let is_stopped = target_role(resource).map_or(inherited, |role| role == "stopped");
-    is_stopped || is_unmanaged || meta(resource, "maintenance").is_some_and(is_true)
 }
 
 fn target_role(resource: &Element) -> Option<String> {

@@ -8,14 +8,14 @@ case $1 in
   meta-data)
     echo '<resource-agent name="witness"><version>1.1</version><parameters/><actions/></resource-agent>'
     ;;
-  start)
+  start | migrate_from)
     # The file holds the exit code of `monitor`.
     echo 0 >"$state"
     record started
     [ -z "${OCF_RESKEY_attribute:-}" ] || attrd_updater --name "$OCF_RESKEY_attribute" --update "${OCF_RESKEY_value:-1}" || exit 1
     [ -z "${OCF_RESKEY_promotable:-}" ] || crm_attribute --promotion --update 10 || crm_master -l reboot -v 10
     ;;
-  stop)
+  stop | migrate_to)
     [ ! -e /run/drill/stop-fails ] || exit 1
     [ -e "$state" ] || exit 0
     rm "$state"

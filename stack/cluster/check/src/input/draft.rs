@@ -88,6 +88,11 @@ impl InputDraft {
         self.gaps.unread.push(place);
     }
 
+    /// Notes a statement that decides where services may run, and that changes nothing about fencing.
+    pub(super) fn note_skipped_placement(&mut self) {
+        self.gaps.skips_placement = true;
+    }
+
     /// Notes a file that could not be used.
     pub(super) fn skip(&mut self, file: &str, why: &dyn std::fmt::Display) {
         self.remark(format!("Skipped {file}: {why}"));

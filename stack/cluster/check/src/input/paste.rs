@@ -160,7 +160,12 @@ impl<'a> PasteReader<'a> {
         if lines.iter().any(|line| line.is_comment && line.command().is_some_and(commands::is_tool_call)) {
             draft.remark(format!("The commands after `#` in {source} are taken for comments."));
         }
+        let has_commented_output =
+            lines.windows(2).any(|pair| asks_for_output(&pair[0]) && pair[1].is_comment);
         lines.retain(|line| !line.is_comment);
+        if lines.iter().any(keeps_resources_apart) {
+            draft.note_skipped_placement();
+        }
         if lines
             .iter()
             .filter_map(|line| line.text.strip_prefix('#'))
@@ -196,7 +201,7 @@ impl<'a> PasteReader<'a> {
         }
         Ok(if has_configuration || has_logs {
             TextContent::Used
-        } else if reader.has_planned_calls {
+        } else if reader.has_planned_calls && !has_commented_output {
             TextContent::Harmless
         } else {
             TextContent::Unknown
@@ -460,4 +465,15 @@ impl<'a> PasteReader<'a> {
             None => {}
         }
     }
+}
+
+/// Returns whether a line is a command that prints the state or the configuration. A comment below it may be its output.
+fn asks_for_output(line: &PastedLine) -> bool {
+    !line.is_comment
+        && pattern!(r"\b(?:status|config|show|history|crm_mon|stonith_admin)\b").is_match(&line.text)
+}
+
+/// Returns whether a line has a colocation with a negative score.
+fn keeps_resources_apart(line: &PastedLine) -> bool {
+    !line.is_log && pattern!(r"(?i)(?:col+ocation|\S with \S).*[ :=]-(?:inf|\d)").is_match(&line.text)
 }

@@ -82,22 +82,20 @@ fn speaks_http(proof: &Proof<'_>) -> bool {
 fn agent_timeout(proof: &Proof<'_>, setup: &KnownSetup) -> Option<String> {
     let action = proof.events.last()?.action.as_str();
     let mut agents = proof.devices.iter().filter_map(|id| setup.agents.get(*id));
-    let (action, limit) = match action {
+    let limit = match action {
         // Pacemaker starts and probes a device by running its monitor.
-        "start" | "monitor" | "probe" => (
-            "monitor",
-            "pcmk_monitor_timeout, and the timeouts of the operations start and monitor".to_owned(),
-        ),
+        "start" | "monitor" | "probe" => {
+            "pcmk_monitor_timeout, and the timeouts of the operations start and monitor".to_owned()
+        }
         "reboot" | "off" if agents.any(|agent| agent.ends_with("sbd")) => {
             return Some(format!(
                 "Raise pcmk_{action}_timeout and stonith-timeout above the msgwait of the disks."
             ));
         }
-        "reboot" | "off" | "on" | "list" | "status" => (action, format!("pcmk_{action}_timeout")),
+        "reboot" | "off" | "on" | "list" | "status" => format!("pcmk_{action}_timeout"),
         _ => return None,
     };
-    let harmless = if ["monitor", "list"].contains(&action) { action } else { "status" };
-    Some(format!("Time the agent by hand with the action {harmless}. If the device answers, raise {limit}."))
+    Some(format!("Ask the device with `fencelab check --probe`. If it answers, raise {limit}."))
 }
 
 fn sbd_warning(proof: &Proof<'_>, setup: &KnownSetup) -> Option<&'static str> {

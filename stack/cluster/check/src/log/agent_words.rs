@@ -167,3 +167,33 @@ pub(super) fn without_prefix(text: &str) -> &str {
         LazyLock::new(|| compile(r"^(?:[\d-]+ [\d:,]+ )?(?:(?:ERROR|WARNING|DEBUG|INFO):(?:root:)? ?)?"));
     PREFIX.find(text.as_bytes()).and_then(|prefix| text.get(prefix.end()..)).unwrap_or(text)
 }
+
+/// Returns whether a line is only a part of a traceback, or shows a command or a request.
+pub(super) fn is_noise(text: &str) -> bool {
+    NOISE.is_match(text.as_bytes())
+}
+
+/// Returns the causes that the lines of a failed run can have, and the line that says most.
+pub(crate) fn agent_causes<'a>(
+    agent: &str,
+    lines: impl Iterator<Item = &'a str>,
+) -> (Vec<CauseKind>, Option<&'a str>) {
+    // A verbose ipmitool marks its remarks on the login as curl marks its requests.
+    let lines = lines.map(str::trim).map(|line| {
+        line.strip_prefix("> ").filter(|_| signatures::family(agent) == Some("ipmi")).unwrap_or(line)
+    });
+    let lines = Vec::from_iter(lines.filter(|line| matters(line)));
+    let precise = lines.iter().filter_map(|line| Some((not_emulated(line)?, *line))).min();
+    if let Some(((_, cause), line)) = precise {
+        return (vec![cause], Some(line));
+    }
+
+    let mut meanings = Vec::new();
+    for line in &lines {
+        meanings.extend(
+            signatures::causes(agent, without_prefix(line)).into_iter().map(|causes| (causes, *line)),
+        );
+    }
+    let line = meanings.iter().min_by_key(|(causes, _)| causes.len()).map(|(_, line)| *line);
+    (super::candidates::combine(meanings.into_iter().map(|(causes, _)| causes).collect()), line)
+}

@@ -49,40 +49,23 @@ pub(super) fn statement(causes: &[CauseKind]) -> String {
     format!("The agent of DEVICE said DETAIL, which can mean {}, or {last}.", names.join(", "))
 }
 
-/// Returns a command that switches nothing and tells these causes apart, and how to read its output.
+/// Returns a cause in a few words, if signatures name it.
+pub(crate) fn cause_in_words(cause: CauseKind) -> Option<&'static str> {
+    NAMES.iter().find(|(kind, _)| *kind == cause).map(|(_, name)| *name)
+}
+
+/// Returns a command that switches nothing and tells these causes apart.
 pub(super) fn advice(agent: &str, causes: &[CauseKind]) -> String {
-    let program = if agent.starts_with("fence_") { agent } else { "AGENT" };
-    let (command, reading) = match signatures::family(agent) {
-        _ if causes.contains(&CauseKind::PowerUnchanged) => (
-            format!("{program} OPTIONS --action=status --verbose"),
+    let reading = match signatures::family(agent) {
+        _ if causes.contains(&CauseKind::PowerUnchanged) => {
             "If the power has changed by now, raise power_timeout. If not, check that the account may switch it, \
-             and that the system does not turn the command into a clean shutdown.",
-        ),
-        Some("ipmi") => (
-            "ipmitool -v -I lanplus -H ADDRESS -U USER -a chassis power status".to_owned(),
-            "It names a refused login or privilege, and waits if nothing answers. If it works, check lanplus=1 \
-             and cipher.",
-        ),
-        Some("virt") => (
-            format!("{program} OPTIONS -o list"),
-            "If it lacks your machine, correct the name. If it times out, compare the key files, and check that \
-             fence_virtd runs and that the firewalls pass multicast and port 1229.",
-        ),
-        // SNMPv1 and v2c ignore a wrong community, but v3 answers a wrong user.
-        Some("snmp") if causes.contains(&CauseKind::NoAnswer) => (
-            "snmpget -v3 -l noAuthNoPriv -u nobody ADDRESS 1.3.6.1.2.1.1.1.0".to_owned(),
-            "A complaint about the user shows that the device answers, so the community is wrong. A timeout \
-             points to the address or a firewall, unless the device lacks SNMPv3.",
-        ),
-        _ if causes.contains(&CauseKind::PlugUnknown) => (
-            format!("{program} OPTIONS --action=list --verbose"),
-            "It shows the device's own error, or the plugs that the account can see. If yours is among them, \
-             check that the account may switch it.",
-        ),
-        _ => (
-            format!("{program} OPTIONS --action=status --verbose"),
-            "It shows at which step the dialogue ends.",
-        ),
+             and that the system does not turn the command into a clean shutdown."
+        }
+        Some("virt") => {
+            "If it times out, compare the key files, and check that fence_virtd runs and that the firewalls pass \
+             multicast and port 1229."
+        }
+        _ => "It asks the device, and tells these causes apart.",
     };
-    format!("Run `{command}`, which switches nothing. {reading}")
+    format!("Run `fencelab check --probe` on a node, which switches nothing. {reading}")
 }

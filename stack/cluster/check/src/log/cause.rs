@@ -109,7 +109,7 @@ causes! {
         "Allow the device on the other nodes.",
     ListFailed "list-failed" [UnknownTargets MissingOption]
         "No node found a fence device for NODE, because DEVICE could not list its plugs."
-        "Run the agent by hand with the action list. With pcmk_host_map, Pacemaker needs no list.",
+        "`fencelab check --probe` shows why it fails. With pcmk_host_map, Pacemaker needs no list.",
     NoDeviceDefined "no-device-defined" [UnfenceableNode]
         "Fencing is enabled, but the cluster has no fence device, so Pacemaker starts no resources."
         "Create a fence device for each node.",
@@ -121,7 +121,7 @@ causes! {
         "Bring back enough nodes for a majority. A cluster of two needs two_node or a quorum device in corosync.conf. If another partition had quorum, add its logs.",
     AgentTimeout "agent-timeout" [ShortTimeout]
         "The agent of DEVICE did not finish in time, so Pacemaker ended it."
-        "Time the agent by hand. If it succeeds, raise the timeout of that action.",
+        "Ask the device with `fencelab check --probe`. If it answers, raise the timeout of that action.",
     RequestTimeout "request-timeout" [ShortTimeout]
         "No result arrived within the timeout of the request."
         "Add the log of the node that ran the device, and compare stonith-timeout with the time that the agent needs.",
@@ -166,13 +166,13 @@ causes! {
         "Read the device's own log, and try the action status later.",
     OneOfSeveral "one-of-several" []
         "The agent of DEVICE writes the same words for several causes: DETAIL."
-        "Run the agent by hand with --verbose and the action status.",
+        "`fencelab check --probe` asks the device.",
     NoSession "no-session" [MissingOption]
         "The agent could not connect or log in to DEVICE."
-        "The message is the same for a wrong address, password, protocol and certificate. Run the agent by hand with --verbose.",
+        "The message is the same for a wrong address, password, protocol and certificate. `fencelab check --probe` tells them apart.",
     StatusUnreadable "status-unreadable" [RehearsalFailed MissingOption InvalidValue InvalidOption UnknownNode OldProtocol]
         "The agent could not read the power state from DEVICE."
-        "The message is the same for a plug or machine name that the device does not know and, with IPMI, for a wrong address or password, or a missing lanplus=1. Run the agent by hand with --verbose and the actions status and list.",
+        "The message is the same for a plug or machine name that the device does not know and, with IPMI, for a wrong address or password, or a missing lanplus=1. `fencelab check --probe` tells them apart.",
     PowerUnchanged "power-unchanged" [ShortTimeout]
         "DEVICE did not report the new power state in time: DETAIL."
         "Raise power_timeout if the machine is slow to switch. Check that the account may switch it, and that the system does not turn the command into a clean shutdown.",
@@ -205,7 +205,7 @@ causes! {
         "That is normal unless the node has crashed. A power device must follow in the next level.",
     AgentCrashed "agent-crashed" []
         "The agent of DEVICE ended with an exception: DETAIL."
-        "Run the agent by hand with --verbose to see what led to it.",
+        "`fencelab check --probe` shows whether it fails already when it reads the state.",
     HandshakeFailed "handshake-failed" []
         "The agent and DEVICE have no version or algorithm of TLS or SSH in common: DETAIL."
         "Check that the port speaks that protocol. Update the firmware of an old device, or allow its algorithm in ssh_options or in the node's crypto policy.",

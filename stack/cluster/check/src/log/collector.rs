@@ -250,6 +250,7 @@ impl LogCollector {
 
     /// Returns whether a line has a known message. Such a line is kept, unless it is mere noise of an agent.
     fn keep_if_known(&mut self, line: &str) -> bool {
+        self.unknown.has_daemon_lines |= pattern!(r"pacemaker|stonith-ng|crmd|corosync").is_match(line);
         let manual = self.manual_run.error_in(line);
         let is_manual = manual.is_some();
         let Some(message) = manual.or_else(|| Message::find(line)) else { return false };

@@ -25,7 +25,7 @@ const ORDINARY: &[&str] = &[
     r"requires both nodes present|Node state: (?:pending|OFFLINE|(?:\S+ is )?UNKNOWN)|Notifying parent",
     r"Disconnected from CIB|CIB reconnect failed|Servant for \S+ \(pid: \d+\) has terminated",
     // The fencing daemon reads the CIB with the scheduler's code, and repeats its remarks.
-    r"Blind faith|Support for .* (?:deprecated|will be removed)|Application of an update diff failed",
+    r"Blind faith|Support for .* (?:deprecated|will be removed)|Application of (?:an )?update diff failed",
     r"Removal of device \S+ purged operation|Setting 'action' in|Specifying action=|Ignoring action=",
     // These follow the message that no device is defined, which is judged by itself.
     r"Either configure some or disable|Clusters with shared data need",

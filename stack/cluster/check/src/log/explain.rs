@@ -77,6 +77,7 @@ pub(crate) fn explain(logs: LogCollector, cib: Option<&Element>, setup: &KnownSe
         && troubles.is_empty()
         && (cib.is_none() || split_without_fencing(&history).is_some());
     let unknown_errors = logs.unknown.finding(&history, &troubles, cib, reports_loss);
+    result.hints.extend(logs.unknown.note_on_failed_runs(&history, &troubles, cib));
     let undefined = undefined::failures(&history, &troubles, &logs.ordinary, cib);
     for trouble in troubles {
         let fencing = explain_trouble(trouble, &narrator, setup);
@@ -285,7 +286,7 @@ fn unexplained_runs(diagnosis: &Diagnosis<'_>, narrator: &Narrator) -> Vec<Strin
         && let Some(line) = diagnosis.context.last()
     {
         return vec![format!(
-            "The agent's error was not understood: \"{}\". Run the agent by hand with --verbose and the action status.",
+            "The agent's error was not understood: \"{}\". `fencelab check --probe` asks the device.",
             narrator.mask(line, super::agent_words::without_prefix(&line.text))
         )];
     }
@@ -297,7 +298,7 @@ fn unexplained_runs(diagnosis: &Diagnosis<'_>, narrator: &Narrator) -> Vec<Strin
     names.dedup();
     let gap = |name| {
         format!(
-            "The lines do not show why {name} failed. Look for \"stderr\" in the log of the node that ran it (journalctl needs --all), or run its agent by hand with --verbose."
+            "The lines do not show why {name} failed. Look for \"stderr\" in the log of the node that ran it (journalctl needs --all), or run `fencelab check --probe` there."
         )
     };
     names.into_iter().map(gap).collect()

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use fencelab_cib::Element;
 use fencelab_secrets::{PLACEHOLDER, SecretMasker};
 
-use super::agent_words::without_prefix;
+use super::agent_words::{self, without_prefix};
 use super::cause::CauseKind;
 use super::collector::LINES_MAX;
 use super::devices::DeviceTrouble;
@@ -41,6 +41,10 @@ pub(super) struct UnknownLines {
     lines: VecDeque<UnknownLine>,
     /// The last line for which there was no room. It stands for all such lines, and nothing excuses it.
     dropped: Option<UnknownLine>,
+    /// The first debug line of an agent. If no daemon says how that run has ended, it may have failed.
+    debug_line: Option<UnknownLine>,
+    /// Whether there is a line of Pacemaker's daemons.
+    pub(super) has_daemon_lines: bool,
     /// These agents also write what is no error.
     verbose_agents: BTreeSet<String>,
 }
@@ -54,8 +58,13 @@ impl UnknownLines {
     pub(super) fn add_of_agent(&mut self, source: &Arc<str>, line: &str, message: Message) {
         if error_lines::is_debugging(&message.text) {
             if self.verbose_agents.len() < LINES_MAX {
-                self.verbose_agents.insert(message.agent);
+                self.verbose_agents.insert(message.agent.clone());
             }
+            self.debug_line.get_or_insert_with(|| UnknownLine {
+                writer: Writer::Agent(Box::new(message)),
+                source: source.clone(),
+                line: line.to_owned(),
+            });
             return;
         }
 
@@ -86,6 +95,38 @@ impl UnknownLines {
         self.lines.retain(|old| !(old.line.contains(&fault) && host(&old.line) == host(line)));
     }
 
+    /// Returns a note with the lines that failed runs wrote besides their known errors, if those leave the cause open.
+    pub(super) fn note_on_failed_runs(
+        &self,
+        history: &LogHistory,
+        troubles: &[DeviceTrouble<'_>],
+        cib: Option<&Element>,
+    ) -> Option<CheckFinding> {
+        let explained = Explained::new(history, troubles);
+        let mut quotes = Vec::new();
+        for line in self.lines.iter().filter(|line| explained.has_line(line)) {
+            let Writer::Agent(message) = &line.writer else { continue };
+            let run = history
+                .events
+                .iter()
+                .filter(|event| event.fact == Fact::AgentSaid && event.pid == message.pid);
+            let (causes, _) = agent_words::agent_causes(&message.agent, run.map(|event| event.text.as_str()));
+            let quote = format!(
+                "\"{}\"",
+                without_secrets(&agent_words::without_arguments(without_prefix(&message.text)), cib)
+            );
+            if causes.len() != 1 && !agent_words::is_noise(&message.text) && !quotes.contains(&quote) {
+                quotes.push(quote);
+            }
+            if quotes.len() == QUOTES_MAX {
+                break;
+            }
+        }
+
+        let reason = format!("An agent that failed also wrote {}.", quotes.join("; "));
+        (!quotes.is_empty()).then(|| CheckFinding::new(FindingKind::NotEvaluated, reason).into_note())
+    }
+
     /// Returns the finding that quotes those of these lines, and of the errors in the history, that belong to
     /// no fencing and no failure. `reports_loss` says that another finding is about corosync's lost contact.
     pub(super) fn finding(
@@ -103,6 +144,17 @@ impl UnknownLines {
         let others = self.lines.iter().filter(|line| !explained.has_line(line)).chain(&self.dropped);
         let mut lines: Vec<_> = events.map(|event| (&event.entry.source, &event.entry.line)).collect();
         lines.extend(others.map(|other| (&other.source, &other.line)));
+        if lines.is_empty() && !self.has_daemon_lines && troubles.is_empty() {
+            // The agent's own lines are all that is known of its run.
+            let known = history
+                .events
+                .iter()
+                .filter(|event| event.fact == Fact::AgentSaid && error_lines::is_debugging(&event.text));
+            let mut debug_lines = known.map(|event| (&event.entry.source, &event.entry.line));
+            lines.extend(
+                debug_lines.next().or(self.debug_line.as_ref().map(|line| (&line.source, &line.line))),
+            );
+        }
 
         // Repetitions differ in their times and process ids.
         let mut seen = BTreeSet::new();
@@ -122,6 +174,11 @@ impl UnknownLines {
         let remedy = "Read the lines around them. If their cause is fixed, pass only the logs since then.";
         Some(CheckFinding::new(FindingKind::NotEvaluated, reason).remedy(remedy))
     }
+}
+
+/// Returns a line of an agent as a report may quote it.
+pub(crate) fn quote_agent(line: &str, cib: &Element) -> String {
+    without_secrets(&agent_words::without_arguments(without_prefix(line.trim())), Some(cib))
 }
 
 pub(super) fn without_secrets(line: &str, cib: Option<&Element>) -> String {

@@ -19,6 +19,9 @@ use crate::version::knows_delay_maps;
 /// The seconds by which one node must be ahead. With less, both orders may be under way before either takes
 /// effect.
 const HEAD_START_MIN: u64 = 3;
+/// The head start for an iLO 3 or 4, which takes 4 s to switch off (fence_ipmilan(8)). With 5 s, drills end with both nodes off.
+const SLOW_HEAD_START_MIN: u64 = 8;
+const SLOW_AGENTS: [&str; 2] = ["fence_ilo3", "fence_ilo4"];
 const ADVISED_DELAY: u64 = 15;
 /// The delay that is advised beside a longer `priority-fencing-delay`, which must still decide.
 const ADVISED_SHORT_DELAY: u64 = 5;
@@ -144,22 +147,29 @@ fn no_quorum(first: &NodePlan<'_>, second: &NodePlan<'_>) -> CheckFinding {
 }
 
 /// Returns whether each node can fence the other, and nothing keeps their power commands apart.
+fn needed_head_start(first: &NodePlan<'_>, second: &NodePlan<'_>) -> u64 {
+    let mut devices = first.first_choice().chain(second.first_choice());
+    let is_slow = devices.any(|candidate| SLOW_AGENTS.contains(&candidate.device.agent.as_str()));
+    if is_slow { SLOW_HEAD_START_MIN } else { HEAD_START_MIN }
+}
+
 fn is_race(context: &RuleContext<'_>, first: &NodePlan<'_>, second: &NodePlan<'_>) -> bool {
     let (Some(first_time), Some(second_time)) = (command_time(context, first), command_time(context, second))
     else {
         return false;
     };
+    let needed = needed_head_start(first, second);
     let fixed_lead = first_time.earliest.abs_diff(second_time.earliest);
-    let is_ahead = fixed_lead >= HEAD_START_MIN;
+    let is_ahead = fixed_lead >= needed;
     let has_head_start = match priority_delay(context) {
         // Either node may have the higher priority, so its delay may cancel the fixed one.
         Some(delay) => {
-            delay.abs_diff(fixed_lead) >= HEAD_START_MIN && (is_ahead || !priorities::can_tie(context.root))
+            delay.abs_diff(fixed_lead) >= needed && (is_ahead || !priorities::can_tie(context.root))
         }
         None => is_ahead,
     };
     // A random delay favours neither node, but it makes a tie unlikely.
-    let has_random_delay = first_time.random_delay.max(second_time.random_delay) >= HEAD_START_MIN;
+    let has_random_delay = first_time.random_delay.max(second_time.random_delay) >= needed;
     !has_head_start && !has_random_delay
 }
 
@@ -224,8 +234,9 @@ fn head_start(
 
     let (first_base, _) = candidate.device.delays(context.simulation.action, first.name);
     let (second_base, _) = candidate.device.delays(context.simulation.action, second.name);
-    let is_priority_long = priority_delay(context).is_some_and(|delay| delay >= 2 * ADVISED_SHORT_DELAY);
-    let advised = if is_priority_long { ADVISED_SHORT_DELAY } else { ADVISED_DELAY };
+    let short = ADVISED_SHORT_DELAY.max(needed_head_start(first, second));
+    let is_priority_long = priority_delay(context).is_some_and(|delay| delay >= 2 * short);
+    let advised = if is_priority_long { short } else { ADVISED_DELAY };
     let mut delay = format!("{}s", u64::from(first_base) + advised);
     if is_shared {
         delay = [map_entry(first.name, &delay), map_entry(second.name, &format!("{second_base}s"))].join(";");

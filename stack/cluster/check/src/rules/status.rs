@@ -1,4 +1,4 @@
-//! The rule about the failures of devices that the status section of the CIB records.
+//! The rules about the failures of devices and nodes that the status section of the CIB records.
 
 use std::collections::BTreeMap;
 
@@ -84,4 +84,33 @@ pub(super) fn failed_devices(context: &RuleContext<'_>) -> Vec<CheckFinding> {
         if has_recovered { finding.into_note() } else { finding }
     };
     failures.into_iter().map(finding).collect()
+}
+
+/// Returns whether `in_ccm` or `crmd` of a node is set. Newer versions of Pacemaker write a time instead of a word.
+pub(crate) fn is_present(value: &str) -> bool {
+    value == "online" || fencelab_cib::is_true(value) || value.parse::<u64>().is_ok_and(|time| time > 0)
+}
+
+/// Finds the nodes that have left without a shutdown, and have not been fenced since.
+pub(super) fn unclean_nodes(context: &RuleContext<'_>) -> Vec<CheckFinding> {
+    let is_unclean = |state: &&Element| {
+        let has_left = ["in_ccm", "crmd"]
+            .iter()
+            .any(|name| state.attribute(name).is_some_and(|value| !is_present(value)));
+        has_left && state.get("expected") == "member"
+    };
+    let states = context.root.named("status").flat_map(|status| status.named("node_state"));
+    let nodes = Vec::from_iter(
+        states.filter(is_unclean).map(|state| state.attribute("uname").unwrap_or(state.get("id"))),
+    );
+    if nodes.is_empty() {
+        return Vec::new();
+    }
+
+    let reason = format!(
+        "The status says that {} left without a shutdown, and no fencing has ended since.",
+        join_with_and(&nodes)
+    );
+    let remedy = "Add the logs of the other nodes, or ask the devices with --probe.";
+    vec![CheckFinding::new(FindingKind::FencingTrouble, reason).nodes(nodes).remedy(remedy)]
 }

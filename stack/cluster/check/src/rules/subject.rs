@@ -63,6 +63,7 @@ const RULES: &[fn(&RuleContext<'_>) -> Vec<CheckFinding>] = &[
     cluster_options::split_brain,
     cluster_options::unknown_names,
     status::failed_devices,
+    status::unclean_nodes,
     sbd::daemon,
     sbd::other_disks,
     sbd::headers,

@@ -286,11 +286,17 @@ fn change_resource(draft: &mut InputDraft, verb: &str, words: &[&str]) -> Unders
                 .children
                 .retain(|constraint| !is_from_ban_or_move(constraint));
         }
+        ("master", [id, member, rest @ ..])
+            if draft.cib.resource(member).is_some() && !is_device(draft, member) =>
+        {
+            add_options(draft.cib.wrap("master", id, &[member]), rest, "meta_attributes");
+        }
         ("update-scsi-devices", [id, ..]) => return Err(UnreadSubject::Device((*id).to_owned())),
         (
             "ban" | "move" | "move-with-constraint" | "clear" | "unclone" | "ungroup" | "group" | "master",
             ids,
         ) => {
+            draft.note_skipped_placement();
             return require_no_device(draft, ids);
         }
         _ => return Err(UnreadSubject::Other),

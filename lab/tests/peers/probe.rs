@@ -1,0 +1,170 @@
+//! `fencelab check --probe` asks emulated devices with the installed agents of ClusterLabs.
+
+use std::collections::BTreeMap;
+use std::fs;
+use std::sync::Arc;
+
+use fencelab_devices::{Credentials, Device, DeviceSpec, Power};
+use fencelab_serve::{BoundEndpoint, DeviceHandle};
+use fencelab_suites::model::metadata::AgentMetadata;
+use fencelab_suites::rehearsal::FittedDevice;
+use serde_json::Value;
+use tokio::runtime::Runtime;
+
+use crate::process::{fencelab, run};
+use crate::support::guard::find;
+
+/// An emulated device on loopback, with options that reach it.
+struct ServedDevice {
+    agent: String,
+    options: BTreeMap<String, String>,
+    endpoint: BoundEndpoint,
+    _runtime: Runtime,
+}
+
+impl ServedDevice {
+    /// Serves a device for an agent. The node `cedar` has its first plug.
+    fn start(spec: &Arc<DeviceSpec>, agent: &str) -> Self {
+        let printed = run(std::process::Command::new(format!("/usr/sbin/{agent}")).args(["-o", "metadata"]));
+        let metadata = AgentMetadata::parse(&String::from_utf8_lossy(&printed.stdout)).unwrap();
+        let fitted = FittedDevice { spec: Arc::clone(spec), plugs: Vec::new() };
+        let fitted = fitted.options(&BTreeMap::new(), &metadata, &Credentials::default());
+
+        let runtime = Runtime::new().unwrap();
+        let _entered = runtime.enter();
+        let device = DeviceHandle::new(Device::new(Arc::clone(spec), &Credentials::default(), 1));
+        let endpoint = BoundEndpoint::share(&device, fitted.face, "127.0.0.1:0".parse().unwrap()).unwrap();
+
+        let mut options = fitted.values;
+        options.insert("ip".to_owned(), "127.0.0.1".to_owned());
+        options.insert("ipport".to_owned(), endpoint.address.port().to_string());
+        options.insert(
+            "pcmk_host_map".to_owned(),
+            format!("cedar:{}", spec.plant.plugs[0].0.replace(':', "\\:")),
+        );
+        Self { agent: agent.to_owned(), options, endpoint, _runtime: runtime }
+    }
+
+    /// Probes it with some options changed, and checks that no plug has moved. An empty value removes an option.
+    fn probe(&self, changes: &[(&str, &str)]) -> Value {
+        let mut options = self.options.clone();
+        options.extend(changes.iter().map(|(name, value)| ((*name).to_owned(), (*value).to_owned())));
+        options.retain(|_, value| !value.is_empty());
+        let pairs = options
+            .iter()
+            .map(|(name, value)| format!("<nvpair id='{name}' name='{name}' value='{value}'/>"));
+        let cib = format!(
+            "<cib><configuration><nodes><node id='1' uname='alder'/><node id='3' uname='cedar'/></nodes><resources>\
+             <primitive id='d' class='stonith' type='{}'><instance_attributes id='a'>{}</instance_attributes></primitive>\
+             </resources></configuration><status><node_state id='3' uname='cedar' in_ccm='true' crmd='online'/></status></cib>",
+            self.agent,
+            String::from_iter(pairs)
+        );
+        let folder = tempfile::tempdir().unwrap();
+        fs::write(folder.path().join("cib.xml"), cib).unwrap();
+
+        let output = run(fencelab()
+            .args(["check", "cib.xml", "--probe", "--no-rehearsal", "--json"])
+            .current_dir(&folder));
+        let announced = String::from_utf8_lossy(&output.stderr);
+        assert!(announced.contains(&format!("d: {} contacts 127.0.0.1", self.agent)), "{announced}");
+        assert!(self.endpoint.with(|device, _| device.orders().is_empty()), "{} has switched", self.agent);
+        assert!(!String::from_utf8_lossy(&output.stdout).contains(WRONG_PASSWORD));
+        serde_json::from_slice(&output.stdout).unwrap()
+    }
+}
+
+const WRONG_PASSWORD: &str = "Wr0ng-Pw-9";
+
+fn state(report: &Value) -> &str {
+    report["probe"]["plugs"][0]["state"].as_str().unwrap()
+}
+
+fn finding<'a>(report: &'a Value, kind: &str) -> &'a Value {
+    let found = report["findings"].as_array().unwrap().iter().find(|finding| finding["kind"] == kind);
+    found.unwrap_or_else(|| panic!("there is no {kind} in {report:#}"))
+}
+
+#[test]
+fn a_plug_that_is_off_or_missing_is_shown_beside_those_of_the_device() {
+    let device = ServedDevice::start(&find("vmware/vcenter-rest"), "fence_vmware_rest");
+    assert_eq!(state(&device.probe(&[])), "on");
+
+    let report = device.probe(&[("pcmk_host_map", "cedar:old")]);
+    assert_eq!(
+        finding(&report, "plug-unknown")["reason"],
+        "d does not list old, the plug of cedar. It has node1, node2 and node3."
+    );
+
+    device.endpoint.with(|device, now| device.plant_mut().set(now, "node1", Power::Off));
+    assert_eq!(finding(&device.probe(&[]), "plug-off")["severity"], "error");
+}
+
+#[test]
+fn a_missing_option_is_found_by_trying_it() {
+    let device = ServedDevice::start(&find("hpe/ilo4"), "fence_ipmilan");
+
+    let report = device.probe(&[("lanplus", ""), ("cipher", "3")]);
+    assert_eq!(finding(&report, "probe-failed")["fix"]["pcs"][0], "pcs stonith update d lanplus=1");
+}
+
+#[test]
+fn a_wrong_password_is_named_by_the_verbose_repetition() {
+    let device = ServedDevice::start(&find("dell/idrac9"), "fence_ipmilan");
+
+    let report = device.probe(&[("password", WRONG_PASSWORD)]);
+    assert_eq!(report["probe"]["plugs"][0]["cause"], "login-refused", "{report:#}");
+}
+
+#[test]
+fn an_untrusted_certificate_is_shown_by_a_handshake_and_gets_no_password() {
+    let device = ServedDevice::start(&find("vmware/vcenter-rest"), "fence_vmware_rest");
+
+    let report = device.probe(&[("ssl_insecure", ""), ("ssl", "1")]);
+    assert!(
+        finding(&report, "probe-failed")["reason"].as_str().unwrap().contains("does not trust"),
+        "{report:#}"
+    );
+    assert!(device.endpoint.with(|device, _| device.requests().is_empty()));
+}
+
+/// The campaign `long` runs this.
+#[test]
+fn no_agent_switches_whether_its_device_works_or_fails() {
+    let corpus = fencelab_devices::corpus::Corpus::default()
+        .and_directory(&crate::process::workspace().join("transcripts/corpus"));
+    let mut models = BTreeMap::new();
+    for spec in corpus.load_all().unwrap().into_iter().map(|(_, spec)| spec.unwrap()) {
+        // The other agents could reach for a cloud, a disk or a multicast group.
+        if spec.sandbox.is_none()
+            && spec.tls.is_none()
+            && spec.faces.iter().all(|face| face.programs().is_empty())
+        {
+            for agent in spec.agents.iter().filter(|agent| fs::exists(format!("/usr/sbin/{agent}")).unwrap())
+            {
+                models.entry(agent.clone()).or_insert_with(|| Arc::clone(&spec));
+            }
+        }
+    }
+    assert!(models.len() > 40);
+
+    let mut not_on = Vec::new();
+    for (agent, spec) in &models {
+        let device = ServedDevice::start(spec, agent);
+        let quick = [("cipher", "3"), ("pcmk_status_timeout", "20")];
+        let healthy = device.probe(&quick);
+        let failing =
+            device.probe(&[quick[0], quick[1], ("password", WRONG_PASSWORD), ("community", WRONG_PASSWORD)]);
+        println!(
+            "{agent} on {}: {}; with a wrong login {}",
+            spec.id,
+            state(&healthy),
+            failing["probe"]["plugs"][0]
+        );
+        if state(&healthy) != "on" {
+            println!("{}", healthy["findings"]);
+            not_on.push(agent);
+        }
+    }
+    assert_eq!(not_on, [""; 0]);
+}

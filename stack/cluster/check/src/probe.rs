@@ -1,0 +1,198 @@
+//! Asks the real devices of a cluster for the state of each node, and narrows a failure by experiment.
+//!
+//! This crate starts no agent and opens no socket. The caller does that, as a [`ProbeHost`].
+
+mod diagnosis;
+mod endpoint;
+mod experiments;
+mod findings;
+mod host;
+mod session;
+#[cfg(test)]
+mod tests;
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use fencelab_cib::Element;
+use serde::Serialize;
+
+use self::diagnosis::{PlugState, ProbeFailure};
+pub use self::host::{AgentAnswer, AgentRequest, ContactError, ProbeHost, Transport};
+use self::session::{DeviceSession, LoginBudget};
+use crate::finding::{CheckFinding, FindingKind, join_with_and};
+use crate::plan::NodePlan;
+use crate::report::{NodeFenceability, NodeReport};
+use crate::rules::RuleContext;
+use crate::setup::{DeviceCandidate, TargetClaim};
+
+/// What the real devices have answered.
+#[derive(Clone, Debug, Serialize)]
+pub struct ProbeReport {
+    /// The name of the machine that has asked them.
+    pub from: String,
+    /// The answer for each plug of each device.
+    pub plugs: Vec<ProbedPlug>,
+}
+
+/// What a device has answered about one plug.
+#[derive(Clone, Debug, Serialize)]
+pub struct ProbedPlug {
+    /// The id of the device.
+    pub device: String,
+    /// The nodes that it fences with this plug.
+    pub nodes: Vec<String>,
+    /// `on`, `off`, `unknown-plug`, `failed` or `not-asked`.
+    pub state: &'static str,
+    /// The name of the cause of a failure, if exactly one was found.
+    pub cause: Option<&'static str>,
+}
+
+/// One plug of one device, with the nodes for which Pacemaker would use it.
+struct ProbeTarget<'a> {
+    candidate: &'a DeviceCandidate<'a>,
+    nodes: Vec<&'a str>,
+}
+
+/// The results of a probe, before they become a part of the report.
+pub(crate) struct Probe<'a> {
+    from: String,
+    results: Vec<(ProbeTarget<'a>, Result<PlugState, ProbeFailure>)>,
+}
+
+impl<'a> Probe<'a> {
+    /// Says what it will use, and then asks one device after the other.
+    pub(crate) fn run(context: &RuleContext<'a>, host: &dyn ProbeHost) -> Self {
+        let devices = list_targets(context.plans);
+        host.announce(&announcement(&devices, &host.name()));
+
+        let mut budget = LoginBudget::default();
+        let mut results = Vec::new();
+        for targets in devices {
+            let mut session = DeviceSession::new(context, host, &mut budget);
+            let states = diagnosis::probe_device(&mut session, &targets);
+            results.extend(targets.into_iter().zip(states));
+        }
+        Self { from: host.name(), results }
+    }
+
+    /// Adds the findings of the probe, and removes the doubts that it has settled.
+    pub(crate) fn apply(
+        &self,
+        context: &RuleContext<'_>,
+        findings: &mut Vec<CheckFinding>,
+        nodes: &mut [NodeReport],
+    ) {
+        findings.retain(|finding| {
+            finding.kind != FindingKind::UnknownTargets
+                || !finding.devices.iter().all(|id| self.has_answered(id))
+        });
+        findings.extend(findings::from_probe(self, context));
+
+        for (plan, node) in context.plans.iter().zip(nodes) {
+            let has_route = plan.routes.iter().any(|route| route.iter().all(|id| self.knows(id, plan.name)));
+            if has_route
+                && node.fenceable == NodeFenceability::Unknown
+                && !self.has_other_doubt(findings, plan.name)
+            {
+                node.fenceable = NodeFenceability::Yes;
+            }
+        }
+    }
+
+    fn has_other_doubt(&self, findings: &[CheckFinding], node: &str) -> bool {
+        findings
+            .iter()
+            .any(|it| it.severity == crate::Severity::Unknown && it.nodes.iter().any(|name| name == node))
+    }
+
+    /// Returns whether a device has said of each of its nodes whether it knows it.
+    fn has_answered(&self, id: &str) -> bool {
+        let mut results = self.results.iter().filter(|(target, _)| target.candidate.id() == id).peekable();
+        // A device that switches one machine for all nodes cannot say which one that is.
+        results.peek().is_some() && results.all(|(target, result)| result.is_ok() && target.nodes.len() == 1)
+    }
+
+    /// Returns whether a device has reported a state for a node.
+    fn knows(&self, id: &str, node: &str) -> bool {
+        self.results.iter().any(|(target, result)| {
+            target.candidate.id() == id
+                && target.nodes == [node]
+                && matches!(result, Ok(PlugState::On | PlugState::Off(_)))
+        })
+    }
+
+    pub(crate) fn report(&self) -> ProbeReport {
+        let to_plug = |(target, result): &(ProbeTarget<'_>, Result<PlugState, ProbeFailure>)| ProbedPlug {
+            device: target.candidate.id().to_owned(),
+            nodes: target.nodes.iter().map(|node| (*node).to_owned()).collect(),
+            state: match result {
+                Ok(PlugState::On) => "on",
+                Ok(PlugState::Off(_)) => "off",
+                Ok(PlugState::Unknown(_)) => "unknown-plug",
+                Err(ProbeFailure::NotAsked(_)) => "not-asked",
+                Err(_) => "failed",
+            },
+            cause: result.as_ref().err().and_then(ProbeFailure::cause),
+        };
+        ProbeReport { from: self.from.clone(), plugs: self.results.iter().map(to_plug).collect() }
+    }
+}
+
+impl ProbeTarget<'_> {
+    /// Returns whether Pacemaker asks the device before it uses it for a node.
+    fn is_asked(&self) -> bool {
+        self.candidate.claim == TargetClaim::Asked
+    }
+}
+
+/// Returns the targets of each device that switches something.
+fn list_targets<'a>(plans: &'a [NodePlan<'a>]) -> Vec<Vec<ProbeTarget<'a>>> {
+    let mut devices = BTreeMap::<&str, Vec<ProbeTarget<'_>>>::new();
+    for plan in plans {
+        for candidate in plan.used().filter(|candidate| candidate.hardware.switches()) {
+            let targets = devices.entry(candidate.id()).or_default();
+            let is_same = |other: &&mut ProbeTarget<'_>| {
+                other.candidate.unit() == candidate.unit() && other.candidate.plug == candidate.plug
+            };
+            match targets.iter_mut().find(is_same) {
+                Some(target) => target.nodes.push(plan.name),
+                None => targets.push(ProbeTarget { candidate, nodes: vec![plan.name] }),
+            }
+        }
+    }
+    devices.into_values().collect()
+}
+
+/// Returns the text that names the programs and the hosts which a probe will use.
+fn announcement(devices: &[Vec<ProbeTarget<'_>>], from: &str) -> String {
+    let mut text =
+        format!("Asking the real devices from {from}, with the actions status, list and monitor only:\n");
+    for targets in devices {
+        let candidate = targets[0].candidate;
+        let hosts = BTreeSet::from_iter(targets.iter().filter_map(|target| target.candidate.address));
+        let place = if hosts.is_empty() {
+            "the service that its options name".to_owned()
+        } else {
+            join_with_and(hosts)
+        };
+        text += &format!(
+            "  {}: {} contacts {place}",
+            candidate.id(),
+            candidate.resource.agent.as_deref().unwrap_or_default()
+        );
+
+        let programs = Vec::from_iter(endpoint::named_programs(candidate));
+        if !programs.is_empty() {
+            text += &format!(", and runs {}", join_with_and(programs));
+        }
+        text.push('\n');
+    }
+    text
+}
+
+/// Returns whether a node is online, or `None` if the CIB does not say.
+fn is_online(root: &Element, node: &str) -> Option<bool> {
+    let mut states = root.named("status").flat_map(|status| status.named("node_state"));
+    let state = states.find(|state| state.get("uname") == node)?;
+    state.attribute("in_ccm").map(crate::rules::is_present)
+}
