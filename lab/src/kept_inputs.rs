@@ -147,7 +147,7 @@ impl ReportTarget<'_> {
 /// Returns whether a verb takes such a file without an option, so that the user has probably meant it as one.
 fn is_operand_of(verb: &str, input: UserInput) -> bool {
     match input {
-        UserInput::Cluster(_) | UserInput::Archive => verb == "check",
+        UserInput::Cluster(_) | UserInput::Archive => ["check", "drill"].contains(&verb),
         UserInput::Agent | UserInput::Device => matches!(verb, "test" | "hunt" | "bench" | "ocf"),
         _ => false,
     }

@@ -15,7 +15,7 @@ const SCREEN_WIDTH: u16 = 80;
 const NAME_WIDTH: usize = 24;
 
 /// The main options of the verbs that have many. Any other verb shows its options in their order, as far as they fit.
-const MAIN_OPTIONS: [(&str, &[&str]); 16] = [
+const MAIN_OPTIONS: [(&str, &[&str]); 17] = [
     ("test", &["device", "action", "fault", "against", "cases", "first", "html", "junit"]),
     ("hunt", &["device", "action", "budget", "cases", "first", "seed", "journal", "html"]),
     ("emulate", &["port", "listen", "plug", "fault", "control", "record"]),
@@ -27,7 +27,8 @@ const MAIN_OPTIONS: [(&str, &[&str]); 16] = [
     ("lab plan", &["agent", "lab", "via", "action", "suite", "finding", "report"]),
     ("bench agent", &["against", "baseline", "device", "action", "room", "json"]),
     ("bench fabric", &["hosts", "transport", "check", "quick", "html"]),
-    ("check", &["accept", "html", "json", "corosync"]),
+    ("check", &["probe", "accept", "html", "json", "corosync"]),
+    ("drill", &["event", "node", "runs", "device", "baseline", "html", "json"]),
     ("ocf", &["option", "recipes", "steps", "cases", "junit", "html"]),
     ("quorum", &["split", "heal", "down", "up", "lose-arbiter", "search", "svg"]),
     ("replay", &["port", "listen", "transport"]),

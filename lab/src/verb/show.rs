@@ -1,5 +1,6 @@
 //! `fencelab show`: prints a transcript as a readable dialogue, or a saved report or finding.
 
+mod answers;
 mod saved;
 
 use std::collections::BTreeMap;
@@ -106,6 +107,10 @@ fn show_file(file: &Path, verbose: bool, pen: TermPainter) -> Result<ExitKind, V
         Ok(reader) => reader,
         Err(failure) => {
             let fields = json_fields(file);
+            if let Some(text) = answers::text(file, &fields)? {
+                output::to_stdout(text.as_bytes())?;
+                return Ok(ExitKind::Success);
+            }
             if !RUN_REPORT.iter().all(|name| fields.contains_key(*name)) {
                 return Err(explain_report(file, &fields).unwrap_or(failure));
             }

@@ -53,6 +53,14 @@ fn an_unknown_agent_is_no_pass() {
 }
 
 #[test]
+fn show_prints_a_saved_report() {
+    let fixture = with_shared_plug();
+    fixture.run("check --no-rehearsal cib.xml --json check.json").assert_exit(Exit::Findings);
+
+    assert_snapshot!(fixture.run("show check.json").assert_success());
+}
+
+#[test]
 fn json_replaces_the_text() {
     let run = with_shared_plug().run("check --no-rehearsal cib.xml --json");
 

@@ -1,6 +1,6 @@
 #!/bin/bash
 # Three nodes of Pacemaker. Each has an emulated iLO 4, and a feed from each of two PDUs; n2 has both feeds on the first PDU.
-# `fencelab stack pacemaker` runs this as the first process of new namespaces, followed by scenarios.sh.
+# logs.sh runs this as the first process of new namespaces, followed by causes.sh.
 set -euo pipefail
 [ $$ = 1 ]
 export PATH=$PROGRAMS:/usr/sbin:/usr/bin:/sbin:/bin
@@ -23,22 +23,10 @@ boot() {
   mount -t tmpfs tmpfs /run
   install -d -o hacluster -g haclient /run/crm /var/lib/{corosync,pacemaker/{,cib,pengine,cores,blackbox}} /var/log/pacemaker
   hostname "$1"
-  if [ "$AGENTS" = ours ]; then
-    mount --bind "$PROGRAMS/fence-agents" /usr/sbin/fence_ilo4
-    mount --bind "$PROGRAMS/fence-agents" /usr/sbin/fence_apc_snmp
-  fi
-  if [[ $OUR_FENCER == *$1* ]]; then
-    mount --bind "$PROGRAMS/fencelab-fenced" /usr/lib*/pacemaker/pacemaker-fenced
-  fi
   echo "$process" >"$1/pid"
   start_daemons "$1"
   # The node keeps its power when its daemons die.
   while true; do sleep 1000 || true; done
-}
-
-start_daemons() {
-  corosync
-  PCMK_logfile=/var/log/pacemaker/pacemaker.log PCMK_logfacility=none PCMK_blackbox=yes pacemakerd &
 }
 
 on() { timeout 150 nsenter --target "$(cat "$1/pid")" --mount --uts --ipc --net --pid "${@:2}"; }
@@ -50,8 +38,6 @@ await() {
     sleep 0.5
   done
 }
-
-all_are_online() { [[ $(on n1 crm_mon --one-shot) == *'Online: [ n1 n2 n3 ]'* ]]; }
 
 device() {
   echo "<primitive id='$1' class='stonith' type='$2'><instance_attributes id='$1-options'>"
@@ -65,23 +51,6 @@ level() { echo "<fencing-level id='$1-$2' target='$1' index='$2' devices='$3'/>"
 
 # Only one node may use each BMC, so that requests have to travel between the daemons.
 only() { echo "<rsc_location id='only-$1' rsc='$1'><rule id='rule-$1' score='-INFINITY'><expression id='not-$1' attribute='#uname' operation='ne' value='$2'/></rule></rsc_location>"; }
-
-# Each node boots with this CIB. Pacemaker's fencing daemon can miss devices that are added while the nodes join, and does not
-# look again (ClusterLabs/pacemaker#3855).
-cat >cib.xml <<EOF
-<cib validate-with='pacemaker-3.5' admin_epoch='1' epoch='1' num_updates='0'><configuration>
-  <crm_config><cluster_property_set id='options'><nvpair id='deadtime' name='dc-deadtime' value='5s'/></cluster_property_set></crm_config>
-  <nodes><node id='1' uname='n1'/><node id='2' uname='n2'/><node id='3' uname='n3'/></nodes>
-  <resources>
-    $(device bmc1 fence_ilo4 ipport=6231 username=lab password=fencelab pcmk_host_list=n1 pcmk_reboot_timeout=120)
-    $(device bmc3 fence_ilo4 ipport=6233 username=lab password=fencelab pcmk_host_list=n3 pcmk_reboot_timeout=120 pcmk_reboot_retries=1)
-    $(device pdu-a fence_apc_snmp ipport=6234 community=fencelab 'pcmk_host_map=n1:1;n2:2,12;n3:3')
-    $(device pdu-b fence_apc_snmp ipport=6235 community=fencelab 'pcmk_host_map=n1:1;n3:3')
-  </resources>
-  <constraints>$(only bmc1 n2) $(only bmc3 n1)</constraints>
-  <fencing-topology>$(level n1 1 bmc1) $(level n3 1 bmc3) $(level n3 2 pdu-a,pdu-b)</fencing-topology>
-</configuration><status/></cib>
-EOF
 
 ip link set lo up
 ip link add switch type bridge
@@ -105,7 +74,7 @@ for n in 1 2 3; do
 done
 echo '}' >>etc/corosync.conf
 
-# Starts the devices, which boot the nodes. Until then, a scenario may change the files above and `start_daemons`.
+# Starts the devices, which boot the nodes. Before that, a scenario writes cib.xml and defines `start_daemons`.
 power_up() {
   { declare -f boot start_daemons && echo 'boot "$1"'; } >boot
   for n in 1 2 3; do install -D -o hacluster -g haclient -m 600 cib.xml "n$n/lib/pacemaker/cib/cib.xml"; done

@@ -29,7 +29,7 @@ fi
 play() {
   local saved=$folder/logs/$release/$1
   rm -rf "$saved"
-  if env -i PROGRAMS="$programs" AGENTS=installed OUR_FENCER= KEEP="${KEEP:+$KEEP/$1}" SYSTEM="$system" SCENARIO="$1" SAVED="$saved" \
+  if env -i PROGRAMS="$programs" KEEP="${KEEP:+$KEEP/$1}" SYSTEM="$system" SCENARIO="$1" SAVED="$saved" \
     setpriv --pdeathsig KILL unshare --mount --net --pid --fork --kill-child --mount-proc \
     bash -c "$(cat "$here/cluster.sh" "$here/causes.sh")" >/dev/null; then
     echo "$release: saved the logs of $1"

@@ -5,7 +5,7 @@
 //! - [`ocf`] tests resource agents in a sandbox.
 //! - [`simulation`] has the parts that these three share.
 //!
-//! The folder `scripts` has the scenarios that run on real daemons, and `pacemaker` has those of `fencelab stack pacemaker`.
+//! The folder `scripts` has the scenarios that run on real daemons, and `pacemaker` has those that make logs for `fencelab check`.
 
 pub mod fencing;
 pub mod ocf;

@@ -2,6 +2,7 @@
 
 use std::io::{self, Read, Write};
 use std::net::{SocketAddr, TcpStream, ToSocketAddrs, UdpSocket};
+use std::os::unix::fs::MetadataExt;
 use std::path::Path;
 use std::process::Command;
 use std::time::{Duration, Instant};
@@ -89,9 +90,12 @@ impl ProbeHost for ThisMachine {
         })
     }
 
-    fn has_file(&self, path: &str) -> bool {
-        // A file that we may not look at can still exist for Pacemaker.
-        Path::new(path).try_exists().unwrap_or(true)
+    fn file_mode(&self, path: &str) -> Option<u32> {
+        match std::fs::metadata(path) {
+            Ok(file) => Some(file.mode()),
+            // A file that we may not look at can still be right for Pacemaker.
+            Err(error) => (error.kind() == io::ErrorKind::PermissionDenied).then_some(0o700),
+        }
     }
 
     fn stored_secret(&self, device: &str, option: &str) -> Option<String> {
@@ -107,11 +111,12 @@ impl ProbeHost for ThisMachine {
         for address in (host, port).to_socket_addrs().into_iter().flatten() {
             result = match transport {
                 Transport::Tcp => connect(address).map(drop),
-                Transport::Tls => shake_hands(connect(address), host),
+                Transport::Tls => connect(address).and_then(|stream| shake_hands(stream, host)),
+                Transport::Ssh => connect(address).and_then(read_ssh_greeting),
                 Transport::Ipmi => ask(address, IPMI_QUESTION),
                 Transport::Snmp => ask(address, SNMP_QUESTION),
             };
-            if matches!(result, Ok(()) | Err(ContactError::Handshake(_))) {
+            if matches!(result, Ok(()) | Err(ContactError::Certificate(_))) {
                 break;
             }
         }
@@ -160,8 +165,13 @@ fn ask(address: SocketAddr, question: &[u8]) -> Result<(), ContactError> {
     exchange().or_else(|_| exchange()).map_err(|error| contact_error(&error))
 }
 
-fn shake_hands(stream: Result<TcpStream, ContactError>, host: &str) -> Result<(), ContactError> {
-    let mut stream = stream?;
+fn read_ssh_greeting(mut stream: TcpStream) -> Result<(), ContactError> {
+    let mut start = [0; 4];
+    let read = stream.set_read_timeout(Some(CONTACT_TIME)).and_then(|()| stream.read_exact(&mut start));
+    if read.is_ok() && start == *b"SSH-" { Ok(()) } else { Err(ContactError::Silent) }
+}
+
+fn shake_hands(mut stream: TcpStream, host: &str) -> Result<(), ContactError> {
     let mut handshake = || -> anyhow::Result<()> {
         let mut roots = rustls::RootCertStore::empty();
         roots.add_parsable_certificates(rustls_native_certs::load_native_certs().certs);
@@ -182,5 +192,13 @@ fn shake_hands(stream: Result<TcpStream, ContactError>, host: &str) -> Result<()
         }
         Ok(())
     };
-    handshake().map_err(|error| ContactError::Handshake(error.to_string()))
+    handshake().map_err(|error| match error.to_string().split_once("invalid peer certificate: ") {
+        // rustls has no words for this error.
+        Some((_, reason)) if reason.contains("CaUsedAsEndEntity") => {
+            ContactError::Certificate("it has signed itself".to_owned())
+        }
+        Some((_, "UnknownIssuer")) => ContactError::Certificate("its authority is unknown".to_owned()),
+        Some((_, reason)) => ContactError::Certificate(reason.to_owned()),
+        None => ContactError::Silent,
+    })
 }

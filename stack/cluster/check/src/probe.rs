@@ -181,7 +181,9 @@ fn announcement(devices: &[Vec<ProbeTarget<'_>>], from: &str) -> String {
             candidate.resource.agent.as_deref().unwrap_or_default()
         );
 
-        let programs = Vec::from_iter(endpoint::named_programs(candidate));
+        let programs = Vec::from_iter(
+            endpoint::named_files(candidate).into_iter().filter(|file| file.is_program).map(|file| file.path),
+        );
         if !programs.is_empty() {
             text += &format!(", and runs {}", join_with_and(programs));
         }

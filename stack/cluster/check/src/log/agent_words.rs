@@ -68,7 +68,7 @@ const NOT_EMULATED: &[(CauseKind, &str)] = &[
     ),
     (
         CauseKind::LoginRefused,
-        r"(?i)RAKP \d .*(?:invalid|unauthorized)|AuthFailure|AADSTS(?:7000215|7000222|700016|70002|50012|90002)\b|InvalidClientTokenId|SignatureDoesNotMatch|401 Unauthorized|invalid (?:user ?name|password)|incorrect user name or password|Permission denied \(",
+        r"(?i)RAKP \d .*(?:invalid|unauthorized)|AuthFailure|AADSTS(?:7000215|7000222|700016|70002|50012|90002)\b|InvalidClientTokenId|SignatureDoesNotMatch|401 Unauthorized|invalid (?:user ?name|password)|incorrect user name or password|Permission denied(?: \(|, please try)|Authentication failure \(",
     ),
     (
         CauseKind::PlugUnknown,

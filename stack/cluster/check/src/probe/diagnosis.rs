@@ -37,9 +37,11 @@ pub(super) type ListedPlug = Vec<String>;
 pub(super) enum ProbeFailure {
     /// Its agent was not run, for this reason.
     NotAsked(String),
-    MissingFile {
+    /// The file of an option is missing, or is not executable.
+    UnusableFile {
         option: String,
         path: String,
+        defect: &'static str,
     },
     Unreachable {
         host: String,
@@ -48,6 +50,8 @@ pub(super) enum ProbeFailure {
     },
     /// The agent refuses the certificate, and so does this machine, for this reason.
     Certificate(String),
+    /// The device answers SNMP, but not with the configured login.
+    IgnoredLogin,
     /// The call works with this change.
     WorksWith(OptionChange),
     /// No experiment has helped.
@@ -59,6 +63,8 @@ pub(super) enum ProbeFailure {
         cause: Option<CauseKind>,
         /// Whether something answers at the address, if that could be tried.
         is_reachable: Option<bool>,
+        /// Whether experiments were left out, because no further login may be refused.
+        is_cut_short: bool,
     },
 }
 
@@ -66,7 +72,8 @@ impl ProbeFailure {
     pub(super) fn cause(&self) -> Option<&'static str> {
         match self {
             Self::NotAsked(_) => None,
-            Self::MissingFile { .. } => Some("file-missing"),
+            Self::UnusableFile { .. } => Some("file-unusable"),
+            Self::IgnoredLogin => Some(CauseKind::LoginRefused.name()),
             Self::Unreachable { .. } => Some(CauseKind::DeviceUnreachable.name()),
             Self::Certificate(_) => Some(CauseKind::CertificateRefused.name()),
             Self::WorksWith(_) => Some(CauseKind::BadOption.name()),
@@ -140,7 +147,7 @@ impl Diagnosis<'_, '_> {
             return Ok(true);
         }
         match self.list(CallVariation::default())? {
-            Some(failed) => Err(self.said(ReadAction::List, &[&failed], None)),
+            Some(failed) => Err(self.said(ReadAction::List, &failed)),
             None => Ok(self.unknown_plug().is_none()),
         }
     }
@@ -153,7 +160,7 @@ impl Diagnosis<'_, '_> {
             return Ok(());
         }
         let answer = self.call(ReadAction::Monitor, CallVariation::default())?;
-        if answer.code == Some(0) { Ok(()) } else { Err(self.said(ReadAction::Monitor, &[&answer], None)) }
+        if answer.code == Some(0) { Ok(()) } else { Err(self.said(ReadAction::Monitor, &answer)) }
     }
 
     fn narrow(&mut self, first: &AgentAnswer) -> Result<PlugState, ProbeFailure> {
@@ -162,6 +169,7 @@ impl Diagnosis<'_, '_> {
         }
         self.check_files()?;
         let is_reachable = self.check_address()?;
+        self.check_protocol()?;
 
         // With plugs, `list` also shows whether the login works. A silent device is not asked again, which leaves one
         // login for an experiment.
@@ -177,24 +185,62 @@ impl Diagnosis<'_, '_> {
         }
 
         let answers = Vec::from_iter([first].into_iter().chain(&second));
+        self.settle_logins(&answers);
         let (causes, _) = self.causes(&answers);
-        self.settle_logins(&causes);
-        if causes.contains(&CauseKind::CertificateRefused) {
+        if causes == [CauseKind::CertificateRefused] {
             self.check_certificate()?;
         }
-        if causes != [CauseKind::LoginRefused] {
-            self.try_changes(false)?;
+        let is_cut_short = causes != [CauseKind::LoginRefused] && !self.try_changes(false)?;
+        if is_silent && is_reachable == Some(true) {
+            return Err(ProbeFailure::IgnoredLogin);
         }
-        Err(self.said(ReadAction::Status, &answers, is_reachable))
+
+        let (words, cause) = self.read_words(&answers);
+        Err(ProbeFailure::Said {
+            action: ReadAction::Status.name(),
+            words,
+            cause,
+            is_reachable,
+            is_cut_short,
+        })
     }
 
-    fn check_files(&mut self) -> Result<(), ProbeFailure> {
-        let files = endpoint::named_files(self.target.candidate);
-        let Some((option, path)) = files.into_iter().find(|(_, path)| !self.session.host.has_file(path))
-        else {
-            return Ok(());
-        };
-        Err(ProbeFailure::MissingFile { option: option.to_owned(), path: path.to_owned() })
+    fn check_files(&self) -> Result<(), ProbeFailure> {
+        for file in
+            endpoint::named_files(self.target.candidate).into_iter().filter(|file| file.path.starts_with('/'))
+        {
+            let defect = match self.session.host.file_mode(file.path) {
+                None => "is missing",
+                Some(mode) if file.is_program && mode & 0o111 == 0 => "is not executable",
+                Some(_) => continue,
+            };
+            return Err(ProbeFailure::UnusableFile {
+                option: file.option.to_owned(),
+                path: file.path.to_owned(),
+                defect,
+            });
+        }
+        Ok(())
+    }
+
+    /// Tries SSH or TLS if the port speaks that and the agent does not. The device has then seen no login.
+    fn check_protocol(&mut self) -> Result<(), ProbeFailure> {
+        let Some(Endpoint { host, port, .. }) = self.endpoint(self.options()) else { return Ok(()) };
+        for change in experiments::for_options(self.options()) {
+            let is_spoken = match change {
+                ("ssh", _) => self.session.host.contact(&host, port, Transport::Ssh).is_ok(),
+                ("ssl", _) => matches!(
+                    self.session.host.contact(&host, port, Transport::Tls),
+                    Ok(()) | Err(ContactError::Certificate(_))
+                ),
+                _ => false,
+            };
+            if is_spoken {
+                self.session.refund();
+                self.try_change(change)?;
+            }
+        }
+        Ok(())
     }
 
     /// Returns whether something answers at the address, unless that cannot be known. It fails if certainly nothing does.
@@ -215,13 +261,14 @@ impl Diagnosis<'_, '_> {
     fn check_certificate(&self) -> Result<(), ProbeFailure> {
         let Some(Endpoint { host, port, .. }) = self.endpoint(self.options()) else { return Ok(()) };
         match self.session.host.contact(&host, port, Transport::Tls) {
-            Err(ContactError::Handshake(reason)) => Err(ProbeFailure::Certificate(reason)),
+            Err(ContactError::Certificate(reason)) => Err(ProbeFailure::Certificate(reason)),
             _ => Ok(()),
         }
     }
 
     /// Fails with the first change that makes `status` work. With `needs_other_port`, the configured one is closed.
-    fn try_changes(&mut self, needs_other_port: bool) -> Result<(), ProbeFailure> {
+    /// Otherwise it returns whether all changes could be tried.
+    fn try_changes(&mut self, needs_other_port: bool) -> Result<bool, ProbeFailure> {
         let own_port = self.endpoint(self.options()).map(|endpoint| endpoint.port);
         for change in experiments::for_options(self.options()) {
             let changed = with_change(self.options().given, change);
@@ -234,25 +281,34 @@ impl Diagnosis<'_, '_> {
                 }
                 None => !needs_other_port,
             };
-            if !is_worth_trying {
-                continue;
+            if is_worth_trying && !self.try_change(change)? {
+                return Ok(false);
             }
-
-            let Ok(answer) = self.call(ReadAction::Status, CallVariation { change: Some(change), ..VERBOSE })
-            else {
-                break;
-            };
-            if answer.code == Some(0) {
-                return Err(ProbeFailure::WorksWith(change));
-            }
-            self.settle_logins(&self.causes(&[&answer]).0);
         }
-        Ok(())
+        Ok(true)
     }
 
-    /// Counts the last failures as refused logins, unless their causes rule that out.
-    fn settle_logins(&mut self, causes: &[CauseKind]) {
-        if !causes.is_empty() && causes.iter().all(|cause| WITHOUT_REFUSAL.contains(cause)) {
+    /// Fails with a change if it makes `status` work. Otherwise it returns whether the change could be tried.
+    fn try_change(&mut self, change: OptionChange) -> Result<bool, ProbeFailure> {
+        let Ok(answer) = self.call(ReadAction::Status, CallVariation { change: Some(change), ..VERBOSE })
+        else {
+            return Ok(false);
+        };
+        if answer.code == Some(0) {
+            return Err(ProbeFailure::WorksWith(change));
+        }
+        self.settle_logins(&[&answer]);
+        Ok(true)
+    }
+
+    /// Counts the last failures as refused logins, unless these answers rule that out.
+    fn settle_logins(&mut self, answers: &[&AgentAnswer]) {
+        let (causes, _) = self.causes(answers);
+        let is_known = !causes.is_empty() && causes.iter().all(|cause| WITHOUT_REFUSAL.contains(cause));
+        let statuses = http_statuses(answers);
+        let is_not_found = statuses.last().is_some_and(|(status, _)| *status == 404)
+            && statuses.iter().all(|(status, _)| *status != 401);
+        if is_known || is_not_found {
             self.session.refund();
         }
         self.session.keep_charges();
@@ -260,21 +316,31 @@ impl Diagnosis<'_, '_> {
 
     /// Returns the causes that these runs can have, and the line that shows them.
     fn causes<'t>(&self, answers: &[&'t AgentAnswer]) -> (Vec<CauseKind>, Option<&'t str>) {
-        let lines = answers.iter().flat_map(|answer| answer.errors.lines().chain(answer.output.lines()));
-        log::agent_causes(&self.target.candidate.device.agent, lines)
+        if let Some((401, line)) = http_statuses(answers).pop() {
+            return (vec![CauseKind::LoginRefused], Some(line));
+        }
+        log::agent_causes(&self.target.candidate.device.agent, lines_of(answers))
     }
 
-    fn said(&self, action: ReadAction, answers: &[&AgentAnswer], is_reachable: Option<bool>) -> ProbeFailure {
+    /// Returns the words of the agent that say most, and their cause if they can have only one.
+    fn read_words(&self, answers: &[&AgentAnswer]) -> (String, Option<CauseKind>) {
         let (causes, line) = self.causes(answers);
         let last_line = || {
-            answers[0].errors.lines().rfind(|line| !line.trim().is_empty() && !line.starts_with("Please use"))
+            answers[0]
+                .errors
+                .lines()
+                .rfind(|line| !line.trim().is_empty() && !line.contains("Please use '-h"))
         };
-        let words = match line.or_else(last_line) {
+        let words = match line.or_else(last_line).or_else(|| Some(http_statuses(answers).pop()?.1)) {
             Some(line) => self.session.quote(line),
             None => answers[0].code.map(|code| format!("exit code {code}")).unwrap_or_default(),
         };
-        let cause = if let [cause] = causes[..] { Some(cause) } else { None };
-        ProbeFailure::Said { action: action.name(), words, cause, is_reachable }
+        (words, if let [cause] = causes[..] { Some(cause) } else { None })
+    }
+
+    fn said(&self, action: ReadAction, answer: &AgentAnswer) -> ProbeFailure {
+        let (words, cause) = self.read_words(&[answer]);
+        ProbeFailure::Said { action: action.name(), words, cause, is_reachable: None, is_cut_short: false }
     }
 
     /// Runs `list` unless it has worked before, and returns its answer if it fails.
@@ -337,4 +403,14 @@ impl Diagnosis<'_, '_> {
     fn can_list(&self) -> bool {
         self.target.candidate.plug.is_some() && self.has_action(ReadAction::List)
     }
+}
+
+fn lines_of<'a>(answers: &[&'a AgentAnswer]) -> impl Iterator<Item = &'a str> {
+    answers.iter().flat_map(|answer| answer.errors.lines().chain(answer.output.lines()))
+}
+
+/// Returns the statuses of HTTP that a verbose agent has shown, each with its words.
+fn http_statuses<'a>(answers: &[&'a AgentAnswer]) -> Vec<(u16, &'a str)> {
+    let found = lines_of(answers).filter_map(|line| pattern!(r#"HTTP/[\d.]+"? (\d{3})\b"#).captures(line));
+    found.filter_map(|found| Some((found[1].parse().ok()?, found.get(0)?.as_str()))).collect()
 }

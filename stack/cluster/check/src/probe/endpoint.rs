@@ -47,25 +47,36 @@ pub(super) fn uses_tls(options: AgentOptions<'_>) -> bool {
     TLS_FLAGS.iter().any(|name| options.is_set(name))
 }
 
-/// Returns the programs that the options of a device name. The arguments of a script may be secret, and are left out.
-pub(super) fn named_programs<'a>(candidate: &'a DeviceCandidate<'_>) -> impl Iterator<Item = &'a str> {
-    let programs =
-        candidate.device.parameters.iter().filter(|(name, _)| names_program(name, candidate.options));
-    programs.filter_map(|(_, value)| value.split_whitespace().next())
+/// A file that an option names.
+pub(super) struct NamedFile<'a> {
+    pub(super) option: &'a str,
+    pub(super) path: &'a str,
+    pub(super) is_program: bool,
 }
 
-/// Returns the name and the path of each option with a file that must exist.
-pub(super) fn named_files<'a>(candidate: &'a DeviceCandidate<'_>) -> Vec<(&'a str, &'a str)> {
+/// Returns the programs and the other files that an agent needs by its options.
+pub(super) fn named_files<'a>(candidate: &'a DeviceCandidate<'_>) -> Vec<NamedFile<'a>> {
     let mut files = Vec::new();
-    for (name, value) in &candidate.device.parameters {
+    for (option, value) in &candidate.device.parameters {
+        let name = usual_spelling(option);
         if READ_FILES.contains(&name.as_str()) {
-            files.push((name.as_str(), value.as_str()));
-        } else if names_program(name, candidate.options) {
-            files.extend(value.split_whitespace().next().map(|path| (name.as_str(), path)));
+            files.push(NamedFile { option, path: value, is_program: false });
+        } else if names_program(&name, candidate.options) {
+            // The variables before a script and its arguments may be secret. So may the rest of a quoted variable.
+            let program = value.split_whitespace().next().filter(|word| !word.contains('='));
+            files.push(NamedFile {
+                option,
+                path: program.unwrap_or("a command of the shell"),
+                is_program: true,
+            });
         }
     }
-    files.retain(|(_, path)| path.starts_with('/'));
     files
+}
+
+/// Returns the name of an option as ClusterLabs' library reads it.
+pub(super) fn usual_spelling(name: &str) -> String {
+    name.to_lowercase().replace('-', "_")
 }
 
 /// Returns whether an option takes a program. Some that end in `_path` take a part of a URL.

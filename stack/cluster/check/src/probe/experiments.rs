@@ -28,7 +28,6 @@ pub(super) fn for_options(options: AgentOptions<'_>) -> Vec<OptionChange> {
         (("snmp_version", "2c"), version == Some("1")),
         (("snmp_version", "1"), version == Some("2c")),
         (("systems_uri", ""), !is_unset("systems_uri")),
-        (("ipport", ""), !is_unset("ipport")),
     ];
     changes
         .into_iter()

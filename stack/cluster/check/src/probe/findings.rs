@@ -113,9 +113,13 @@ fn failed(
             CheckFinding::new(FindingKind::NotEvaluated, format!("{id} was not asked: {why}."))
                 .remedy("Remove that obstacle, and run the probe again on a node.")
         }
-        ProbeFailure::MissingFile { option, path } => error(
-            format!("{id} fails, and {from} has no file {path}, which is its {option}."),
-            "Put the file on each node, or correct the option.",
+        ProbeFailure::UnusableFile { option, path, defect } => error(
+            format!("{id} fails, and its {option}, {path}, {defect} on {from}."),
+            "Correct the file on each node, or the option.",
+        ),
+        ProbeFailure::IgnoredLogin => error(
+            format!("{id} fails, because the device answers SNMP but ignores this login."),
+            "Check the community or the keys, and from which addresses the device accepts them.",
         ),
         ProbeFailure::Unreachable { host, port, error: contact } => {
             let finding = error(
@@ -151,7 +155,7 @@ fn failed(
             )
             .fixed_by([ConfigChange::option(id, name, value)])
         }
-        ProbeFailure::Said { action, words, cause, is_reachable } => {
+        ProbeFailure::Said { action, words, cause, is_reachable, is_cut_short } => {
             let said =
                 if words.is_empty() { "did not end in time".to_owned() } else { format!("said \"{words}\"") };
             let meaning = cause
@@ -162,12 +166,20 @@ fn failed(
                 Some(true) if cause.is_none() => " The device does answer at its address.",
                 _ => "",
             };
+            let limit = if *is_cut_short {
+                " No further option was tried, because that could lock the account."
+            } else {
+                ""
+            };
             let remedy = if meaning.is_empty() {
                 "Compare the options with the settings of the device."
             } else {
                 "Correct that, and run the probe again."
             };
-            error(format!("The {action} of {id} fails, and its agent {said}.{meaning}{contact}"), remedy)
+            error(
+                format!("The {action} of {id} fails, and its agent {said}.{meaning}{contact}{limit}"),
+                remedy,
+            )
         }
     }
 }
@@ -176,7 +188,7 @@ fn describe_contact(host: &str, port: u16, error: &ContactError, from: &str) -> 
     match error {
         ContactError::UnknownName => format!("{from} finds no address for the name {host}"),
         ContactError::Refused => format!("nothing listens on port {port} of {host}"),
-        ContactError::Silent | ContactError::Handshake(_) => {
+        ContactError::Silent | ContactError::Certificate(_) => {
             format!("port {port} of {host} does not answer {from}")
         }
     }

@@ -16,8 +16,8 @@ pub trait ProbeHost {
     /// It was not run to its end for this reason, such as an interruption or the time limit of the whole probe.
     fn run_agent(&self, request: &AgentRequest) -> Result<AgentAnswer, String>;
 
-    /// Returns whether a file exists.
-    fn has_file(&self, path: &str) -> bool;
+    /// Returns the mode of a file, or `None` if there is no such file.
+    fn file_mode(&self, path: &str) -> Option<u32>;
 
     /// Returns an option of a device that `cibsecret` has stored.
     fn stored_secret(&self, device: &str, option: &str) -> Option<String>;
@@ -61,6 +61,8 @@ pub enum Transport {
     Tcp,
     /// A connection and a handshake, with the certificates that the machine trusts.
     Tls,
+    /// A connection on which the device greets as a server of SSH.
+    Ssh,
     /// The question to a BMC which logins it offers.
     Ipmi,
     /// The question to an SNMPv3 agent for its engine.
@@ -74,8 +76,8 @@ pub enum ContactError {
     UnknownName,
     /// The host says that nothing listens on the port.
     Refused,
-    /// There is no answer, or no route.
+    /// There is no route, or no answer in the expected protocol.
     Silent,
-    /// The handshake has failed for this reason.
-    Handshake(String),
+    /// The certificate is not trusted, for this reason.
+    Certificate(String),
 }

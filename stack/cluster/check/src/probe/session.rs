@@ -6,6 +6,7 @@ use std::time::Duration;
 use fencelab_fenced::FenceAction;
 use fencelab_fenced::device::AgentCapabilities;
 
+use super::endpoint::usual_spelling;
 use super::experiments::OptionChange;
 use super::{AgentAnswer, AgentRequest, ProbeHost, ProbeTarget};
 use crate::log;
@@ -150,7 +151,7 @@ impl<'a> DeviceSession<'a> {
         }
 
         if variation.is_verbose {
-            options.retain(|name, _| !LOG_OPTIONS.contains(&name.as_str()));
+            options.retain(|name, _| !LOG_OPTIONS.contains(&usual_spelling(name).as_str()));
             let levels = [("verbose", "1"), ("verbose_level", "2")]
                 .into_iter()
                 .filter(|(name, _)| candidate.options.takes(name));
@@ -159,7 +160,7 @@ impl<'a> DeviceSession<'a> {
         if let Some((name, value)) = variation.change {
             options = with_change(&options, (name, value));
         }
-        options.retain(|name, _| !ACTION_OPTIONS.contains(&name.to_lowercase().as_str()));
+        options.retain(|name, _| !ACTION_OPTIONS.contains(&usual_spelling(name).as_str()));
 
         for (name, value) in &mut options {
             if value.eq_ignore_ascii_case(STORED) {
@@ -205,5 +206,5 @@ fn login_of(target: &ProbeTarget<'_>, options: &BTreeMap<String, String>) -> (Ac
         |name: &str| fencelab_cib::is_secret(name) || name.ends_with("_script") || name.ends_with("_file");
     let secrets = options.iter().filter(|(name, _)| is_login(name) && !LOG_OPTIONS.contains(&name.as_str()));
     let secrets = secrets.map(|(_, value)| value.clone()).chain([place.to_owned()]);
-    ((host.to_lowercase(), user.to_owned()), secrets.collect())
+    ((host.to_lowercase(), user.to_lowercase()), secrets.collect())
 }

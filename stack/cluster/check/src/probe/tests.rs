@@ -3,7 +3,7 @@ use std::cell::RefCell;
 use super::*;
 use crate::{CheckInput, CheckReport, CheckVerdict, check_and_probe, known_agent};
 
-/// A machine whose agents answer as a function says. Each address answers, and no file exists.
+/// A machine whose agents answer as a function says. Each address answers, without SSH or TLS, and only text files exist.
 struct ScriptedHost {
     answer: fn(&str) -> (i32, &'static str),
     inputs: RefCell<Vec<String>>,
@@ -25,16 +25,16 @@ impl ProbeHost for ScriptedHost {
         Ok(AgentAnswer { code: Some(code), output: output.to_owned(), errors: errors.to_owned() })
     }
 
-    fn has_file(&self, _: &str) -> bool {
-        false
+    fn file_mode(&self, path: &str) -> Option<u32> {
+        path.ends_with(".txt").then_some(0o644)
     }
 
     fn stored_secret(&self, _: &str, _: &str) -> Option<String> {
         Some("Stored-Pw-3".to_owned())
     }
 
-    fn contact(&self, _: &str, _: u16, _: Transport) -> Result<(), ContactError> {
-        Ok(())
+    fn contact(&self, _: &str, _: u16, transport: Transport) -> Result<(), ContactError> {
+        if [Transport::Ssh, Transport::Tls].contains(&transport) { Err(ContactError::Silent) } else { Ok(()) }
     }
 }
 
@@ -119,7 +119,7 @@ fn an_unexplained_failure_costs_two_logins_for_all_plugs() {
     assert_eq!(inputs.len(), 2);
     assert_eq!(
         reason(&report, FindingKind::ProbeFailed),
-        "The status of fence fails, and its agent said \"The moon is wrong\". The device does answer at its address."
+        "The status of fence fails, and its agent said \"The moon is wrong\". The device does answer at its address. No further option was tried, because that could lock the account."
     );
 }
 
@@ -148,6 +148,31 @@ fn a_missing_script_is_named() {
 
     assert_eq!(
         reason(&report, FindingKind::ProbeFailed),
-        "fence fails, and n1 has no file /opt/login.sh, which is its password_script."
+        "fence fails, and its password_script, /opt/login.sh, is missing on n1."
     );
+}
+
+#[test]
+fn a_script_that_cannot_run_is_not_called_a_wrong_login() {
+    let (report, _) =
+        probe(&format!("{BMC} password_script=/opt/login.txt"), |_| (1, "> RAKP 2 HMAC is invalid"));
+
+    assert!(reason(&report, FindingKind::ProbeFailed).ends_with("is not executable on n1."), "{report}");
+}
+
+#[test]
+fn no_spelling_of_a_debug_file_gets_the_verbose_dialogue() {
+    let (_, inputs) = probe(&format!("{PDU} debug-file=/tmp/a debug_file=/tmp/b debug=/tmp/c"), |_| (1, ""));
+
+    assert!(inputs[1].contains("verbose=1") && !inputs[1].contains("/tmp/"), "{inputs:?}");
+}
+
+#[test]
+fn the_last_status_of_http_decides_between_the_causes_of_a_vague_message() {
+    let device = "fence_vmware_rest ip=192.0.2.9 username=u password=p ssl_insecure=1 pcmk_host_list=n3";
+    let (report, _) = probe(device, |_| {
+        (1, "< HTTP/1.1 401 Unauthorized\nERROR: Unable to connect/login to fencing device")
+    });
+
+    assert_eq!(report.probe.unwrap().plugs[0].cause, Some("login-refused"));
 }
