@@ -50,9 +50,9 @@ impl ServedDevice {
         let mut options = self.options.clone();
         options.extend(changes.iter().map(|(name, value)| ((*name).to_owned(), (*value).to_owned())));
         options.retain(|_, value| !value.is_empty());
-        let pairs = options
-            .iter()
-            .map(|(name, value)| format!("<nvpair id='{name}' name='{name}' value='{value}'/>"));
+        let pairs = options.iter().map(|(name, value)| {
+            format!("<nvpair id='{name}' name='{name}' value='{}'/>", value.replace('\'', "&apos;"))
+        });
         let cib = format!(
             "<cib><configuration><nodes><node id='1' uname='alder'/><node id='3' uname='cedar'/></nodes><resources>\
              <primitive id='d' class='stonith' type='{}'><instance_attributes id='a'>{}</instance_attributes></primitive>\
@@ -75,6 +75,12 @@ impl ServedDevice {
 }
 
 const WRONG_PASSWORD: &str = "Wr0ng-Pw-9";
+/// The agents of Debian 12 that fail on a healthy device with the options of these tests. The monitors of the first two
+/// always do.
+const FAIL_WHEN_HEALTHY: [&str; 6] =
+    ["fence_cdu", "fence_raritan", "fence_ibmz", "fence_ldom", "fence_lindypdu", "fence_raritan_px3"];
+/// The agents that `ip` and `ipport` do not lead to the device.
+const WITHOUT_PORT: [&str; 4] = ["fence_eps", "fence_skalar", "fence_virt", "fence_xenapi"];
 
 fn state(report: &Value) -> &str {
     report["probe"]["plugs"][0]["state"].as_str().unwrap()
@@ -146,25 +152,42 @@ fn no_agent_switches_whether_its_device_works_or_fails() {
             }
         }
     }
+    models.retain(|agent, _| !WITHOUT_PORT.contains(&agent.as_str()));
     assert!(models.len() > 40);
 
-    let mut not_on = Vec::new();
-    for (agent, spec) in &models {
-        let device = ServedDevice::start(spec, agent);
-        let quick = [("cipher", "3"), ("pcmk_status_timeout", "20")];
-        let healthy = device.probe(&quick);
-        let failing =
-            device.probe(&[quick[0], quick[1], ("password", WRONG_PASSWORD), ("community", WRONG_PASSWORD)]);
-        println!(
-            "{agent} on {}: {}; with a wrong login {}",
-            spec.id,
-            state(&healthy),
-            failing["probe"]["plugs"][0]
-        );
-        if state(&healthy) != "on" {
-            println!("{}", healthy["findings"]);
-            not_on.push(agent);
-        }
+    // Agents with a wrong login mostly wait.
+    let models = Vec::from_iter(&models);
+    let wrong: Vec<String> = std::thread::scope(|scope| {
+        let probe_all = |part: &[(&String, &Arc<DeviceSpec>)]| {
+            Vec::from_iter(part.iter().filter_map(|(agent, spec)| probe_twice(agent, spec).err()))
+        };
+        let threads = Vec::from_iter(models.chunks(8).map(|part| scope.spawn(move || probe_all(part))));
+        threads.into_iter().flat_map(|thread| thread.join().unwrap()).collect()
+    });
+    assert!(wrong.is_empty(), "{}", wrong.join("\n"));
+}
+
+/// Probes a device with the right login and with a wrong one, and returns what is wrong with the results.
+fn probe_twice(agent: &str, spec: &Arc<DeviceSpec>) -> Result<(), String> {
+    let device = ServedDevice::start(spec, agent);
+    let quick = [("cipher", "3"), ("pcmk_status_timeout", "30")];
+    let healthy = device.probe(&quick);
+    if (state(&healthy) == "on") == FAIL_WHEN_HEALTHY.contains(&agent) {
+        return Err(format!("{agent} is not as expected on {}: {}", spec.id, healthy["findings"]));
     }
-    assert_eq!(not_on, [""; 0]);
+    if FAIL_WHEN_HEALTHY.contains(&agent) {
+        return Ok(());
+    }
+
+    let failing =
+        device.probe(&[quick[0], quick[1], ("password", WRONG_PASSWORD), ("community", WRONG_PASSWORD)]);
+    let cause = failing["probe"]["plugs"][0]["cause"].as_str();
+    println!("{agent} on {}: with a wrong login, {} ({cause:?})", spec.id, state(&failing));
+    match cause {
+        None | Some("login-refused") => Ok(()),
+        Some(other) => Err(format!(
+            "{agent} calls a wrong login {other}: {}",
+            finding(&failing, "probe-failed")["reason"]
+        )),
+    }
 }

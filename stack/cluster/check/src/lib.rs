@@ -50,11 +50,11 @@ pub use input::{CheckInput, ClusterText, FileStart, InputError, InputReader};
 pub use log::{
     CauseKind, FencingOutcome, FencingStep, LogCollector, LogLine, LoggedCause, LoggedFencing, StepKind,
 };
-pub use probe::{AgentAnswer, AgentRequest, ContactError, ProbeHost, ProbeReport, ProbedPlug, Transport};
+pub use probe::{AgentAnswer, AgentRequest, ContactError, ProbeHost, Transport};
 pub use rehearsal::{CallOutcome, MistakenSetting, PlannedCall, RehearsedMistake, Rehearser};
 pub use report::{
     AgentCall, CheckReport, CheckVerdict, DeviceRehearsal, FencingRoute, NodeFenceability, NodeReport,
-    RouteDevice,
+    ProbeReport, ProbedPlug, RouteDevice,
 };
 pub use version::ReportedVersion;
 pub use wiring::{ClusterWiring, WiredDevice, WiredOutlet, read_wiring};

@@ -3,6 +3,7 @@
 //! This crate starts no agent and opens no socket. The caller does that, as a [`ProbeHost`].
 
 mod diagnosis;
+mod dialogue;
 mod endpoint;
 mod experiments;
 mod findings;
@@ -14,38 +15,15 @@ mod tests;
 use std::collections::{BTreeMap, BTreeSet};
 
 use fencelab_cib::Element;
-use serde::Serialize;
 
 use self::diagnosis::{PlugState, ProbeFailure};
 pub use self::host::{AgentAnswer, AgentRequest, ContactError, ProbeHost, Transport};
 use self::session::{DeviceSession, LoginBudget};
 use crate::finding::{CheckFinding, FindingKind, join_with_and};
 use crate::plan::NodePlan;
-use crate::report::{NodeFenceability, NodeReport};
+use crate::report::{NodeFenceability, NodeReport, ProbeReport, ProbedPlug};
 use crate::rules::RuleContext;
 use crate::setup::{DeviceCandidate, TargetClaim};
-
-/// What the real devices have answered.
-#[derive(Clone, Debug, Serialize)]
-pub struct ProbeReport {
-    /// The name of the machine that has asked them.
-    pub from: String,
-    /// The answer for each plug of each device.
-    pub plugs: Vec<ProbedPlug>,
-}
-
-/// What a device has answered about one plug.
-#[derive(Clone, Debug, Serialize)]
-pub struct ProbedPlug {
-    /// The id of the device.
-    pub device: String,
-    /// The nodes that it fences with this plug.
-    pub nodes: Vec<String>,
-    /// `on`, `off`, `unknown-plug`, `failed` or `not-asked`.
-    pub state: &'static str,
-    /// The name of the cause of a failure, if exactly one was found.
-    pub cause: Option<&'static str>,
-}
 
 /// One plug of one device, with the nodes for which Pacemaker would use it.
 struct ProbeTarget<'a> {

@@ -25,7 +25,7 @@ pub struct CheckReport {
     pub rehearsals: Vec<DeviceRehearsal>,
     /// What the real devices have answered, if they were asked.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub probe: Option<crate::ProbeReport>,
+    pub probe: Option<ProbeReport>,
     /// Notes on which files were read, and on what was assumed.
     pub remarks: Vec<String>,
 }
@@ -292,4 +292,26 @@ impl DeviceRehearsal {
 
 fn count_nodes(nodes: &[&String]) -> String {
     if nodes.len() > 4 { format!("{} nodes", nodes.len()) } else { join_with_and(nodes) }
+}
+
+/// What the real devices have answered.
+#[derive(Clone, Debug, Serialize)]
+pub struct ProbeReport {
+    /// The name of the machine that has asked them.
+    pub from: String,
+    /// The answer for each plug of each device.
+    pub plugs: Vec<ProbedPlug>,
+}
+
+/// What a device has answered about one plug.
+#[derive(Clone, Debug, Serialize)]
+pub struct ProbedPlug {
+    /// The id of the device.
+    pub device: String,
+    /// The nodes that it fences with this plug.
+    pub nodes: Vec<String>,
+    /// `on`, `off`, `unknown-plug`, `failed` or `not-asked`.
+    pub state: &'static str,
+    /// The name of the cause of a failure, if exactly one was found.
+    pub cause: Option<&'static str>,
 }

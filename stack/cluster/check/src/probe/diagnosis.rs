@@ -1,5 +1,6 @@
 //! Asks one device, and narrows a failure: files, address, certificate, a verbose call, and one changed option at a time.
 
+use super::dialogue::{LastScreen, http_statuses, last_screen, lines_of};
 use super::endpoint::{self, Endpoint};
 use super::experiments::{self, OptionChange};
 use super::session::{CallVariation, DeviceSession, ReadAction, with_change};
@@ -52,6 +53,10 @@ pub(super) enum ProbeFailure {
     Certificate(String),
     /// The device answers SNMP, but not with the configured login.
     IgnoredLogin,
+    /// The agent has logged in, and has not gone on at this prompt.
+    UnknownPrompt(String),
+    /// The agent uses SSH, and something else listens on this port.
+    NotSsh(u16),
     /// The call works with this change.
     WorksWith(OptionChange),
     /// No experiment has helped.
@@ -76,6 +81,8 @@ impl ProbeFailure {
             Self::IgnoredLogin => Some(CauseKind::LoginRefused.name()),
             Self::Unreachable { .. } => Some(CauseKind::DeviceUnreachable.name()),
             Self::Certificate(_) => Some(CauseKind::CertificateRefused.name()),
+            Self::NotSsh(_) => Some(CauseKind::WrongProtocol.name()),
+            Self::UnknownPrompt(_) => Some("prompt-unknown"),
             Self::WorksWith(_) => Some(CauseKind::BadOption.name()),
             Self::Said { cause, .. } => cause.map(CauseKind::name),
         }
@@ -187,8 +194,13 @@ impl Diagnosis<'_, '_> {
         let answers = Vec::from_iter([first].into_iter().chain(&second));
         self.settle_logins(&answers);
         let (causes, _) = self.causes(&answers);
-        if causes == [CauseKind::CertificateRefused] {
+        // A vague message can mean the certificate too, so the agent must have spoken of it, and must have got no answer.
+        let names_certificate = lines_of(&answers).any(|line| line.to_lowercase().contains("certificate"));
+        if names_certificate && !self.options().is_set("ssl_insecure") && http_statuses(&answers).is_empty() {
             self.check_certificate()?;
+        }
+        if let Some(LastScreen::CommandPrompt(prompt)) = last_screen(&answers) {
+            return Err(ProbeFailure::UnknownPrompt(self.session.quote(prompt)));
         }
         let is_cut_short = causes != [CauseKind::LoginRefused] && !self.try_changes(false)?;
         if is_silent && is_reachable == Some(true) {
@@ -226,6 +238,10 @@ impl Diagnosis<'_, '_> {
     /// Tries SSH or TLS if the port speaks that and the agent does not. The device has then seen no login.
     fn check_protocol(&mut self) -> Result<(), ProbeFailure> {
         let Some(Endpoint { host, port, .. }) = self.endpoint(self.options()) else { return Ok(()) };
+        if self.options().is_set("ssh") && self.session.host.contact(&host, port, Transport::Ssh).is_err() {
+            return Err(ProbeFailure::NotSsh(port));
+        }
+
         for change in experiments::for_options(self.options()) {
             let is_spoken = match change {
                 ("ssh", _) => self.session.host.contact(&host, port, Transport::Ssh).is_ok(),
@@ -319,6 +335,9 @@ impl Diagnosis<'_, '_> {
         if let Some((401, line)) = http_statuses(answers).pop() {
             return (vec![CauseKind::LoginRefused], Some(line));
         }
+        if let Some(LastScreen::LoginPrompt(line)) = last_screen(answers) {
+            return (vec![CauseKind::LoginRefused], Some(line));
+        }
         log::agent_causes(&self.target.candidate.device.agent, lines_of(answers))
     }
 
@@ -403,14 +422,4 @@ impl Diagnosis<'_, '_> {
     fn can_list(&self) -> bool {
         self.target.candidate.plug.is_some() && self.has_action(ReadAction::List)
     }
-}
-
-fn lines_of<'a>(answers: &[&'a AgentAnswer]) -> impl Iterator<Item = &'a str> {
-    answers.iter().flat_map(|answer| answer.errors.lines().chain(answer.output.lines()))
-}
-
-/// Returns the statuses of HTTP that a verbose agent has shown, each with its words.
-fn http_statuses<'a>(answers: &[&'a AgentAnswer]) -> Vec<(u16, &'a str)> {
-    let found = lines_of(answers).filter_map(|line| pattern!(r#"HTTP/[\d.]+"? (\d{3})\b"#).captures(line));
-    found.filter_map(|found| Some((found[1].parse().ok()?, found.get(0)?.as_str()))).collect()
 }

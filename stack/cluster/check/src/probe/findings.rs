@@ -4,7 +4,7 @@ use super::diagnosis::{ListedPlug, PlugState, ProbeFailure};
 use super::{ContactError, Probe, ProbeTarget, is_online};
 use crate::finding::{CheckFinding, FindingKind, Severity, join_with_and};
 use crate::fix::ConfigChange;
-use crate::log;
+use crate::log::{self, CauseKind};
 use crate::rules::RuleContext;
 
 /// The number of a device's plugs that a finding shows.
@@ -117,9 +117,17 @@ fn failed(
             format!("{id} fails, and its {option}, {path}, {defect} on {from}."),
             "Correct the file on each node, or the option.",
         ),
+        ProbeFailure::UnknownPrompt(prompt) => error(
+            format!("{id} logs in, but its agent does not go on at the prompt \"{prompt}\"."),
+            "Correct cmd_prompt, or use the agent for this device.",
+        ),
+        ProbeFailure::NotSsh(port) => error(
+            format!("{id} fails, because it uses SSH, and port {port} of the device does not."),
+            "Correct ipport, or enable SSH on the device.",
+        ),
         ProbeFailure::IgnoredLogin => error(
             format!("{id} fails, because the device answers SNMP but ignores this login."),
-            "Check the community or the keys, and from which addresses the device accepts them.",
+            "Check the community, or the keys and their protocols, and from which addresses the device accepts them.",
         ),
         ProbeFailure::Unreachable { host, port, error: contact } => {
             let finding = error(
@@ -158,10 +166,8 @@ fn failed(
         ProbeFailure::Said { action, words, cause, is_reachable, is_cut_short } => {
             let said =
                 if words.is_empty() { "did not end in time".to_owned() } else { format!("said \"{words}\"") };
-            let meaning = cause
-                .and_then(log::cause_in_words)
-                .map(|name| format!(" That means {name}."))
-                .unwrap_or_default();
+            let meaning =
+                cause.and_then(describe_cause).map(|name| format!(" That means {name}.")).unwrap_or_default();
             let contact = match is_reachable {
                 Some(true) if cause.is_none() => " The device does answer at its address.",
                 _ => "",
@@ -191,5 +197,15 @@ fn describe_contact(host: &str, port: u16, error: &ContactError, from: &str) -> 
         ContactError::Silent | ContactError::Certificate(_) => {
             format!("port {port} of {host} does not answer {from}")
         }
+    }
+}
+
+fn describe_cause(cause: CauseKind) -> Option<&'static str> {
+    match cause {
+        CauseKind::LoginRefused => Some("that the device refuses the user, the password or a key"),
+        CauseKind::NotPermitted => {
+            Some("that the account lacks a right, or needs a higher level of security")
+        }
+        _ => log::cause_in_words(cause),
     }
 }

@@ -63,8 +63,11 @@ fn probe(device: &str, answer: fn(&str) -> (i32, &'static str)) -> (CheckReport,
     (report, host.inputs.into_inner())
 }
 
+/// Returns what a finding says, without its remedy.
 fn reason(report: &CheckReport, kind: FindingKind) -> &str {
-    &report.findings.iter().find(|finding| finding.kind == kind).unwrap_or_else(|| panic!("{report}")).reason
+    let finding =
+        report.findings.iter().find(|finding| finding.kind == kind).unwrap_or_else(|| panic!("{report}"));
+    finding.reason.trim_end_matches(finding.remedy.as_deref().unwrap_or(" ")).trim_end()
 }
 
 #[test]
@@ -175,4 +178,14 @@ fn the_last_status_of_http_decides_between_the_causes_of_a_vague_message() {
     });
 
     assert_eq!(report.probe.unwrap().plugs[0].cause, Some("login-refused"));
+}
+
+#[test]
+fn the_last_screen_of_a_console_shows_whether_the_login_has_worked() {
+    let (refused, _) =
+        probe(PDU, |_| (1, "DEBUG: Sent: x\nbefore (last 100 chars): ' *****\\r\\n\\rUser Name : '"));
+    let (accepted, _) = probe(PDU, |_| (1, "DEBUG: Sent: x\nbefore (last 100 chars): 'Welcome\\r\\napc>'"));
+
+    assert_eq!(refused.probe.unwrap().plugs[0].cause, Some("login-refused"));
+    assert!(reason(&accepted, FindingKind::ProbeFailed).ends_with("at the prompt \"apc>\"."), "{accepted}");
 }
