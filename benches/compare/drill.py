@@ -18,6 +18,7 @@ def available_megabytes() -> int:
 
 
 def main() -> int:
+    """Runs the command, prints the figures, and returns its exit code."""
     before = least = available_megabytes()
     begun = time.monotonic()
     with subprocess.Popen(sys.argv[1:]) as drill:

@@ -29,8 +29,9 @@ SIDE_BY_SIDE = 4
 
 @dataclass
 class Outcome:
+    """The exit codes for one setup."""
+
     seed: int
-    description: str
     drill: int
     check: int
     check_with_logs: int
@@ -95,6 +96,7 @@ def write_setup(seed: int, folder: Path) -> tuple[str, str]:
 
 
 def compare(program: str, root: Path, seed: int) -> Outcome:
+    """Checks and drills one setup, and prints its line."""
     folder = root / str(seed)
     description, event = write_setup(seed, folder)
 
@@ -111,10 +113,11 @@ def compare(program: str, root: Path, seed: int) -> Outcome:
 
     print(f"{seed}: {description}: drill {drill}, check {check}, with logs {with_logs}. {report['answer']['what']}")
     sys.stdout.flush()
-    return Outcome(seed, description, drill, check, with_logs)
+    return Outcome(seed, drill, check, with_logs)
 
 
 def main() -> int:
+    """Compares all setups, and returns 1 if an aim is missed."""
     program, root = str(Path(sys.argv[1]).resolve()), Path(sys.argv[2])
     first, count = map(int, sys.argv[3:] or ["0", "40"])
     with ThreadPoolExecutor(SIDE_BY_SIDE) as pool:

@@ -96,7 +96,7 @@ impl<'a> OutletClaim<'a> {
 /// Checks a configuration without a rehearsal, and returns its wiring with the result.
 ///
 /// # Errors
-/// As for [`check`](crate::check).
+/// As for [`check()`](crate::check()).
 pub fn read_wiring(
     input: CheckInput,
     find_agent: &dyn Fn(&str) -> Option<DescribedAgent>,
