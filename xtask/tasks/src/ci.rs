@@ -88,7 +88,7 @@ mod tests {
         assert_eq!(names(CiPart::Lab), ["libraries", "build", "install", "judges", "tests"]);
         assert_eq!(
             names(CiPart::Cluster),
-            ["libraries", "build", "install", "kdump", "pacemaker", "tests", "scenarios"]
+            ["libraries", "build", "install", "kdump", "tests", "pacemaker", "scenarios"]
         );
         assert_eq!(names(CiPart::Packages), ["libraries", "package programs", "install", "packages"]);
     }

@@ -44,7 +44,6 @@ pub(super) const ALL: StepTree = InOrder(&[
     SideBySide(&[
         Step("packages", &[Packages], |_, _| package::try_out()),
         Step("kdump", &[Cluster], |name, _| stack::kdump(name)),
-        Step("pacemaker", &[Cluster], |name, _| stack::pacemaker(name)),
         Step("judges", &[Lab], |name, _| judges::judge(name)),
     ]),
     Step("tests", WITH_NEXTEST, |name, build| build.list_tests(name)),
@@ -52,7 +51,11 @@ pub(super) const ALL: StepTree = InOrder(&[
         Step("docs", &[Lint], |name, build| lint::documentation(name, &build.options())),
         InOrder(&[
             Step("tests", WITH_NEXTEST, |name, _| run(name, &mut SharedBuild::nextest()?)),
-            Step("scenarios", &[Cluster], |name, _| SharedBuild::run_scenarios(name)),
+            // Both mostly wait, and are sensitive to load.
+            SideBySide(&[
+                Step("pacemaker", &[Cluster], |name, _| stack::pacemaker(name)),
+                Step("scenarios", &[Cluster], |name, _| SharedBuild::run_scenarios(name)),
+            ]),
         ]),
     ]),
 ]);
