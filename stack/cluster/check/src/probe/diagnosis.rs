@@ -1,6 +1,6 @@
 //! Asks one device, and narrows a failure: files, address, certificate, a verbose call, and one changed option at a time.
 
-use super::dialogue::{LastScreen, http_statuses, last_screen, lines_of};
+use super::dialogue::{LastScreen, http_statuses, last_screen, lines_of, listed_plug};
 use super::endpoint::{self, Endpoint};
 use super::experiments::{self, OptionChange};
 use super::session::{CallVariation, DeviceSession, ReadAction, with_change};
@@ -373,14 +373,7 @@ impl Diagnosis<'_, '_> {
         }
 
         let separator = self.options().explicit("separator").filter(|it| !it.is_empty()).unwrap_or(",");
-        let columns = |line: &str| {
-            Vec::from_iter(
-                line.split(separator).map(str::trim).filter(|it| !it.is_empty()).map(str::to_owned),
-            )
-        };
-        *self.listing = Some(
-            answer.output.lines().map(columns).filter(|row| !row.is_empty() && row[0] != "N/A").collect(),
-        );
+        *self.listing = Some(answer.output.lines().filter_map(|line| listed_plug(line, separator)).collect());
         Ok(None)
     }
 

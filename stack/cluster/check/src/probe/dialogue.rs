@@ -1,4 +1,4 @@
-//! Reads from the output of a verbose agent how far its dialogue with the device has come.
+//! Reads the output of an agent: its list of plugs, and how far its dialogue with the device has come.
 
 use super::AgentAnswer;
 
@@ -36,4 +36,18 @@ pub(super) fn last_screen<'a>(answers: &[&'a AgentAnswer]) -> Option<LastScreen<
         return Some(LastScreen::LoginPrompt(line));
     }
     line.ends_with(['>', '#', '$']).then_some(LastScreen::CommandPrompt(line))
+}
+
+/// Returns the plug and the label in a line of `list`, or `None` if the line is a sentence.
+pub(super) fn listed_plug(line: &str, separator: &str) -> Option<Vec<String>> {
+    let columns = match Vec::from_iter(line.split_whitespace())[..] {
+        _ if line.contains(separator) => {
+            line.split(separator).map(str::trim).filter(|it| !it.is_empty()).collect()
+        }
+        // fence_virt and fence_xvm print the name, the UUID and the state.
+        [name, uuid, "on" | "off"] => vec![name, uuid],
+        [plug] if plug != "N/A" => vec![plug],
+        _ => Vec::new(),
+    };
+    (!columns.is_empty()).then(|| columns.into_iter().map(str::to_owned).collect())
 }

@@ -189,3 +189,10 @@ fn the_last_screen_of_a_console_shows_whether_the_login_has_worked() {
     assert_eq!(refused.probe.unwrap().plugs[0].cause, Some("login-refused"));
     assert!(reason(&accepted, FindingKind::ProbeFailed).ends_with("at the prompt \"apc>\"."), "{accepted}");
 }
+
+#[test]
+fn a_list_may_have_blanks_between_its_columns_and_a_sentence_is_no_plug() {
+    assert_eq!(dialogue::listed_plug("n1    6f1c-22 on", ",").unwrap(), ["n1", "6f1c-22"]);
+    assert_eq!(dialogue::listed_plug("3,db node", ",").unwrap(), ["3", "db node"]);
+    assert_eq!(dialogue::listed_plug("This device cannot list its plugs yet.", ","), None);
+}
