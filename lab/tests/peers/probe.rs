@@ -99,7 +99,7 @@ fn a_plug_that_is_off_or_missing_is_shown_beside_those_of_the_device() {
     let report = device.probe(&[("pcmk_host_map", "cedar:old")]);
     assert_eq!(
         finding(&report, "plug-unknown")["reason"],
-        "d does not list old, the plug of cedar. It has node1, node2 and node3."
+        "d does not list old, the plug of cedar. The device has node1, node2 and node3."
     );
 
     device.endpoint.with(|device, now| device.plant_mut().set(now, "node1", Power::Off));

@@ -19,6 +19,7 @@ use std::time::Duration;
 use fencelab_check::{CheckReport, ClusterWiring, NodeReport};
 use fencelab_cib::Element;
 use fencelab_devices::DeviceSpec;
+use fencelab_fenced::device::parse_seconds;
 
 use self::addresses::{AddressBook, is_host_name};
 use self::cib::DrillCib;
@@ -30,7 +31,7 @@ use crate::harness::{ClusterBlueprint, MachinePlan};
 use crate::service::Service;
 
 const NODES: std::ops::RangeInclusive<usize> = 2..=5;
-/// The default of Pacemaker's `dc-deadtime`.
+/// The default of `dc-deadtime`, which Pacemaker also takes for a value that it cannot read.
 const DEADTIME_SECONDS: f64 = 20.0;
 
 /// How the nodes and devices of a drill are made.
@@ -174,7 +175,7 @@ impl DrillSetup {
             },
             deadtime_seconds: property(&wiring.cib, "dc-deadtime")
                 .and_then(|text| parse_seconds(&text))
-                .unwrap_or(DEADTIME_SECONDS),
+                .map_or(DEADTIME_SECONDS, f64::from),
             files: [("cib.xml", format!("{:#}", cib.root)), ("corosync.conf", corosync.text)],
             services: cib.services,
             check,
@@ -292,7 +293,7 @@ fn note_unread_constraints(
     }
 
     let has_priorities =
-        property(cib, "priority-fencing-delay").is_some_and(|delay| parse_seconds(&delay) != Some(0.0));
+        property(cib, "priority-fencing-delay").is_some_and(|delay| parse_seconds(&delay) != Some(0));
     let notes = if has_priorities { gaps } else { remarks };
     notes
         .push("Orders and colocations are read only from a CIB, which `cibadmin --query` prints.".to_owned());
@@ -349,16 +350,4 @@ fn node_kind(member: &Member, plan: &MachinePlan, check: &CheckReport, options: 
 fn property(cib: &Element, name: &str) -> Option<String> {
     let sets = Element::new("crm_config").with_children(cib::entries(cib, "crm_config"));
     resources::value(&sets, "cluster_property_set", name).map(str::to_owned)
-}
-
-/// Reads a time of Pacemaker, such as `20`, `20s` or `2min`.
-fn parse_seconds(text: &str) -> Option<f64> {
-    let number = text.trim_end_matches(char::is_alphabetic);
-    let unit = match &text[number.len()..] {
-        "" | "s" | "sec" => 1.0,
-        "ms" | "msec" => 0.001,
-        "m" | "min" => 60.0,
-        _ => return None,
-    };
-    Some(f64::from(number.trim().parse::<u32>().ok()?) * unit)
 }

@@ -7,6 +7,7 @@ use std::path::Path;
 use std::process::Command;
 use std::time::{Duration, Instant};
 
+use anyhow::Context;
 use fencelab_check::{AgentAnswer, AgentRequest, ContactError, ProbeHost, Transport};
 use fencelab_host::command::{self, RunningCommand};
 use fencelab_host::terminal::harmless_lines;
@@ -132,7 +133,8 @@ fn start_without_system_log(agent: &mut Command, input: &str) -> anyhow::Result<
 
     // Only this thread and its child get the new mounts.
     let start = || {
-        unshare(CloneFlags::CLONE_NEWNS)?;
+        unshare(CloneFlags::CLONE_NEWNS)
+            .context("only root can keep a verbose agent from the system's log")?;
         mount(None::<&str>, "/", None::<&str>, MsFlags::MS_REC | MsFlags::MS_PRIVATE, None::<&str>)?;
         mount(Some("/dev/null"), SYSTEM_LOG, None::<&str>, MsFlags::MS_BIND, None::<&str>)?;
         command::start(agent, input.as_bytes())
@@ -168,7 +170,8 @@ fn ask(address: SocketAddr, question: &[u8]) -> Result<(), ContactError> {
 fn read_ssh_greeting(mut stream: TcpStream) -> Result<(), ContactError> {
     let mut start = [0; 4];
     let read = stream.set_read_timeout(Some(CONTACT_TIME)).and_then(|()| stream.read_exact(&mut start));
-    if read.is_ok() && start == *b"SSH-" { Ok(()) } else { Err(ContactError::Silent) }
+    read.map_err(|_| ContactError::Silent)?;
+    if start == *b"SSH-" { Ok(()) } else { Err(ContactError::Refused) }
 }
 
 fn shake_hands(mut stream: TcpStream, host: &str) -> Result<(), ContactError> {

@@ -74,6 +74,12 @@ impl<'a> Probe<'a> {
             {
                 node.fenceable = NodeFenceability::Yes;
             }
+
+            let is_broken =
+                |route: &Vec<String>| route.iter().any(|id| has_probe_error(findings, id, plan.name));
+            if !plan.routes.is_empty() && plan.watchdog.is_none() && plan.routes.iter().all(is_broken) {
+                (node.fenceable, node.best_seconds, node.worst_seconds) = (NodeFenceability::No, None, None);
+            }
         }
     }
 
@@ -121,6 +127,16 @@ impl ProbeTarget<'_> {
     fn is_asked(&self) -> bool {
         self.candidate.claim == TargetClaim::Asked
     }
+}
+
+/// Returns whether the probe has shown that a device does not work for a node.
+fn has_probe_error(findings: &[CheckFinding], device: &str, node: &str) -> bool {
+    findings.iter().any(|finding| {
+        [FindingKind::PlugOff, FindingKind::PlugUnknown, FindingKind::ProbeFailed].contains(&finding.kind)
+            && finding.severity == crate::Severity::Error
+            && finding.devices == [device]
+            && finding.nodes.iter().any(|name| name == node)
+    })
 }
 
 /// Returns the targets of each device that switches something.

@@ -68,8 +68,8 @@ pub(super) enum ProbeFailure {
         cause: Option<CauseKind>,
         /// Whether something answers at the address, if that could be tried.
         is_reachable: Option<bool>,
-        /// Whether experiments were left out, because no further login may be refused.
-        is_cut_short: bool,
+        /// The reason why experiments were left out.
+        obstacle: Option<String>,
     },
 }
 
@@ -202,19 +202,13 @@ impl Diagnosis<'_, '_> {
         if let Some(LastScreen::CommandPrompt(prompt)) = last_screen(&answers) {
             return Err(ProbeFailure::UnknownPrompt(self.session.quote(prompt)));
         }
-        let is_cut_short = causes != [CauseKind::LoginRefused] && !self.try_changes(false)?;
+        let obstacle = if causes == [CauseKind::LoginRefused] { None } else { self.try_changes(false)? };
         if is_silent && is_reachable == Some(true) {
             return Err(ProbeFailure::IgnoredLogin);
         }
 
         let (words, cause) = self.read_words(&answers);
-        Err(ProbeFailure::Said {
-            action: ReadAction::Status.name(),
-            words,
-            cause,
-            is_reachable,
-            is_cut_short,
-        })
+        Err(ProbeFailure::Said { action: ReadAction::Status.name(), words, cause, is_reachable, obstacle })
     }
 
     fn check_files(&self) -> Result<(), ProbeFailure> {
@@ -238,7 +232,10 @@ impl Diagnosis<'_, '_> {
     /// Tries SSH or TLS if the port speaks that and the agent does not. The device has then seen no login.
     fn check_protocol(&mut self) -> Result<(), ProbeFailure> {
         let Some(Endpoint { host, port, .. }) = self.endpoint(self.options()) else { return Ok(()) };
-        if self.options().is_set("ssh") && self.session.host.contact(&host, port, Transport::Ssh).is_err() {
+        // A slow server of SSH is silent too, so only another greeting counts.
+        if self.options().is_set("ssh")
+            && self.session.host.contact(&host, port, Transport::Ssh) == Err(ContactError::Refused)
+        {
             return Err(ProbeFailure::NotSsh(port));
         }
 
@@ -283,8 +280,8 @@ impl Diagnosis<'_, '_> {
     }
 
     /// Fails with the first change that makes `status` work. With `needs_other_port`, the configured one is closed.
-    /// Otherwise it returns whether all changes could be tried.
-    fn try_changes(&mut self, needs_other_port: bool) -> Result<bool, ProbeFailure> {
+    /// Otherwise it returns the reason if not all changes could be tried.
+    fn try_changes(&mut self, needs_other_port: bool) -> Result<Option<String>, ProbeFailure> {
         let own_port = self.endpoint(self.options()).map(|endpoint| endpoint.port);
         for change in experiments::for_options(self.options()) {
             let changed = with_change(self.options().given, change);
@@ -297,24 +294,25 @@ impl Diagnosis<'_, '_> {
                 }
                 None => !needs_other_port,
             };
-            if is_worth_trying && !self.try_change(change)? {
-                return Ok(false);
+            if is_worth_trying && let Some(obstacle) = self.try_change(change)? {
+                return Ok(Some(obstacle));
             }
         }
-        Ok(true)
+        Ok(None)
     }
 
-    /// Fails with a change if it makes `status` work. Otherwise it returns whether the change could be tried.
-    fn try_change(&mut self, change: OptionChange) -> Result<bool, ProbeFailure> {
-        let Ok(answer) = self.call(ReadAction::Status, CallVariation { change: Some(change), ..VERBOSE })
-        else {
-            return Ok(false);
+    /// Fails with a change if it makes `status` work. Otherwise it returns the reason if it could not be tried.
+    fn try_change(&mut self, change: OptionChange) -> Result<Option<String>, ProbeFailure> {
+        let variation = CallVariation { change: Some(change), ..VERBOSE };
+        let answer = match self.session.call(self.target, ReadAction::Status, variation) {
+            Ok(answer) => answer,
+            Err(obstacle) => return Ok(Some(obstacle)),
         };
         if answer.code == Some(0) {
             return Err(ProbeFailure::WorksWith(change));
         }
         self.settle_logins(&[&answer]);
-        Ok(true)
+        Ok(None)
     }
 
     /// Counts the last failures as refused logins, unless these answers rule that out.
@@ -359,7 +357,7 @@ impl Diagnosis<'_, '_> {
 
     fn said(&self, action: ReadAction, answer: &AgentAnswer) -> ProbeFailure {
         let (words, cause) = self.read_words(&[answer]);
-        ProbeFailure::Said { action: action.name(), words, cause, is_reachable: None, is_cut_short: false }
+        ProbeFailure::Said { action: action.name(), words, cause, is_reachable: None, obstacle: None }
     }
 
     /// Runs `list` unless it has worked before, and returns its answer if it fails.

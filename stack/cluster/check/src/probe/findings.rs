@@ -95,7 +95,7 @@ fn describe_list(listed: &[ListedPlug], context: &RuleContext<'_>) -> String {
         listed.len().checked_sub(PLUGS_SHOWN).filter(|count| *count > 0).map(|count| format!("{count} more"));
     match join_with_and(listed.iter().take(PLUGS_SHOWN).map(describe).chain(more)) {
         names if names.is_empty() => names,
-        names => format!(" It has {names}."),
+        names => format!(" The device has {names}."),
     }
 }
 
@@ -163,7 +163,7 @@ fn failed(
             )
             .fixed_by([ConfigChange::option(id, name, value)])
         }
-        ProbeFailure::Said { action, words, cause, is_reachable, is_cut_short } => {
+        ProbeFailure::Said { action, words, cause, is_reachable, obstacle } => {
             let said =
                 if words.is_empty() { "did not end in time".to_owned() } else { format!("said \"{words}\"") };
             let meaning =
@@ -172,11 +172,10 @@ fn failed(
                 Some(true) if cause.is_none() => " The device does answer at its address.",
                 _ => "",
             };
-            let limit = if *is_cut_short {
-                " No further option was tried, because that could lock the account."
-            } else {
-                ""
-            };
+            let limit = obstacle
+                .as_ref()
+                .map(|why| format!(" No further option was tried: {why}."))
+                .unwrap_or_default();
             let remedy = if meaning.is_empty() {
                 "Compare the options with the settings of the device."
             } else {

@@ -74,7 +74,7 @@ pub enum Transport {
 pub enum ContactError {
     /// The name of the host has no address.
     UnknownName,
-    /// The host says that nothing listens on the port.
+    /// Nothing listens on the port, or something else greets in place of SSH.
     Refused,
     /// There is no route, or no answer in the expected protocol.
     Silent,

@@ -89,8 +89,10 @@ fn an_online_node_whose_plug_is_off_is_an_error() {
     assert_eq!(
         reason(&report, FindingKind::PlugOff),
         "n3 is online, but fence says that the plug 3 is off. The cluster would count n3 as fenced while it runs. \
-         It has 1 (n1), 2 (n2), 3 (spare) and 4 (n3)."
+         The device has 1 (n1), 2 (n2), 3 (spare) and 4 (n3)."
     );
+    let fenceable = Vec::from_iter(report.nodes.iter().map(|node| node.fenceable));
+    assert_eq!(fenceable, [NodeFenceability::Yes, NodeFenceability::Yes, NodeFenceability::No]);
 }
 
 #[test]
@@ -122,7 +124,7 @@ fn an_unexplained_failure_costs_two_logins_for_all_plugs() {
     assert_eq!(inputs.len(), 2);
     assert_eq!(
         reason(&report, FindingKind::ProbeFailed),
-        "The status of fence fails, and its agent said \"The moon is wrong\". The device does answer at its address. No further option was tried, because that could lock the account."
+        "The status of fence fails, and its agent said \"The moon is wrong\". The device does answer at its address. No further option was tried: its account may have refused 2 logins, and could be locked by another."
     );
 }
 

@@ -294,3 +294,55 @@ Jun  3 08:00:00 ash stonith-ng[9]: warning: bmc:70 [ Unable to get Chassis Power
 
     assert!(answer.why.contains("lanplus") && answer.advice.starts_with("Try lanplus=1"), "{answer:?}");
 }
+
+/// Checks the sound cluster together with a second file.
+fn with_second_file(text: &str) -> CheckReport {
+    let mut reader = fencelab_check::InputReader::default();
+    reader.add_stream("cluster", CLUSTER.as_bytes()).unwrap();
+    reader.add_stream("notes", text.as_bytes()).unwrap();
+    check(reader.finish().unwrap(), &known_agent, &jiff::Zoned::now()).unwrap()
+}
+
+#[test]
+fn output_in_comments_prevents_a_pass_and_a_harmless_command_does_not() {
+    assert_eq!(with_second_file("sudo pcs status\n").verdict, CheckVerdict::Passed);
+    assert_eq!(
+        with_second_file("sudo pcs status\n#   * Node elm: UNCLEAN (offline)\n").verdict,
+        CheckVerdict::Unknown
+    );
+}
+
+#[test]
+fn the_debug_lines_of_an_agent_alone_prevent_a_pass() {
+    let report = with_second_file("Jun  3 08:00:01 ash fence_apc[70]: DEBUG: Received: nothing\n");
+
+    assert_eq!(report.verdict, CheckVerdict::Unknown, "{report}");
+}
+
+#[test]
+fn the_unknown_line_of_a_failed_run_is_quoted() {
+    let report = report(&["\
+Jun  3 08:00:03 ash pacemaker-fenced[16]: warning: fence_ipmilan[70] stderr: [ /bin/sh: 1: /opt/login.sh: not found ]
+Jun  3 08:00:03 ash pacemaker-fenced[16]: warning: fence_ipmilan[70] stderr: [ ERROR: Failed: Unable to obtain correct plug status or plug is not available ]
+Jun  3 08:00:03 ash pacemaker-fenced[16]: error: Operation 'reboot' [70] targeting elm using bmc returned 1
+"]);
+
+    assert!(report.to_string().contains("/opt/login.sh"), "{report}");
+}
+
+#[test]
+fn a_node_that_has_left_fails_the_check_until_it_is_fenced() {
+    let has_trouble = |expected: &str| {
+        let cib = format!(
+            "<cib><configuration><nodes><node id='1' uname='elm'/></nodes></configuration>\
+             <status><node_state id='1' uname='elm' in_ccm='0' crmd='0' expected='{expected}'/></status></cib>"
+        );
+        report(&[&cib])
+            .findings
+            .iter()
+            .any(|finding| finding.kind == fencelab_check::FindingKind::FencingTrouble)
+    };
+
+    assert!(has_trouble("member"));
+    assert!(!has_trouble("down"));
+}
