@@ -1,6 +1,7 @@
 #!/bin/bash
 # Shared by the scripts of this folder. It runs the script again as the first process of new namespaces, so that nothing outlives
 # it and no traffic leaves it. Node N has the address 192.0.2.N, and the script itself has 192.0.2.100.
+# These scripts run servers that change their user, such as sshd, Samba and our own daemons. The harness of the drill has only one user.
 set -Eeuo pipefail
 if [ $$ != 1 ]; then
   exec timeout --foreground --signal KILL 600 unshare --mount --net --pid --fork --kill-child --mount-proc "$(realpath "$0")" "$@"

@@ -390,7 +390,7 @@ def columns(state: State, *wanted: int) -> State:
 
 
 def is_listed(file: str, steps: list[Step], state: State, outcomes: list[State]) -> bool:
-    """Returns whether docs/stack/quorum.md lists this difference among the limits of the prediction."""
+    """Returns whether docs/cluster/quorum.md lists this difference among the limits of the prediction."""
 
     def agrees_in(*wanted: int) -> bool:
         return any(columns(state, *wanted) == columns(outcome, *wanted) for outcome in outcomes)

@@ -36,18 +36,8 @@ fn env_as_root() -> Command {
 }
 
 #[test]
-fn calls() {
-    run_script("calls.sh", "");
-}
-
-#[test]
 fn configuration() {
     run_script("configuration.sh", "");
-}
-
-#[test]
-fn fencing() {
-    run_script("fencing.sh", "0 20");
 }
 
 #[test]

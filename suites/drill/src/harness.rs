@@ -5,7 +5,10 @@ mod cluster;
 mod hub;
 mod journal;
 mod node;
+pub mod pacemaker;
 mod power;
 
-pub(crate) use blueprint::{ClusterBlueprint, DevicePlan, MachinePlan, Outlet, PowerSupplies};
-pub(crate) use cluster::Cluster;
+pub use blueprint::{ClusterBlueprint, DevicePlan, DevicePlug, MachinePlan, PowerSupplies};
+pub use cluster::Cluster;
+
+pub use crate::inside::CommandOutput;

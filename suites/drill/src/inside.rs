@@ -78,10 +78,11 @@ pub(crate) enum NodeReply {
 
 /// The result of a command on a node.
 #[derive(Clone, Debug, Default, Deserialize, Serialize)]
-pub(crate) struct CommandOutput {
-    pub(crate) is_success: bool,
+pub struct CommandOutput {
+    /// Whether its exit code is 0.
+    pub is_success: bool,
     /// Standard output and standard error.
-    pub(crate) text: String,
+    pub text: String,
 }
 
 /// Returns the command that starts this program for a job. Ctrl-C does not reach it.

@@ -1,10 +1,10 @@
-//! Boots a Pacemaker cluster in namespaces, breaks it, and judges it by the true state. `docs/drill.md` describes
+//! Boots a Pacemaker cluster in namespaces, breaks it, and judges it by the true state. `docs/cluster/drill.md` describes
 //! `fencelab drill`, and the README of this crate has its layers.
 
 mod answer;
 mod baseline;
 mod error;
-mod harness;
+pub mod harness;
 mod inside;
 mod judge;
 mod play;

@@ -98,10 +98,9 @@ pub(crate) fn fencing_needs() -> Prerequisites {
     Prerequisites { programs, ..Prerequisites::default() }
 }
 
-/// Plays 2,000 generated configurations against both fencing daemons, in batches that fit the time limit of a script.
+/// Plays 2,000 generated configurations against both fencing daemons.
 pub(crate) fn fencing_campaign() -> anyhow::Result<()> {
-    tools::build_for_tests(&[])?;
-    (0..2000).step_by(200).try_for_each(|first| script("fencing", &format!("{first} 200 2")))
+    run("fencing", example("pacemaker")?.args(["fencers", "0", "2000", "2"]))
 }
 
 /// Runs cts-cli with our cibadmin, and exchanges patches for the scheduler's configurations.
@@ -119,25 +118,23 @@ pub(crate) fn check_needs() -> Prerequisites {
     cts_needs().and(Prerequisites { programs, ..Prerequisites::default() })
 }
 
-/// Returns what the campaign for logs needs. The package of Pacemaker is there for its user and group.
+/// Returns what the campaign for logs needs.
 pub(crate) fn logs_needs() -> Prerequisites {
     let programs = vec![
         ("/usr/share/keyrings/debian-archive-keyring.gpg", "debian-archive-keyring"),
-        ("curl", "curl"),
         ("ip", "iproute2"),
         ("journalctl", "systemd"),
         ("mmdebstrap", "mmdebstrap"),
-        ("pacemakerd", "pacemaker"),
     ];
     Prerequisites { programs, ..Prerequisites::default() }
 }
 
 /// Plays the scenarios with planted causes on two releases of Debian, and checks the explanations of their logs.
 pub(crate) fn logs_campaign() -> anyhow::Result<()> {
-    tools::build_for_tests(&[])?;
+    tools::build_for_tests(&["--example=pacemaker"])?;
     let folder = tools::own_root().join("logs");
     for release in ["bookworm", "trixie"] {
-        let mut script = as_root(workspace_root().join("suites/cluster/pacemaker/logs.sh"));
+        let mut script = as_root(workspace_root().join("suites/drill/scripts/logs.sh"));
         run(&format!("logs: {release}"), script.arg(programs()).arg(&folder).arg(release))?;
     }
     let mut test = cargo_test("check");

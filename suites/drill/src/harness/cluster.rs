@@ -47,14 +47,14 @@ enum NodeState {
 }
 
 /// Nodes, devices and their network. Dropping it ends them all.
-pub(crate) struct Cluster<'a> {
+pub struct Cluster<'a> {
     blueprint: &'a ClusterBlueprint,
     stop: &'a StopHandle,
     logs: PathBuf,
     journal: Journal,
     nodes: Vec<Node>,
-    /// The node that is cut off from the others.
-    isolated: Option<usize>,
+    /// The nodes that are each cut off from all others.
+    isolated: BTreeSet<usize>,
     dead_devices: BTreeSet<usize>,
     /// The longest time for which the machine has not let the harness run.
     pub(crate) longest_stall: Duration,
@@ -67,7 +67,7 @@ pub(crate) struct Cluster<'a> {
 
 impl<'a> Cluster<'a> {
     /// Starts the devices and boots all nodes. Each node writes its logs into a folder below `logs`.
-    pub(crate) fn boot(
+    pub fn boot(
         blueprint: &'a ClusterBlueprint,
         logs: &Path,
         stop: &'a StopHandle,
@@ -89,7 +89,7 @@ impl<'a> Cluster<'a> {
             journal: Journal::create(&logs.join(JOURNAL_FILE))?,
             logs,
             nodes: blueprint.nodes.iter().map(to_node).collect(),
-            isolated: None,
+            isolated: BTreeSet::new(),
             dead_devices: BTreeSet::new(),
             longest_stall: Duration::ZERO,
             devices,
@@ -109,7 +109,7 @@ impl<'a> Cluster<'a> {
     }
 
     /// Returns the seconds since the cluster was made.
-    pub(crate) fn now(&self) -> f64 {
+    pub fn now(&self) -> f64 {
         self.journal.now()
     }
 
@@ -117,7 +117,8 @@ impl<'a> Cluster<'a> {
         &self.journal.entries
     }
 
-    pub(crate) fn logs(&self) -> &Path {
+    /// Returns the folder that has a folder of logs for each node.
+    pub fn logs(&self) -> &Path {
         &self.logs
     }
 
@@ -150,12 +151,13 @@ impl<'a> Cluster<'a> {
         Ok(true)
     }
 
-    pub(crate) fn wait(&mut self, seconds: f64) -> Result<(), DrillError> {
+    /// Lets the cluster run for a time.
+    pub fn wait(&mut self, seconds: f64) -> Result<(), DrillError> {
         self.wait_until(seconds, |_| false).map(drop)
     }
 
     /// Runs a shell script on a node. It fails if the node does not run until the script has ended.
-    pub(crate) fn run(&mut self, node: usize, script: &str) -> Result<CommandOutput, DrillError> {
+    pub fn run(&mut self, node: usize, script: &str) -> Result<CommandOutput, DrillError> {
         let NodeState::Running { process, is_hung: false } = &mut self.nodes[node].state else {
             return Ok(CommandOutput::default());
         };
@@ -172,6 +174,14 @@ impl<'a> Cluster<'a> {
             return Err(DrillError::Machine(format!("{program} has not ended after {COMMAND_TIMEOUT} s")));
         }
         Ok(output.unwrap_or_default())
+    }
+
+    /// Returns the words that make another program run a command on a node, or `None` if the node does not run.
+    pub fn command_prefix(&self, node: usize) -> Option<Vec<String>> {
+        let NodeState::Running { process, .. } = &self.nodes[node].state else { return None };
+        let namespaces = [("user", "user"), ("mount", "mnt"), ("net", "net"), ("pid", "pid_for_children")];
+        let options = namespaces.map(|(option, file)| format!("--{option}=/proc/{}/ns/{file}", process.id()));
+        Some(["nsenter", "--preserve-credentials"].map(str::to_owned).into_iter().chain(options).collect())
     }
 
     /// Adds a change of a node to the timeline.
@@ -194,16 +204,18 @@ impl<'a> Cluster<'a> {
     }
 
     /// Cuts a node off from the others, also in its later boots. All nodes still reach the devices and the arbiter.
-    pub(crate) fn isolate(&mut self, node: usize) -> io::Result<()> {
+    pub fn isolate(&mut self, node: usize) -> io::Result<()> {
         self.record(node, NodeChange::Isolated)?;
-        self.isolated = Some(node);
+        self.isolated.insert(node);
         self.for_each_running_node(hub::block)
     }
 
     /// Undoes [`Self::isolate`].
     pub(crate) fn heal(&mut self) -> io::Result<()> {
         self.for_each_running_node(hub::unblock)?;
-        self.isolated.take().map_or(Ok(()), |node| self.record(node, NodeChange::Reconnected))
+        std::mem::take(&mut self.isolated)
+            .into_iter()
+            .try_for_each(|node| self.record(node, NodeChange::Reconnected))
     }
 
     /// Makes all devices switch off later by this time.
@@ -216,7 +228,8 @@ impl<'a> Cluster<'a> {
         self.dead_devices.insert(device);
     }
 
-    pub(crate) fn set_faults(&self, device: usize, faults: Vec<Fault>) {
+    /// Replaces the faults of a device.
+    pub fn set_faults(&self, device: usize, faults: Vec<Fault>) {
         self.devices[device].with(|device, _| device.set_faults(faults));
     }
 
@@ -231,13 +244,9 @@ impl<'a> Cluster<'a> {
     }
 
     fn unreachable_from(&self, node: usize) -> Vec<IpAddr> {
-        let is_isolated = |number| self.isolated == Some(number);
-        let others = self
-            .blueprint
-            .nodes
-            .iter()
-            .enumerate()
-            .filter(|(other, _)| is_isolated(*other) != is_isolated(node));
+        let is_cut_off =
+            |other| other != node && (self.isolated.contains(&other) || self.isolated.contains(&node));
+        let others = self.blueprint.nodes.iter().enumerate().filter(|(other, _)| is_cut_off(*other));
         others.flat_map(|(_, plan)| plan.addresses.iter().copied()).collect()
     }
 

@@ -74,7 +74,7 @@ impl Drop for Hub {
 pub(super) fn refusal(reason: &str) -> DrillError {
     DrillError::Machine(format!(
         "this machine cannot make the nodes ({reason}); allow user namespaces until \
-         `unshare -Urnmpf --mount-proc true` works (docs/sandbox.md)"
+         `unshare -Urnmpf --mount-proc true` works (docs/reference/sandbox.md)"
     ))
 }
 

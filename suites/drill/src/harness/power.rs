@@ -8,7 +8,7 @@ use std::time::Duration;
 use fencelab_devices::{Plant, Power, PowerCommand};
 use fencelab_serve::DeviceHandle;
 
-use super::{Outlet, PowerSupplies};
+use super::{DevicePlug, PowerSupplies};
 
 /// The power of one node.
 pub(super) struct NodePower {
@@ -21,9 +21,9 @@ pub(super) struct NodePower {
     /// How much later than their descriptions say the devices switch it off.
     pub(super) lag: Duration,
     /// The outlets that have a command to switch off, which is not yet due.
-    announced: Vec<Outlet>,
+    announced: Vec<DevicePlug>,
     /// The commands that are carried out, and that the devices do not show yet.
-    done: Vec<(Outlet, Power)>,
+    done: Vec<(DevicePlug, Power)>,
 }
 
 /// What the devices have asked of a node, apart from its power.
@@ -111,7 +111,7 @@ impl NodePower {
         news
     }
 
-    fn switch(&mut self, outlet: Outlet, power: Power) {
+    fn switch(&mut self, outlet: DevicePlug, power: Power) {
         match self.supplies.feeds.iter().position(|feed| feed.contains(&outlet)) {
             Some(feed) => self.feeds[feed] = power == Power::On,
             None => self.is_switched_on = power == Power::On,
@@ -140,6 +140,10 @@ impl NodePower {
     }
 }
 
-fn with_plant<T>(devices: &[DeviceHandle], outlet: Outlet, act: impl FnOnce(&mut Plant, Duration) -> T) -> T {
+fn with_plant<T>(
+    devices: &[DeviceHandle],
+    outlet: DevicePlug,
+    act: impl FnOnce(&mut Plant, Duration) -> T,
+) -> T {
     devices[outlet.device].with(|device, now| act(device.plant_mut(), now))
 }

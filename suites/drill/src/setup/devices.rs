@@ -17,7 +17,7 @@ use super::device_options::{self, DeviceLocation};
 use super::resources::DeviceOptions;
 use super::{ModelChoice, SetupOptions};
 use crate::DrillError;
-use crate::harness::{DevicePlan, Outlet, PowerSupplies};
+use crate::harness::{DevicePlan, DevicePlug, PowerSupplies};
 use crate::wording::join_with_and;
 
 /// A race depends on how long a device takes to switch. These models are common, and are not instant as generic ones are.
@@ -125,7 +125,7 @@ impl DeviceSetup {
         let device = self.plans.len();
         for (outlet, plug) in outlets.iter().zip(&fitted.plugs) {
             if let (Some(node), Some(plug)) = (&outlet.node, *plug) {
-                self.connect(node, first.device.hardware, unit, &fitted.spec, Outlet { device, plug });
+                self.connect(node, first.device.hardware, unit, &fitted.spec, DevicePlug { device, plug });
             }
         }
 
@@ -145,7 +145,7 @@ impl DeviceSetup {
         hardware: HardwareKind,
         unit: usize,
         spec: &DeviceSpec,
-        outlet: Outlet,
+        outlet: DevicePlug,
     ) {
         // Two spellings of one number lead to the same plug.
         if self.supplies.values().any(|supplies| supplies.outlets().any(|other| other == outlet)) {

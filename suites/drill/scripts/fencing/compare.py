@@ -1,4 +1,6 @@
-"""Plays generated cases against the two daemons that fencing.sh has started. Usage: compare.py FIRST-SEED COUNT PAIRS.
+"""Plays generated cases against the daemons that fencers.rs has started. Usage: compare.py FIRST-SEED COUNT NODES.
+
+NODES is a list in JSON, in which nodes with Pacemaker's daemon and with ours alternate.
 
 The orders that the agents get, with all their options, and the exit code of stonith_admin must be equal. Any other
 outcome must be one of the differences that docs/internals/fenced.md lists.
@@ -6,6 +8,7 @@ outcome must be one of the differences that docs/internals/fenced.md lists.
 
 from __future__ import annotations
 
+import json
 import subprocess
 import sys
 import time
@@ -36,9 +39,9 @@ class Result:
 class Cluster:
     """A cluster of one running node."""
 
-    def __init__(self, number: int) -> None:
-        self.number = number
-        self.enter = ["nsenter", "--mount", "--net", "--pid", "--target", Path(f"n{number}.pid").read_text().strip()]
+    def __init__(self, enter: list[str], logs: str) -> None:
+        self.enter = [*enter, "/usr/bin/env", "PATH=/usr/sbin:/usr/bin"]
+        self.logs = Path(logs)
 
     def start(self, *command: str) -> subprocess.Popen[str]:
         """Starts a command on the node."""
@@ -56,14 +59,14 @@ class Cluster:
         """Waits until our daemon has fetched the CIB. Pacemaker's gets each change before any later request."""
         line = f"The CIB has the version {case.cib.get('admin_epoch')}."
         deadline = time.monotonic() + 90
-        while line not in Path(f"n{self.number}-fencelab-fenced.log").read_text():
+        while line not in (self.logs / "console.log").read_text():
             if time.monotonic() > deadline:
                 raise RuntimeError(f"our daemon has not logged: {line}")
             time.sleep(0.02)
 
     def request(self, option: str, target: str) -> Result:
         """Runs stonith_admin. The calls of list and status are left out, because only Pacemaker caches lists."""
-        calls = Path(f"n{self.number}.calls")
+        calls = self.logs / "calls"
         calls.write_text("")
         process = self.start("stonith_admin", option, target, "--timeout", "60")
         message = process.communicate()[0]
@@ -153,9 +156,8 @@ def judge(case: Case, request: tuple[str, str], theirs: Result, ours: Result, pa
     return UNLISTED
 
 
-def play(pair: int, seeds: range) -> Counter[str]:
+def play(pacemaker: Cluster, fencelab: Cluster, seeds: range) -> Counter[str]:
     """Plays seeds on one pair of clusters."""
-    pacemaker, fencelab = Cluster(2 * pair + 1), Cluster(2 * pair + 2)
     tally: Counter[str] = Counter()
     with ThreadPoolExecutor(1) as beside:
         for seed in seeds:
@@ -177,9 +179,12 @@ def play(pair: int, seeds: range) -> Counter[str]:
 
 def main() -> int:
     """Plays the seeds, and prints how often each verdict came."""
-    first, count, pairs = map(int, sys.argv[1:])
+    first, count = map(int, sys.argv[1:3])
+    clusters = [Cluster(**node) for node in json.loads(sys.argv[3])]
+    pairs = len(clusters) // 2
+    shares = [range(first + pair, first + count, pairs) for pair in range(pairs)]
     with ThreadPoolExecutor(pairs) as pool:
-        tallies = pool.map(lambda pair: play(pair, range(first + pair, first + count, pairs)), range(pairs))
+        tallies = pool.map(play, clusters[::2], clusters[1::2], shares)
         tally = sum(tallies, Counter())
     print(f"{count} configurations from seed {first}, {sum(tally.values())} requests:", dict(sorted(tally.items())))
     return 1 if tally[UNLISTED] else 0

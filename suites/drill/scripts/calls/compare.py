@@ -1,4 +1,4 @@
-"""Compares the calls that calls.sh has recorded with the table from which fencelab makes such calls.
+"""Compares the calls that calls.rs has recorded with the table from which fencelab makes such calls.
 
 Usage: compare.py TABLE VERSION CALL-FILE...
 """
@@ -13,7 +13,7 @@ from typing import Any
 import tomllib
 
 ACTIONS = {"off", "on", "reboot", "status", "monitor", "list", "metadata", "validate-all"}
-# The variables with which calls.sh starts the programs.
+# The variables with which calls.rs starts the programs.
 INHERITED = {"LANG": "C.UTF-8", "PATH": "/usr/sbin:/usr/bin"}
 PASSWORD = ' a "b" #c=d '
 
@@ -42,7 +42,7 @@ class Call:
 
 
 def expected_options(call: Call, table: dict[str, Any]) -> dict[str, str]:
-    """Returns the options that the table predicts. The option `ip` holds the name of the device in calls.sh."""
+    """Returns the options that the table predicts. The option `ip` holds the name of the device in calls.rs."""
     given = dict(call.lines)
     action = given["action"]
     if action == "metadata":
@@ -78,6 +78,9 @@ def differences(call: Call, table: dict[str, Any]) -> list[str]:
     order = [name for name, _ in call.lines if name in ("nodename", "ip", "action", "port", "plug")]
     if order != [name for name in ("nodename", "ip", "action", "port", "plug") if name in order]:
         found.append("its options have another order")
+    # The controller also reads the metadata, in a call that the table is not about.
+    if call.variables.get("PCMK_service") == "pacemaker-controld" and call.lines == [("action", "metadata")]:
+        return found
     caller = "validation" if call.variables.get("PCMK_service") == "stonith_admin" else "daemon"
     if changed := set(call.variables.items()) ^ set((INHERITED | table[caller]).items()):
         found.append(f"these variables differ: {sorted(changed)}")
