@@ -22,6 +22,8 @@ const REASONS: &[(&str, CauseKind)] = &[
     ("ticket was lost", CauseKind::TicketLost),
     ("no longer part of the cluster", CauseKind::NodeLeft),
     ("expectedly down", CauseKind::NodeLeft),
+    // The scheduler says this of a node that is offline, and whose resources were not stopped.
+    ("is thought to be active there", CauseKind::NodeLeft),
     ("process is no longer available", CauseKind::PacemakerLost),
     ("connection is unrecoverable", CauseKind::RemoteLost),
     ("connection failure", CauseKind::RemoteLost),
