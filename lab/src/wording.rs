@@ -15,6 +15,12 @@ pub(crate) fn counted_cases(cases: u64) -> String {
     counted(usize::try_from(cases).unwrap_or(usize::MAX), "case")
 }
 
+/// Returns a text with a capital first letter.
+pub(crate) fn capitalise(text: &str) -> String {
+    let mut letters = text.chars();
+    letters.next().map_or_else(String::new, |first| first.to_uppercase().chain(letters).collect())
+}
+
 /// Formats a duration such as `40 s`, `4 min` or `1 h 20 min`.
 pub(crate) fn format_duration(time: Duration) -> String {
     let seconds = time.as_secs();

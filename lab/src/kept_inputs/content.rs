@@ -17,15 +17,13 @@ use fencelab_transcript::scan::given;
 use regex::Regex;
 
 use crate::credentials;
+use crate::report::envelope;
 
 /// How the reports of all verbs begin, but for JSON: a page, JUnit, a drawing, Markdown and lcov.
 static REPORT_START: LazyLock<Regex> = LazyLock::new(|| {
     let start = r"^\s*(?:(?i:<!doctype html)|(?:<\?xml[^>]*>\s*)?<(?:testsuites?|svg)\b|## (?:\S+ )?fencelab\b|TN:|SF:)";
     Regex::new(start).expect("the pattern is valid")
 });
-
-/// The members of which each report in JSON has one at its top level.
-const REPORT_MEMBERS: [&str; 6] = ["format", "answer", "fabric", "replay", "ocf_report", "runs"];
 
 /// What a file holds.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
@@ -94,7 +92,7 @@ impl FileContent {
             return Self::Input(UserInput::Transcript);
         }
         // Reports quote logs, commands and dialogues, so they are recognised before those.
-        if REPORT_START.is_match(&text) || is_json_report(&text) {
+        if REPORT_START.is_match(&text) || envelope::begins_like_report(&text) {
             return Self::Report;
         }
 
@@ -152,31 +150,4 @@ fn is_packed(path: &Path) -> bool {
     let mut magic = Vec::new();
     let read = File::open(path).and_then(|file| file.take(MAGIC_BYTES).read_to_end(&mut magic));
     read.is_ok() && packed_file_error(&magic).is_some()
-}
-
-/// Returns whether a text begins like one of our reports in JSON. It may be cut anywhere.
-fn is_json_report(text: &str) -> bool {
-    /// Notes whether the members that could be read include one of a report.
-    struct MemberSearch<'a>(&'a mut bool);
-
-    impl<'de> serde::de::Visitor<'de> for MemberSearch<'_> {
-        type Value = ();
-
-        fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-            f.write_str("an object")
-        }
-
-        fn visit_map<A: serde::de::MapAccess<'de>>(self, mut members: A) -> Result<(), A::Error> {
-            while let Some(name) = members.next_key::<String>()? {
-                *self.0 |= REPORT_MEMBERS.contains(&name.as_str());
-                members.next_value::<serde::de::IgnoredAny>()?;
-            }
-            Ok(())
-        }
-    }
-
-    let mut is_report = false;
-    let mut json = serde_json::Deserializer::from_str(text);
-    let _ = serde::Deserializer::deserialize_map(&mut json, MemberSearch(&mut is_report));
-    is_report
 }

@@ -5,7 +5,9 @@ use maud::{Markup, html};
 
 use super::agent_label;
 use super::markdown::prose;
+use crate::outcome::RunOutcome;
 use crate::terminal::{TermPainter, TextRole, harmless, wrap_text};
+use crate::wording::capitalise;
 
 /// The number of answers that the terminal shows without `--verbose`.
 const LISTED: usize = 4;
@@ -58,6 +60,16 @@ pub(super) fn for_markdown(verdicts: &[SafetyVerdict]) -> String {
         text += &format!("… and {}.\n\n", tally(rest));
     }
     text
+}
+
+/// Returns the verdict of one agent on one device, and for any other run its result in a few words.
+pub(super) fn for_json(outcome: &RunOutcome) -> String {
+    let (_, headline) = outcome.headline();
+    match outcome.verdicts().as_slice() {
+        [] => format!("{}.", capitalise(&headline)),
+        [only] => format!("{}: {}. {}", subject(only), only.safety.label(), only.sentence),
+        verdicts => format!("{}; {headline}.", tally(verdicts)),
+    }
 }
 
 pub(super) fn for_page(verdicts: &[SafetyVerdict]) -> Markup {

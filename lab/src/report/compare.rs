@@ -3,15 +3,14 @@
 use maud::html;
 use serde_json::{Value, json};
 
+use super::envelope::{Envelope, ReportKind};
 use super::{agent_label, json::rate, page};
 use crate::compare::{ComparedFinding, FindingChange, ReportComparison};
-use crate::exit::ExitKind;
+use crate::exit::{ExitKind, VerbError};
 use crate::outcome::RunOutcome;
 use crate::terminal::{TermPainter, TextRole, harmless, wrap_text, wrap_untrusted};
 use crate::text_table::TextTable;
-
-/// The version of the JSON format, which is numbered like that of a report.
-const FORMAT: &str = "1.2";
+use crate::wording::capitalise;
 
 /// The two compared reports, each with the name of its file.
 pub(crate) struct ComparedReports {
@@ -133,7 +132,7 @@ fn text_role(entry: &ComparedFinding) -> TextRole {
 }
 
 /// Renders a comparison as JSON.
-pub(crate) fn json(sides: &ComparedReports, comparison: &ReportComparison) -> String {
+pub(crate) fn json(sides: &ComparedReports, comparison: &ReportComparison) -> Result<String, VerbError> {
     let side = |(name, report): &(String, RunOutcome)| {
         json!({"file": name, "by": report.by, "started": report.started, "command": report.command,
             "findings": report.report.findings().len()})
@@ -155,7 +154,6 @@ pub(crate) fn json(sides: &ComparedReports, comparison: &ReportComparison) -> St
         })
         .collect();
     let document = json!({
-        "format": FORMAT,
         "by": super::this_program(),
         "old": side(&sides.old),
         "new": side(&sides.new),
@@ -165,7 +163,17 @@ pub(crate) fn json(sides: &ComparedReports, comparison: &ReportComparison) -> St
         "counts": counts,
         "findings": entries,
     });
-    format!("{document:#}\n")
+    Envelope::new(ReportKind::Compare, comparison.exit(), answer(comparison), &document).render()
+}
+
+/// Returns a sentence such as `Something is worse: 2 new, 1 fixed.`
+fn answer(comparison: &ReportComparison) -> String {
+    let verdict = match comparison.exit() {
+        ExitKind::Success => "Nothing is worse",
+        ExitKind::Findings => "Something is worse",
+        _ => "Not everything can be compared",
+    };
+    format!("{verdict}: {}.", describe_counts(comparison))
 }
 
 /// Renders a comparison as an HTML page.
@@ -200,11 +208,6 @@ pub(crate) fn html(sides: &ComparedReports, comparison: &ReportComparison) -> St
         (page::foot())
     };
     page::render(&format!("fencelab compare: {}", describe_counts(comparison)), body)
-}
-
-fn capitalise(name: &str) -> String {
-    let mut letters = name.chars();
-    letters.next().map_or_else(String::new, |first| first.to_uppercase().chain(letters).collect())
 }
 
 /// How many findings of a status are unfolded, if they are worse.

@@ -5,32 +5,25 @@ mod lanes;
 use std::fmt::Write;
 use std::path::Path;
 
-use anyhow::Context;
+use fencelab_base::encoding::to_utf8;
 use fencelab_base::input::InputKind;
 use fencelab_drill::{DrillReport, DrillVerdict, ScenarioReport, ScenarioVerdict};
-use fencelab_host::terminal::{harmless_lines, harmless_page};
+use fencelab_host::terminal::harmless_lines;
 use maud::{Markup, PreEscaped, html};
-use quick_junit::{NonSuccessKind, Report, TestCase, TestCaseStatus, TestSuite};
+use quick_junit::{TestCaseStatus, TestSuite};
 
 use super::answer::with_code;
-use super::page;
+use super::{envelope, junit_file, page};
 use crate::exit::{ExitKind, OrExit, VerbError};
 use crate::wording::counted;
-use crate::{output, terminal};
+use crate::{input, output, terminal};
 
 /// Reads the JSON of a drill.
 pub(crate) fn read(path: &Path) -> Result<DrillReport, VerbError> {
     let bytes = output::read(path, InputKind::Report)?;
-    let text = String::from_utf8_lossy(&bytes);
-    let report = serde_json::from_str::<DrillReport>(text.trim_start_matches('\u{feff}'))
-        .with_context(|| format!("{} is not what `fencelab drill --json` writes", path.display()))
-        .or_exit(ExitKind::Input)?;
-
-    if report.format.split('.').next() != DrillReport::FORMAT.split('.').next() {
-        let words = format!("{} has the format {}; use a newer fencelab", path.display(), report.format);
-        return Err(VerbError::new(ExitKind::Input, words));
-    }
-    Ok(report)
+    let name = path.display().to_string();
+    envelope::recognise(&to_utf8(&bytes), &name).or_exit(ExitKind::Input)?;
+    input::json(&name, &bytes, "this is not what `fencelab drill --json` writes").or_exit(ExitKind::Input)
 }
 
 fn cluster_name(report: &DrillReport) -> String {
@@ -147,37 +140,30 @@ fn scenario_card(scenario: &ScenarioReport, nodes: &[String]) -> Markup {
 /// Renders a case for each scenario. With a baseline, only the case of the comparison can fail.
 pub(crate) fn junit(report: &DrillReport) -> Result<String, VerbError> {
     let mut suite = TestSuite::new(cluster_name(report));
-    let mut add_case = |name: &str, mut status: TestCaseStatus, text: &str| {
-        status.set_message(text);
-        let mut case = TestCase::new(name, status);
-        case.set_classname("drill").set_system_out(text);
-        suite.add_test_case(case);
+    let mut add_case = |name: &str, status, text: &str| {
+        suite.add_test_case(junit_file::case("drill", name, status, text));
     };
-    let error = || TestCaseStatus::non_success(NonSuccessKind::Error);
-    let failure = || TestCaseStatus::non_success(NonSuccessKind::Failure);
 
     if report.verdict == DrillVerdict::NotDrilled {
-        add_case("the drill is complete", error(), &report.answer.what);
+        add_case("the drill is complete", junit_file::error(), &report.answer.what);
     }
     if let Some(text) = comparison(report) {
         let is_worse = report.regressions.as_ref().is_some_and(|regressions| !regressions.is_empty());
         add_case(
             "no worse than the baseline",
-            if is_worse { failure() } else { TestCaseStatus::success() },
+            if is_worse { junit_file::failure() } else { TestCaseStatus::success() },
             &text,
         );
     }
     for scenario in &report.scenarios {
         let status = match scenario.verdict {
             ScenarioVerdict::Survived => TestCaseStatus::success(),
-            ScenarioVerdict::Failed if report.regressions.is_none() => failure(),
+            ScenarioVerdict::Failed if report.regressions.is_none() => junit_file::failure(),
             ScenarioVerdict::Failed | ScenarioVerdict::Blocked => TestCaseStatus::skipped(),
-            ScenarioVerdict::NotDrilled => error(),
+            ScenarioVerdict::NotDrilled => junit_file::error(),
         };
         add_case(&scenario.title, status, &scenario.outcomes.join("\n"));
     }
 
-    let mut junit = Report::new("fencelab drill");
-    junit.add_test_suite(suite);
-    junit.to_string().map(|text| harmless_page(&text)).or_exit(ExitKind::System)
+    junit_file::render("drill", None, [suite])
 }

@@ -22,6 +22,8 @@ use fencelab_fabric::device::RdmaDevice;
 use fencelab_fabric::transport::RdmaPriority;
 use serde::Serialize;
 
+use super::envelope::{Envelope, ReportKind};
+use crate::exit::{ExitKind, VerbError};
 use crate::terminal::harmless;
 use answer::FabricAnswer;
 use gains::RdmaGains;
@@ -45,24 +47,36 @@ const KEY_TITLES: [&str; 5] = ["transport", "verdict", "figure", "baseline", "no
 pub(crate) fn json(
     report: &FabricReport,
     comparison: Option<&BaselineComparison>,
-) -> serde_json::Result<String> {
+    exit: ExitKind,
+) -> Result<String, VerbError> {
     /// The JSON form of a report, with the verdicts added.
     #[derive(Serialize)]
     struct WithVerdicts<'a> {
+        answer: AnswerMembers,
         comparison: Option<&'a BaselineComparison>,
-        answer: FabricAnswer,
         #[serde(flatten)]
         report: &'a FabricReport,
         verdicts: Vec<FabricVerdict>,
         gains: Vec<RdmaGains>,
     }
-    serde_json::to_string_pretty(&WithVerdicts {
+
+    /// `what` repeats the headline under the name that it has in the reports of other verbs.
+    #[derive(Serialize)]
+    struct AnswerMembers {
+        what: String,
+        #[serde(flatten)]
+        answer: FabricAnswer,
+    }
+
+    let answer = FabricAnswer::new(report, comparison);
+    let body = WithVerdicts {
+        answer: AnswerMembers { what: answer.headline.clone(), answer },
         comparison,
-        answer: FabricAnswer::new(report, comparison),
         report,
         verdicts: FabricVerdict::all(report),
         gains: RdmaGains::all(report),
-    })
+    };
+    Envelope::around_answer(ReportKind::BenchFabric, exit, &body).render()
 }
 
 /// Returns the name of a transport and of its way of waiting.
@@ -387,7 +401,7 @@ mod tests {
 
     #[test]
     fn the_json_has_the_verdict_and_is_still_a_report() {
-        let text = json(&stored_report(), None).unwrap();
+        let text = json(&stored_report(), None, ExitKind::Success).unwrap();
         assert_eq!(serde_json::from_str::<FabricReport>(&text).unwrap().transports.len(), 2);
         let value: serde_json::Value = serde_json::from_str(&text).unwrap();
         let udp = &value["verdicts"][0]["transports"][0];

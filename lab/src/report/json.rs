@@ -1,29 +1,28 @@
-//! Writes and reads the JSON report (docs/report-format.md). One type serves both directions, so a stored report
+//! Writes and reads the JSON report (docs/reference/report-format.md). One type serves both directions, so a stored report
 //! goes through the same code as a fresh one.
 
 use std::collections::BTreeMap;
 use std::path::Path;
 
-use anyhow::{Context, ensure};
+use anyhow::Context;
 use fencelab_base::input::InputKind;
 use fencelab_base::text::read_json;
 use fencelab_suites::{Finding, GraveTrouble, Harm, Report, SafetyVerdict, Suite, UntestedReason, Verdict};
 use serde::{Deserialize, Serialize};
 
-use super::{advice, marked_dialogue, similarities};
+use super::envelope::{Envelope, ReportKind};
+use super::{advice, answer, marked_dialogue, similarities};
 use crate::exit::{ExitKind, OrExit, VerbError};
 use crate::outcome::RunOutcome;
 use crate::{input, output};
-
-/// The version of the format. The first number changes when a field changes its meaning or is removed, the
-/// second when one is added.
-const FORMAT: &str = "1.11";
 
 /// The top level of a JSON report. Unknown fields are ignored, and those that older reports lack have a
 /// default. `verdicts`, `holds`, `cases` and `in_common` follow from the other fields, and are only for other programs.
 #[derive(Deserialize, Serialize)]
 #[serde(rename_all = "kebab-case")]
 struct ReportFile {
+    /// The envelope writes it.
+    #[serde(skip_serializing)]
     format: String,
     #[serde(skip_deserializing)]
     verdicts: Vec<SafetyVerdict>,
@@ -78,7 +77,7 @@ pub(super) fn rate(finding: &Finding) -> f64 {
 }
 
 /// Returns the text of the file.
-pub(crate) fn render(outcome: &RunOutcome) -> Result<String, VerbError> {
+pub(crate) fn render(outcome: &RunOutcome, exit: ExitKind) -> Result<String, VerbError> {
     let causes: Vec<_> = outcome.causes().collect();
     let mut findings: Vec<&Finding> = causes.iter().flat_map(|(_, findings)| findings).copied().collect();
     findings.sort_by_key(|finding| finding.expected.is_some());
@@ -95,7 +94,7 @@ pub(crate) fn render(outcome: &RunOutcome) -> Result<String, VerbError> {
         should: advice::for_finding(finding).should.to_owned(),
     };
     let file = ReportFile {
-        format: FORMAT.to_owned(),
+        format: String::new(),
         verdicts: outcome.report.verdicts(),
         by: super::this_program(),
         verb: outcome.verb.to_owned(),
@@ -110,10 +109,7 @@ pub(crate) fn render(outcome: &RunOutcome) -> Result<String, VerbError> {
         grave_troubles: outcome.grave_troubles.clone(),
         report: outcome.report.clone(),
     };
-    let text = serde_json::to_string_pretty(&file)
-        .context("cannot write the report as JSON")
-        .or_exit(ExitKind::System)?;
-    Ok(text + "\n")
+    Envelope::new(ReportKind::Test, exit, answer::for_json(outcome), &file).render()
 }
 
 /// Reads a JSON report from a file.
@@ -134,10 +130,7 @@ pub(crate) fn parse(bytes: &[u8], name: &str) -> anyhow::Result<RunOutcome> {
         }
     };
     if let Some(format) = format {
-        ensure!(
-            format.split('.').next() == Some("1"),
-            "{name} is a report of format {format}, and this fencelab reads 1.x; use the fencelab that wrote it"
-        );
+        ReportKind::Test.check_format(&format, name)?;
     }
     let file = file?;
     let mut report = file.report;

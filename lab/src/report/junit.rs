@@ -1,19 +1,16 @@
 //! Renders the JUnit report for CI systems: a test suite for each device and suite, and a test case for each
 //! agent and check.
 
-use fencelab_host::terminal::harmless_page;
 use fencelab_suites::{Finding, Report, ReportCell, Verdict};
-use quick_junit::{NonSuccessKind, Report as JunitReport, TestCase, TestCaseStatus, TestSuite};
+use quick_junit::{TestCase, TestCaseStatus, TestSuite};
 
-use super::{advice, place, plugs, unreached};
-use crate::exit::{ExitKind, OrExit, VerbError};
+use super::{advice, junit_file, place, plugs, unreached};
+use crate::exit::VerbError;
 use crate::outcome::RunOutcome;
 
 /// Returns the XML. An expected finding becomes a skipped case with its reason, so that it is visible but
 /// does not fail.
 pub(crate) fn render(outcome: &RunOutcome) -> Result<String, VerbError> {
-    let mut junit = JunitReport::new(format!("fencelab {}", outcome.verb));
-    junit.set_time(outcome.report.took);
     let mut suites: Vec<TestSuite> = Vec::new();
     for cell in &outcome.report.cells {
         let name = format!("{} {}", cell.device, cell.suite);
@@ -35,7 +32,7 @@ pub(crate) fn render(outcome: &RunOutcome) -> Result<String, VerbError> {
     if !troubles.is_empty() {
         let mut suite = TestSuite::new("troubles");
         for trouble in troubles {
-            let mut status = TestCaseStatus::non_success(NonSuccessKind::Error);
+            let mut status = junit_file::error();
             status.set_message(trouble.as_str());
             suite.add_test_case(TestCase::new("could not be tested", status));
         }
@@ -44,19 +41,15 @@ pub(crate) fn render(outcome: &RunOutcome) -> Result<String, VerbError> {
     if !outcome.report.unreached.is_empty() {
         suites.push(unreached_lines(&outcome.report));
     }
-    junit.add_test_suites(suites);
-    junit.to_string().map(|text| harmless_page(&text)).or_exit(ExitKind::System)
+    junit_file::render(outcome.verb, Some(outcome.report.took), suites)
 }
 
 /// Returns a case for each changed line that was not reached. It fails in a strict run, and is skipped in any other.
 fn unreached_lines(report: &Report) -> TestSuite {
     let mut suite = TestSuite::new("unreached lines");
     for line in &report.unreached {
-        let mut status = if report.fails_for(line) {
-            TestCaseStatus::non_success(NonSuccessKind::Failure)
-        } else {
-            TestCaseStatus::skipped()
-        };
+        let mut status =
+            if report.fails_for(line) { junit_file::failure() } else { TestCaseStatus::skipped() };
         status.set_message(unreached::message(line));
         suite.add_test_case(TestCase::new(unreached::location(line), status));
     }
@@ -70,7 +63,7 @@ fn case(cell: &ReportCell) -> TestCase {
     let status = match &cell.verdict {
         Verdict::Pass => TestCaseStatus::success(),
         Verdict::Fail => {
-            let mut status = TestCaseStatus::non_success(NonSuccessKind::Failure);
+            let mut status = junit_file::failure();
             let first = findings.iter().find(|finding| finding.expected.is_none());
             status.set_type(first.map_or("failure", |finding| finding.class.name()));
             let message = first.map_or_else(

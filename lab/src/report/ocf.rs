@@ -1,12 +1,12 @@
 //! Renders the results of `fencelab ocf` as text, JSON, JUnit XML and HTML.
 
 use fencelab_cluster_suites::ocf::{AgentReport, OcfFinding, OcfProperty};
-use fencelab_host::terminal::harmless_page;
 use maud::html;
-use quick_junit::{NonSuccessKind, Report, TestCase, TestCaseStatus, TestSuite};
+use quick_junit::{TestCase, TestCaseStatus, TestSuite};
 
-use super::page;
-use crate::exit::ExitKind;
+use super::envelope::{Envelope, ReportKind};
+use super::{junit_file, page};
+use crate::exit::{ExitKind, VerbError};
 use crate::terminal::{self, harmless, harmless_lines};
 use crate::text_table::TextTable;
 
@@ -86,28 +86,24 @@ pub(crate) fn text(outcomes: &[AgentReport]) -> String {
     findings.collect::<String>() + &table.render(terminal::width()) + &summary
 }
 
-pub(crate) fn json(seed: u64, outcomes: &[AgentReport]) -> String {
-    format!(
-        "{:#}\n",
-        serde_json::json!({"ocf_report": "1.0", "seed": seed, "agents": serde_json::to_value(outcomes).ok()})
-    )
+pub(crate) fn json(seed: u64, outcomes: &[AgentReport]) -> Result<String, VerbError> {
+    let (exit, answer) = verdict(outcomes);
+    let agents = serde_json::to_value(outcomes).ok();
+    let body = serde_json::json!({"ocf_report": ReportKind::Ocf.format(), "seed": seed, "agents": agents});
+    Envelope::new(ReportKind::Ocf, exit, answer, &body).render()
 }
 
 /// Renders the JUnit report. An expected finding is a skipped case, as for fence agents, and so is a property
 /// that was not observed.
-pub(crate) fn junit(outcomes: &[AgentReport]) -> String {
-    let mut report = Report::new("fencelab ocf");
+pub(crate) fn junit(outcomes: &[AgentReport]) -> Result<String, VerbError> {
+    let mut suites = Vec::new();
     for outcome in outcomes {
         let mut suite = TestSuite::new(&outcome.agent);
         for &property in OcfProperty::ALL {
             let findings: Vec<_> =
                 outcome.findings.iter().filter(|finding| finding.property == property).collect();
             let is_new = findings.iter().any(|finding| finding.expected.is_none());
-            let mut status = if is_new {
-                TestCaseStatus::non_success(NonSuccessKind::Failure)
-            } else {
-                TestCaseStatus::skipped()
-            };
+            let mut status = if is_new { junit_file::failure() } else { TestCaseStatus::skipped() };
             status.set_description(
                 findings
                     .iter()
@@ -123,9 +119,9 @@ pub(crate) fn junit(outcomes: &[AgentReport]) -> String {
             }
             suite.add_test_case(TestCase::new(property.name(), status));
         }
-        report.add_test_suite(suite);
+        suites.push(suite);
     }
-    harmless_page(&report.to_string().unwrap_or_default())
+    junit_file::render("ocf", None, suites)
 }
 
 pub(crate) fn page(seed: u64, outcomes: &[AgentReport]) -> String {

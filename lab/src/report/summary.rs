@@ -394,9 +394,9 @@ mod tests {
         whole.report.unreached.push(sample::unreached(3, ReachGap::NeverRan));
         let finding = &mut whole.report.cells[0].findings[0];
         (finding.place, finding.basis) = (Some(sample::place()), Some(ConditionBasis::Seen));
-        let text = json::render(&whole).unwrap();
+        let text = json::render(&whole, crate::exit::ExitKind::Findings).unwrap();
         let again = json::parse(text.as_bytes(), "r.json").unwrap();
-        assert_eq!(json::render(&again).unwrap(), text);
+        assert_eq!(json::render(&again, crate::exit::ExitKind::Findings).unwrap(), text);
         assert_eq!(super::super::html::render(&again), super::super::html::render(&whole));
 
         let merged = merge::merge(vec![again, whole], String::from("fencelab merge")).unwrap();

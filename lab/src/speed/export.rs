@@ -1,12 +1,19 @@
-//! Turns a measurement into what other tools read: JUnit, and the entries of a history.
+//! Turns a measurement into what other tools read: JSON, JUnit, and the entries of a history.
 
-use quick_junit::{NonSuccessKind, TestCase, TestCaseStatus, TestSuite};
+use quick_junit::{TestCase, TestCaseStatus, TestSuite};
 
 use super::figures::{FIGURES, FigureKind, MARGIN};
 use super::file::{BenchRow, SeriesClock, TimingFile};
 use super::summary;
 use super::verdict::SpeedVerdict;
+use crate::exit::ExitKind;
+use crate::report::envelope::{Envelope, ReportKind};
 use crate::report::history::HistoryEntry;
+use crate::report::junit_file;
+
+pub(crate) fn json(timings: &TimingFile, exit: ExitKind) -> Envelope<'_, TimingFile> {
+    Envelope::new(ReportKind::BenchAgent, exit, summary::answer(timings), timings)
+}
 
 pub(crate) fn junit(timings: &TimingFile) -> TestSuite {
     let mut suite = TestSuite::new("speed");
@@ -22,9 +29,9 @@ pub(crate) fn junit(timings: &TimingFile) -> TestSuite {
 fn status(row: &BenchRow) -> TestCaseStatus {
     let verdict = row.verdict();
     if verdict == Some(SpeedVerdict::Worse) || row.has_no_room() {
-        TestCaseStatus::non_success(NonSuccessKind::Failure)
+        junit_file::failure()
     } else if row.is_open() {
-        TestCaseStatus::non_success(NonSuccessKind::Error)
+        junit_file::error()
     } else if verdict == Some(SpeedVerdict::NotCompared)
         || row.is_hidden_by_noise()
         || !row.series.is_complete()

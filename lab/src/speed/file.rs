@@ -13,13 +13,15 @@ use super::figures::BenchFigure;
 use super::verdict::{RowComparison, SpeedVerdict};
 use crate::exit::{ExitKind, OrExit, VerbError};
 use crate::output;
+use crate::report::envelope::ReportKind;
 
-const FORMAT: &str = "1.1";
 /// The field of a replay's report that holds a timing file.
 pub(crate) const REPLAY_FIELD: &str = "speed";
 
 #[derive(Deserialize, Serialize)]
 pub(crate) struct TimingFile {
+    /// The envelope writes it.
+    #[serde(skip_serializing)]
     format: String,
     /// The gravest verdict of the rows, if they were compared.
     #[serde(skip_deserializing)]
@@ -80,14 +82,14 @@ pub(super) struct RunSeries {
 impl TimingFile {
     pub(super) fn new(rows: Vec<BenchRow>) -> Self {
         TimingFile {
-            format: FORMAT.to_owned(),
+            format: String::new(),
             verdict: rows.iter().filter_map(BenchRow::verdict).min(),
             action: rows.first().map(|row| row.action.clone()).unwrap_or_default(),
             rows,
         }
     }
 
-    pub(super) fn read(path: &Path) -> Result<Self, VerbError> {
+    pub(crate) fn read(path: &Path) -> Result<Self, VerbError> {
         const ADVICE: &str =
             "this is not a file of `fencelab bench agent --json` or `fencelab replay FOLDER --json`";
         let bytes = output::read(path, InputKind::Report)?;
@@ -95,11 +97,8 @@ impl TimingFile {
         let mut timings = Self::deserialize(json.get(REPLAY_FIELD).unwrap_or(&json)).map_err(|error| {
             VerbError::new(ExitKind::Input, format!("{}: {error}; {ADVICE}", path.display()))
         })?;
-        if !timings.format.starts_with("1.") {
-            let words =
-                format!("{}: it has format {}, and this fencelab reads 1.x", path.display(), timings.format);
-            return Err(VerbError::new(ExitKind::Input, words));
-        }
+        let name = path.display().to_string();
+        ReportKind::BenchAgent.check_format(&timings.format, &name).or_exit(ExitKind::Input)?;
 
         for row in &mut timings.rows {
             if row.action.is_empty() {

@@ -16,6 +16,7 @@ pub(super) use self::rehearsal::find_models;
 use crate::corpus::CorpusArgs;
 use crate::exit::{ExitKind, OrExit, VerbError};
 use crate::report::check as page;
+use crate::report::envelope::{Envelope, ReportKind};
 use crate::{output, signals};
 
 /// Unpacking a file of this size takes some seconds, so the user is told.
@@ -87,9 +88,15 @@ pub(crate) fn run(args: &CheckArgs) -> Result<ExitKind, VerbError> {
         report.accept(acceptance).context("cannot accept the finding").or_exit(ExitKind::Usage)?;
     }
 
+    let exit = match report.verdict {
+        CheckVerdict::Passed => ExitKind::Success,
+        CheckVerdict::Failed => ExitKind::Findings,
+        CheckVerdict::Unknown => ExitKind::Untested,
+    };
+
     // Each output is tried, even if an earlier one fails.
     let answered = JsonReport { answer: report.answer(), report: &report };
-    let json = escape_non_ascii(&serde_json::to_string_pretty(&answered).or_exit(ExitKind::System)?) + "\n";
+    let json = Envelope::around_answer(ReportKind::Check, exit, &answered).render_ascii()?;
     let json_file = args.json.as_ref().filter(|path| *path != Path::new("-"));
     let prints_json = args.json.is_some() && json_file.is_none();
     let printed = output::to_stdout(if prints_json { json.clone() } else { report.to_string() }.as_bytes());
@@ -99,11 +106,7 @@ pub(crate) fn run(args: &CheckArgs) -> Result<ExitKind, VerbError> {
         None => Ok(()),
     };
     printed.and(json_saved).and(html_saved)?;
-    Ok(match report.verdict {
-        CheckVerdict::Passed => ExitKind::Success,
-        CheckVerdict::Failed => ExitKind::Findings,
-        CheckVerdict::Unknown => ExitKind::Untested,
-    })
+    Ok(exit)
 }
 
 /// Returns the name of all input in messages.
@@ -150,13 +153,4 @@ pub(super) fn describe_agent(name: &str) -> Option<fencelab_check::DescribedAgen
         );
     }
     fencelab_check::installed_or_known(name)
-}
-
-/// Escapes all that is not ASCII in JSON, which would otherwise pass some control characters on to a terminal.
-pub(super) fn escape_non_ascii(json: &str) -> String {
-    let unit = |unit: u16| match u8::try_from(unit) {
-        Ok(byte @ ..0x7f) => char::from(byte).to_string(),
-        _ => format!("\\u{unit:04x}"),
-    };
-    json.encode_utf16().map(unit).collect()
 }

@@ -32,7 +32,7 @@ pub(crate) struct CompareArgs {
     /// Write the comparison as a web page to this file.
     #[arg(long, value_name = "FILE")]
     html: Option<PathBuf>,
-    /// Write the comparison as JSON to this file (docs/report-format.md).
+    /// Write the comparison as JSON to this file (docs/reference/reports.md).
     #[arg(long, value_name = "FILE")]
     json: Option<PathBuf>,
     /// When to use colours.
@@ -54,7 +54,7 @@ pub(crate) fn run(args: CompareArgs) -> Result<ExitKind, VerbError> {
         render::terminal(&sides, &comparison, terminal::width(), TermPainter::stdout(args.color)).as_bytes(),
     )?;
     if let Some(path) = &args.json {
-        output::to_file(path, render::json(&sides, &comparison).as_bytes())?;
+        output::to_file(path, render::json(&sides, &comparison)?.as_bytes())?;
     }
     if let Some(path) = &args.html {
         output::to_file(path, render::html(&sides, &comparison).as_bytes())?;

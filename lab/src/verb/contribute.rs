@@ -42,7 +42,7 @@ Examples:
     --firmware 2.1 --licence CC0-1.0 --contributor 'ACME Ltd'
 
 Exit codes: 0 the folder is ready, 1 it does not do all that was recorded, 4 it would not be safe to publish, or a word that is not understood was neither kept nor replaced.
-docs/contributing-devices.md says what is replaced, and what you are asked about.";
+docs/devices/contributing.md says what is replaced, and what you are asked about.";
 
 /// Options of `contribute`.
 #[derive(Args, Debug)]

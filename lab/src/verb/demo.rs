@@ -33,7 +33,7 @@ const STEPS: usize = 4;
 /// Options of `demo`.
 #[derive(Args, Debug)]
 #[command(after_help = "Examples:\n  fencelab demo\n  fencelab demo --keep demo\n\n\
-                        The exit code is 0 only if the bug was found. docs/demo.md describes the files.")]
+                        The exit code is 0 only if the bug was found. docs/start/demo.md describes the files.")]
 pub(crate) struct DemoArgs {
     /// Work in this new or empty folder, and leave all files there, among them the sample agents.
     ///

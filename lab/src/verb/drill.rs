@@ -20,6 +20,7 @@ use super::check;
 use crate::corpus::CorpusArgs;
 use crate::exit::{ExitKind, OrExit, VerbError};
 use crate::report::drill as pages;
+use crate::report::envelope::{Envelope, ReportKind};
 use crate::{output, signals};
 
 /// The folder in which each drill gets a folder for its logs.
@@ -31,7 +32,7 @@ const LOGS: &str = "drill-logs";
     fencelab drill cib.xml corosync.conf --event split --runs 10\n  \
     fencelab drill cib.xml corosync.conf --baseline before.json\n\n\
     It needs corosync, Pacemaker and the fence agents, but not root. It contacts no real device, and runs no real service.\n\
-    The exit code is 1 if the cluster fails, and 8 if it was not drilled (docs/drill.md).")]
+    The exit code is 1 if the cluster fails, and 8 if it was not drilled (docs/cluster/drill.md).")]
 pub(crate) struct DrillArgs {
     /// The configuration, in any form that `check` reads. Without a file, this cluster node is read.
     #[arg(value_name = "FILE")]
@@ -236,8 +237,7 @@ fn play(setup: &DrillSetup, request: &DrillRequest) -> Result<DrillReport, VerbE
 
 /// Prints the report and writes its files. Each output is tried, even if an earlier one fails.
 fn save(args: &DrillArgs, report: &DrillReport) -> Result<(), VerbError> {
-    let json =
-        check::escape_non_ascii(&serde_json::to_string_pretty(report).or_exit(ExitKind::System)?) + "\n";
+    let json = Envelope::around_answer(ReportKind::Drill, exit_kind(report), report).render_ascii()?;
     let json_file = args.json.as_ref().filter(|path| *path != Path::new("-"));
     let text = if args.json.is_some() && json_file.is_none() { json.clone() } else { pages::text(report) };
 

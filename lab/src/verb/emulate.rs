@@ -82,7 +82,7 @@ pub(crate) struct EmulateArgs {
     /// PLUG@N is a plug of device N, counted from 0. A machine with several feeds has several plugs: 3,11=MACHINE. May be repeated.
     #[arg(long, value_name = "PLUG=MACHINE")]
     power: Vec<Machine>,
-    /// Read such machines from a file, with their names, delays and loads (docs/machines.md).
+    /// Read such machines from a file, with their names, delays and loads (docs/devices/machines.md).
     #[arg(long, value_name = "FILE")]
     nodes: Option<PathBuf>,
     /// The serial numbers that the devices report, in their order.
@@ -91,7 +91,7 @@ pub(crate) struct EmulateArgs {
     /// Inject a fault, for example 'drop@from-device,status,first=2'. `fencelab list` shows all faults.
     #[arg(long, value_name = "EXPR", value_parser = parse_faults)]
     fault: Vec<FaultList>,
-    /// Serve the control interface on this port: the true state of all plugs, as JSON and as a live page (docs/control.md).
+    /// Serve the control interface on this port: the true state of all plugs, as JSON and as a live page (docs/devices/control.md).
     ///
     /// Without an address it is 127.0.0.1. With port 0 the system chooses a free port.
     #[arg(long, value_name = "[ADDR:]PORT")]
@@ -108,7 +108,7 @@ pub(crate) struct EmulateArgs {
     /// The seed of the random values of a device, such as session numbers.
     #[arg(long, value_name = "N", default_value_t = 1)]
     seed: u64,
-    /// Run this command in a sandbox that has only the device, and end with it (docs/sandbox.md). Agents for clouds are safe only there.
+    /// Run this command in a sandbox that has only the device, and end with it (docs/reference/sandbox.md). Agents for clouds are safe only there.
     ///
     /// {host}, {port}, {user} and the other placeholders of [sandbox] in its arguments are replaced. It starts in an empty home, where
     /// the file `options` has the options of the device. All words after --run belong to the command.

@@ -35,7 +35,7 @@ Examples:
   The output of perftest or qperf, as figures for `fencelab bench fabric --baseline`:
     fencelab import write_bw.txt -o write_bw.json
 
-docs/recording.md describes what each format contains.";
+docs/devices/importing.md describes what each format contains.";
 
 /// Options of `import`.
 #[derive(Args, Debug)]

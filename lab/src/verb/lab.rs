@@ -103,7 +103,7 @@ fn describe_for_plan(arg: Arg) -> Arg {
 /// Where a lab is described, and where its state is kept.
 #[derive(Args, Debug)]
 pub(super) struct LabFileArgs {
-    /// The lab's file (docs/lab.md). For `fencelab lab`, the default is ./lab.toml.
+    /// The lab's file (docs/reference/lab.md). For `fencelab lab`, the default is ./lab.toml.
     #[arg(long, value_name = "FILE")]
     pub(super) lab: Option<PathBuf>,
     /// The folder for locks, journals and plans. All users of a lab on this machine must use the same one.

@@ -23,7 +23,7 @@ Examples:
   fencelab learn *.jsonl --vendor APC --model AP7953 -o my/pdu
   fencelab emulate my/pdu
 
-What to record first, and how to read the result: docs/learning.md";
+What to record first, and how to read the result: docs/devices/learning.md";
 
 /// Options of `learn`.
 #[derive(Args, Debug)]

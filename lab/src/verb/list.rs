@@ -164,7 +164,7 @@ fn variant_json(variant: &DeviceVariant) -> Value {
     })
 }
 
-fn model(device: &DeviceSummary) -> String {
+pub(crate) fn model(device: &DeviceSummary) -> String {
     let firmware = device.firmware.as_ref().map_or_else(String::new, |firmware| format!(", {firmware}"));
     format!("{} {}{firmware}", device.vendor, device.model)
 }

@@ -179,8 +179,8 @@ pub(crate) fn run(args: &OcfArgs) -> Result<ExitKind, VerbError> {
     }
     output::line(report::text(&outcomes))?;
     for (path, content) in files.into_iter().zip([
-        report::json(seed, &outcomes),
-        report::junit(&outcomes),
+        report::json(seed, &outcomes)?,
+        report::junit(&outcomes)?,
         report::page(seed, &outcomes),
     ]) {
         if let Some(path) = path {

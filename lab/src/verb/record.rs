@@ -60,7 +60,7 @@ Examples:
   Record a minute of a cluster's own traffic, through dumpcap or tcpdump:
     fencelab record --link corosync --interface eth1 --authkey /etc/corosync/authkey --seconds 60 -o ring.jsonl
 
-docs/recording.md has a recipe for each protocol.";
+docs/devices/recording.md has a recipe for each protocol.";
 
 /// Options of `record`.
 #[derive(Args, Debug)]
@@ -69,9 +69,9 @@ pub(crate) struct RecordArgs {
     /// The protocol of the device, or of the cluster.
     #[arg(long, value_parser = cluster::link_parser())]
     link: LinkName,
-    /// The address of the device, or its serial port with the settings: /dev/ttyUSB0, /dev/ttyUSB0,19200, /dev/ttyS1,9600,7E1.
+    /// The address of the real device, or its serial port with the settings: /dev/ttyUSB0, /dev/ttyUSB0,19200, /dev/ttyS1,9600,7E1.
     /// With --link command: the real programs, with commas between them. For a cluster: the interface.
-    #[arg(long, visible_alias = "interface", value_name = "HOST[:PORT]|PATH")]
+    #[arg(long, visible_aliases = ["address", "interface"], value_name = "HOST[:PORT]|PATH")]
     device: String,
     /// The address on which the recorder listens for the client. With port 0 the kernel chooses one.
     #[arg(long, value_name = "ADDR:PORT", default_value_t = SocketAddr::from((Ipv4Addr::LOCALHOST, 0)))]

@@ -1,24 +1,23 @@
 //! `fencelab show`: prints a transcript as a readable dialogue, or a saved report or finding.
 
-mod answers;
+mod reports;
 mod saved;
 
-use std::collections::BTreeMap;
 use std::fmt::Write;
 use std::fs::File;
-use std::io::Read;
 use std::path::{Path, PathBuf};
 
 use anyhow::anyhow;
 use clap::Args;
 use fencelab_base::encoding;
+use fencelab_base::input::InputKind;
 use fencelab_recorder::fabric::Counter;
 use fencelab_transcript::{Side, TranscriptHeader, TranscriptReader};
-use serde::de::IgnoredAny;
 
 use crate::dialogue::{self, DialogueLine};
 use crate::exit::{ExitKind, OrExit, VerbError};
 use crate::progress::ProgressReader;
+use crate::report::envelope::{self, ReportHead};
 use crate::terminal::{ColorChoice, TermPainter, TextRole, harmless};
 use crate::{input, output};
 
@@ -36,24 +35,11 @@ The reports of the last 20 runs are kept in $XDG_STATE_HOME/fencelab/runs, which
 /// The number of bytes that are printed at once.
 const PORTION: usize = 1 << 20;
 
-/// The number of bytes that are read to find out whether a file is a report.
-const REPORT_LIMIT: u64 = 1 << 30;
-
-/// The fields by which a report of `test` or `hunt` is recognized.
-const RUN_REPORT: [&str; 3] = ["format", "findings", "table"];
-
-/// The JSON files that other verbs write: the fields by which each is recognized, what it is, and what reads it.
-const REPORTS: [(&[&str], &str, &str); 3] = [
-    (&["format", "action", "rows"], "`bench agent`", "`fencelab bench agent --baseline FILE` reads it"),
-    (&["fabric", "transports"], "`bench fabric`", "`fencelab bench fabric --baseline FILE` reads it"),
-    (&["ocf_report"], "`ocf`", "no verb reads it, but `fencelab ocf --html FILE` writes a page"),
-];
-
 /// Options of `show`.
 #[derive(Args, Debug)]
 #[command(after_help = EXAMPLES)]
 pub(crate) struct ShowArgs {
-    /// A finding's id, a JSON report of `test` or `hunt`, or a transcript. Without it: the last run.
+    /// A finding's id, the JSON report of any command, or a transcript. Without it: the last run.
     ///
     /// An id is looked up in the recent runs, the newest first, and its beginning is enough.
     #[arg(value_name = "ID|FILE")]
@@ -105,16 +91,14 @@ fn as_id(word: &Path) -> Option<&str> {
 fn show_file(file: &Path, verbose: bool, pen: TermPainter) -> Result<ExitKind, VerbError> {
     let reader = match input::events(file) {
         Ok(reader) => reader,
+        // Its first line has been read, and a pipe cannot be read again.
+        Err(failure) if file.exists() && !file.is_file() => {
+            let words = format!("{:#}. If this is a report, save it to a file first", failure.error);
+            return Err(VerbError::new(failure.exit, words));
+        }
         Err(failure) => {
-            let fields = json_fields(file);
-            if let Some(text) = answers::text(file, &fields)? {
-                output::to_stdout(text.as_bytes())?;
-                return Ok(ExitKind::Success);
-            }
-            if !RUN_REPORT.iter().all(|name| fields.contains_key(*name)) {
-                return Err(explain_report(file, &fields).unwrap_or(failure));
-            }
-            output::to_stdout(saved::report(file, verbose, pen)?.as_bytes())?;
+            let head = report_head(file)?.ok_or(failure)?;
+            output::to_stdout(reports::render(file, head, verbose, pen)?.as_bytes())?;
             return Ok(ExitKind::Success);
         }
     };
@@ -130,22 +114,14 @@ fn show_file(file: &Path, verbose: bool, pen: TermPainter) -> Result<ExitKind, V
     Ok(ExitKind::Success)
 }
 
-/// Returns the top-level fields of a JSON file, and none for any other file.
-fn json_fields(path: &Path) -> BTreeMap<String, IgnoredAny> {
+/// Returns what a file says about itself, if it is a report.
+fn report_head(path: &Path) -> Result<Option<ReportHead>, VerbError> {
     // A pipe cannot be read a second time.
     if !path.is_file() {
-        return BTreeMap::new();
+        return Ok(None);
     }
-    let Ok(text) = input::text(path) else { return BTreeMap::new() };
-    serde_json::from_reader(text.take(REPORT_LIMIT)).unwrap_or_default()
-}
-
-/// Returns a failure that says what the file is, if it is a report of another verb.
-fn explain_report(path: &Path, fields: &BTreeMap<String, IgnoredAny>) -> Option<VerbError> {
-    let (_, verb, hint) =
-        REPORTS.iter().find(|(names, ..)| names.iter().all(|name| fields.contains_key(*name)))?;
-    let words = format!("{} is a report of {verb}, not a transcript; {hint}", path.display());
-    Some(VerbError::new(ExitKind::Input, words))
+    let Ok(bytes) = output::read(path, InputKind::Report) else { return Ok(None) };
+    envelope::recognise(&encoding::to_utf8(&bytes), &path.display().to_string()).or_exit(ExitKind::Input)
 }
 
 /// Returns the statistics of a transcript. It reads event by event, because that of a cluster may be larger
@@ -155,9 +131,13 @@ fn statistics(file: &Path, pen: TermPainter) -> Result<String, VerbError> {
     let text =
         File::open(file).and_then(|file| encoding::read(ProgressReader::new(file, &name.to_string())?));
     let text = text.map_err(|error| anyhow!("cannot read {name}: {error}")).or_exit(ExitKind::Input)?;
-    let reader = TranscriptReader::new(name.to_string(), text)
-        .or_exit(ExitKind::Input)
-        .map_err(|failure| explain_report(file, &json_fields(file)).unwrap_or(failure))?;
+    let reader = match TranscriptReader::new(name.to_string(), text) {
+        Err(_) if report_head(file)?.is_some() => {
+            let words = format!("{name} is a report, not a transcript; leave out --statistics");
+            return Err(VerbError::new(ExitKind::Input, words));
+        }
+        reader => reader.or_exit(ExitKind::Input)?,
+    };
     let mut shown = header(pen, reader.header());
     let Some(mut counter) = Counter::new(reader.header()) else {
         let protocol = &reader.header().link.protocol;

@@ -89,11 +89,16 @@ pub(crate) fn play(
         is_undecided = excuse_what_is_not_worse(&baseline, &mut outcome);
         comparison = describe_unreadable(&baseline) + &text;
     }
-    let exit = publish(&outcome, Some(&search.findings), &comparison, reports)?;
-    if search.allow_untested && outcome.has_only_warnings() {
-        return Ok(ExitKind::Success);
-    }
-    Ok(if is_undecided { ExitKind::Untested } else { exit })
+
+    let exit = if search.allow_untested && outcome.has_only_warnings() {
+        ExitKind::Success
+    } else if is_undecided {
+        ExitKind::Untested
+    } else {
+        verdict(&outcome.report)
+    };
+    publish(&outcome, exit, Some(&search.findings), &comparison, reports)?;
+    Ok(exit)
 }
 
 /// Notes the start time of a run, and returns a function that later turns its report into an outcome.
@@ -111,13 +116,14 @@ pub(super) fn start_outcome(verb: &'static str, plan: &Plan) -> impl Fn(Report) 
     }
 }
 
-/// Shows an outcome, and writes its files; the findings go to `folder`, if there is one. Returns the exit code for the outcome.
+/// Shows an outcome, and writes its files; the findings go to `folder`, if there is one.
 pub(super) fn publish(
     outcome: &RunOutcome,
+    exit: ExitKind,
     folder: Option<&Path>,
     comparison: &str,
     reports: &ReportArgs,
-) -> Result<ExitKind, VerbError> {
+) -> Result<(), VerbError> {
     // One failure must not cost the other outputs, so everything is tried first and the errors are reported
     // last.
     let mut failures = Vec::new();
@@ -127,7 +133,7 @@ pub(super) fn publish(
         None
     });
     // A run that is kept among the recent ones can be shown without naming a file.
-    let is_remembered = recent_runs::remember(outcome);
+    let is_remembered = recent_runs::remember(outcome, exit);
     let show_command = match folder {
         _ if is_remembered => Some("fencelab show".to_owned()),
         Some(folder) => Some(format!("fencelab show {}", shell_quote(&folder.to_string_lossy()))),
@@ -146,14 +152,14 @@ pub(super) fn publish(
     if let Err(failure) = output::to_stdout(text.as_bytes()) {
         failures.push(failure);
     }
-    failures.extend(write(outcome, reports));
+    failures.extend(write(outcome, exit, reports));
     if outcome.report.nothing_to_test.is_none() && !outcome.report.cells.iter().any(ReportCell::is_observed) {
         terminal::print_notice(format_args!("nothing was tested: {}", why_nothing(&outcome.report)));
     }
     if has_failed_when_healthy(&outcome.report) {
         crate::network::print_advice();
     }
-    let Some(last) = failures.pop() else { return Ok(verdict(&outcome.report)) };
+    let Some(last) = failures.pop() else { return Ok(()) };
     for failure in failures {
         eprintln!("fencelab: {:#}", failure.error);
     }
@@ -161,7 +167,7 @@ pub(super) fn publish(
 }
 
 /// Returns the exit code. Findings take precedence over untested checks, and those over success.
-fn verdict(report: &Report) -> ExitKind {
+pub(super) fn verdict(report: &Report) -> ExitKind {
     match (report.has_failed(), report.holds()) {
         (true, _) => ExitKind::Findings,
         (false, true) => ExitKind::Success,
@@ -248,10 +254,12 @@ pub(crate) fn command_line() -> String {
 }
 
 /// Writes each report that was asked for; returns what failed.
-fn write(outcome: &RunOutcome, reports: &ReportArgs) -> Vec<VerbError> {
+fn write(outcome: &RunOutcome, exit: ExitKind, reports: &ReportArgs) -> Vec<VerbError> {
     let mut results = Vec::new();
     if let Some(path) = &reports.json {
-        results.push(report::json::render(outcome).and_then(|text| output::to_file(path, text.as_bytes())));
+        results.push(
+            report::json::render(outcome, exit).and_then(|text| output::to_file(path, text.as_bytes())),
+        );
     }
     if let Some(path) = &reports.junit {
         results.push(report::junit::render(outcome).and_then(|text| output::to_file(path, text.as_bytes())));

@@ -33,7 +33,7 @@ pub(crate) struct TestArgs {
     /// They are written as for --agent and --device. On real hardware, this is one node of the lab's file.
     #[arg(value_name = "AGENT|DEVICE")]
     pub(super) devices: Vec<String>,
-    /// A device such as hpe/ilo4, or a device folder. May be repeated.
+    /// An emulated device such as hpe/ilo4, or its folder. May be repeated.
     ///
     /// `fencelab list` shows the devices. Without any, each agent is tested on all devices that list it.
     #[arg(long, value_name = "DEVICE")]
@@ -92,7 +92,7 @@ pub(crate) struct TestArgs {
     /// With --fault: call the agent as Pacemaker's fencing daemon does, which lifts the agent's timeouts.
     #[arg(long, requires = "fault")]
     service: bool,
-    /// With --fault: make the call unusual in these details, for example pacemaker=3 or certificate=expired (docs/calls.md).
+    /// With --fault: make the call unusual in these details, for example pacemaker=3 or certificate=expired (docs/reference/calls.md).
     #[arg(long, value_name = "DETAIL", requires = "fault", value_delimiter = ',', value_parser = CallDetail::from_str)]
     call: Vec<CallDetail>,
     /// With --fault: log in with wrong-password, unknown-user, low-privilege or no-rights.
@@ -127,7 +127,7 @@ Examples:
   fencelab test ~/src/fence-agents --changed origin/main
   fencelab test node1 --lab lab.toml --agent ./fence_mine --plan ID
 
-The exit code is 1 for a finding that is not known, and 8 if something could not be tested. docs/hunting.md explains a run.";
+The exit code is 1 for a finding that is not known, and 8 if something could not be tested. docs/agents/testing.md explains a run.";
 
 /// The text below the options of `hunt --help`.
 pub(crate) const HUNT_NOTES: &str = "\

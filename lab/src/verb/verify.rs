@@ -22,7 +22,7 @@ Examples:
   fencelab verify dell/idrac9 off.pcap --link ipmi --credentials bmc.txt
 
 Exit codes: 0 it fits, 1 switching or identity differs, 8 nothing could be compared.
-docs/verifying.md explains the result.";
+docs/devices/verifying.md explains the result.";
 
 /// Options of `verify`.
 #[derive(Args, Debug)]

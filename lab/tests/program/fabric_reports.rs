@@ -44,7 +44,10 @@ fn half_the_rate_fails_and_leads_every_output() {
 
     let headline = "WORSE than the baseline, in 1 of 3 key figures.";
     assert_eq!(run.assert_exit(Exit::Findings).stdout().lines().next(), Some(headline));
-    assert!(folder.read("out.json").starts_with("{\n  \"comparison\": {\n    \"verdict\": \"worse\""));
+    let report = folder.read_json("out.json");
+    assert_eq!([&report["answer"]["what"], &report["comparison"]["verdict"]], [headline, "worse"]);
+    assert_eq!(report["exit"], 1);
+    assert_eq!(folder.run("show out.json").stdout().lines().next(), Some(headline));
     assert!(folder.read("out.xml").contains(&format!("<failure message=\"{headline}")));
     let page = folder.read("out.html");
     let (top, _) = page.split_once("<h2>").unwrap();

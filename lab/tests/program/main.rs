@@ -47,6 +47,7 @@ mod replay;
 mod replay_folder;
 mod replay_table;
 mod replay_truth;
+mod reports;
 mod safety;
 mod saved_answers;
 mod sessions;

@@ -31,7 +31,7 @@ done
 const OFF: &str = "tapes/rack/off.jsonl";
 
 /// Returns an off that takes between 8 and 12 seconds.
-fn slow_off() -> String {
+pub(crate) fn slow_off() -> String {
     let exchanges = [
         (0.0, "GET /3", "ON"),
         (0.1, "POST /3/off", "ok"),

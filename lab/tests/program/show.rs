@@ -91,16 +91,6 @@ fn a_missing_file_is_named() {
 }
 
 #[test]
-fn the_report_of_a_bench_is_recognised() {
-    let fixture = Fixture::new();
-    fixture.write("bench.json", r#"{"format": 1, "action": "off", "rows": []}"#);
-
-    let run = fixture.run("show bench.json");
-
-    assert_snapshot!(run.assert_exit(Exit::Input));
-}
-
-#[test]
 fn other_json_is_not_called_a_report() {
     let fixture = Fixture::new();
     fixture.write("other.json", "{\n\"findings\": []}\n");

@@ -20,6 +20,24 @@ fn room(changes: &[(&str, &str)], more: &str) -> Run {
 }
 
 #[test]
+fn the_device_may_be_named_as_for_test() {
+    let fixture = Fixture::with_sample_agent(&[]);
+
+    for targets in ["./fence_mine apc/rpdu-cli", "apc/rpdu-cli ./fence_mine"] {
+        let run = fixture.run(&format!("bench agent {targets} --virtual-time --action off"));
+
+        run.assert_success().assert_prints("off by fence_mine on apc/rpdu-cli takes");
+    }
+}
+
+#[test]
+fn a_misspelt_device_is_not_taken_for_a_second_agent() {
+    let run = Fixture::with_sample_agent(&[]).run("bench agent ./fence_mine apc/rpdu-clj");
+
+    run.assert_exit(Exit::Usage).assert_prints("nor `apc/rpdu-clj` is a device");
+}
+
+#[test]
 fn an_unchanged_agent_needs_no_tolerance() {
     compare((LOGIN, LOGIN), "--tolerance 0").assert_success().assert_prints("Speed: THE SAME");
 }

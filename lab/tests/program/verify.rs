@@ -624,6 +624,6 @@ fn the_manual_has_the_count_of_each_kind_of_evidence() {
         count("imported"),
         count("recorded") - hardware,
     );
-    let page = std::fs::read_to_string(workspace().join("docs/devices.md")).unwrap();
-    assert!(page.contains(&sentence), "docs/devices.md must say:\n{sentence}");
+    let page = std::fs::read_to_string(workspace().join("docs/devices/README.md")).unwrap();
+    assert!(page.contains(&sentence), "docs/devices/README.md must say:\n{sentence}");
 }

@@ -15,8 +15,6 @@ impl DrillReport {
     #[must_use]
     pub fn not_drilled(check: &CheckReport, reason: &DrillError) -> Self {
         Self {
-            kind: Self::KIND.to_owned(),
-            format: Self::FORMAT.to_owned(),
             answer: DrillAnswer { what: format!("Nothing was played: {reason}."), advice: None },
             verdict: DrillVerdict::NotDrilled,
             cluster: check.cluster.clone(),

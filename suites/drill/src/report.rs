@@ -7,10 +7,6 @@ use crate::{ProblemKind, RunOutcome, Scenario, TimelineEntry};
 /// The result of a drill.
 #[derive(Clone, Debug, Deserialize, Serialize)]
 pub struct DrillReport {
-    /// It is always [`Self::KIND`].
-    pub kind: String,
-    /// The version of this format.
-    pub format: String,
     /// The result in words.
     pub answer: DrillAnswer,
     /// The result.
@@ -98,13 +94,6 @@ pub struct RunReport {
     pub logs: String,
     /// All that has happened.
     pub timeline: Vec<TimelineEntry>,
-}
-
-impl DrillReport {
-    /// The value of [`Self::kind`].
-    pub const KIND: &str = "drill";
-    /// The version that this program writes. It reads all with the same first number.
-    pub const FORMAT: &str = "1.0";
 }
 
 impl DrillVerdict {

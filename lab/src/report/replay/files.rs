@@ -2,23 +2,18 @@
 
 use std::time::Duration;
 
-use fencelab_host::terminal::harmless_page;
-use quick_junit::{NonSuccessKind, Report as JunitReport, TestCase, TestCaseStatus, TestSuite};
+use quick_junit::{TestCase, TestCaseStatus, TestSuite};
 use serde_json::json;
 
 use super::{ReplayReport, ReplayRow, RowResult};
-use crate::exit::{ExitKind, OrExit, VerbError};
-use crate::report::this_program;
-
-/// The version of the JSON, which docs/replaying.md describes.
-const FORMAT: &str = "1.0";
+use crate::exit::VerbError;
+use crate::report::envelope::{Envelope, ReportKind};
+use crate::report::{junit_file, this_program};
 
 pub(crate) fn json(report: &ReplayReport) -> Result<String, VerbError> {
     let answers = Vec::from_iter(report.answers().into_iter().map(|(_, answer)| answer));
     let mut json = json!({
-        "replay": FORMAT,
-        "answer": answers.join(" "),
-        "exit": report.exit().code(),
+        "replay": ReportKind::Replay.format(),
         "by": this_program(),
         "folder": report.folder,
         "seconds": report.took.as_secs_f64(),
@@ -28,23 +23,21 @@ pub(crate) fn json(report: &ReplayReport) -> Result<String, VerbError> {
     for section in &report.sections {
         json[section.key] = section.json.clone();
     }
-    serde_json::to_string_pretty(&json).map(|text| text + "\n").or_exit(ExitKind::System)
+    Envelope::new(ReportKind::Replay, report.exit(), answers.join(" "), &json).render()
 }
 
 pub(crate) fn junit(report: &ReplayReport) -> Result<String, VerbError> {
     let mut suite = TestSuite::new(report.folder.as_str());
     suite.add_test_cases(report.rows.iter().map(test_case));
 
-    let mut junit = JunitReport::new("fencelab replay");
-    junit.set_time(report.took).add_test_suite(suite);
-    junit.add_test_suites(report.sections.iter().filter_map(|section| section.junit.clone()));
-    junit.to_string().map(|text| harmless_page(&text)).or_exit(ExitKind::System)
+    let sections = report.sections.iter().filter_map(|section| section.junit.clone());
+    junit_file::render("replay", Some(report.took), [suite].into_iter().chain(sections))
 }
 
 fn test_case(row: &ReplayRow) -> TestCase {
     let mut status = match row.result {
-        RowResult::Unsafe | RowResult::Differs => TestCaseStatus::non_success(NonSuccessKind::Failure),
-        RowResult::NotReplayed => TestCaseStatus::non_success(NonSuccessKind::Error),
+        RowResult::Unsafe | RowResult::Differs => junit_file::failure(),
+        RowResult::NotReplayed => junit_file::error(),
         RowResult::AsRecorded => TestCaseStatus::success(),
         RowResult::Skipped => TestCaseStatus::skipped(),
     };

@@ -6,34 +6,38 @@ use std::sync::Arc;
 
 use clap::Args;
 use fencelab_devices::DeviceSpec;
-use fencelab_host::terminal::harmless_page;
 use fencelab_suites::stopwatch::DeviceStopwatch;
 use fencelab_suites::{Action, Agent, AgentChoice, Plan, agents_for};
 
 use crate::corpus::CorpusArgs;
 use crate::exit::{ExitKind, OrExit, VerbError};
+use crate::report::junit_file;
 use crate::speed::file::TimingFile;
 use crate::speed::measure::{SpeedGate, SpeedTask, TimedAgent};
 use crate::speed::{SpeedArgs, export, summary, table};
 use crate::terminal::harmless;
 use crate::verb::suite_run::args::{AgentArgs, absolute, agent_failure, check_file};
+use crate::verb::suite_run::targets::is_device;
 use crate::{output, signals};
 
 pub(super) const EXAMPLES: &str = "\
 Examples:
   fencelab bench agent                                     all agents on all devices, once
-  fencelab bench agent ./new/fence_mine --against ./fence_mine --device apc/rpdu-cli
-  fencelab bench agent fence_ilo4 --device hpe/ilo4 --virtual-time --json before.json
-  fencelab bench agent fence_ilo4 --device hpe/ilo4 --baseline before.json
-  fencelab bench agent fence_ilo4 --device hpe/ilo4 --action off --room";
+  fencelab bench agent ./new/fence_mine apc/rpdu-cli --against ./fence_mine
+  fencelab bench agent fence_ilo4 hpe/ilo4 --virtual-time --json before.json
+  fencelab bench agent fence_ilo4 hpe/ilo4 --baseline before.json
+  fencelab bench agent fence_ilo4 hpe/ilo4 --action off --room";
 
 /// Options of `bench agent`.
 #[derive(Args, Debug)]
 pub(super) struct AgentBenchArgs {
-    /// The agent: a PATH, a NAME, builtin, builtin:NAME, or external. Without it: builtin and external.
-    agent: Option<AgentChoice>,
+    /// An agent and emulated devices, in any order, as for `test`. Without an agent: builtin and external.
+    ///
+    /// The agent is a PATH, a NAME, builtin, builtin:NAME, or external.
+    #[arg(value_name = "AGENT|DEVICE")]
+    targets: Vec<String>,
     /// Run this agent too. The exit code is 1 if AGENT is slower than it.
-    #[arg(long, value_name = "OTHER", requires = "agent", conflicts_with = "baseline")]
+    #[arg(long, value_name = "OTHER", requires = "targets", conflicts_with = "baseline")]
     against: Option<AgentChoice>,
     #[command(flatten)]
     speed: SpeedArgs,
@@ -58,7 +62,7 @@ pub(super) struct AgentBenchArgs {
     /// The number of rows that are measured at the same time. The processor time of external agents needs 1.
     #[arg(long, value_name = "N", default_value_t = 8, value_parser = clap::value_parser!(u16).range(1..=256))]
     jobs: u16,
-    /// Write the figures of each run to this file (docs/timing.md).
+    /// Write the figures of each run to this file (docs/reference/reports.md).
     #[arg(long, value_name = "FILE")]
     json: Option<PathBuf>,
     /// Write a JUnit report to this file.
@@ -117,20 +121,19 @@ pub(super) fn run(args: &AgentBenchArgs) -> Result<ExitKind, VerbError> {
     }
     let timings = gate.measure(&tasks, |task| task.load(&stopwatch));
 
-    report(args, &timings)?;
+    let exit = summary::exit(&timings, plan.stop.is_requested());
+    report(args, &timings, exit)?;
     if !plan.stop.is_requested() && summary::has_failed_row(&timings) {
         crate::network::print_advice();
     }
-    Ok(summary::exit(&timings, plan.stop.is_requested()))
+    Ok(exit)
 }
 
 /// Writes each output, also if another one fails.
-fn report(args: &AgentBenchArgs, timings: &TimingFile) -> Result<(), VerbError> {
+fn report(args: &AgentBenchArgs, timings: &TimingFile, exit: ExitKind) -> Result<(), VerbError> {
     let text = format!("{}\n{}", harmless(&summary::answer(timings)), table::for_terminal(timings));
-    let json = serde_json::to_string_pretty(timings).or_exit(ExitKind::System)?;
-    let mut junit = quick_junit::Report::new("fencelab bench agent");
-    junit.add_test_suite(export::junit(timings));
-    let junit = harmless_page(&junit.to_string().or_exit(ExitKind::System)?);
+    let json = export::json(timings, exit).render()?;
+    let junit = junit_file::render("bench agent", None, [export::junit(timings)])?;
 
     let mut written = output::to_stdout(text.as_bytes());
     for (path, content) in [(&args.json, json), (&args.junit, junit)] {
@@ -150,12 +153,30 @@ fn check_actions(path: &Path, baseline: &TimingFile, actions: &[Action]) -> Resu
     Err(VerbError::new(ExitKind::Input, words))
 }
 
-/// Returns a task for each agent on each device. Without `--device`, only the devices that list one of the agents are
+/// Returns the agent and the devices that the command line names.
+fn named_targets(args: &AgentBenchArgs) -> Result<(Option<AgentChoice>, Vec<String>), VerbError> {
+    let corpus = args.corpus.all()?;
+    let (mut devices, agents): (Vec<_>, Vec<_>) =
+        args.targets.iter().cloned().partition(|word| is_device(word, &corpus));
+    devices.extend_from_slice(&args.device);
+
+    let words = match agents.as_slice() {
+        [] if args.against.is_some() => "--against needs an agent to compare with it".to_owned(),
+        [first, second, ..] => format!(
+            "neither `{first}` nor `{second}` is a device (`fencelab list` shows them); to compare two agents, use --against"
+        ),
+        _ => return Ok((agents.first().and_then(|word| word.parse().ok()), devices)),
+    };
+    Err(VerbError::new(ExitKind::Usage, words))
+}
+
+/// Returns a task for each agent on each device. If no device is named, only the devices that list one of the agents are
 /// taken.
 fn tasks(args: &AgentBenchArgs) -> Result<Vec<BenchTask>, VerbError> {
-    let choices = args.agent.clone().map_or_else(AgentChoice::defaults, |choice| vec![absolute(choice)]);
+    let (agent, devices) = named_targets(args)?;
+    let choices = agent.map_or_else(AgentChoice::defaults, |choice| vec![absolute(choice)]);
     let mut tasks = Vec::new();
-    for spec in args.corpus.devices(&args.device)? {
+    for spec in args.corpus.devices(&devices)? {
         let others =
             agents_for(&spec, args.against.clone().map(absolute).as_slice()).map_err(agent_failure)?;
         for agent in agents_for(&spec, &choices).map_err(agent_failure)? {
@@ -165,7 +186,7 @@ fn tasks(args: &AgentBenchArgs) -> Result<Vec<BenchTask>, VerbError> {
                 .into_iter()
                 .chain(other)
                 .any(|agent| spec.agents.iter().any(|name| name == agent.name()));
-            if args.device.is_empty() && !is_listed {
+            if devices.is_empty() && !is_listed {
                 continue;
             }
             for &action in BTreeSet::from_iter(&args.action) {

@@ -3,7 +3,6 @@
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::path::{Path, PathBuf};
 
-use anyhow::anyhow;
 use clap::{Args, Parser, ValueEnum};
 use fencelab_fabric::bench::{
     self, BenchParts, BenchPlan, BenchSettings, FabricReport, HostInspection, PlannedNetwork, ProbeScope,
@@ -21,7 +20,7 @@ use super::node::{parse_address, worker_command};
 use super::recorded_load::RecordedLoad;
 use super::sizes::{SizeSweep, all_sizes, parse_sweep};
 use super::transports::{TransportGroup, choose_kinds, kinds, names_ipoib, parse_transports};
-use crate::exit::{ExitKind, OrExit, VerbError};
+use crate::exit::{ExitKind, VerbError};
 use crate::report::fabric::{self as render, BaselineComparison, FabricChange};
 use crate::report::history;
 use crate::terminal::{self, ColorChoice, TermPainter};
@@ -90,8 +89,8 @@ pub(crate) struct FabricArgs {
     /// The address of this machine that its nodes use.
     #[arg(long, default_value_t = IpAddr::V4(Ipv4Addr::LOCALHOST))]
     ip: IpAddr,
-    /// The name of the RDMA device. Without it, the device with the address is used.
-    #[arg(long, value_name = "NAME")]
+    /// The name of the RDMA adapter, such as mlx5_0. Without it, the one with the address is used.
+    #[arg(long, visible_alias = "adapter", value_name = "NAME")]
     device: Option<String>,
     /// The traffic class of RDMA packets, as in perftest. On RoCE it is 4 times the DSCP of the lossless queue, such as 104 for 26.
     #[arg(long, value_name = "0-255", default_value_t = 0)]
@@ -145,7 +144,7 @@ pub(crate) struct FabricArgs {
     #[arg(long, requires = "baseline")]
     strict: bool,
     /// Measure nothing: show this JSON report, or compare it with --baseline.
-    #[arg(long, value_name = "FILE", conflicts_with_all = ["check", "quick", "transport", "parts", "load", "node", "hosts"])]
+    #[arg(long, visible_alias = "from-report", value_name = "FILE", conflicts_with_all = ["check", "quick", "transport", "parts", "load", "node", "hosts"])]
     report: Option<PathBuf>,
     /// Write the comparison with the baseline to this file as JUnit XML.
     #[arg(long, value_name = "FILE", requires = "baseline")]
@@ -345,6 +344,7 @@ impl ReportFiles {
         &self,
         report: &mut FabricReport,
         comparison: Option<&BaselineComparison>,
+        exit: ExitKind,
     ) -> Result<(), VerbError> {
         if report.started.is_empty() {
             (report.started, report.command) = (self.started.clone(), command());
@@ -352,9 +352,7 @@ impl ReportFiles {
 
         let mut results = Vec::new();
         if let Some(path) = &self.json {
-            let text =
-                render::json(report, comparison).map_err(|error| anyhow!(error)).or_exit(ExitKind::System)?;
-            results.push(output::to_file(path, format!("{text}\n").as_bytes()));
+            results.push(output::to_file(path, render::json(report, comparison, exit)?.as_bytes()));
         }
         if let Some(path) = &self.html {
             results.push(output::to_file(path, render::page(report, comparison).as_bytes()));
@@ -383,13 +381,15 @@ fn read_baseline(args: &FabricArgs) -> Result<FabricBaseline, VerbError> {
 
 fn show_stored(args: &FabricArgs, path: &Path) -> Result<ExitKind, VerbError> {
     let files = ReportFiles::from_args(args)?;
-    publish(&mut read_report(path)?, read_baseline(args)?, &files, args)
+    publish(&mut read_report(path)?, read_baseline(args)?, None, &files, args)
 }
 
-/// Prints and writes the results, and returns the exit code of their comparison with the baseline.
+/// Prints and writes the results, and returns the exit code. `gap` is the code for what could not be measured, which
+/// counts unless the baseline has shown something graver.
 fn publish(
     report: &mut FabricReport,
     baseline: FabricBaseline,
+    gap: Option<ExitKind>,
     files: &ReportFiles,
     args: &FabricArgs,
 ) -> Result<ExitKind, VerbError> {
@@ -402,9 +402,24 @@ fn publish(
     let pen = TermPainter::stdout(args.color);
     let printed =
         output::to_stdout(render::terminal(report, comparison.as_ref(), pen, terminal::width()).as_bytes());
-    files.write(report, comparison.as_ref())?;
-    printed?;
+    let result = judge(report, comparison.as_ref(), has_tools).map(|exit| match exit {
+        ExitKind::Findings => exit,
+        _ => gap.unwrap_or(exit),
+    });
+    files.write(
+        report,
+        comparison.as_ref(),
+        result.as_ref().map_or_else(|failure| failure.exit, |exit| *exit),
+    )?;
+    printed.and(result)
+}
 
+/// Returns the exit code of the comparison with the baseline.
+fn judge(
+    report: &FabricReport,
+    comparison: Option<&BaselineComparison>,
+    has_tools: bool,
+) -> Result<ExitKind, VerbError> {
     match comparison {
         Some(BaselineComparison { verdict: FabricChange::Worse, .. }) => Ok(ExitKind::Findings),
         _ if report.interrupted => Ok(ExitKind::Untested),
@@ -447,28 +462,25 @@ fn measure(args: &FabricArgs, recorded: Option<RecordedLoad>) -> Result<ExitKind
     progress.end();
     let mut report = measured.map_err(to_failure)?;
     report.recorded = recorded_figures;
-    let compared = publish(&mut report, baseline, &files, args);
     if report.interrupted {
-        return compared;
-    }
-
-    let missing = not_measured(&plan.kinds, &report);
-    let are_named = !args.transport.is_empty();
-    print_not_measured(&missing, &report, are_named);
-    let compared = compared?;
-    if compared == ExitKind::Findings {
-        return Ok(compared);
+        return publish(&mut report, baseline, None, &files, args);
     }
 
     // A failure, or no result at all, is a problem of the network. A transport or network that is merely missing
     // matters only if the user has named it.
-    Ok(if report.is_incomplete() || missing == plan.kinds {
-        ExitKind::Network
+    let missing = not_measured(&plan.kinds, &report);
+    let are_named = !args.transport.is_empty();
+    let gap = if report.is_incomplete() || missing == plan.kinds {
+        Some(ExitKind::Network)
     } else if lacks_named_network || are_named && !missing.is_empty() {
-        ExitKind::Untested
+        Some(ExitKind::Untested)
     } else {
-        compared
-    })
+        None
+    };
+
+    let exit = publish(&mut report, baseline, gap, &files, args);
+    print_not_measured(&missing, &report, are_named);
+    exit
 }
 
 /// Names the transports that were not measured. `are_named` is whether `--transport` has asked for them.

@@ -7,6 +7,7 @@ use fencelab_fabric::bench::{BenchObserver, BenchPlan, FabricReport};
 use indicatif::{ProgressBar, ProgressStyle};
 
 use super::fabric::ReportFiles;
+use crate::exit::ExitKind;
 use crate::report::fabric as render;
 use crate::terminal::{self, TermPainter};
 
@@ -67,7 +68,7 @@ impl BenchObserver for FabricProgress<'_> {
         let mut unfinished = report.clone();
         unfinished.broken_off =
             Some(String::from("this is the first answer; the rest was still being measured"));
-        let written = self.files.write(&mut unfinished, None);
+        let written = self.files.write(&mut unfinished, None, ExitKind::Untested);
         let text = render::verdict(report, self.pen, terminal::width());
         let show = || {
             eprintln!("\nFirst answer, from a few short runs. Longer ones follow.{text}");

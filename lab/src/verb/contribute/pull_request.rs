@@ -34,7 +34,7 @@ pub(super) fn text(
         None => (
             "Add",
             "The description was made from the recordings.",
-            "- [ ] The device has a row in `docs/internals/corpus.md`.\n",
+            "- [ ] The device has a row in `docs/reference/catalogue.md`.\n",
         ),
     };
     let verdict = if device.is_faithful() {

@@ -34,8 +34,8 @@ pub(in crate::verb) struct HardwareArgs {
     /// Confirm this finding from emulation: run only its case.
     #[arg(long, value_name = "ID", requires = "report", conflicts_with_all = ["fault", "action", "power", "suite", "property"])]
     finding: Option<String>,
-    /// The JSON report that has the finding.
-    #[arg(long, value_name = "FILE", requires = "finding")]
+    /// Read the finding from this JSON report. To write a report, use --json or --html.
+    #[arg(long, visible_alias = "from-report", value_name = "FILE", requires = "finding")]
     report: Option<PathBuf>,
 }
 
@@ -181,16 +181,18 @@ pub(in crate::verb) fn test(args: &TestArgs) -> Result<ExitKind, VerbError> {
     }
     let make_outcome = suite_run::start_outcome("test", plan);
     let report = session.run(test, plan, &mut |progress| printer.show(progress));
-    let restored = session.restore(&plan.stop);
+    let restored = session.restore(&plan.stop).map_err(VerbError::from);
     drop(session);
     drop(printer);
 
     let mut report = report?;
-    if let Err(error) = &restored {
-        report.add_trouble(UntestedPart::new(UntestedReason::Other, error.to_string()));
+    if let Err(failure) = &restored {
+        report.add_trouble(UntestedPart::new(UntestedReason::Other, failure.error.to_string()));
     }
     let outcome = make_outcome(report);
-    let exit = suite_run::publish(&outcome, Some(&args.search.findings), "", &args.reports)?;
+    let exit =
+        restored.as_ref().map_or_else(|failure| failure.exit, |()| suite_run::verdict(&outcome.report));
+    suite_run::publish(&outcome, exit, Some(&args.search.findings), "", &args.reports)?;
     if let Some(finding) = finding {
         output::line(harmless(&format!(
             "Finding {} {} on {}.",
@@ -199,7 +201,7 @@ pub(in crate::verb) fn test(args: &TestArgs) -> Result<ExitKind, VerbError> {
             node.name
         )))?;
     }
-    Ok(restored.map(|()| exit)?)
+    restored.map(|()| exit)
 }
 
 /// Returns whether the run on hardware confirmed a finding from emulation, in words.

@@ -17,14 +17,14 @@ Examples:
   fencelab new --device bmc1 --cases 200 -- ./fence_x < options.txt
   fencelab new --device pdu1 --plug 3,4 --wrong-login --yes -- ./fence_x < options.txt
 
-This really switches the plugs. The exit code is that of `fencelab test`, or 4 if a plug was not restored. docs/new.md has the details.";
+This really switches the plugs. The exit code is that of `fencelab test`, or 4 if a plug was not restored. docs/agents/README.md has the details.";
 
 /// Options of `new`.
 #[derive(Args, Debug)]
 #[command(after_help = EXAMPLES)]
 pub(crate) struct NewArgs {
-    /// The address or the serial port of the device. With `--link command`, the programs that the agent runs.
-    #[arg(long, value_name = "HOST[:PORT]")]
+    /// The address or the serial port of the real device. With `--link command`, the programs that the agent runs.
+    #[arg(long, visible_alias = "address", value_name = "HOST[:PORT]")]
     pub(super) device: String,
     /// A spare plug that may be switched off. May be repeated.
     ///

@@ -103,9 +103,10 @@ impl<'a> FolderSpeed<'a> {
         timings: &TimingFile,
         was_stopped: bool,
     ) -> Result<ReplaySection, VerbError> {
+        let exit = summary::exit(timings, was_stopped);
         let mut section = ReplaySection {
             key: REPLAY_FIELD,
-            json: serde_json::to_value(timings).or_exit(ExitKind::System)?,
+            json: serde_json::to_value(export::json(timings, exit)).or_exit(ExitKind::System)?,
             answer: String::new(),
             exit: ExitKind::Success,
             text: String::new(),
@@ -114,7 +115,7 @@ impl<'a> FolderSpeed<'a> {
         };
         if self.args.is_given() {
             section.answer = summary::answer(timings);
-            section.exit = summary::exit(timings, was_stopped);
+            section.exit = exit;
             section.text = table::for_terminal(timings);
             section.html = table::for_page(timings);
             section.junit = Some(export::junit(timings));

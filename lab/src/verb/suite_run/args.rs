@@ -51,20 +51,20 @@ pub(crate) struct SearchArgs {
     /// case that the baseline did not play, unless the baseline's format is older than 1.7.
     #[arg(long, value_name = "REPORT")]
     pub(crate) baseline: Option<PathBuf>,
-    /// Test only the agents of a checkout that the change since this git revision touches (docs/checkout.md).
+    /// Test only the agents of a checkout that the change since this git revision touches (docs/regressions/checkout.md).
     ///
     /// As for a pull request, the change begins at the merge base. Uncommitted and untracked files are part of it.
     #[arg(long, value_name = "REV")]
     pub(crate) changed: Option<String>,
     /// Report only what differs from the agent at this git revision.
     ///
-    /// A path with a slash names another checkout or program instead. The exit code is 1 only for what is worse (docs/against.md).
+    /// A path with a slash names another checkout or program instead. The exit code is 1 only for what is worse (docs/regressions/against.md).
     #[arg(long, value_name = "REV|PATH", conflicts_with = "baseline")]
     pub(crate) against: Option<String>,
     /// With --against: also fail for changed lines that no case reached, and for differences that must be checked on hardware.
     #[arg(long, requires = "against")]
     pub(crate) strict: bool,
-    /// With --against: end with 0 in place of 8 if something could not be tested (docs/ci.md).
+    /// With --against: end with 0 in place of 8 if something could not be tested (docs/regressions/ci.md).
     ///
     /// This has no effect with --strict, after a signal, or if the change removes an agent or keeps one from starting.
     #[arg(long, requires = "against")]
@@ -139,7 +139,7 @@ pub(crate) struct ReportArgs {
     /// Write the report as a web page to this file.
     #[arg(long, value_name = "FILE")]
     pub(crate) html: Option<PathBuf>,
-    /// Write the report as JSON to this file (docs/report-format.md).
+    /// Write the report as JSON to this file (docs/reference/report-format.md).
     #[arg(long, value_name = "FILE")]
     pub(crate) json: Option<PathBuf>,
     /// Write a summary in Markdown to this file, for a CI job or a pull request.
@@ -148,7 +148,7 @@ pub(crate) struct ReportArgs {
     /// Write the causes and the unreached lines as SARIF 2.1.0 to this file, for editors and code scanning.
     #[arg(long, value_name = "FILE")]
     pub(crate) sarif: Option<PathBuf>,
-    /// Write the lines and branches of the agents that ran to this file, in the format of LCOV (docs/coverage.md).
+    /// Write the lines and branches of the agents that ran to this file, in the format of LCOV (docs/agents/coverage.md).
     #[arg(long, value_name = "FILE")]
     pub(crate) lcov: Option<PathBuf>,
     /// Show a finding of each cause in full, and also the agents and checks without findings.

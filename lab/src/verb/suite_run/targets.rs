@@ -7,6 +7,7 @@ use std::path::Path;
 use std::sync::Arc;
 
 use fencelab_devices::DeviceSpec;
+use fencelab_devices::corpus::Corpus;
 use fencelab_exec::checkout::Checkout;
 use fencelab_exec::programs::find_program;
 use fencelab_suites::{AgentChoice, Plan, Suite, agents_for};
@@ -22,6 +23,11 @@ pub(crate) struct TestTargets {
     devices: Vec<String>,
     /// Whether `--agent` mixes built-in agents with a whole group of agents. All devices are then tested.
     mixes_groups: bool,
+}
+
+/// Returns whether a bare word is the id or the folder of a device.
+pub(crate) fn is_device(word: &str, corpus: &Corpus) -> bool {
+    Path::new(word).join("device.toml").is_file() || corpus.find(word).is_ok()
 }
 
 impl TestTargets {
@@ -40,12 +46,11 @@ impl TestTargets {
             // A word is a device if one has this id or folder, and otherwise an agent if it looks like one.
             let Ok(choice) = word.parse::<AgentChoice>();
             let path = Path::new(word);
-            let device = corpus.find(word);
-            if path.join("device.toml").is_file() || device.is_ok() {
+            if is_device(word, &corpus) {
                 targets.devices.push(word.clone());
             } else if Checkout::is_needed_for(path) || is_agent(&choice) {
                 targets.agents.push(choice);
-            } else if let Err(error) = device
+            } else if let Err(error) = corpus.find(word)
                 && !path.exists()
                 && !looks_like_id(word)
             {

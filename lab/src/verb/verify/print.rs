@@ -6,6 +6,7 @@ use serde_json::{Map, Value, json};
 use super::{DeviceFit, RecordingResult};
 use crate::exit::{ExitKind, VerbError};
 use crate::output;
+use crate::report::envelope::{Envelope, ReportKind};
 use crate::terminal::{harmless, width, wrap_text};
 use crate::text_table::TextTable;
 
@@ -146,7 +147,18 @@ pub(super) fn json(results: &[RecordingResult], exit: ExitKind) -> Result<(), Ve
         json!({"name": loaded.recording.name(), "protocol": loaded.recording.protocol(), "devices": devices})
     };
     let recordings: Vec<Value> = results.iter().map(recording).collect();
-    output::line(format_args!("{:#}", json!({"fits": exit == ExitKind::Success, "recordings": recordings})))
+    let body = json!({"fits": exit == ExitKind::Success, "recordings": recordings});
+    let answer = Vec::from_iter(results.iter().map(best_fit)).join(" ");
+    output::to_stdout(Envelope::new(ReportKind::Verify, exit, answer, &body).render()?.as_bytes())
+}
+
+/// Returns a sentence about the device that is nearest to a recording.
+fn best_fit(RecordingResult { loaded, fits }: &RecordingResult) -> String {
+    let name = loaded.recording.name();
+    match fits.first() {
+        Some(fit) => format!("{name}: {}, {}.", with_shape(fit), conclusion(&fit.verification.comparison)),
+        None => format!("{name}: no device speaks {}.", loaded.recording.protocol()),
+    }
 }
 
 fn difference_json(difference: &WeightedDifference, has_lines: bool) -> Value {

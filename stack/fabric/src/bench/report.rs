@@ -18,9 +18,6 @@ use crate::transport::{
     WaitMode,
 };
 
-/// The version of the report's format. Another major number is an incompatible format.
-const VERSION: &str = "1.10";
-
 /// The results of one benchmark, with its settings and machines.
 #[derive(Clone, Debug, Deserialize, PartialEq, Serialize)]
 pub struct FabricReport {
@@ -267,9 +264,12 @@ impl DetectionTimes {
 }
 
 impl FabricReport {
+    /// The version of the format that is written. Another major number is an incompatible format.
+    pub const FORMAT: &str = "1.11";
+
     pub(super) fn new(settings: BenchSettings) -> Self {
         Self {
-            fabric: VERSION.to_owned(),
+            fabric: Self::FORMAT.to_owned(),
             started: String::new(),
             command: String::new(),
             settings,
@@ -472,7 +472,7 @@ mod tests {
         assert!(is_in(old, &serde_json::to_value(&report).unwrap()));
         // The same runs, as this version writes them.
         let before = report.clone();
-        report.fabric = VERSION.to_owned();
+        report.fabric = FabricReport::FORMAT.to_owned();
         report.annotate();
         let compared = crate::bench::compare(&before, &report).unwrap();
         assert!(!compared.is_empty() && compared.iter().all(|one| !one.ratio.is_significant()));

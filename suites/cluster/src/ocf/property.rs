@@ -1,10 +1,10 @@
 //! The properties that a correct resource agent has.
 
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
 named_enum! {
     /// A rule that a resource agent must follow. The most severe comes first.
-    #[derive(Serialize)]
+    #[derive(Deserialize, Serialize)]
     pub enum OcfProperty {
         NoFalseStop = "no-false-stop", "After a successful stop, nothing of the service is left.";
         NoFalseStopped = "no-false-stopped", "A monitor does not report a running service as stopped.";
@@ -26,7 +26,7 @@ mod tests {
     fn the_manual_lists_each_property() {
         for property in super::OcfProperty::ALL {
             let row = format!("| `{property}` | {} |", property.meaning());
-            assert!(include_str!("../../../../docs/resource-agents.md").contains(&row), "{property}");
+            assert!(include_str!("../../../../docs/cluster/resource-agents.md").contains(&row), "{property}");
         }
     }
 }

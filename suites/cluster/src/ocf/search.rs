@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use crate::simulation::{SearchReport, SeededDice, ShrinkStrategy, shrink};
 use fencelab_host::Semaphore;
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
 use crate::ocf::action::ExitCode;
 use crate::ocf::facts::{self, ServiceState};
@@ -70,7 +70,7 @@ enum SkipReason {
 }
 
 /// A property that an agent has broken, with the steps that show it, as it appears in reports.
-#[derive(Debug, Serialize)]
+#[derive(Debug, Deserialize, Serialize)]
 pub struct OcfFinding {
     /// The property.
     pub property: OcfProperty,
@@ -87,7 +87,8 @@ pub struct OcfFinding {
 }
 
 /// The result of testing one agent.
-#[derive(Debug, Default, Serialize)]
+#[derive(Debug, Default, Deserialize, Serialize)]
+#[serde(default)]
 pub struct AgentReport {
     /// Its name.
     pub agent: String,
