@@ -29,11 +29,13 @@ Other programs:
   fencelab-resources  Resource agents for routed addresses, DNS and Samba
   fencelab-beat       The verb `beat` as a small program for the nodes of a lab
 
-Some have a package of their own (docs/install.md).
+Some have a package of their own (docs/start/install.md).
 
-Exit codes: 0 success, 1 findings; `fencelab help VERB` and docs/exit-codes.md have the others.";
+docs/start/which-command.md says which command answers which question.
 
-/// Test fence agents on emulated devices, and judge them by the true power state.
+Exit codes: 0 success, 1 findings; `fencelab help VERB` and docs/reference/exit-codes.md have the others.";
+
+/// Test fence agents and clusters, and judge them by the true power state.
 ///
 /// Passwords come from the environment or a file, never from an argument. FENCELAB_LOG sets what is logged to standard
 /// error, for example "debug" or "fencelab_recorder=trace".
@@ -59,7 +61,7 @@ pub(crate) enum Verb {
     Import(import::ImportArgs),
     /// Make an emulated device from recordings.
     Learn(learn::LearnArgs),
-    /// Compare a device with recordings of real hardware, or find the devices that they fit.
+    /// Verify an emulated device with recordings of hardware, or find the devices that they fit.
     Verify(verify::VerifyArgs),
     /// Make a device folder without private data from recordings, ready for a pull request.
     Contribute(Box<contribute::ContributeArgs>),
@@ -69,14 +71,14 @@ pub(crate) enum Verb {
     Show(show::ShowArgs),
     /// Format transcripts.
     Fmt(fmt::FmtArgs),
-    /// Check transcripts and device folders for errors.
+    /// Find errors and secrets in the files of transcripts and devices.
     Lint(lint::LintArgs),
-    /// Replay transcripts to their agents, or the recorded load of a cluster.
+    /// Replay recordings: an agent's dialogue and speed, or a cluster's traffic.
     Replay(replay::ReplayArgs),
     /// Do the same as `test`, and then go on searching for findings.
     #[command(after_help = test::HUNT_NOTES)]
     Hunt(Box<test::TestArgs>),
-    /// Test fence agents on emulated devices, or on a real node.
+    /// Test whether an agent fences safely, or whether a change makes it worse.
     #[command(after_help = test::TEST_NOTES)]
     Test(Box<test::TestArgs>),
     /// Manage a lab of real hardware: check it, plan tests, restore nodes.
@@ -87,7 +89,7 @@ pub(crate) enum Verb {
     Bench(bench::BenchArgs),
     /// Test OCF and LSB resource agents in sandboxes, and judge them by what their service really does. It needs root.
     Ocf(Box<ocf::OcfArgs>),
-    /// Show who fences each node of a Pacemaker cluster, and find mistakes in its fencing.
+    /// Check the fencing of a Pacemaker cluster: its configuration, logs and devices.
     Check(check::CheckArgs),
     /// Run a Pacemaker cluster from its files, break it, and show whether it survives.
     Drill(Box<drill::DrillArgs>),

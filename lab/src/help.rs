@@ -12,15 +12,24 @@ use crate::cli::Cli;
 use crate::credentials::arguments;
 use crate::terminal::{self, wrap_text};
 
-/// The headings of `fencelab --help` with their verbs, the main ones first.
-const GROUPS: [(&str, &[&str]); 7] = [
-    ("Test fence agents", &["demo", "test", "hunt", "show", "emulate", "list"]),
-    ("Add a device", &["new", "record", "learn", "import", "verify", "contribute"]),
+/// The main jobs with a command for each. Both helps begin with them.
+const MAIN_JOBS: [(&str, &str); 5] = [
+    ("Your device and agent", "fencelab new --device pdu1 --plug 3 -- ./fence_x ..."),
+    ("A change in CI", "fencelab test ./fence_x my/x --against main"),
+    ("Your cluster", "fencelab check cib.xml pacemaker.log"),
+    ("", "fencelab drill cib.xml corosync.conf"),
+    ("Your interconnect", "fencelab bench fabric --hosts a,b,c"),
+];
+
+/// The headings of `fencelab --help` with their verbs, in the order of the main jobs.
+pub(crate) const GROUPS: [(&str, &[&str]); 7] = [
+    ("Test an agent", &["demo", "new", "test", "hunt", "list", "show", "reproduce"]),
+    ("Catch regressions", &["replay", "compare", "merge"]),
+    ("Check a cluster", &["check", "drill", "quorum", "ocf", "stack", "blackbox"]),
+    ("Measure", &["bench"]),
+    ("Emulate and add devices", &["emulate", "record", "import", "learn", "verify", "contribute"]),
     ("Use real hardware", &["lab", "beat"]),
-    ("Measure and test a cluster", &["check", "drill", "bench", "ocf", "quorum", "stack", "blackbox"]),
-    ("Work with reports", &["reproduce", "compare", "merge"]),
-    ("Work with transcripts", &["replay", "lint", "fmt", "export"]),
-    ("Set up", &["completions", "man"]),
+    ("Files and setup", &["lint", "fmt", "export", "completions", "man"]),
 ];
 
 /// The help is no wider than this, even in a wide terminal.
@@ -59,7 +68,11 @@ pub(crate) fn parse() -> (Cli, ArgMatches) {
 fn command(width: u16) -> Command {
     let root = Cli::command().term_width(width.into());
     let heading = root.get_styles().get_header();
-    let body = format!("{}{heading}Options:{heading:#}\n{{options}}", groups(&root, width));
+    let body = format!(
+        "{}{}{heading}Options:{heading:#}\n{{options}}",
+        main_jobs(&root, width),
+        groups(&root, width)
+    );
     lay_out(root, &body, width)
 }
 
@@ -69,6 +82,24 @@ fn lay_out(command: Command, body: &str, width: u16) -> Command {
     command
         .help_template(format!("{HEAD}{body}\n\n{notes}"))
         .mut_subcommands(|verb| lay_out(verb, "{all-args}", width))
+}
+
+/// Lists the main jobs. In a narrow terminal, each command stands below its job.
+fn main_jobs(root: &Command, width: u16) -> String {
+    let heading = root.get_styles().get_header();
+    let beside = MAIN_JOBS.map(|(job, command)| format!("  {job:23}{command}\n"));
+    let mut text = format!("{heading}Main jobs:{heading:#}\n");
+    if beside.iter().all(|line| line.trim_end().len() <= width.into()) {
+        return text + &beside.concat() + "\n";
+    }
+
+    for (job, command) in MAIN_JOBS {
+        if !job.is_empty() {
+            text += &format!("  {job}\n");
+        }
+        text += &format!("    {}\n", wrap_command(command, 4, width.into()));
+    }
+    text + "\n"
 }
 
 /// Lists the verbs below their headings.

@@ -3,7 +3,7 @@
 use clap::builder::Styles;
 use clap::{Arg, Command, CommandFactory};
 
-use super::{GROUPS, wrap_command};
+use super::{GROUPS, main_jobs, wrap_command};
 use crate::cli::Cli;
 use crate::terminal::wrap_text;
 
@@ -31,7 +31,7 @@ const MAIN_OPTIONS: [(&str, &[&str]); 17] = [
     ("drill", &["event", "node", "runs", "device", "baseline", "html", "json"]),
     ("ocf", &["option", "recipes", "steps", "cases", "junit", "html"]),
     ("quorum", &["split", "heal", "down", "up", "lose-arbiter", "search", "svg"]),
-    ("replay", &["port", "listen", "transport"]),
+    ("replay", &["agent", "baseline", "against", "json", "junit", "transport"]),
     ("merge", &["html", "json", "junit", "markdown", "verbose"]),
 ];
 
@@ -58,20 +58,18 @@ fn with_short_help(command: Command, built: &Command, path: &str, width: u16) ->
     })
 }
 
-/// Describes the verbs of the first group, and only names the others.
+/// Shows the main jobs, and only names the verbs.
 fn render_root(root: &Command, width: u16) -> String {
     let styles = root.get_styles();
-    let [(title, main), others @ ..] = GROUPS;
-    let main = Vec::from_iter(main.iter().filter_map(|name| root.find_subcommand(name)).map(verb_row));
-    let others = others.map(|(title, names)| {
-        format!("  {:28}{}\n", format!("{title}:"), wrap_text(&names.join(", "), 30, Some(width)))
+    let groups = GROUPS.map(|(title, names)| {
+        format!("  {:25}{}\n", format!("{title}:"), wrap_text(&names.join(", "), 27, Some(width)))
     });
     let heading = styles.get_header();
     format!(
-        "{}{}{heading}More commands:{heading:#}\n{}\n{}\n",
+        "{}{}{heading}Commands:{heading:#}\n{}\n{}\n",
         head(root, width),
-        section(title, &main, styles, width),
-        others.concat(),
+        main_jobs(root, width),
+        groups.concat(),
         wrap_text(
             "`fencelab COMMAND -h` describes one command, and `fencelab --help` all of them.",
             0,

@@ -87,12 +87,15 @@ fn the_list_keeps_names_whole_in_a_terminal_and_rows_whole_in_a_pipe() {
 }
 
 #[test]
-fn the_help_begins_with_the_main_verbs_and_names_the_other_programs() {
+fn the_help_begins_with_the_main_jobs_and_names_the_other_programs() {
     let help = succeed(fencelab().arg("--help").env("COLUMNS", "80"));
     let parts = [
-        "Test fence agents:\n  demo ",
+        "Main jobs:\n  Your device and agent ",
+        "\n  Your interconnect ",
+        "Test an agent:\n  demo ",
         "\n  test ",
         "\n  hunt ",
+        "\n  replay ",
         "\n  record ",
         "\n  fmt ",
         "--version",
