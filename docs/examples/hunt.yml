@@ -14,7 +14,15 @@ permissions:
   actions: read # to download the last report of main
 
 jobs:
+  # This builds fencelab unless the cache has it, so that the parts do not each build it.
+  install:
+    runs-on: ubuntu-latest
+    timeout-minutes: 60
+    steps:
+      - uses: OWNER/fencelab@main
+
   hunt:
+    needs: install
     runs-on: ubuntu-latest
     timeout-minutes: 60
     strategy:

@@ -3,16 +3,32 @@
 # that never ran, and differences that must be checked on hardware are warnings.
 #
 # Copy it to .github/workflows/fencelab-pull-request.yml, and change OWNER to the owner of fencelab's repository.
+# Name a commit in place of @main, or fencelab is built again whenever it changes.
 name: fencelab-pull-request
 
 # This runs the code of the pull request. Never use pull_request_target here, which would give that code secrets.
-on: pull_request
+on:
+  pull_request:
+  # A pull request can use the caches of the default branch, but not those of other pull requests. These two build
+  # fencelab there, and keep GitHub from removing it after a week without use.
+  push:
+    branches: [main]
+  schedule:
+    - cron: "0 3 * * 1,4"
 
 permissions:
   contents: read
 
 jobs:
+  cache:
+    if: github.event_name != 'pull_request'
+    runs-on: ubuntu-latest
+    timeout-minutes: 60
+    steps:
+      - uses: OWNER/fencelab@main # Without an agent, it only installs.
+
   agents:
+    if: github.event_name == 'pull_request'
     runs-on: ubuntu-latest
     timeout-minutes: 60
     steps:
