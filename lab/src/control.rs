@@ -1,5 +1,5 @@
 //! The HTTP control interface of `emulate` and `lab serve`, through which users' own tests read and set the
-//! true state. `docs/control.md` describes it.
+//! true state. `docs/devices/control.md` describes it.
 
 mod address;
 mod device_json;

@@ -1,4 +1,4 @@
-//! The program's exit codes, and the error type that carries one. `docs/exit-codes.md` lists them for users,
+//! The program's exit codes, and the error type that carries one. `docs/reference/exit-codes.md` lists them for users,
 //! and a test compares the two.
 
 use std::fmt;
@@ -56,7 +56,7 @@ impl ExitKind {
         }
     }
 
-    /// Returns the name in `docs/exit-codes.md`.
+    /// Returns the name in `docs/reference/exit-codes.md`.
     #[cfg(test)]
     const fn name(self) -> &'static str {
         match self {
@@ -124,7 +124,7 @@ mod tests {
 
     #[test]
     fn the_documented_table_is_this_one() {
-        let page = include_str!("../../docs/exit-codes.md");
+        let page = include_str!("../../docs/reference/exit-codes.md");
         let rows: Vec<(u8, &str)> = page
             .lines()
             .filter_map(|line| {

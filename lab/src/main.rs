@@ -32,6 +32,8 @@ mod output;
 mod progress;
 mod protocol;
 mod ready;
+#[cfg(test)]
+mod reference;
 mod report;
 mod reproducer;
 mod scratch;

@@ -18,7 +18,7 @@ pub(crate) struct NetworkArgs {
     /// Let agents use the network of this machine, if they need a service besides their device.
     ///
     /// Without it, an agent can reach only its device. With it, an agent that knows the address of a real device can
-    /// switch that (docs/sandbox.md).
+    /// switch that (docs/reference/sandbox.md).
     #[arg(long)]
     pub(crate) host_network: bool,
 }

@@ -1,4 +1,4 @@
-//! The gate for speed, which `bench agent` and `replay FOLDER` share (docs/timing.md).
+//! The gate for speed, which `bench agent` and `replay FOLDER` share (docs/regressions/timing.md).
 //!
 //! `measure` fills the rows of a timing `file`, `verdict` compares their `figures` under a `tolerance`, and
 //! `summary`, `table` and `export` show the result.
@@ -40,7 +40,7 @@ pub(crate) struct SpeedArgs {
     /// The time that Pacemaker allows the action. Without it: 60s, and 20s for monitor.
     #[arg(long, value_name = "TIME", requires = "room", value_parser = parse_timeout)]
     stonith_timeout: Option<Duration>,
-    /// Write the figures to this file for github-action-benchmark (docs/timing.md).
+    /// Write the figures to this file for github-action-benchmark (docs/regressions/timing.md).
     #[arg(long, value_name = "FILE")]
     pub(crate) history: Option<PathBuf>,
 }

@@ -1,4 +1,4 @@
-# A job for GitLab that tests a fence agent. docs/ci.md shows how to include it.
+# A job for GitLab that tests a fence agent. docs/regressions/ci.md shows how to include it.
 spec:
   inputs:
     source:

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Prepares a machine of a CI service: installs ClusterLabs' library, the tools that agents call and $FENCELAB_PACKAGES, and allows
-# the sandboxes in which agents for clouds and storage run (docs/sandbox.md).
+# the sandboxes in which agents for clouds and storage run (docs/reference/sandbox.md).
 set -euo pipefail
 
 as_root() {
@@ -36,5 +36,5 @@ if [ "${RUNNER_ENVIRONMENT:-}" = github-hosted ] && [ -e $restriction ]; then
   echo 0 | as_root tee $restriction >/dev/null || true
 fi
 if ! unshare --user --map-root-user --net --mount true 2>/dev/null; then
-  echo "This runner allows no user namespaces. Agents for clouds and storage need them (docs/sandbox.md); all others do not."
+  echo "This runner allows no user namespaces. Agents for clouds and storage need them (docs/reference/sandbox.md); all others do not."
 fi

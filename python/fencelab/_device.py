@@ -120,7 +120,7 @@ class Device:
         self._control.request("PUT", "/faults", [faults] if isinstance(faults, str) else list(faults))
 
     def timeline(self) -> "dict[str, Any]":
-        """Return every change of power since the start with its cause, as docs/control.md describes it."""
+        """Return every change of power since the start with its cause, as docs/devices/control.md describes it."""
         return dict(self._control.request("GET", "/timeline"))
 
     def requests(self) -> "list[dict[str, Any]]":

@@ -53,7 +53,7 @@ def test_a_fault_makes_the_device_lie(fencelab_emulate):
     assert "on" in ipmitool(bmc, "chassis", "power", "status")
 
 
-@pytest.mark.parametrize("page", ["docs/install.md", "python/README.md"])
+@pytest.mark.parametrize("page", ["docs/start/install.md", "python/README.md"])
 def test_the_first_example_of_the_manual_works(tmp_path, page):
     text = (Path(__file__).parents[2] / page).read_text()
     example = tmp_path / "test_example.py"

@@ -180,7 +180,7 @@ END
 }
 
 # record_confined NAME DEVICE AGENT PLUG: the agents of OpenStack run only in a sandbox, which has nothing but an emulated
-# device (docs/sandbox.md). So their requests are recorded there, and then sent to Nova. The last list shows the
+# device (docs/reference/sandbox.md). So their requests are recorded there, and then sent to Nova. The last list shows the
 # effect of `on`, which fence_compute does not read.
 record_confined() {
   "$fencelab" emulate "$corpus/$2" --record "$1-emulated.jsonl" --run sh -ec \
@@ -221,7 +221,7 @@ END
   export OS_AUTH_TYPE=none OS_ENDPOINT=http://127.0.0.1:6385 OS_USERNAME=lab OS_PASSWORD=$PASSWORD
   openstack baremetal node create --driver=fake-hardware --name=node1 -c uuid
   openstack baremetal node power on node1
-  # `fencelab record` refuses fence_ironic (docs/sandbox.md), whose commands this client does not have anyway.
+  # `fencelab record` refuses fence_ironic (docs/reference/sandbox.md), whose commands this client does not have anyway.
   record client command openstack sh -ec 'show="openstack baremetal node show node1 -c power_state --format value"
     $show; openstack baremetal node power off node1; $show; openstack baremetal node power on node1; $show'
   verify openstack/ironic-cli client.jsonl

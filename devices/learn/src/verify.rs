@@ -1,4 +1,4 @@
-//! Compares an emulated device with a recording of a real one. `docs/verifying.md` explains the result.
+//! Compares an emulated device with a recording of a real one. `docs/devices/verifying.md` explains the result.
 //!
 //! Each protocol asks the device what the recording asked, from the state that the recording shows, and weighs
 //! the differences. This module chooses the protocol, the variant and the number of plugs.

@@ -55,7 +55,7 @@ pub(crate) struct ImportSourceArgs {
     /// The file to import; a mockup of a Redfish service is a folder or an archive. It may be packed by gzip, bzip2 or xz.
     pub(crate) file: PathBuf,
     /// Make a device folder of a walk, or of a mockup. Of a walk, the device answers what the walk contains, and its
-    /// outlets switch if its MIB is a known one (docs/pdus.md).
+    /// outlets switch if its MIB is a known one (docs/devices/pdus.md).
     #[arg(long, value_name = "FOLDER", conflicts_with = "output")]
     folder: Option<PathBuf>,
     /// The protocol. Without it, a packet capture is searched for all known protocols, and a console session is taken to be

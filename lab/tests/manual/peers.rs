@@ -21,12 +21,12 @@ fn readme() {
 
 #[test]
 fn sandbox() {
-    shell().follow("docs/sandbox.md");
+    shell().follow("docs/reference/sandbox.md");
 }
 
 #[test]
 fn redfish() {
-    shell().follow("docs/redfish.md");
+    shell().follow("docs/devices/redfish.md");
 }
 
 /// It needs the schemas of Pacemaker.
@@ -37,7 +37,7 @@ fn cib() {
 
 #[test]
 fn control() {
-    shell().follow("docs/control.md");
+    shell().follow("docs/devices/control.md");
 }
 
 /// The reader saves the first TOML block of the page as a device.
@@ -55,42 +55,42 @@ fn http_device() {
 
 #[test]
 fn emulating() {
-    shell().follow("docs/emulating.md");
+    shell().follow("docs/devices/emulating.md");
 }
 
 #[test]
 fn lab() {
-    shell().in_demo_folder().follow("docs/lab.md");
+    shell().in_demo_folder().follow("docs/agents/hardware.md");
 }
 
 #[test]
 fn learning() {
-    shell().follow("docs/learning.md");
+    shell().follow("docs/devices/learning.md");
 }
 
 #[test]
 fn machines() {
-    shell().follow("docs/machines.md");
+    shell().follow("docs/devices/machines.md");
 }
 
 #[test]
 fn quirks() {
-    shell().follow("docs/quirks.md");
+    shell().follow("docs/reference/quirks.md");
 }
 
 #[test]
 fn variants() {
-    shell().follow("docs/variants.md");
+    shell().follow("docs/reference/variants.md");
 }
 
 #[test]
 fn recording() {
-    shell().follow("docs/recording.md");
+    shell().follow("docs/devices/recording.md");
 }
 
 #[test]
 fn timing() {
-    shell().follow("docs/timing.md");
+    shell().follow("docs/regressions/timing.md");
 }
 
 /// Its last run is the complete set with default options, so it also proves that the Python sample has only its one bug.

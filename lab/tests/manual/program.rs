@@ -15,32 +15,32 @@ fn shell() -> PageShell {
 
 #[test]
 fn calls() {
-    shell().follow("docs/calls.md");
+    shell().follow("docs/reference/calls.md");
 }
 
 #[test]
 fn variants() {
-    shell().follow("docs/variants.md");
+    shell().follow("docs/reference/variants.md");
 }
 
 #[test]
 fn verifying() {
-    shell().follow("docs/verifying.md");
+    shell().follow("docs/devices/verifying.md");
 }
 
 #[test]
 fn demo() {
-    shell().follow("docs/demo.md");
+    shell().follow("docs/start/demo.md");
 }
 
 #[test]
 fn install() {
-    shell().follow("docs/install.md");
+    shell().follow("docs/start/install.md");
 }
 
 #[test]
 fn quorum() {
-    shell().follow("docs/stack/quorum.md");
+    shell().follow("docs/cluster/quorum.md");
 }
 
 /// Returns the paths of the pages in a folder of the workspace, and in all folders below it.

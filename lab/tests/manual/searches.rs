@@ -6,8 +6,8 @@ pub(crate) mod shell;
 use shell::PageShell;
 
 #[test]
-fn ci() {
-    PageShell::start(&[]).in_demo_folder().follow("docs/ci.md");
+fn several_machines() {
+    PageShell::start(&[]).in_demo_folder().follow("docs/regressions/machines.md");
 }
 
 #[test]
@@ -17,16 +17,16 @@ fn fabric_captures() {
 
 #[test]
 fn hunting() {
-    PageShell::start(&[]).in_demo_folder().follow("docs/hunting.md");
+    PageShell::start(&[]).in_demo_folder().follow("docs/agents/testing.md");
 }
 
 #[test]
-fn report() {
-    PageShell::start(&[]).in_demo_folder().follow("docs/report.md");
+fn baselines() {
+    PageShell::start(&[]).in_demo_folder().follow("docs/regressions/baselines.md");
 }
 
 #[test]
 fn check() {
-    PageShell::start(&[]).follow("docs/check.md");
-    PageShell::start(&[]).follow("docs/check-input.md");
+    PageShell::start(&[]).follow("docs/cluster/README.md");
+    PageShell::start(&[]).follow("docs/cluster/input.md");
 }

@@ -1,4 +1,4 @@
-//! Tests resource agents, and judges them by what their service really does. `docs/resource-agents.md` describes how.
+//! Tests resource agents, and judges them by what their service really does. `docs/cluster/resource-agents.md` describes how.
 //!
 //! Each case runs in a sandbox of its own, where this program plays its steps and records the true state
 //! after each.

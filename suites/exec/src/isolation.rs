@@ -49,7 +49,7 @@ fn current() -> Option<&'static AgentNetwork> {
             if std::env::var_os(WARNED_VARIABLE).is_none() {
                 tracing::warn!(
                     "agents can reach real devices, because this machine cannot give them a network of their own \
-                     ({error}); allow user namespaces (docs/sandbox.md)"
+                     ({error}); allow user namespaces (docs/reference/sandbox.md)"
                 );
             }
             AgentNetwork::Unavailable

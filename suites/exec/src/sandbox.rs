@@ -51,7 +51,7 @@ pub enum SandboxError {
     /// The system refuses the namespaces, or what is done in them.
     #[error(
         "it needs a sandbox, which this machine cannot make ({0}); allow user namespaces until \
-         `unshare -Urnm mount -t tmpfs none /run` works (docs/sandbox.md)"
+         `unshare -Urnm mount -t tmpfs none /run` works (docs/reference/sandbox.md)"
     )]
     Refused(String),
     /// The machine has no block device that could stand for those of the device.

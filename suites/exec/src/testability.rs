@@ -94,7 +94,7 @@ pub fn refuse_confined(words: &[String]) -> Result<(), String> {
     };
     Err(format!(
         "{} sends packets to addresses that it is not given, so it runs only in a sandbox; \
-         use `fencelab test`, or `fencelab emulate DEVICE --run COMMAND` (docs/sandbox.md)",
+         use `fencelab test`, or `fencelab emulate DEVICE --run COMMAND` (docs/reference/sandbox.md)",
         agent.display()
     ))
 }

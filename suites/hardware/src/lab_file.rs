@@ -86,7 +86,7 @@ impl LabInventory {
         if lab.nodes.is_empty() {
             return Err(table_error(
                 "node".to_owned(),
-                "there is no node; docs/lab.md has an example".to_owned(),
+                "there is no node; docs/agents/hardware.md has an example".to_owned(),
             ));
         }
         Ok(lab)

@@ -1,4 +1,4 @@
-//! Runs the suites safely on real hardware. `docs/lab.md` describes this for users.
+//! Runs the suites safely on real hardware. `docs/agents/hardware.md` describes this for users.
 //!
 //! - [`inventory`] holds the devices and nodes, and says what may be switched.
 //! - The [`guard`] relays between every agent and a device, and asks the interlock before each order.

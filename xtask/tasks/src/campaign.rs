@@ -55,7 +55,7 @@ enum Campaign {
     Logs,
     /// Seeded setups are drilled, and `fencelab check` must agree with what really happens.
     Drill,
-    /// 2,000 generated fencing configurations, played against Pacemaker's daemon and ours. It needs root.
+    /// 2,000 generated fencing configurations, played against Pacemaker's daemon and ours.
     Fencing,
     /// Long searches for faults in our agents and daemons.
     Hunts,

@@ -102,6 +102,7 @@ pub(crate) fn scripts() -> anyhow::Result<()> {
         "suites/drill/scripts",
         "benches/compare/drill.py",
         "stack/cluster/cib/agents.py",
+        "xtask/book",
         "xtask/cited-lines.py",
         "xtask/history.py",
         "xtask/provision.py",
@@ -119,22 +120,22 @@ pub(crate) fn scripts() -> anyhow::Result<()> {
     for sources in [
         "suites/exec/src/library/probe.py suites/exec/src/testability",
         "python/fencelab packaging/ci benches/compare/src/static_server.py",
-        "--python-version=3.11 suites/drill/scripts benches/compare/drill.py",
+        "--python-version=3.11 suites/drill/scripts/oracle.py benches/compare/drill.py",
         "lab/src/reproducer/parts",
         "suites/exec/src/warm/plan.py suites/exec/src/warm/shortcuts.py suites/exec/src/warm/server.py \
          suites/exec/src/lines/follow.py",
         "suites/exec/src/lines/instrument.py suites/exec/src/flaws suites/exec/src/stubs",
         "--python-version=3.11 xtask/history.py xtask/slips.py xtask/cited-lines.py xtask/round-trips.py",
-        "stack/cluster/cib/agents.py suites/cluster/scripts/check.py suites/cluster/scripts/qnetd.py suites/cluster/scripts/fencing",
+        "stack/cluster/cib/agents.py suites/cluster/scripts/check.py suites/cluster/scripts/qnetd.py suites/drill/scripts/fencing",
         "--python-version=3.11 suites/cluster/scripts/ticket-histories",
-        "--python-version=3.11 suites/cluster/scripts/calls",
+        "--python-version=3.11 suites/drill/scripts/calls",
         "--python-version=3.11 xtask/signatures",
     ] {
         let mut mypy = LINTERS.command("mypy");
         mypy.current_dir(workspace_root()).arg("--config-file=python/pyproject.toml");
         run("scripts: mypy", mypy.args(sources.split(' ')))?;
     }
-    // The libraries of the clouds are installed only for a campaign.
+    // MkDocs has an environment of its own, and the libraries of the clouds are installed only for a campaign.
     let mut mypy = LINTERS.command("mypy");
     mypy.current_dir(workspace_root()).args(["--config-file=python/pyproject.toml", "--scripts-are-modules"]);
     mypy.args([
@@ -143,6 +144,7 @@ pub(crate) fn scripts() -> anyhow::Result<()> {
         "docs/examples/fence_strip",
         "suites/agents/tests/models",
         "suites/agents/tests/sound",
+        "xtask/book",
         "xtask/servers",
     ]);
     run("scripts: mypy", mypy.args(sound_agents()?))

@@ -2,6 +2,7 @@
 
 mod apt;
 mod benches;
+mod book;
 mod campaign;
 mod checkouts;
 mod ci;
@@ -57,6 +58,7 @@ enum XtaskCommand {
     },
     /// Run Pacemaker's own tests of cibadmin against ours, and exchange patches with crm_diff.
     CtsCli,
+    Book(book::BookArgs),
     Guest(guest::GuestArgs),
     Package(package::PackageArgs),
 }
@@ -74,6 +76,7 @@ fn main() -> ExitCode {
 fn run(chore: XtaskCommand) -> anyhow::Result<()> {
     match chore {
         XtaskCommand::Ci(ci) => ci.run(),
+        XtaskCommand::Book(book) => book.run(),
         XtaskCommand::Campaign(campaigns) => campaigns.run(),
         XtaskCommand::Peers { parts } => ci::SharedBuild::new(parts).needs().install(),
         XtaskCommand::Cts { options } => stack::cts_needs().install().and_then(|()| stack::cts(&options)),

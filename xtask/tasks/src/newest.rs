@@ -14,7 +14,7 @@ use crate::python::{GET_SDKS, SDKS};
 use crate::step::{cargo_test, guarded, output, run, workspace_root};
 use crate::{apt, peers, python, tools};
 
-/// The number of agents that must get a verdict. docs/devices.md gives the reason for each of the others.
+/// The number of agents that must get a verdict. docs/devices/README.md gives the reason for each of the others.
 const JUDGED_AT_LEAST: usize = 70;
 
 /// Agents mostly wait.

@@ -88,6 +88,7 @@ environment!(
     "linters",
     ["mypy==2.4.1", "pytest==9.2.0", "ruff==0.17.7", "vermin==1.9.2"]
 );
+environment!(MKDOCS, GET_MKDOCS, "mkdocs", ["mkdocs==1.6.1", "mkdocs-material==9.8.3"]);
 environment!(PACKAGING, GET_PACKAGING, "packaging", ["maturin==1.16.0", "pytest==9.2.0", "wheel==0.48.0"]);
 // Debian 12 has an older version, without gRPC.
 environment!(LABGRID, GET_LABGRID, "labgrid", ["labgrid[snmp]==26.0.1", "pysnmp==5.1.0"]);

@@ -216,19 +216,4 @@ mod tests {
             }
         }
     }
-
-    #[test]
-    fn the_documented_table_is_this_one() {
-        let page = include_str!("../../../../docs/faults.md");
-        let rows: Vec<(&str, &str)> = page
-            .lines()
-            .skip_while(|line| *line != "## All faults")
-            .skip(1)
-            .take_while(|line| !line.starts_with("## "))
-            .filter_map(|line| line.strip_prefix("| `")?.strip_suffix(" |")?.split_once("` | "))
-            .collect();
-        let row = |entry: &Entry| (entry.usage(), format!("{} | {}", entry.what, entry.basis.name()));
-        let own: Vec<(String, String)> = CATALOGUE.iter().map(row).collect();
-        assert_eq!(rows, own.iter().map(|(usage, what)| (usage.as_str(), what.as_str())).collect::<Vec<_>>());
-    }
 }

@@ -15,7 +15,7 @@ pub struct Entry {
     pub name: &'static str,
     /// One sentence, with units.
     pub what: &'static str,
-    /// How real it is. `docs/faults.md` has the sources.
+    /// How real it is. `docs/reference/faults.md` has the sources.
     pub basis: SourceBasis,
     /// What it acts on.
     pub group: FaultGroup,

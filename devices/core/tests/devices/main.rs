@@ -8,7 +8,6 @@ mod console_guard;
 mod corpus;
 mod corpus_replay;
 mod description;
-mod documented;
 mod faults;
 mod http;
 mod http_clouds;

@@ -1,4 +1,4 @@
-//! Checks that `docs/devices.md` names every agent that Debian installs.
+//! Checks that `docs/devices/README.md` names every agent that Debian installs.
 
 use std::collections::BTreeSet;
 use std::path::Path;
@@ -6,7 +6,7 @@ use std::path::Path;
 /// Each agent of Debian's package has a device, or a documented reason why not.
 #[test]
 fn each_agent_of_the_field_has_a_device_or_a_reason() {
-    let page = include_str!("../../../../docs/devices.md");
+    let page = include_str!("../../../../docs/devices/README.md");
     let reasons = page.split("## Agents without a device").nth(1).unwrap().split("\n## ").next().unwrap();
     let named = reasons.lines().filter_map(|line| line.strip_prefix("| ")?.split(" | ").next());
     let mut known: BTreeSet<String> = named.flat_map(|names| names.split(", ").map(str::to_owned)).collect();

@@ -1,4 +1,4 @@
-//! Finds mistakes in the fencing of a Pacemaker cluster; `docs/check.md` describes `fencelab check`.
+//! Finds mistakes in the fencing of a Pacemaker cluster; `docs/cluster/README.md` describes `fencelab check`.
 //!
 //! The CIB is read by the code of `fencelab-fenced`, and each node is fenced by that daemon's core in virtual time. Only [`InputReader`] and
 //! [`installed_or_known`] do I/O.

@@ -1,4 +1,4 @@
-//! Explains the fencings in logs; `docs/check-logs.md` describes the result.
+//! Explains the fencings in logs; `docs/cluster/logs.md` describes the result.
 //!
 //! [`LogCollector`] keeps the lines that the table in `messages` knows. `history` puts them in order, `episode` groups them by fencing,
 //! and `trigger` and `failure` look for the lines that prove a cause.

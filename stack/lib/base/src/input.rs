@@ -22,7 +22,7 @@ pub enum InputKind {
 }
 
 impl InputKind {
-    /// Returns the largest allowed size in bytes. `docs/limits.md` has the table.
+    /// Returns the largest allowed size in bytes. `docs/reference/limits.md` has the table.
     #[must_use]
     pub const fn limit(self) -> u64 {
         match self {

@@ -101,6 +101,6 @@ pub(crate) fn check_all_replaced(
     let Some(name) = metadata.parameters.keys().find(lacks_stand_in) else { return Ok(()) };
     Err(format!(
         "it takes no address and port, and the device has no stand-in for its option `{name}`, so it could run a real program; \
-         choose a device with that program, or give this one a table [sandbox] (docs/programs.md)"
+         choose a device with that program, or give this one a table [sandbox] (docs/devices/programs.md)"
     ))
 }

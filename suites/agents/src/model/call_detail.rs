@@ -471,7 +471,7 @@ mod tests {
 
     #[test]
     fn the_documented_table_is_this_one() {
-        let page = include_str!("../../../../docs/calls.md");
+        let page = include_str!("../../../../docs/reference/calls.md");
         let table = page.split_once("## All details").unwrap().1;
         let rows = table.lines().filter_map(|line| line.strip_prefix("| `")?.split_once("` | "));
         let rows: Vec<(&str, &str)> = rows.map(|(name, rest)| (name, rest.trim_end_matches(" |"))).collect();

@@ -46,7 +46,7 @@ pub fn load_agent(
     if testability::sandbox_for(&agent, spec).is_some() {
         return Err(format!(
             "{agent} runs only in a sandbox, because it does not keep to the address that it is given; \
-             test it without --lab (docs/sandbox.md)"
+             test it without --lab (docs/reference/sandbox.md)"
         ));
     }
     let subject = AgentUnderTest::load(agent, environment).map_err(|error| error.to_string())?;

@@ -1,4 +1,4 @@
-//! The complete set: the cases that every run of an agent on a device plays first. docs/hunting.md defines it.
+//! The complete set: the cases that every run of an agent on a device plays first. docs/reference/search.md defines it.
 //!
 //! It depends only on the agent's metadata, the device's description, the number of exchanges in the healthy runs, and the lines that
 //! its cases reach.

@@ -32,7 +32,7 @@ fn key(text: &str) -> String {
 /// Returns the text of a lab's file with these cables.
 pub(super) fn write(cables: &[PowerCable]) -> String {
     let mut text = String::from(
-        "# Fill in each `like`, put the logins into lab.credentials, and run `fencelab lab check`: it shows serial numbers and names.\n# No node is switched before it has `allow` and witnesses (docs/lab.md).\n",
+        "# Fill in each `like`, put the logins into lab.credentials, and run `fencelab lab check`: it shows serial numbers and names.\n# No node is switched before it has `allow` and witnesses (docs/agents/hardware.md).\n",
     );
 
     // Name each device, by its address and then its path. Further paths at one address get a number.

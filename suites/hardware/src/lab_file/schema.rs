@@ -1,4 +1,4 @@
-//! The tables of `lab.toml`, before validation. `docs/lab.md` describes the keys.
+//! The tables of `lab.toml`, before validation. `docs/reference/lab.md` describes the keys.
 //!
 //! The names of these types appear in the errors for a file, so they follow its tables.
 

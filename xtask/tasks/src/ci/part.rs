@@ -54,9 +54,10 @@ impl CiPart {
         let (programs, downloads) = match self {
             Self::Test => (Vec::new(), Vec::new()),
             Self::Searches => (Vec::new(), vec![&tools::GET_NEXTEST]),
-            Self::Lint => {
-                ([lint::PACKAGES, python::PACKAGES].concat(), vec![&python::GET_LINTERS, &tools::GET_DENY])
-            }
+            Self::Lint => (
+                [lint::PACKAGES, python::PACKAGES].concat(),
+                vec![&python::GET_LINTERS, &python::GET_MKDOCS, &tools::GET_DENY],
+            ),
             Self::Lab => (
                 [peers::LAB, python::PACKAGES].concat(),
                 vec![

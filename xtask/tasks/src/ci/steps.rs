@@ -4,7 +4,7 @@ use self::StepTree::{InOrder, SideBySide, Step};
 use super::CiPart::{self, Cluster, Fabric, Lab, Lint, Packages, Searches, Test};
 use super::SharedBuild;
 use crate::step::{cargo, linting, run, side_by_side};
-use crate::{judges, lint, package, stack};
+use crate::{book, judges, lint, package, stack};
 
 /// A step of CI, or a group of steps that run in order or in parallel.
 pub(super) enum StepTree {
@@ -38,6 +38,7 @@ pub(super) const ALL: StepTree = InOrder(&[
         InOrder(&[
             Step("install", WITH_SHARED_BUILD, |_, build| build.needs().install()),
             Step("scripts", &[Lint], |_, _| lint::scripts()),
+            Step("book", &[Lint], |_, _| book::build()),
             Step("deny", &[Lint], |name, _| lint::dependencies(name)),
         ]),
     ]),

@@ -8,7 +8,7 @@ use super::{Release, SurveyedAgent, items, text};
 
 const HEADER: &str = "\
 # The known bugs of ClusterLabs' agents. `cargo xtask campaign known-bugs` generates this file; do not edit it.
-# docs/properties.md says when they excuse a finding.
+# docs/reference/properties.md says when they excuse a finding.
 ";
 
 /// The bugs of all agents.

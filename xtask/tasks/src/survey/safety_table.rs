@@ -12,12 +12,12 @@ the first of these three groups that applies, and only for a condition that is d
 With default options, most bugs still need a failure or an unusual state of the device. A paused, suspended or hibernated
 machine counts as running, because it can go on with its old memory; some maintainers see that differently.
 
-*Possibly unsafe* means that only [conditions without such a source](report.md#how-real-a-condition-is) showed a bug.
-*Safe* means that no case of the complete set showed one. Each [workaround](report.md#workarounds) was played.
+*Possibly unsafe* means that only [conditions without such a source](reference/findings.md#how-real-a-condition-is) showed a bug.
+*Safe* means that no case of the complete set showed one. Each [workaround](agents/report.md#workarounds) was played.
 
-Each agent played that set on an **emulated** device, and most devices were written from manuals. An agent can behave
-differently on your hardware. [`fencelab check`](check.md) tells you which of these bugs your cluster can meet.
-`cargo xtask campaign safety` generates this page; do not edit it.
+Each agent was tested on an **emulated** device, and most devices were written from manuals. An agent can behave
+differently on your hardware. [`fencelab check`](cluster/README.md) tells you which of these bugs your cluster can meet.
+<!-- `cargo xtask campaign safety` generates this page; do not edit it. -->
 ";
 
 /// The answer for one agent.
@@ -183,7 +183,7 @@ fn untested(agents: &[SurveyedAgent]) -> String {
         );
     }
     let without_device = names(|agent| !agent.has_device);
-    lists += &format!("\n[Without a device](devices.md#agents-without-a-device): {without_device}.\n");
+    lists += &format!("\n[Without a device](devices/README.md#agents-without-a-device): {without_device}.\n");
 
     let aliases = agents.iter().filter(|agent| agent.names.len() > 1).map(|agent| agent.names.join(", "));
     lists + &format!("\nEach of these groups is one program: {}.\n", Vec::from_iter(aliases).join("; "))

@@ -1,10 +1,10 @@
-//! Each limit in `docs/limits.md` and `docs/internals/limits.md` has the value that the code has.
+//! Each limit in `docs/reference/limits.md` and `docs/internals/limits.md` has the value that the code has.
 //!
 //! The rule reads source text, because most of the constants are private. It checks some 90 limits that no other test compares.
 
 use crate::workspace::{files, read};
 
-const MANUAL: &str = "docs/limits.md";
+const MANUAL: &str = "docs/reference/limits.md";
 /// It has the limits that users do not meet, and names the constants of both pages.
 const INTERNALS: &str = "docs/internals/limits.md";
 

@@ -44,20 +44,32 @@ fn links_between_documents_lead_somewhere() {
 
 #[test]
 fn each_page_is_in_an_index() {
-    let mut missing = Vec::new();
-    for file in files("docs", ".md") {
-        let folder =
-            ["docs/findings/", "docs/internals/", "docs/"].into_iter().find(|it| file.starts_with(it));
-        let folder = folder.expect("the page is in docs");
-        let name = &file[folder.len()..];
-        // The safety table is generated together with these pages.
-        let is_listed = links(&read("docs/safety.md"))
-            .any(|link| name.starts_with("reports/") && link.ends_with(name))
-            || links(&read(&format!("{folder}README.md"))).any(|link| link == name);
-        // CONTRIBUTING.md leads to the design.
-        if !is_listed && name != "README.md" && name != "design.md" {
-            missing.push(file);
-        }
+    // The safety table is generated together with the pages that it lists.
+    let indexes = ["SUMMARY.md", "findings/README.md", "internals/README.md", "safety.md"];
+    let mut listed = vec![Path::new("docs/SUMMARY.md").to_owned()];
+    for index in indexes.map(|name| format!("docs/{name}")) {
+        listed.extend(links(&read(&index)).map(|link| Path::new(&index).with_file_name(link)));
     }
-    assert!(missing.is_empty(), "add these pages to the README of their folder: {missing:#?}");
+
+    let mut missing = files("docs", ".md");
+    missing.retain(|file| !listed.iter().any(|path| path == Path::new(file)));
+    assert!(
+        missing.is_empty(),
+        "add these to docs/SUMMARY.md, or to the README of their folder: {missing:#?}"
+    );
+}
+
+#[test]
+fn pages_that_the_code_names_exist() {
+    let is_in_path = |letter: char| letter.is_ascii_alphanumeric() || "/-.".contains(letter);
+    let mut missing = Vec::new();
+    for file in [".rs", ".toml", ".py", ".sh", ".yml"].into_iter().flat_map(|ending| files("", ending)) {
+        let text = read(&file);
+        let words = text.split(|letter| !is_in_path(letter)).map(|word| word.trim_matches(['.', '/']));
+        let pages = words.filter(|word| word.starts_with("docs/") && word.ends_with(".md"));
+        missing.extend(
+            pages.filter(|page| !Path::new(ROOT).join(page).exists()).map(|page| format!("{file}: {page}")),
+        );
+    }
+    assert!(missing.is_empty(), "these pages do not exist: {missing:#?}");
 }

@@ -92,7 +92,7 @@ impl WalkedDevice {
         if survey.families.is_empty() {
             return vec![format!(
                 "the MIB of this walk is unknown, so nothing switches; `fencelab learn` finds out what does from a recorded \
-                 off and on, or add the family as docs/pdus.md describes"
+                 off and on, or add the family as docs/devices/pdus.md describes"
             )];
         }
         if survey.switched.is_empty() {

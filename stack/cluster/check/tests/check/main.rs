@@ -328,7 +328,7 @@ fn a_name_cannot_paint_the_terminal_or_add_a_command() {
 
 #[test]
 fn the_manual_lists_each_kind() {
-    let page = include_str!("../../../../../docs/check.md");
+    let page = include_str!("../../../../../docs/reference/check.md");
     for kind in FindingKind::ALL {
         assert!(page.contains(&format!("| `{}` | {} ", kind.name(), kind.severity().name())), "{kind:?}");
     }

@@ -1,4 +1,4 @@
-//! The cases that try the meaning of each option of an agent. docs/options.md lists them.
+//! The cases that try the meaning of each option of an agent. docs/reference/options.md lists them.
 
 use std::time::Duration;
 

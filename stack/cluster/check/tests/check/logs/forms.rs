@@ -114,6 +114,11 @@ Jun  3 08:00:04 ash stonith-ng[911]: notice: Disabling port list queries for scs
 Jun  3 08:00:05 ash stonith-ng[911]: error: Operation on of ash by <no-one> for crmd.916@ash.0a1b2c3d: No such device",
         "ash unfencing failed list-failed bad-option",
     ),
+    (
+        "Jun  3 08:00:04 ash pacemaker-schedulerd[9]: warning: Cluster node elm is unclean: db is thought to be active there
+Jun  3 08:00:04 ash pacemaker-schedulerd[9]: notice: Unclean nodes will not be fenced until quorum is attained or no-quorum-policy is set to ignore",
+        "elm node-left blocked no-quorum",
+    ),
     // The machine vm2 is the node elm.
     (
         "Jun  3 08:00:04 vm1 pacemaker-fenced[9]: notice: Operation 'reboot' [70] (call 2 from pacemaker-controld.7) for host 'elm' with device 'xvm' returned: 0 (OK)
@@ -247,7 +252,7 @@ fn a_line_cannot_paint_the_terminal() {
 
 #[test]
 fn the_manual_lists_each_cause() {
-    let page = include_str!("../../../../../../docs/check-logs.md");
+    let page = include_str!("../../../../../../docs/reference/log-causes.md");
     for kind in CauseKind::ALL {
         assert!(page.contains(&format!("`{}`", kind.name())), "{kind:?}");
     }

@@ -1,4 +1,4 @@
-//! Logs that real Pacemaker wrote in the scenarios of `suites/cluster/pacemaker/causes.sh`.
+//! Logs that real Pacemaker wrote in the scenarios of `suites/drill/examples/pacemaker/causes.rs`.
 //!
 //! `tests/logs` has excerpts of them. `cargo xtask campaign logs` makes whole ones, and names their folder in `FENCELAB_LOGS`.
 
