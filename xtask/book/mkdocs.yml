@@ -37,8 +37,9 @@ theme:
 
 plugins:
   - search:
-      # Names such as `power_wait` stay whole, and options are found without their hyphens.
-      separator: '[\s\-,;:!?=\[\]()"`/]+|\.(?!\d)'
+      # Names such as `power_wait` stay whole, and options are found without their hyphens. The names of agents are
+      # split, or the word "fence" would match each of them, and find only lists of agents.
+      separator: '[\s\-,;:!?=\[\]()"`/]+|\.(?!\d)|(?<=fence)_'
       # By default, one word in a title outweighs all the others in a text.
       fields:
         title: { boost: 8.0 }
