@@ -139,3 +139,11 @@ fn a_slowdown_is_shown_with_its_figure() {
 
     fixture.run("show r.json").assert_prints("Speed: WORSE").assert_prints("worse: apc/rpdu-cli: said: ");
 }
+
+#[test]
+fn an_agent_without_results_is_not_shown_as_passed() {
+    let fixture = Fixture::new();
+    fixture.write("r.json", r#"{"ocf_report": "1.0", "seed": 1, "agents": [{"agent": "web"}]}"#);
+
+    fixture.run("show r.json").assert_exit(Exit::Input).assert_prints("the report is damaged");
+}

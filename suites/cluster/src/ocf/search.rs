@@ -88,7 +88,6 @@ pub struct OcfFinding {
 
 /// The result of testing one agent.
 #[derive(Debug, Default, Deserialize, Serialize)]
-#[serde(default)]
 pub struct AgentReport {
     /// Its name.
     pub agent: String,
@@ -100,7 +99,8 @@ pub struct AgentReport {
     pub cases: usize,
     /// The reason why not all cases were played.
     pub untested: Option<String>,
-    /// The properties that no case could have broken.
+    /// The properties that no case could have broken. The first reports lack them.
+    #[serde(default)]
     pub not_observed: BTreeSet<OcfProperty>,
     /// Its findings, the most severe first.
     pub findings: Vec<OcfFinding>,
