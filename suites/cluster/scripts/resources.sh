@@ -92,6 +92,18 @@ dns() {
   site 2 stop
 }
 
+# Node 1 has ctdbd and no smbd. As a daemon, smbd returns 0 before it is known whether it stays.
+restarts_smbd() {
+  mkdir failing
+  printf '%s\n' '#!/bin/sh' 'mkdir failed 2>/dev/null || exec /usr/sbin/smbd' >failing/smbd
+  printf '%s\n' '#!/bin/sh' >failing/nmbd
+  chmod +x failing/*
+  PATH=$PWD/failing:$PATH agent 1 ctdb-samba start
+  [ -d failed ]
+  agent 1 ctdb-samba monitor
+  PATH=$PWD/failing:$PATH prints 'nmbd was started 3 times' agent 1 ctdb-samba start daemons=nmbd
+}
+
 samba() {
   local starts=()
   cp -a /etc/ctdb ctdb
@@ -118,6 +130,7 @@ samba() {
   on 1 pkill -KILL 'smbd|cleanupd'
   await exits 1 on 1 pgrep 'smbd|cleanupd'
   exits 1 agent 1 ctdb-samba monitor
+  restarts_smbd
   for n in 1 2; do
     agent $n ctdb-samba stop CRM_meta_timeout=20000
     await exits 1 on $n pgrep 'smbd|ctdbd'

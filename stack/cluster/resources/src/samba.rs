@@ -5,7 +5,7 @@
 
 use std::fs;
 
-use anyhow::{Context, ensure};
+use anyhow::{Context, bail, ensure};
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 
@@ -34,6 +34,10 @@ pub(crate) const AGENT: ResourceAgent = ResourceAgent {
     },
     has_remains: |_| Ok(["ctdbd", "smbd"].into_iter().any(|program| !processes(program).is_empty())),
 };
+
+/// How often a daemon is started. When a clone starts on all nodes at once, each smbd tries to store Samba's version in
+/// the cluster, and one that loses the lock for this exits.
+const START_ATTEMPTS: u32 = 3;
 
 /// The service of this agent: ctdbd and the Samba daemons of one node.
 struct SambaService {
@@ -71,6 +75,28 @@ fn check_ended(program: &str) -> anyhow::Result<()> {
 }
 
 impl SambaService {
+    /// Starts a program, and waits until it answers.
+    fn start_program(&self, program: &str) -> anyhow::Result<()> {
+        let has_ended = || processes(program).is_empty();
+        for _ in 0..START_ATTEMPTS {
+            if has_ended() {
+                self.call.run(&[program], "")?;
+            }
+            self.call.wait(|| if has_ended() { Ok(()) } else { self.check_answers(program) })?;
+            if !has_ended() {
+                return Ok(());
+            }
+        }
+        bail!("{program} was started {START_ATTEMPTS} times, and ended each time; its log says why")
+    }
+
+    fn check_answers(&self, program: &str) -> anyhow::Result<()> {
+        if program == "ctdbd" {
+            return self.check_ctdb();
+        }
+        self.call.run(&["smbcontrol", "--timeout=1", program, "ping"], "").map(drop)
+    }
+
     /// Ends a program. It has half of the remaining time to do so by itself, and is then killed.
     fn stop_program(&self, program: &str) -> anyhow::Result<()> {
         let graceful = self.call.halved();
@@ -117,19 +143,7 @@ impl ManagedService for SambaService {
 
     fn start(&self) -> anyhow::Result<()> {
         fs::create_dir_all("/run/ctdb").context("cannot make /run/ctdb")?;
-        for program in self.all() {
-            if processes(program).is_empty() {
-                self.call.run(&[program], "")?;
-            }
-            self.call.wait(|| {
-                if program == "ctdbd" {
-                    self.check_ctdb()
-                } else {
-                    self.call.run(&["smbcontrol", "--timeout=1", program, "ping"], "").map(drop)
-                }
-            })?;
-        }
-        Ok(())
+        self.all().try_for_each(|program| self.start_program(program))
     }
 
     fn stop(&self) -> anyhow::Result<()> {
