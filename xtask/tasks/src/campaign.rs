@@ -14,7 +14,7 @@ use crate::fuzz::{self, FuzzArgs};
 use crate::host::as_root;
 use crate::needs::Prerequisites;
 use crate::recordings::RECORDINGS;
-use crate::step::{OPTIMIZED, cargo, cargo_test, run, workspace_root};
+use crate::step::{OPTIMIZED, cargo, cargo_test, linting, run, workspace_root};
 use crate::{
     benches, checkouts, clouds, newest, peers, platforms, recordings, signatures, stack, survey, tools,
     variants,
@@ -177,7 +177,7 @@ impl Campaign {
     fn run(self, benches: &[&benches::BenchRun], fuzz: &FuzzArgs) -> anyhow::Result<()> {
         match self {
             Self::Long => run_long_tests(),
-            Self::Matrix => all_of([matrix_without_peers(), matrix_with_peers()]),
+            Self::Matrix => run_matrix(),
             Self::Quorum => quorum_scenarios(),
             Self::Cts => all_of([stack::cts_with_known_failure(), stack::cts_cli()]),
             Self::Logs => stack::logs_campaign(),
@@ -265,34 +265,29 @@ fn run_long_tests() -> anyhow::Result<()> {
 }
 
 fn matrix() -> SharedBuild {
-    SharedBuild::new([CiPart::Lab, CiPart::Fabric])
+    SharedBuild::new([CiPart::Searches, CiPart::Lab, CiPart::Fabric])
 }
 
-/// Runs the quick tests and the searches.
-fn matrix_without_peers() -> anyhow::Result<()> {
+/// Runs all tests in full, in the two builds that CI uses too.
+fn run_matrix() -> anyhow::Result<()> {
     // CI always draws the same cases for the property tests, so new ones are only tried here.
     let seed = UNIX_EPOCH.elapsed()?.as_secs().to_string();
+    let run_in_full = |name: &str, tests: &mut Command| {
+        tests.env("FENCELAB_CAMPAIGN", "1").env("PROPTEST_RNG_SEED", &seed);
+        run(&format!("matrix: {name} with PROPTEST_RNG_SEED={seed}"), tests)
+    };
 
-    all_of([("quick tests", None), ("searches", Some("--test=searches"))].map(|(name, target)| {
-        let mut test = cargo();
-        test.args(["test", "--locked", OPTIMIZED, "--no-fail-fast"]).args(target);
-        // In full, this test needs the newest agents. It is the campaign `agreement`.
-        test.args(["--", "--skip=every_device_is_recorded_verified_made_again"]);
-        test.env("FENCELAB_CAMPAIGN", "1").env("PROPTEST_RNG_SEED", &seed);
-        run(&format!("matrix: {name} with PROPTEST_RNG_SEED={seed}"), &mut test)
-    }))
-}
+    let mut quick_tests = linting(cargo());
+    quick_tests.args(["test", "--locked", "--no-fail-fast"]);
+    // In full, this test needs the newest agents. It is the campaign `agreement`.
+    quick_tests.args(["--", "--skip=every_device_is_recorded_verified_made_again"]);
+    let quick = run_in_full("quick tests", &mut quick_tests);
 
-fn matrix_with_peers() -> anyhow::Result<()> {
     let build = matrix();
     build.compile("matrix: build")?;
     build.list_tests("matrix: list")?;
-    run(
-        "matrix: tests",
-        SharedBuild::nextest()?
-            .args(["--profile=campaign", "--run-ignored=all"])
-            .env("FENCELAB_CAMPAIGN", "1"),
-    )
+    let selection = ["--profile=campaign", "--run-ignored=all"];
+    all_of([quick, run_in_full("other tests", SharedBuild::nextest()?.args(selection))])
 }
 
 /// Runs the tests of the guests that CI leaves out, one at a time, because guests take every processor that they get.
