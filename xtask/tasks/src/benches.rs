@@ -22,6 +22,9 @@ const OPENIPMI: &[AptPackage] = &[("ipmi_sim", "openipmi")];
 const TIMEOUT_OPTIONS: &str =
     "--transport udp,tcp,rc,ud,ipoib-ud,ipoib-rc --waiting events --parts timeout --seconds 0.5";
 
+/// The benches that have no option `--write`.
+const ONLY_PRINTING: &[&str] = &["worse-link", "timeouts", "codecs"];
+
 const ALL: &[BenchRun] = &[
     BenchRun { name: "sessions", packages: OPENIPMI, downloads: &[], command: || program("sessions") },
     BenchRun { name: "swarm", packages: &[], downloads: &[], command: || program("swarm") },
@@ -123,6 +126,7 @@ const ALL: &[BenchRun] = &[
                 "--locked",
                 "--package=fencelab-microbenches",
                 "--bin=blackbox",
+                "--",
             ]);
             command
         },
@@ -159,8 +163,13 @@ impl BenchRun {
         }
     }
 
-    pub(crate) fn run(&self) -> anyhow::Result<()> {
-        run(&format!("bench {}", self.name), &mut (self.command)())
+    /// Runs the bench. With `write`, it also puts its table into the README, if it can do so.
+    pub(crate) fn run(&self, write: bool) -> anyhow::Result<()> {
+        let mut command = (self.command)();
+        if write && !ONLY_PRINTING.contains(&self.name) {
+            command.arg("--write");
+        }
+        run(&format!("bench {}", self.name), &mut command)
     }
 }
 

@@ -29,6 +29,9 @@ pub(crate) struct CampaignArgs {
     /// Of the benches, run only the one of this name, or those whose name contains this word.
     #[arg(long, value_name = "BENCH")]
     only: Option<String>,
+    /// Put the tables of the benches into benches/README.md.
+    #[arg(long)]
+    write: bool,
     /// Install what is missing without asking.
     #[arg(long, short)]
     yes: bool,
@@ -130,7 +133,7 @@ impl CampaignArgs {
         }
         needs.confirm(self.yes)?;
         needs.install()?;
-        all_of(campaigns.iter().map(|campaign| campaign.run(&benches, &self.fuzz)))
+        all_of(campaigns.iter().map(|campaign| campaign.run(&benches, self)))
     }
 }
 
@@ -174,7 +177,7 @@ impl Campaign {
         }
     }
 
-    fn run(self, benches: &[&benches::BenchRun], fuzz: &FuzzArgs) -> anyhow::Result<()> {
+    fn run(self, benches: &[&benches::BenchRun], args: &CampaignArgs) -> anyhow::Result<()> {
         match self {
             Self::Long => run_long_tests(),
             Self::Matrix => run_matrix(),
@@ -187,7 +190,7 @@ impl Campaign {
             }
             Self::Fencing => stack::fencing_campaign(),
             Self::Hunts => hunts(),
-            Self::Fuzz => all_of(fuzz.run()?),
+            Self::Fuzz => all_of(args.fuzz.run()?),
             Self::Platforms => platforms::compare(&program()?),
             Self::Clocks => both_clocks(),
             Self::Slips => comparisons::slips(&program()?),
@@ -225,7 +228,7 @@ impl Campaign {
             }
             Self::Benches => {
                 build_release()?;
-                all_of(benches.iter().map(|bench| bench.run()))
+                all_of(benches.iter().map(|bench| bench.run(args.write)))
             }
         }
     }
