@@ -25,12 +25,13 @@ SEARCH_WEIGHTS = {
     "internals/": 0.3,
     "design.md": 0.3,
     "safety.md": 0.5,
+    "reference/catalogue.md": 0.5,
+    "reference/environment.md": 0.5,
+    "reference/fabric-report.md": 0.5,
+    "reference/report-format.md": 0.5,
     "start/upgrading.md": 0.3,
     f"{OUTSIDE}/": 0.6,
 }
-
-# These need the room of the table of contents for their tables.
-WIDE_PAGES = {"safety.md", "reference/catalogue.md", "reference/quirks.md"}
 
 ENTRY = re.compile(r"- \[(?P<title>.+?)\]\((?P<path>[^)#]+)\)")
 # Code comes first, so that nothing in it is taken for a link.
@@ -81,8 +82,6 @@ def on_files(files: Files, config: MkDocsConfig) -> None:
 def on_page_markdown(markdown: str, page: Page, files: Files, **_: object) -> str:
     """Sets the weight of a page in the search, and adapts its text to the book."""
     own = page.file.src_uri
-    if own in WIDE_PAGES:
-        page.meta["hide"] = ["toc"]
     weight = next((weight for start, weight in SEARCH_WEIGHTS.items() if own.startswith(start)), 1.0)
     page.meta["search"] = {"boost": weight} if weight else {"exclude": True}
 

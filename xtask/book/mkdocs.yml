@@ -26,7 +26,8 @@ theme:
   # Nothing is loaded from other servers.
   font: false
   icon: { logo: material/power-plug }
-  features: [content.code.copy, navigation.footer, search.highlight]
+  # The examples and tables need the room of a second sidebar, so a page's headings are a part of the navigation.
+  features: [content.code.copy, navigation.footer, search.highlight, toc.integrate]
   palette:
     - media: "(prefers-color-scheme: light)"
       scheme: default
