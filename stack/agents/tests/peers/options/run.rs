@@ -4,7 +4,7 @@ use std::fmt;
 use std::fs::{self, File};
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::process::Command;
-use std::sync::atomic::{AtomicU32, Ordering};
+use std::sync::atomic::{AtomicU16, AtomicU32, Ordering};
 use std::time::{Duration, Instant};
 
 use fencelab_devices::{ConsoleCarrier, Credentials, Device, Fault, Power};
@@ -111,10 +111,12 @@ fn serve(agent: &ComparedAgent, row: &OptionRow, options: &RunOptions) -> BoundE
         "xvm" => 1,
         _ => spec.faces.iter().position(|face| face.carrier() == Some(carrier)).unwrap_or(0),
     };
+    // fence_xvm listens on the TCP port with the number of the device's UDP port, so no connection may have that one.
+    let port = if agent.name == "xvm" { unused_port() } else { 0 };
     let address = match &row.host {
-        Some(host) => SocketAddr::new(host.parse().unwrap(), 0),
+        Some(host) => SocketAddr::new(host.parse().unwrap(), port),
         None if row.default_port => SocketAddr::new(unused_address(), spec.faces[face].default_port()),
-        None => SocketAddr::from((Ipv4Addr::LOCALHOST, 0)),
+        None => SocketAddr::from((Ipv4Addr::LOCALHOST, port)),
     };
     let mut device = Device::new(spec, &Credentials { kg: row.kg.clone(), ..Credentials::default() }, 7);
     let count = device.plant().plugs().len();
@@ -124,6 +126,12 @@ fn serve(agent: &ComparedAgent, row: &OptionRow, options: &RunOptions) -> BoundE
         device.set_faults(Fault::parse_all(fault).unwrap());
     }
     BoundEndpoint::start(device, face, address).unwrap()
+}
+
+/// Returns a port that no other run has, below those that the kernel gives to connections.
+fn unused_port() -> u16 {
+    static NEXT: AtomicU16 = AtomicU16::new(20_000);
+    NEXT.fetch_add(1, Ordering::Relaxed)
 }
 
 /// Returns a loopback address that no other run has, so that every port on it is free.
