@@ -61,6 +61,22 @@ fn the_builtin_agent_is_the_workaround_where_no_option_helps() {
 }
 
 #[test]
+fn an_option_that_changes_nothing_is_no_workaround() {
+    let case = "--property no-false-off --action off --plug LNX49 --option missing_as_off=0 --fault=";
+    let run = fence("ibm/zvm-smapi", "fence_zvmip", case);
+
+    assert_eq!(unsafe_cause(&run)["workaround"], Value::Null);
+}
+
+#[test]
+fn an_ignored_false_ssl_insecure_is_the_bug_of_the_library() {
+    let case = "--property obeys-options --action status --option ssl_insecure=0 --fault=";
+    let run = fence("generic/redfish", "fence_redfish", case);
+
+    assert_eq!(run.findings()[0]["cause-key"]["library-bug"], "false-flag-is-set");
+}
+
+#[test]
 fn a_power_command_ends_the_sleep_of_a_machine() {
     let case = "--property no-false-off --action off --plug node3 --fault state(suspended)";
     let run = fence("xenserver/xapi", "fence_xenapi", case);

@@ -102,6 +102,7 @@ pub fn symptom(finding: &Finding) -> &'static str {
         BreachClass::Change if finding.symptom != Some(Symptom::Slower) => {
             "behaves differently from the earlier version"
         }
+        _ if finding.asleep && finding.symptom == Some(Symptom::FalseOff) => "reports a node as off",
         _ => finding.symptom.map_or("breaks a rule", Symptom::describe),
     }
 }

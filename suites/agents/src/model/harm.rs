@@ -83,7 +83,7 @@ macro_rules! symptoms {
 
 symptoms! {
     FalseOff Unsafe "reports a running node as off",
-    WrongNode Unsafe "switches a wrong node",
+    WrongNode Unsafe "switches a node that was not named",
     UndoesFencing Unsafe "switches a node on that must stay off",
     Fails Unreliable "fails",
     FalseOn Unreliable "reports a stopped node as running",
@@ -121,6 +121,11 @@ impl Symptom {
                 | Symptom::Crashes
                 | Symptom::Hangs
         )
+    }
+
+    /// Returns whether the agent reports a state that the plug does not have.
+    pub(crate) fn is_false_state(self) -> bool {
+        matches!(self, Symptom::FalseOff | Symptom::FalseOn | Symptom::CautiousOn | Symptom::WrongList)
     }
 
     /// Returns whether it is about the result of an action. One mistake often has several of these symptoms.

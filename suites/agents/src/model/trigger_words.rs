@@ -50,15 +50,18 @@ impl Finding {
             (_, Some(FaultKind::PlugAbsent)) => "the device answers that it has no such plug",
             (_, Some(FaultKind::NotDone)) => "the device accepts the command but does not carry it out",
             (_, Some(FaultKind::DoneLate(_))) => "the device accepts the command but carries it out late",
+            (_, Some(FaultKind::Flap(_))) => "the plug returns to its old state by itself",
+            (_, Some(FaultKind::Refuse | FaultKind::OneSession)) => "the device refuses the login",
+            (_, Some(FaultKind::Close)) => "the device closes the connection",
             (Condition::Relay, _) => "the device accepts the command but does something else",
             (Condition::NoState, _) => "the answer names neither on nor off",
             (Condition::Error, _) => "the device answers with an error",
             (Condition::OtherAnswer, _) => "the answer belongs to another request or plug",
             (Condition::Damaged, _) => "the answer is damaged",
             (Condition::Pieces, _) => "the answer arrives in pieces",
-            (Condition::Silence, _) => "the device does not answer or refuses the login",
+            (Condition::Silence, _) => "the device does not answer",
             (Condition::Misled, _) => "the device reports a false state",
-            (Condition::Structure, _) => "the answer has another structure",
+            (Condition::Structure, _) => "a part of the answer is missing, empty or in another form",
             _ => return None,
         };
         Some(words.to_owned())
@@ -68,6 +71,7 @@ impl Finding {
 fn describe_setting(trigger: &Condition) -> String {
     match trigger {
         Condition::Shape(kind, _) if kind == "names" => "with certain names of plugs".to_owned(),
+        Condition::Shape(kind, _) if kind == "plugs" => "on a model with another number of plugs".to_owned(),
         other => other.to_string(),
     }
 }

@@ -7,6 +7,7 @@ use fencelab_base::fnv;
 use crate::model::case::Action;
 use crate::model::cause_key::{CauseKey, Topic};
 use crate::model::cell::ReportCell;
+use crate::model::condition::Condition;
 use crate::model::finding::Finding;
 use crate::model::harm::Symptom;
 use crate::model::source_report::LineEvidence;
@@ -140,6 +141,10 @@ fn group_key(finding: &Finding, with_line: &[&Finding]) -> CauseKey {
         (Some(Symptom::Hangs), Some(Symptom::Hangs)) => true,
         _ if other.triggers != finding.triggers => false,
         (Some(Symptom::StaysOff), Some(Symptom::FalseOn)) => true,
+        // An agent that misreads an unusual state does so in each action, and in its list.
+        (Some(own), Some(other)) if finding.triggers == [Condition::NoState] => {
+            own.is_false_state() && other.is_false_state()
+        }
         (_, symptom) => is_about_setup && symptom.is_some_and(Symptom::is_about_result),
     };
     let mut keys = with_line
@@ -180,7 +185,6 @@ fn make_ids_unique(findings: &mut [&mut Finding]) {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::model::condition::Condition;
 
     fn finding(symptom: Symptom, triggers: Vec<Condition>) -> Finding {
         Finding { symptom: Some(symptom), triggers, ..Finding::for_test() }
@@ -195,6 +199,18 @@ mod tests {
         unite_crashes(&findings.each_mut(), &mut keys);
 
         assert_eq!(keys.map(|key| key.line.unwrap()), [7, 7, 20, 20]);
+    }
+
+    #[test]
+    fn a_list_that_misreads_a_state_joins_the_line_that_misreads_it() {
+        let key = CauseKey { line: Some(26), ..CauseKey::default() };
+        let with_line =
+            Finding { cause_key: Some(key.clone()), ..finding(Symptom::FalseOff, vec![Condition::NoState]) };
+        let joins = |symptom, trigger| group_key(&finding(symptom, vec![trigger]), &[&with_line]) == key;
+
+        assert!(joins(Symptom::WrongList, Condition::NoState));
+        assert!(!joins(Symptom::WrongList, Condition::Pieces));
+        assert!(!joins(Symptom::FalseHealth, Condition::NoState));
     }
 
     #[test]

@@ -21,6 +21,7 @@ use crate::model::call_detail::{AddressForm, CallDetail};
 use crate::model::case::{Action, Case};
 use crate::model::case_runs::{PlayedCase, RunClock};
 use crate::model::change::CaseChange;
+use crate::model::plain_case::RunLikeness;
 use crate::model::run::AgentExit;
 use crate::model::run_text::WAIT_TOLERANCE;
 use crate::model::source::{AgentSources, Point, RunTrace, Statement};
@@ -165,7 +166,11 @@ impl FollowUps {
         if is_first {
             let exchanges = played.run.requests.last().map_or(0, |request| request.exchange);
             let answered = variations::answered_words(&played.run);
-            self.seeds.insert(position, Seed { case: case.clone(), trace, answered, exchanges });
+            let mut case = case.clone();
+            if has_unsuitable_choice(played) {
+                case.details.insert(CallDetail::Guessed);
+            }
+            self.seeds.insert(position, Seed { case, trace, answered, exchanges });
         }
         is_first
     }
@@ -310,4 +315,12 @@ impl FollowUps {
         });
         chosen.collect()
     }
+}
+
+/// Returns whether an option has a value that is meant for another device, such as another operating system of the host.
+/// The agent may then fail, also in the variations of the case.
+fn has_unsuitable_choice(played: &PlayedCase) -> bool {
+    played.plain.as_deref().is_some_and(|plain| {
+        plain.form.likeness == RunLikeness::MayFail && plain.played.run.exit != played.run.exit
+    })
 }

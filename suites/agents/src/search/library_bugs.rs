@@ -172,7 +172,15 @@ fn takes_false_flag_for_set(failing: &FailingRun<'_>, conditions: &[Condition]) 
         }
     }
 
-    absent != *failing.case && failing.passing_run(&absent).is_some() && {
+    // Without `ssl_insecure`, the right result is a refusal before the first request, which passes no check.
+    let is_right_without_flags = || match failing.breach.symptom {
+        Some(Symptom::IgnoresOption) if failing.run.exit.is_success() => failing
+            .play(&absent)
+            .is_some_and(|played| !played.run.made_contact || (failing.judge)(&absent, &played).is_none()),
+        _ => failing.passing_run(&absent).is_some(),
+    };
+
+    absent != *failing.case && is_right_without_flags() && {
         // A true flag may make the lab serve another endpoint, so only a success can be compared.
         !failing.run.exit.is_success()
             || failing.play(&set).is_some_and(|played| played.run.exit.is_success())

@@ -20,8 +20,9 @@ use crate::model::case_runs::RequiredRuns;
 use crate::model::condition::Condition;
 use crate::model::excuse::LibraryBug;
 use crate::model::finding::Finding;
-use crate::model::harm::Harm;
+use crate::model::harm::{Harm, Symptom};
 use crate::model::protocol;
+use crate::model::run::AgentRun;
 
 /// A change of the configuration that removes a finding.
 pub(super) struct Workaround {
@@ -52,7 +53,7 @@ pub(super) fn find(failing: &FailingRun<'_>, finding: &Finding) -> Option<Workar
     }
 
     let works = |Candidate { case, .. }: &Candidate| {
-        failing.passing_run(case).is_some()
+        failing.passing_run(case).is_some_and(|run| !is_only_judged_differently(failing, case, &run))
             && is_safe(failing.executor, case)
             && still_fences(failing.executor, case, failing.plain_case())
     };
@@ -61,6 +62,16 @@ pub(super) fn find(failing: &FailingRun<'_>, finding: &Finding) -> Option<Workar
         None if is_unsafe => builtin_agent(failing),
         None => None,
     }
+}
+
+/// Returns whether an agent reports the same false "off" with other options, which only excuse it.
+///
+/// This is so without `missing_as_off=0` if the agent takes a missing plug for off by default.
+fn is_only_judged_differently(failing: &FailingRun<'_>, changed: &Case, run: &AgentRun) -> bool {
+    failing.breach.symptom == Some(Symptom::FalseOff)
+        && changed.plugs().eq(failing.case.plugs())
+        && run.exit == failing.run.exit
+        && run.target.changes.is_empty()
 }
 
 /// Returns the change that takes a condition away, if the configuration decides it.

@@ -184,11 +184,15 @@ fn state<'a>(states: &'a mut Vec<SnmpState>, name: &str, family: &MibFamily) -> 
             OutletState::Off => StateMeaning::Off,
             _ => StateMeaning::Neither,
         };
-        let source = family.sources.first().cloned().unwrap_or_default();
-        let state = DocumentedState::new(name, means, source);
-        states.push(SnmpState { state, seen: Vec::new() });
+        states.push(SnmpState { state: DocumentedState::new(name, means, String::new()), seen: Vec::new() });
         states.len() - 1
     });
+
+    // An agent may read the state from any family of the device, so it cites them all.
+    let cited = &mut states[at].state.source;
+    if let Some(source) = family.sources.first().filter(|source| !cited.contains(*source)) {
+        *cited = if cited.is_empty() { source.clone() } else { format!("{cited}; {source}") };
+    }
     &mut states[at]
 }
 
