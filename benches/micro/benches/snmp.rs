@@ -5,13 +5,14 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use criterion::{Criterion, criterion_group, criterion_main};
-use fencelab_benches::{PASSWORD, USER, snmp};
 use fencelab_wire::Secret;
 use fencelab_wire::snmp::agent::{self, Agent, AgentOutcome};
 use fencelab_wire::snmp::manager::{self, Manager, ManagerProgress};
 use fencelab_wire::snmp::usm::{AuthProtocol, PrivProtocol, SecurityLevel, User};
 use fencelab_wire::snmp::{Binding, Message, Oid, PduKind, Value, Version, walk};
 
+const USER: &str = "lab";
+const PASSWORD: &str = "fencelab";
 const OBJECT: &str = "1.3.6.1.4.1.318.1.1.12.3.5.1.1.4.8";
 
 fn object() -> Oid {
@@ -72,7 +73,13 @@ impl SnmpPair {
 }
 
 fn codecs(criterion: &mut Criterion) {
-    let get = snmp::get(PASSWORD, &object(), 7);
+    let mut manager = SnmpPair::new(None).manager;
+    let get = manager.request(
+        Duration::ZERO,
+        PduKind::Get,
+        vec![Binding::ask(object())],
+        &mut |bytes: &mut [u8]| bytes.fill(7),
+    );
     criterion.bench_function("GET: parse", |b| b.iter(|| Message::parse(black_box(&get))));
     let message = Message::parse(&get).expect("our own message");
     criterion.bench_function("GET: emit", |b| b.iter(|| black_box(&message).emit()));

@@ -139,6 +139,7 @@ const ALL: &[BenchRun] = &[
         command: || {
             let mut command = cargo();
             command.args(["bench", "--locked", "--package=fencelab-microbenches", "--bench=*"]);
+            command.arg("--no-default-features");
             command
         },
     },

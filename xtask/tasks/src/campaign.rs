@@ -204,8 +204,8 @@ impl Campaign {
                 let program = program()?;
                 all_of(clouds::check_models(&program)?.into_iter().chain([clouds::hunt_sound_agents()]))
             }
-            Self::Safety => survey::safety(program),
-            Self::KnownBugs => survey::known_bugs(program),
+            Self::Safety => survey::safety(release_program),
+            Self::KnownBugs => survey::known_bugs(release_program),
             Self::Storage => storage_tools(),
             Self::Variants => all_of(variants::check_all(&program()?)?),
             Self::Signatures => {
@@ -324,6 +324,12 @@ fn build_release() -> anyhow::Result<()> {
     run("release build", cargo().args(["build", "--release", "--locked"]))
 }
 
+/// Builds the program as users install it, and returns its path.
+fn release_program() -> anyhow::Result<PathBuf> {
+    build_release()?;
+    Ok(tools::target().join("release/fencelab"))
+}
+
 /// Builds the program with optimization, and returns its path.
 fn program() -> anyhow::Result<PathBuf> {
     Ok(tools::build_for_tests(&[])?.join("fencelab"))
@@ -337,8 +343,7 @@ const HUNTS: &[&str] = &[
 ];
 
 fn hunts() -> anyhow::Result<()> {
-    build_release()?;
-    let program = tools::target().join("release/fencelab");
+    let program = release_program()?;
     all_of(
         HUNTS.iter().map(|hunt| {
             run(hunt, Command::new(&program).args(hunt.split(' ')).current_dir(workspace_root()))

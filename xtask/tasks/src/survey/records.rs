@@ -32,8 +32,8 @@ pub(super) struct UnsafeRecord {
     action: String,
     pub(super) situation: Situation,
     /// The options that differ from the agent's defaults.
-    settings: Vec<(String, String)>,
-    several_plugs: bool,
+    pub(super) settings: Vec<(String, String)>,
+    pub(super) several_plugs: bool,
     pub(super) basis: String,
     /// The documents and reports that describe the condition.
     pub(super) sources: Vec<String>,
@@ -152,7 +152,28 @@ impl UnsafeRecord {
         let adds_conditions = self.rank_of_basis() <= other.rank_of_basis()
             && items(&self.finding["triggers"]).all(is_needed_there);
 
-        adds_nothing || adds_conditions && (has_same_line || self.general_title() == other.general_title())
+        let has_same_title = self.general_title() == other.general_title();
+        let has_same_settings = self.rank_of_basis() <= other.rank_of_basis()
+            && (&self.settings, self.several_plugs) == (&other.settings, other.several_plugs);
+        let has_same_case = self.finding["triggers"] == other.finding["triggers"]
+            && self.finding["fault"] == other.finding["fault"]
+            && self.finding["symptom"] == other.finding["symptom"];
+
+        adds_nothing
+            || has_same_case
+            || adds_conditions && has_same_line
+            || has_same_title && (adds_conditions || has_same_settings)
+    }
+
+    /// Returns whether it needs a plug in the configuration that the device does not have.
+    pub(super) fn needs_wrong_plug(&self) -> bool {
+        has_wrong_plug(&self.finding)
+    }
+
+    /// Returns whether the call alone shows it, on a device that works as usual.
+    pub(super) fn needs_only_call(&self) -> bool {
+        let is_of_device = |trigger: &Value| trigger["shape"].is_array();
+        text(&self.finding["fault"]).is_empty() && !items(&self.finding["triggers"]).any(is_of_device)
     }
 
     fn rank_of_basis(&self) -> u8 {
@@ -171,7 +192,7 @@ impl UnsafeRecord {
     /// Returns the title without what differs between agents with the same bug: the action, and the names of states and flags.
     fn general_title(&self) -> String {
         if self.finding["cause-key"]["library-bug"] == "false-flag-is-set" {
-            return "The library takes a flag for set although it is given as 0 or false".to_owned();
+            return "A flag that is given as 0 or false counts as set".to_owned();
         }
 
         let is_false_off = self.finding["symptom"] == "false-off";
@@ -183,6 +204,10 @@ impl UnsafeRecord {
                 .to_owned();
         }
 
+        if is_false_off && self.needs_wrong_plug() {
+            return "The agent reports a plug that does not exist as off".to_owned();
+        }
+
         let words = self.title.split_once("` ").map_or(self.title.as_str(), |(_action, words)| words);
         let state = format!("the state \"{}\"", self.state().unwrap_or_default());
         format!("The agent {}", words.replace(&state, "a state that means neither on nor off"))
@@ -190,16 +215,19 @@ impl UnsafeRecord {
 }
 
 fn situation(finding: &Value) -> Situation {
-    // A device answers that it has no such plug if the configuration names a wrong one.
-    let has_wrong_plug = text(&finding["fault-class"]).contains("plug-absent");
-
     if finding["asleep"] == true {
         Situation::Sleep
-    } else if has_wrong_plug || items(&finding["triggers"]).any(is_setting) {
+    } else if has_wrong_plug(finding) || items(&finding["triggers"]).any(is_setting) {
         Situation::Setting
     } else {
         Situation::Defaults
     }
+}
+
+fn has_wrong_plug(finding: &Value) -> bool {
+    // A device answers that it has no such plug if the configuration names a wrong one.
+    text(&finding["fault-class"]).contains("plug-absent")
+        || items(&finding["triggers"]).any(|it| it == "missing-plug")
 }
 
 /// Returns whether the configuration decides a condition.
@@ -207,7 +235,7 @@ fn is_setting(trigger: &Value) -> bool {
     if let Some(detail) = trigger["call"].as_str() {
         return !detail.starts_with("pacemaker");
     }
-    ["several-plugs", "missing-plug", "by-name", "other-device"].contains(&text(trigger))
+    ["several-plugs", "by-name", "other-device"].contains(&text(trigger))
         || trigger["option"].is_array()
         || trigger["login"].is_string()
         || trigger["shape"][0] == "names"
@@ -281,6 +309,24 @@ mod tests {
         assert_eq!(records("fence_a", &[plain.clone(), with_setting.clone()]).len(), 1);
         with_setting["place"]["line"] = 8.into();
         assert_eq!(records("fence_a", &[plain, with_setting]).len(), 2);
+    }
+
+    #[test]
+    fn a_plug_that_does_not_exist_is_one_bug_however_the_case_makes_it_missing() {
+        let false_off = |cause: &str, trigger: &str, fault: &str| {
+            json!({
+                "agent": "/opt/fence_a", "cause": cause, "harm": "unsafe", "symptom": "false-off", "basis": "documented",
+                "triggers": [trigger], "fault": fault, "fault-class": fault,
+            })
+        };
+
+        let found = records(
+            "fence_a",
+            &[false_off("C1", "missing-plug", ""), false_off("C2", "error", "plug-absent")],
+        );
+
+        assert_eq!(found.len(), 1);
+        assert!(found[0].needs_wrong_plug() && found[0].needs_only_call());
     }
 
     #[test]

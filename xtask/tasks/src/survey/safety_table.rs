@@ -119,32 +119,61 @@ fn bug_row(number: usize, bug: &UnsafeBug, pages: &TrackerPages) -> String {
     format!(
         "| [{number}](#bug-{number}) | {}. | {} | {} | {} | {page} |\n",
         cell(&bug.title),
-        describe_situation(bug.records[0].situation),
+        describe_needs(&bug.records[0]),
         agents(true),
         agents(false),
     )
 }
 
+/// Names the settings that a record needs, or else its situation.
+fn describe_needs(record: &UnsafeRecord) -> String {
+    let mut needs = Vec::from_iter(record.settings.iter().map(|(name, value)| format!("{name}={value}")));
+    needs.extend(record.several_plugs.then(|| "several plugs in one call".to_owned()));
+    needs.extend(record.needs_wrong_plug().then(|| "a wrong plug".to_owned()));
+
+    if needs.is_empty() { describe_situation(record.situation).to_owned() } else { needs.join(" and ") }
+}
+
 fn bug_section(number: usize, bug: &UnsafeBug) -> String {
     let mut section = format!("\n### Bug {number}\n\n{}.\n", bug.title);
     for record in &bug.records {
-        let line = record.line.as_ref().map(|line| format!(" ({line})")).unwrap_or_default();
+        let line = record
+            .line
+            .as_ref()
+            .map(|line| format!(" The result is decided at `{line}`."))
+            .unwrap_or_default();
         section += &format!(
-            "\n**{}** on {}: {}{line}. {}",
+            "\n**{}** on {}: {}.{line} {}",
             record.agent,
             record.device,
             record.title,
             how_real(record)
         );
-        section.extend(record.workaround.iter().map(|words| format!(" To avoid it, {words}.")));
+        section += &describe_workaround(record);
         section += &format!("\n\n```sh\n{}\n```\n", record.again);
     }
     section
 }
 
+fn describe_workaround(record: &UnsafeRecord) -> String {
+    let Some(words) = &record.workaround else { return String::new() };
+
+    let hint = if record.several_plugs {
+        " For two power supplies, put one fence device for each plug into the same fencing level."
+    } else if words.contains("=/") {
+        " That is the path on the emulated device; yours may differ."
+    } else {
+        ""
+    };
+    format!(" To avoid it, {words}.{hint}")
+}
+
 fn how_real(record: &UnsafeRecord) -> String {
     let sources = record.sources.join("; ");
     match record.basis.as_str() {
+        "seen" | "documented" if record.needs_only_call() => {
+            "The device works as usual, and the call alone shows it.".to_owned()
+        }
         "seen" if sources.is_empty() => "The condition was recorded from this product.".to_owned(),
         "seen" => format!("The condition was seen on this product: {sources}."),
         "documented" => format!("The condition is documented: {sources}."),
