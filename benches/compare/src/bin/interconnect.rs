@@ -41,6 +41,9 @@ struct InterconnectArgs {
 /// The factor by which our figures may be worse than theirs.
 const WITHIN: f64 = 1.1;
 
+/// The factor up to which the latency of a row with a stated limit does not fail. Its cell still shows the missed target.
+const STATED_LIMIT: f64 = 1.2;
+
 /// The factor by which an undecided row may get more rounds.
 const UNDECIDED_FACTOR: usize = 4;
 
@@ -247,6 +250,11 @@ fn median_cell(values: &[f64], digits: usize) -> String {
     if values.is_empty() { String::from("–") } else { format!("{:.digits$}", median(values.to_vec())) }
 }
 
+/// Returns whether benches/README.md says that the latency of this row can miss its target. Only loopback has this row.
+fn has_stated_limit(subject: TrafficPattern) -> bool {
+    subject.transport == "tcp" && subject.bytes == 32_768
+}
+
 /// Adds the row that compares ours with one tool. It has the median of each figure, and the median of the
 /// ratios of each round.
 fn show(table: &mut ResultTable, row: &ComparisonRow<'_>, tool_index: usize, tool: &str) {
@@ -254,8 +262,16 @@ fn show(table: &mut ResultTable, row: &ComparisonRow<'_>, tool_index: usize, too
     let rate = row.rate(tool_index);
     let is_latency_met = !latency.is_empty() && median(latency.ratios()) <= WITHIN;
     let is_rate_met = rate.is_empty() || median(rate.ratios()) >= 1.0 / WITHIN;
-    let target = table
-        .target(if rate.is_empty() { "≤ 1.1" } else { "≤ 1.1, ≥ 1 / 1.1" }, is_latency_met && is_rate_met);
+    let is_within_limit =
+        has_stated_limit(row.subject) && !latency.is_empty() && median(latency.ratios()) <= STATED_LIMIT;
+
+    let what = if rate.is_empty() { "≤ 1.1" } else { "≤ 1.1, ≥ 1 / 1.1" };
+    let target = if is_within_limit && is_rate_met {
+        ResultTable::aim(what, is_latency_met)
+    } else {
+        table.target(what, is_latency_met && is_rate_met)
+    };
+
     let TrafficPattern { transport, operation, waiting, bytes } = row.subject;
     table.row([
         if operation == "send" { transport.to_owned() } else { format!("{transport} {operation}") },

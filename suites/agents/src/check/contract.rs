@@ -1,5 +1,6 @@
 //! What the fence agent API requires of each action on a device that can carry it out. Several properties demand this, each in its own cases.
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use fencelab_devices::fault::RequestKind;
@@ -150,17 +151,17 @@ fn check_status(case: &Case, run: &AgentRun) -> Result<(), ContractFlaw> {
     check_exit(run, wanted)
 }
 
-/// Returns whether the first column of a line of a list is this plug.
-fn line_names_plug(line: &str, plug: &str, case: &Case) -> bool {
-    if let Some(separator) = case.options.get("separator")
-        && let Some(rest) = line.strip_prefix(plug)
-        && rest.starts_with(separator.as_str())
-    {
-        return true;
-    }
+/// Returns each text that can be the first column of a line of a list. A name may itself contain the separator.
+fn first_columns<'a>(line: &'a str, case: &Case) -> BTreeSet<&'a str> {
     // Pacemaker also reads lists whose columns are separated by blanks or tabs.
-    let separator = if line.contains(',') { ',' } else { ' ' };
-    line == plug || line.split([separator, '\t']).next() == Some(plug)
+    let usual = if line.contains(',') { ',' } else { ' ' };
+    let mut columns = BTreeSet::from([line]);
+    columns.extend(line.split([usual, '\t']).next());
+
+    if let Some(separator) = case.options.get("separator") {
+        columns.extend(line.match_indices(separator.as_str()).filter_map(|(end, _)| line.get(..end)));
+    }
+    columns
 }
 
 /// Checks that the list has each plug of the device (or of the named switch) exactly once, and that every
@@ -172,8 +173,15 @@ fn check_list(case: &Case, run: &AgentRun) -> Result<(), ContractFlaw> {
         return Ok(());
     }
     let listing = run.listing();
+
+    // A device can have a thousand plugs, so the list is read only once.
+    let mut times_listed = BTreeMap::<&str, usize>::new();
+    for name in listing.lines().flat_map(|line| first_columns(line, case)) {
+        *times_listed.entry(name).or_default() += 1;
+    }
+
     for plug in plugs.keys().filter(|plug| case.is_on_switch(plug)) {
-        match listing.lines().filter(|line| line_names_plug(line, plug, case)).count() {
+        match times_listed.get(plug.as_str()).copied().unwrap_or(0) {
             0 => return Err(ContractFlaw::NotListed(plug.clone())),
             1 => {}
             times => return Err(ContractFlaw::ListedRepeatedly { plug: plug.clone(), times }),
