@@ -38,7 +38,7 @@ pub(super) struct UnsafeRecord {
     /// The documents and reports that describe the condition.
     pub(super) sources: Vec<String>,
     pub(super) workaround: Option<String>,
-    workaround_option: Value,
+    pub(super) workaround_option: Value,
     /// The file and the line that decide it.
     pub(super) line: Option<String>,
     /// The command that shows it.

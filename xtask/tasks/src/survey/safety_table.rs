@@ -160,7 +160,7 @@ fn describe_workaround(record: &UnsafeRecord) -> String {
 
     let hint = if record.several_plugs {
         " For two power supplies, put one fence device for each plug into the same fencing level."
-    } else if words.contains("=/") {
+    } else if text(&record.workaround_option[1]).starts_with('/') {
         " That is the path on the emulated device; yours may differ."
     } else {
         ""
