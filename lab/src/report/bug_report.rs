@@ -8,7 +8,7 @@ use crate::highlight;
 use crate::terminal::harmless;
 
 /// The number of dialogue lines in a report, which are those around the marked ones.
-const DIALOGUE_LINES: usize = 30;
+const DIALOGUE_LINES: usize = 60;
 
 /// The number of lines that a report quotes from the end of the agent's output.
 const OUTPUT_LINES: usize = 10;
@@ -63,7 +63,10 @@ fn what_happens(finding: &Finding, agent: &str) -> String {
         prose(&finding.describe_triggers()),
         super::finding_text::describe_repetition(finding).map(|how| format!(" ({how})")).unwrap_or_default(),
     );
-    text.extend(super::place::sources(finding).map(|source| format!("\n\n{}.", prose(&source))));
+    text.extend(finding.condition_sources.iter().map(|it| {
+        let product = it.seen_on.as_ref().map(|product| format!(" (seen on {})", prose(product)));
+        format!("\n\nSource of the condition: {}{}.", prose(&it.source), product.unwrap_or_default())
+    }));
     text.extend(finding.place.iter().map(|place| {
         let file = place.path.rsplit('/').next().unwrap_or_default();
         format!("\n\nThe result is decided in line {} of {}.", place.line, span(file))
@@ -103,11 +106,11 @@ fn how_to_reproduce(finding: &Finding) -> String {
     };
     let mut steps = vec![format!("{setting}. This command repeats the case:\n\n{}", block(&finding.replay))];
     let mut facts = Vec::new();
-    facts.push(if finding.fault.is_empty() {
-        String::from("The device is healthy.")
-    } else {
-        format!("The injected fault is {}.", span(&finding.fault))
-    });
+    if !finding.fault.is_empty() {
+        facts.push(format!("The injected fault is {}.", span(&finding.fault)));
+    } else if finding.shape.is_empty() {
+        facts.push(String::from("The device is healthy."));
+    }
     if !finding.options.is_empty() {
         facts.push(format!(
             "Options besides the address and the login: {}.",
@@ -115,7 +118,7 @@ fn how_to_reproduce(finding: &Finding) -> String {
         ));
     }
     if !finding.shape.is_empty() {
-        facts.push(format!("The device differs from its description: {}.", span(&finding.shape)));
+        facts.push(format!("The emulated device is changed by {}.", span(&finding.shape)));
     }
     if let Some(impostor) = &finding.impostor {
         facts.push(format!("Another device ({}) answers at the address.", prose(impostor)));
@@ -149,11 +152,15 @@ fn how_to_reproduce(finding: &Finding) -> String {
 
 /// Lists what the device reported about the plug, and quotes the dialogue around its first marked line.
 fn wire(finding: &Finding) -> String {
-    let lines = marked_dialogue::lines(finding);
+    let mut lines = marked_dialogue::lines(finding);
     if lines.is_empty() {
         return String::from("No messages were exchanged.");
     }
-    let reported: Vec<String> = finding
+    if lines.len() > DIALOGUE_LINES {
+        lines.retain(|line| line.is_marked() || !line.is_about_session);
+    }
+
+    let mut reported: Vec<String> = finding
         .told
         .iter()
         .filter(|reported| marked_dialogue::is_relevant(finding, reported))
@@ -167,6 +174,7 @@ fn wire(finding: &Finding) -> String {
             )
         })
         .collect();
+    reported.dedup();
     let mut text = match reported.as_slice() {
         [] => String::from("No answer of the device was about the plug's power."),
         reported => reported.iter().take(DIALOGUE_LINES).cloned().collect::<Vec<_>>().join("\n"),
@@ -176,7 +184,7 @@ fn wire(finding: &Finding) -> String {
     let first_marked = lines.iter().position(marked_dialogue::MarkedLine::is_marked).unwrap_or(lines.len());
     let start =
         first_marked.saturating_sub(DIALOGUE_LINES * 2 / 3).min(lines.len().saturating_sub(DIALOGUE_LINES));
-    let mut dialogue = Vec::new();
+    let mut dialogue = Vec::from_iter((start > 0).then(|| format!("  ({start} earlier lines are left out)")));
     for line in lines.iter().skip(start).take(DIALOGUE_LINES) {
         let note = line.note.as_ref().map(|note| format!("   <- {note}")).unwrap_or_default();
         dialogue.push(format!("{} {}{note}", if line.is_marked() { ">" } else { " " }, line.text));

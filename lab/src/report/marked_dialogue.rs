@@ -38,6 +38,8 @@ pub(crate) struct MarkedLine {
     pub(crate) text: String,
     /// Whether the event may report a power state, as far as a single event shows that.
     may_report_state: bool,
+    /// Whether the event only opens or closes a session.
+    pub(crate) is_about_session: bool,
     /// Its role in the finding.
     pub(crate) sign: LineRole,
     /// The highlighted part, and its bytes.
@@ -66,7 +68,10 @@ pub(crate) fn lines(finding: &Finding) -> Vec<MarkedLine> {
         } else {
             message(event).is_none_or(|(protocol, value)| protocol.may_report_state(value))
         };
-        lines.push(MarkedLine::from_dialogue(line, over_http.contains(&line.session), may_report_state));
+        lines.push(MarkedLine {
+            is_about_session: matches!(event.kind, EventKind::Open(_) | EventKind::Close(_)),
+            ..MarkedLine::from_dialogue(line, over_http.contains(&line.session), may_report_state)
+        });
     }
 
     let end = events.iter().position(is_end).unwrap_or(events.len());
@@ -255,6 +260,7 @@ impl MarkedLine {
             text: format!("{:>10.6} {sender} {indented}", line.at.as_secs_f64()),
             words,
             may_report_state,
+            is_about_session: false,
             sign: LineRole::Plain,
             offence: None,
             note: None,
@@ -269,6 +275,7 @@ impl MarkedLine {
             text: words.clone(),
             words,
             may_report_state: false,
+            is_about_session: false,
             sign: LineRole::Plain,
             offence: None,
             note: None,

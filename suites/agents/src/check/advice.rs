@@ -94,6 +94,7 @@ fn is_about_login(condition: &Condition) -> bool {
 
 /// Returns what the action of a finding does wrong, in words that follow its name.
 pub fn symptom(finding: &Finding) -> &'static str {
+    let is_false_off = finding.symptom == Some(Symptom::FalseOff);
     match finding.class {
         BreachClass::Improvement => "does better than in the earlier version",
         BreachClass::CheckOnHardware => {
@@ -102,7 +103,9 @@ pub fn symptom(finding: &Finding) -> &'static str {
         BreachClass::Change if finding.symptom != Some(Symptom::Slower) => {
             "behaves differently from the earlier version"
         }
-        _ if finding.asleep && finding.symptom == Some(Symptom::FalseOff) => "reports a node as off",
+        _ if is_false_off && finding.asleep => "reports a node as off",
+        // A plug that does not exist has no running node.
+        _ if is_false_off && finding.triggers.contains(&Condition::MissingPlug) => "reports \"off\"",
         _ => finding.symptom.map_or("breaks a rule", Symptom::describe),
     }
 }
@@ -197,8 +200,8 @@ fn general(class: BreachClass, action: Action) -> &'static AgentAdvice {
         },
         (BreachClass::WrongPlug, _) => &AgentAdvice {
             should: "switch only the plug that it was asked for",
-            why: "Only the plug that was asked for may change. Any other one feeds a node that nobody wanted to \
-                  fence.",
+            why: "Only the node that was asked for may lose or regain its power or its disks. The cluster does not \
+                  learn of a change to any other.",
         },
         (BreachClass::Leak, _) => &AgentAdvice {
             should: "pass secrets on by standard input, the environment or a private file, and never print them",

@@ -83,7 +83,7 @@ macro_rules! symptoms {
 
 symptoms! {
     FalseOff Unsafe "reports a running node as off",
-    WrongNode Unsafe "switches a node that was not named",
+    WrongNode Unsafe "acts on a node that was not named",
     UndoesFencing Unsafe "switches a node on that must stay off",
     Fails Unreliable "fails",
     FalseOn Unreliable "reports a stopped node as running",

@@ -4,6 +4,7 @@
 //! use the name of a quirk, a variant or a fault.
 
 use fencelab_devices::fault::{Fault, FaultKind};
+use fencelab_devices::shape::SiteVariation;
 
 use crate::model::condition::{self, Condition};
 use crate::model::finding::Finding;
@@ -21,7 +22,7 @@ impl Finding {
         for trigger in &self.triggers {
             match self.describe_event(trigger, &faults) {
                 Some(event) => events.push(event),
-                None => settings.push(describe_setting(trigger)),
+                None => settings.push(self.describe_setting(trigger)),
             }
         }
 
@@ -53,6 +54,11 @@ impl Finding {
             (_, Some(FaultKind::Flap(_))) => "the plug returns to its old state by itself",
             (_, Some(FaultKind::Refuse | FaultKind::OneSession)) => "the device refuses the login",
             (_, Some(FaultKind::Close)) => "the device closes the connection",
+            (_, Some(FaultKind::Empty | FaultKind::Short(0))) => "the answer is empty",
+            (_, Some(FaultKind::Longer(_))) => "the answer has more content than was asked for",
+            (_, Some(FaultKind::Error(name))) if name.starts_with("http-3") => {
+                "the device answers with a redirect"
+            }
             (Condition::Relay, _) => "the device accepts the command but does something else",
             (Condition::NoState, _) => "the answer names neither on nor off",
             (Condition::Error, _) => "the device answers with an error",
@@ -66,13 +72,19 @@ impl Finding {
         };
         Some(words.to_owned())
     }
-}
 
-fn describe_setting(trigger: &Condition) -> String {
-    match trigger {
-        Condition::Shape(kind, _) if kind == "names" => "with certain names of plugs".to_owned(),
-        Condition::Shape(kind, _) if kind == "plugs" => "on a model with another number of plugs".to_owned(),
-        other => other.to_string(),
+    fn describe_setting(&self, trigger: &Condition) -> String {
+        match trigger {
+            Condition::Shape(kind, _) if kind == "names" => "with certain names of plugs".to_owned(),
+            Condition::Shape(kind, _) if kind == "plugs" => {
+                match self.shape.parse::<SiteVariation>().ok().and_then(|shape| shape.plugs) {
+                    Some(1) => "on a model with one plug".to_owned(),
+                    Some(count) => format!("on a model with {count} plugs"),
+                    None => "on a model with another number of plugs".to_owned(),
+                }
+            }
+            other => other.to_string(),
+        }
     }
 }
 
@@ -80,6 +92,7 @@ fn describe_setting(trigger: &Condition) -> String {
 mod tests {
     use super::*;
     use crate::model::basis::ConditionSource;
+    use crate::model::harm::Symptom;
 
     #[test]
     fn a_title_says_what_happens_after_the_settings() {
@@ -92,6 +105,30 @@ mod tests {
             finding.describe_triggers(),
             "with method=cycle, if the device accepts the command but does not carry it out"
         );
+    }
+
+    #[test]
+    fn a_title_is_as_exact_as_its_case() {
+        for (trigger, fault, shape, expected) in [
+            (Condition::Error, "error(http-302)", "", "if the device answers with a redirect"),
+            (Condition::Error, "error(http-500)", "", "if the device answers with an error"),
+            (Condition::NoState, "empty", "", "if the answer is empty"),
+            (Condition::of_shape("plugs=24"), "", "plugs=24", "on a model with 24 plugs"),
+        ] {
+            let (fault, shape) = (fault.to_owned(), shape.to_owned());
+            let finding = Finding { triggers: vec![trigger], fault, shape, ..Finding::for_test() };
+            assert_eq!(finding.describe_triggers(), expected);
+        }
+    }
+
+    #[test]
+    fn a_plug_that_does_not_exist_has_no_running_node() {
+        let finding = Finding {
+            triggers: vec![Condition::MissingPlug],
+            symptom: Some(Symptom::FalseOff),
+            ..Finding::for_test()
+        };
+        assert_eq!(finding.title(), "`off` reports \"off\" for a plug that the device does not have");
     }
 
     #[test]

@@ -100,7 +100,8 @@ pub(super) fn add(
                     && let Some(code) = codes.first()
                 {
                     let seen = SnmpAppearance { object, shown: Ok(code.clone()) };
-                    state(&mut parts.states, name, family).seen.push(seen);
+                    let source = family.sources.first().map(|source| format!("{source}, {}", column.name));
+                    state(&mut parts.states, name, source).seen.push(seen);
                 }
             }
         }
@@ -177,7 +178,7 @@ fn outlets(families: &[Cow<'_, MibFamily>], plant: &PlantSpec) -> Result<Vec<Out
 }
 
 /// Returns the state of this name, and adds it if it is new.
-fn state<'a>(states: &'a mut Vec<SnmpState>, name: &str, family: &MibFamily) -> &'a mut SnmpState {
+fn state<'a>(states: &'a mut Vec<SnmpState>, name: &str, source: Option<String>) -> &'a mut SnmpState {
     let at = states.iter().position(|known| known.state.name == name).unwrap_or_else(|| {
         let means = match OutletState::named(name) {
             OutletState::On => StateMeaning::On,
@@ -188,10 +189,10 @@ fn state<'a>(states: &'a mut Vec<SnmpState>, name: &str, family: &MibFamily) -> 
         states.len() - 1
     });
 
-    // An agent may read the state from any family of the device, so it cites them all.
+    // An agent may read the state from any column of the device, so it cites them all.
     let cited = &mut states[at].state.source;
-    if let Some(source) = family.sources.first().filter(|source| !cited.contains(*source)) {
-        *cited = if cited.is_empty() { source.clone() } else { format!("{cited}; {source}") };
+    if let Some(source) = source.filter(|source| !cited.contains(source)) {
+        *cited = if cited.is_empty() { source } else { format!("{cited}; {source}") };
     }
     &mut states[at]
 }
