@@ -3,6 +3,7 @@
 //! Each agent's report is kept in `target/survey`, together with the build of fencelab that has made it. An interrupted campaign
 //! goes on with that build, for the agents whose reports are missing.
 
+mod cause_notes;
 mod known_bugs;
 mod records;
 mod replays;
@@ -16,6 +17,7 @@ use anyhow::Context;
 use fencelab_base::parallel;
 use serde_json::Value;
 
+use self::cause_notes::CauseNotes;
 use self::replays::RecordedCases;
 use crate::step::{output, workspace_root};
 use crate::{newest, tools};
@@ -91,12 +93,14 @@ pub(crate) fn safety(build: fn() -> anyhow::Result<PathBuf>) -> anyhow::Result<(
 
     // The campaign takes hours, so the files first get what an interrupted one has found.
     let recorded = RecordedCases::load()?;
+    let notes = CauseNotes::load()?;
     let old_page = std::fs::read_to_string(workspace_root().join(TABLE))?;
     for missing in [MissingReports::Replay(&recorded), MissingReports::Make] {
         let mut agents = newest.survey(&program, missing)?;
         agents.extend(compiled.survey(&program, missing)?);
 
-        let bugs = records::by_bug(agents.iter().flat_map(records::of_agent));
+        let records = agents.iter().flat_map(records::of_agent);
+        let bugs = records::by_bug(records.map(|record| record.with_note(&notes)));
         let pages = tracker_pages::write(&program, &bugs)?;
         write(TABLE, &safety_table::render(&newest.version, &agents, (&bugs, &pages), &old_page))?;
         write(RECORDS, &records::render(&bugs)?)?;

@@ -3,7 +3,10 @@
 use serde::Serialize;
 use serde_json::Value;
 
+use super::cause_notes::{self, CauseNote, CauseNotes};
 use super::{SurveyedAgent, file_name, items, rank_of_use, text};
+
+const OTHER_STATE: &str = "a state that means neither on nor off";
 
 /// What a cluster needs to meet a bug. The most common situation sorts first.
 #[derive(Clone, Copy, Debug, Eq, Ord, PartialEq, PartialOrd, Serialize)]
@@ -46,6 +49,8 @@ pub(super) struct UnsafeRecord {
     /// The finding from which the record was made.
     #[serde(skip)]
     pub(super) finding: Value,
+    #[serde(skip)]
+    pub(super) note: Option<CauseNote>,
 }
 
 /// The same bug in one or more agents.
@@ -124,7 +129,33 @@ impl UnsafeRecord {
             line: place["line"].as_u64().map(|line| format!("{}:{line}", file_name(&place["path"]))),
             again: text(&finding["replay"]).replace(text(&finding["agent"]), name),
             finding: finding.clone(),
+            note: None,
         }
+    }
+
+    pub(super) fn with_note(self, notes: &CauseNotes) -> Self {
+        let note = notes.find(&self.release, &self.agent, &self.title);
+        if note.is_none() {
+            println!("{} has no note for {}: {}", cause_notes::FILE, self.agent, self.title);
+        }
+        UnsafeRecord { note, ..self }
+    }
+
+    /// Returns its title for the page. A document names a state, but seldom says whether the node runs in it.
+    pub(super) fn careful_title(&self) -> String {
+        match self.state() {
+            Some(_) => self.title.replace("a running node as off", "a node as off without proof"),
+            None => self.title.clone(),
+        }
+    }
+
+    /// Returns the line to change, or else the one that decides the result.
+    pub(super) fn best_line(&self) -> Option<&str> {
+        self.note.as_ref().map(|note| note.line.as_str()).or(self.line.as_deref())
+    }
+
+    pub(super) fn advises_builtin_agent(&self) -> bool {
+        self.workaround.as_ref().is_some_and(|words| words.starts_with("use fencelab's"))
     }
 
     /// Removes the workaround if its setting makes the agent unsafe in another case of the report.
@@ -155,9 +186,9 @@ impl UnsafeRecord {
         let has_same_title = self.general_title() == other.general_title();
         let has_same_settings = self.rank_of_basis() <= other.rank_of_basis()
             && (&self.settings, self.several_plugs) == (&other.settings, other.several_plugs);
-        let has_same_case = self.finding["triggers"] == other.finding["triggers"]
-            && self.finding["fault"] == other.finding["fault"]
-            && self.finding["symptom"] == other.finding["symptom"];
+        let has_same = |key: &str| self.finding[key] == other.finding[key];
+        let has_same_case =
+            has_same("triggers") && has_same("fault") && (has_same("symptom") || has_same("plugs"));
 
         adds_nothing
             || has_same_case
@@ -191,7 +222,8 @@ impl UnsafeRecord {
 
     /// Returns the title without what differs between agents with the same bug: the action, and the names of states and flags.
     fn general_title(&self) -> String {
-        if self.finding["cause-key"]["library-bug"] == "false-flag-is-set" {
+        // If it does not help to leave the flag out, the agent has a reason of its own.
+        if self.finding["cause-key"]["library-bug"] == "false-flag-is-set" && self.workaround.is_some() {
             return "A flag that is given as 0 or false counts as set".to_owned();
         }
 
@@ -199,7 +231,8 @@ impl UnsafeRecord {
         if is_false_off && self.situation == Situation::Sleep {
             return "The agent takes a paused, suspended or hibernated machine for off".to_owned();
         }
-        if is_false_off && self.settings.iter().any(|(name, value)| name == "method" && value == "cycle") {
+        let is_cycle = self.settings.iter().any(|(name, value)| name == "method" && value == "cycle");
+        if is_false_off && is_cycle && !self.needs_only_call() {
             return "With method=cycle, the agent reports a reboot without checking that the power went off"
                 .to_owned();
         }
@@ -208,9 +241,13 @@ impl UnsafeRecord {
             return "The agent reports a plug that does not exist as off".to_owned();
         }
 
+        if is_false_off && self.finding["fault"] == "state-unknown" && self.has_source() {
+            return format!("The agent reports a running node as off if the device reports {OTHER_STATE}");
+        }
+
         let words = self.title.split_once("` ").map_or(self.title.as_str(), |(_action, words)| words);
         let state = format!("the state \"{}\"", self.state().unwrap_or_default());
-        format!("The agent {}", words.replace(&state, "a state that means neither on nor off"))
+        format!("The agent {}", words.replace(&state, OTHER_STATE))
     }
 }
 

@@ -69,8 +69,9 @@ pub(super) fn render(
     page.extend(rows.into_iter().map(|row| row.text));
     page += &untested(agents);
 
-    page += "\n## Each bug in detail\n";
-    page.extend(bugs.iter().enumerate().map(|(index, bug)| bug_section(index + 1, bug)));
+    page += "\n## Each bug in detail\n\nThe command below each agent shows its bug. The explanations beside the line numbers are \
+             model-labelled: a model wrote them from the agents' source.\n";
+    page.extend(bugs.iter().enumerate().map(|(index, bug)| bug_section(index + 1, bug, version)));
     page
 }
 
@@ -134,29 +135,29 @@ fn describe_needs(record: &UnsafeRecord) -> String {
     if needs.is_empty() { describe_situation(record.situation).to_owned() } else { needs.join(" and ") }
 }
 
-fn bug_section(number: usize, bug: &UnsafeBug) -> String {
+fn bug_section(number: usize, bug: &UnsafeBug, version: &str) -> String {
     let mut section = format!("\n### Bug {number}\n\n{}.\n", bug.title);
     for record in &bug.records {
-        let line = record
-            .line
-            .as_ref()
-            .map(|line| format!(" The result is decided at `{line}`."))
-            .unwrap_or_default();
-        section += &format!(
-            "\n**{}** on {}: {}.{line} {}",
-            record.agent,
-            record.device,
-            record.title,
-            how_real(record)
-        );
-        section += &describe_workaround(record);
-        section += &format!("\n\n```sh\n{}\n```\n", record.again);
+        let release = if record.release == version { String::new() } else { format!(" {}", record.release) };
+        section +=
+            &format!("\n**{}**{release} on {}: {}.\n\n", record.agent, record.device, record.careful_title());
+
+        let facts = [describe_cause(record), Some(how_real(record)), describe_workaround(record)];
+        section.extend(facts.into_iter().flatten().map(|fact| format!("- {fact}\n")));
+        section += &format!("\n```sh\n{}\n```\n", record.again);
     }
     section
 }
 
-fn describe_workaround(record: &UnsafeRecord) -> String {
-    let Some(words) = &record.workaround else { return String::new() };
+fn describe_cause(record: &UnsafeRecord) -> Option<String> {
+    match &record.note {
+        Some(note) => Some(format!("`{}`: {}", note.line, note.text)),
+        None => Some(format!("The result is decided at `{}`.", record.line.as_ref()?)),
+    }
+}
+
+fn describe_workaround(record: &UnsafeRecord) -> Option<String> {
+    let words = record.workaround.as_ref()?;
 
     let hint = if record.several_plugs {
         " For two power supplies, put one fence device for each plug into the same fencing level."
@@ -165,7 +166,7 @@ fn describe_workaround(record: &UnsafeRecord) -> String {
     } else {
         ""
     };
-    format!(" To avoid it, {words}.{hint}")
+    Some(format!("To avoid it, {words}.{hint}"))
 }
 
 fn how_real(record: &UnsafeRecord) -> String {
@@ -177,8 +178,8 @@ fn how_real(record: &UnsafeRecord) -> String {
         "seen" if sources.is_empty() => "The condition was recorded from this product.".to_owned(),
         "seen" => format!("The condition was seen on this product: {sources}."),
         "documented" => format!("The condition is documented: {sources}."),
-        "seen-elsewhere" => format!("The condition was seen only on another product: {sources}."),
-        _ => "The condition is merely possible.".to_owned(),
+        _ => "The condition is merely possible: we know of no source that describes it for this product."
+            .to_owned(),
     }
 }
 

@@ -81,22 +81,27 @@ fn reproducer(program: &Path, record: &UnsafeRecord) -> anyhow::Result<Option<St
 
 fn page(bug: &UnsafeBug, record: &UnsafeRecord, reproducer: &str) -> anyhow::Result<String> {
     let mut saved = saved_report(record)?.replace("env PYTHONPATH=<PYTHONPATH> ", "");
-    if record.workaround.is_none()
+    // Another agent is of no use to the makers of this one.
+    if (record.workaround.is_none() || record.advises_builtin_agent())
         && let Some((start, end)) = saved.find("## Workaround").zip(saved.find("## Versions"))
     {
         saved.replace_range(start..end, "");
+    }
+    if let Some(note) = &record.note {
+        let cause = format!("\n## Cause\n\n`{}`: {}\n\n## What happens\n", note.line, note.text);
+        saved = saved.replacen("\n## What happens\n", &cause, 1);
     }
     // The last section tells a user of fencelab how to make the reproducer.
     let (report, _) = saved.split_once("\n## Without fencelab").unwrap_or((&saved, ""));
 
     let mut page = format!("{report}- fence-agents {}\n", record.release);
     let others = bug.records.iter().filter(|other| other.agent != record.agent && other.has_source());
-    let others = Vec::from_iter(others.map(|other| match &other.line {
+    let others = Vec::from_iter(others.map(|other| match other.best_line() {
         Some(line) => format!("{} (`{line}`)", other.agent),
         None => other.agent.clone(),
     }));
     if !others.is_empty() {
-        page += &format!("\n## Other agents\n\nThese behave in the same way: {}.\n", others.join(", "));
+        page += &format!("\n## Other agents\n\nThese have a similar bug: {}.\n", others.join(", "));
     }
 
     page += &format!(
