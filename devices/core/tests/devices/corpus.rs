@@ -1,6 +1,7 @@
 //! Checks that every device folder of the corpus loads.
 
-use fencelab_devices::{DeviceSpec, corpus};
+use fencelab_devices::rule::StateMeaning;
+use fencelab_devices::{ConsoleFace, DeviceSpec, HttpFace, corpus};
 use fencelab_transcript::{EventKind, MessageBody, Side, TranscriptEvent};
 use std::path::Path;
 use std::time::Duration;
@@ -26,7 +27,24 @@ fn every_folder_of_the_corpus_loads() {
         let spec = spec.unwrap_or_else(|error| panic!("{error}"));
         assert_eq!(spec.id, folder.id);
         assert!(spec.states().count() >= 2, "{}", spec.id);
+        assert_eq!(misleading_state(&spec), None, "{}", spec.id);
     }
+}
+
+/// Returns a state whose word is also shown while the plug still has the other power. An agent that believes it would be blamed.
+fn misleading_state(spec: &DeviceSpec) -> Option<String> {
+    let of_console = spec.endpoint::<ConsoleFace>().map(|(_, face)| face.console.clone());
+    let console = of_console.or_else(|| spec.endpoint::<HttpFace>().map(|(_, face)| face.console.clone()))?;
+
+    let misleading = console.states.iter().find(|documented| {
+        let too_early = match documented.state.means {
+            StateMeaning::On => &console.words.turning_on,
+            StateMeaning::Off => &console.words.turning_off,
+            StateMeaning::Neither => &None,
+        };
+        documented.seen.iter().any(|seen| too_early.as_ref() == Some(&seen.shows))
+    });
+    misleading.map(|documented| documented.state.name.clone())
 }
 
 #[test]

@@ -25,6 +25,7 @@ struct Entry {
     words: String,
     file: Option<String>,
     lines: BTreeMap<String, u32>,
+    title: Option<String>,
     text: String,
 }
 
@@ -33,6 +34,8 @@ struct Entry {
 pub(super) struct CauseNote {
     /// The file and the line to change.
     pub(super) line: String,
+    /// A title that is more exact than the one of the run.
+    pub(super) title: Option<String>,
     pub(super) text: String,
 }
 
@@ -50,7 +53,11 @@ impl CauseNotes {
 
         self.cause.iter().filter(|entry| title.contains(&entry.words)).find_map(|entry| {
             let (file, line) = (entry.file.as_deref().unwrap_or(agent), entry.lines.get(agent)?);
-            Some(CauseNote { line: format!("{file}:{line}"), text: entry.text.clone() })
+            Some(CauseNote {
+                line: format!("{file}:{line}"),
+                title: entry.title.clone(),
+                text: entry.text.clone(),
+            })
         })
     }
 }
@@ -82,8 +89,9 @@ mod tests {
 
         for entry in CauseNotes::load().unwrap().cause {
             for agent in entry.lines.keys() {
-                let fits = |it: &Value| it["agent"] == **agent && text(&it["title"]).contains(&entry.words);
-                assert!(records.iter().any(fits), "{FILE}: {agent} has no record with \"{}\"", entry.words);
+                let words = entry.title.as_ref().unwrap_or(&entry.words);
+                let fits = |it: &Value| it["agent"] == **agent && text(&it["title"]).contains(words);
+                assert!(records.iter().any(fits), "{FILE}: {agent} has no record with \"{words}\"");
             }
         }
     }

@@ -7,6 +7,7 @@ use super::cause_notes::{self, CauseNote, CauseNotes};
 use super::{SurveyedAgent, file_name, items, rank_of_use, text};
 
 const OTHER_STATE: &str = "a state that means neither on nor off";
+const UNPROVEN_OFF: &str = "a node as off without proof";
 
 /// What a cluster needs to meet a bug. The most common situation sorts first.
 #[derive(Clone, Copy, Debug, Eq, Ord, PartialEq, PartialOrd, Serialize)]
@@ -68,7 +69,7 @@ pub(super) fn of_agent(agent: &SurveyedAgent) -> Vec<UnsafeRecord> {
             items(&report["findings"]).filter(|it| it["cause"] == cause["id"] && it["harm"] == "unsafe");
         let records = findings.map(|finding| UnsafeRecord::new(agent, finding).without_trade(report));
         // The report has the gravest finding first, and the first of equal ones wins.
-        records.min_by_key(|record| (record.rank_of_basis(), record.situation))
+        records.min_by_key(|record| (record.rank_of_basis(), record.situation, record.rank_of_case()))
     };
     let reports = agent.report.iter().chain(&agent.replays);
     let causes = reports.flat_map(|report| items(&report["causes"]).map(move |cause| (report, cause)));
@@ -117,7 +118,7 @@ impl UnsafeRecord {
             names: agent.names.clone(),
             release: agent.version.clone(),
             device: text(&finding["device"]).to_owned(),
-            title: text(&finding["title"]).to_owned(),
+            title: title(finding),
             action: text(&finding["action"]).to_owned(),
             situation: situation(finding),
             settings: options.map(|it| (text(&it[0]).to_owned(), text(&it[1]).to_owned())).collect(),
@@ -138,15 +139,8 @@ impl UnsafeRecord {
         if note.is_none() {
             println!("{} has no note for {}: {}", cause_notes::FILE, self.agent, self.title);
         }
-        UnsafeRecord { note, ..self }
-    }
-
-    /// Returns its title for the page. A document names a state, but seldom says whether the node runs in it.
-    pub(super) fn careful_title(&self) -> String {
-        match self.state() {
-            Some(_) => self.title.replace("a running node as off", "a node as off without proof"),
-            None => self.title.clone(),
-        }
+        let title = note.as_ref().and_then(|note| note.title.clone()).unwrap_or(self.title);
+        UnsafeRecord { note, title, ..self }
     }
 
     /// Returns the line to change, or else the one that decides the result.
@@ -215,9 +209,14 @@ impl UnsafeRecord {
         }
     }
 
+    /// Ranks a case by how easily a reader can follow it: the call alone, a named state, and then any other fault.
+    fn rank_of_case(&self) -> (bool, bool) {
+        (!self.needs_only_call(), self.state().is_none())
+    }
+
     /// Returns the name of the state that the device reports in its case.
     pub(super) fn state(&self) -> Option<&str> {
-        text(&self.finding["fault"]).strip_prefix("state(")?.split(')').next()
+        state(&self.finding)
     }
 
     /// Returns the title without what differs between agents with the same bug: the action, and the names of states and flags.
@@ -242,13 +241,26 @@ impl UnsafeRecord {
         }
 
         if is_false_off && self.finding["fault"] == "state-unknown" && self.has_source() {
-            return format!("The agent reports a running node as off if the device reports {OTHER_STATE}");
+            return format!("The agent reports {UNPROVEN_OFF} if the device reports {OTHER_STATE}");
         }
 
         let words = self.title.split_once("` ").map_or(self.title.as_str(), |(_action, words)| words);
         let state = format!("the state \"{}\"", self.state().unwrap_or_default());
         format!("The agent {}", words.replace(&state, OTHER_STATE))
     }
+}
+
+/// Returns the title of a record. A document names a state, but seldom says whether the node runs in it.
+fn title(finding: &Value) -> String {
+    let title = text(&finding["title"]).replace("does not have and with", "does not have, with");
+    match state(finding) {
+        Some(_) => title.replace("a running node as off", UNPROVEN_OFF),
+        None => title,
+    }
+}
+
+fn state(finding: &Value) -> Option<&str> {
+    text(&finding["fault"]).strip_prefix("state(")?.split(')').next()
 }
 
 fn situation(finding: &Value) -> Situation {
@@ -332,6 +344,42 @@ mod tests {
         assert_eq!(bugs.len(), 1);
         assert_eq!(bugs[0].records[0].names, ["fence_ipmilan"]);
         assert!(bugs[0].title.ends_with("if the device reports a state that means neither on nor off"));
+    }
+
+    #[test]
+    fn a_state_does_not_prove_that_the_node_runs() {
+        let found = records("fence_a", &[finding("busy", "documented", false)]);
+
+        assert!(found[0].title.starts_with("`off` reports a node as off without proof if"));
+    }
+
+    #[test]
+    fn a_false_flag_is_the_bug_of_the_library_only_if_it_helps_to_leave_the_flag_out() {
+        let mut own = finding("busy", "documented", false);
+        own["cause-key"] = json!({"library-bug": "false-flag-is-set"});
+        let mut of_library = own.clone();
+        of_library["workaround"] = "leave missing_as_off out".into();
+
+        let is_about_flag = |finding| records("fence_a", &[finding])[0].general_title().starts_with("A flag");
+
+        assert!(is_about_flag(of_library));
+        assert!(!is_about_flag(own));
+    }
+
+    #[test]
+    fn two_symptoms_of_one_case_are_one_record() {
+        let false_off = json!({
+            "agent": "/opt/fence_a", "cause": "C1", "harm": "unsafe", "basis": "documented", "triggers": ["error"],
+            "fault": "error(busy)", "plugs": ["1"], "symptom": "false-off", "title": "`off` reports a running node as off",
+        });
+        let mut wrong_node = false_off.clone();
+        wrong_node["cause"] = "C2".into();
+        wrong_node["symptom"] = "wrong-node".into();
+        wrong_node["title"] = "`off` acts on a node that was not named".into();
+
+        assert_eq!(records("fence_a", &[false_off.clone(), wrong_node.clone()]).len(), 1);
+        wrong_node["plugs"] = json!(["2"]);
+        assert_eq!(records("fence_a", &[false_off, wrong_node]).len(), 2);
     }
 
     #[test]

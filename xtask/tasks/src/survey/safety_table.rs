@@ -11,6 +11,7 @@ const METHOD: &str = "\
 the first of these three groups that applies, and only for a condition that is documented for its product or was seen there.
 With default options, most bugs still need a failure or an unusual state of the device. A paused, suspended or hibernated
 machine counts as running, because it can go on with its old memory; some maintainers see that differently.
+For a state such as \"unknown\", the source shows that the device can report it, and not that the node then runs.
 
 *Possibly unsafe* means that only [conditions without such a source](reference/findings.md#how-real-a-condition-is) showed a bug.
 *Safe* means that no case of the complete set showed one. Each [workaround](agents/report.md#workarounds) was played.
@@ -69,8 +70,9 @@ pub(super) fn render(
     page.extend(rows.into_iter().map(|row| row.text));
     page += &untested(agents);
 
-    page += "\n## Each bug in detail\n\nThe command below each agent shows its bug. The explanations beside the line numbers are \
-             model-labelled: a model wrote them from the agents' source.\n";
+    page += "\n## Each bug in detail\n\nThe command below each agent shows its bug. The explanations beside the line numbers, and a few \
+             titles, are model-labelled: a model wrote them from the agents' source. What follows the name of a document is \
+             our reading of it, and no quotation.\n";
     page.extend(bugs.iter().enumerate().map(|(index, bug)| bug_section(index + 1, bug, version)));
     page
 }
@@ -139,8 +141,7 @@ fn bug_section(number: usize, bug: &UnsafeBug, version: &str) -> String {
     let mut section = format!("\n### Bug {number}\n\n{}.\n", bug.title);
     for record in &bug.records {
         let release = if record.release == version { String::new() } else { format!(" {}", record.release) };
-        section +=
-            &format!("\n**{}**{release} on {}: {}.\n\n", record.agent, record.device, record.careful_title());
+        section += &format!("\n**{}**{release} on {}: {}.\n\n", record.agent, record.device, record.title);
 
         let facts = [describe_cause(record), Some(how_real(record)), describe_workaround(record)];
         section.extend(facts.into_iter().flatten().map(|fact| format!("- {fact}\n")));
@@ -178,7 +179,7 @@ fn how_real(record: &UnsafeRecord) -> String {
         "seen" if sources.is_empty() => "The condition was recorded from this product.".to_owned(),
         "seen" => format!("The condition was seen on this product: {sources}."),
         "documented" => format!("The condition is documented: {sources}."),
-        _ => "The condition is merely possible: we know of no source that describes it for this product."
+        _ => "This is merely possible: we know of no source that shows a node of this product to be harmed in this way."
             .to_owned(),
     }
 }

@@ -30,7 +30,6 @@ findings! {
         fence_raritan_px3_off + reproducer
         fence_raritan_px3_list + reproducer
         fence_drac5_list_status + reproducer
-        fence_lpar_on_done_late_15s
         fence_brocade_off_no_crash + reproducer
         fence_sanbox2_off_no_crash + reproducer
     }
