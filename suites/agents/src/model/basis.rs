@@ -266,7 +266,7 @@ mod tests {
             assert!(sources[0].source.contains(document), "{sources:?}");
         }
 
-        let (case, spec) = in_corpus("oracle/vm-manager", "", "state(suspended)");
+        let (case, spec) = in_corpus("skala/r", "", "state(node-offline)");
         assert_eq!(of_case(&case, &spec), Possible, "only the agent has this state");
     }
 
