@@ -9,6 +9,7 @@
 
 pub mod effects;
 pub(crate) mod handshake;
+pub(crate) mod likeness;
 pub mod marks;
 pub(crate) mod playback;
 mod purposes;
@@ -25,7 +26,9 @@ use crate::face::{DynFace, RandomSource};
 use crate::plant::Power;
 use crate::spec::FaceTransport;
 
-pub use crate::face::divergence::{DivergenceKind, ReplayDivergence, ReplayOutcome, ReplayVerdict};
+pub use crate::face::divergence::{
+    Counterpart, DivergenceKind, ReplayDivergence, ReplayOutcome, ReplayVerdict, SentRequest,
+};
 pub use timeline::Timeline;
 
 /// The functions with which the transcripts of one protocol are replayed.

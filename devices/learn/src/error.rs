@@ -198,6 +198,21 @@ pub enum LearnError {
 }
 
 impl LearnError {
+    /// Returns whether it only says that the recordings fit no template. The other errors are about the recordings
+    /// themselves, and a table would hide a wrong plug or an opposite command.
+    #[must_use]
+    pub fn is_of_template(&self) -> bool {
+        matches!(
+            self,
+            Self::NoStatus { .. }
+                | Self::NoOrder { .. }
+                | Self::NoPlace { .. }
+                | Self::NoSystem
+                | Self::TooManyPlugs { .. }
+                | Self::Broken(_)
+        )
+    }
+
     /// Refuses more plugs than a device can have, before any work is spent on them.
     pub(crate) fn limit(count: usize) -> Result<(), Self> {
         if count > PLUG_LIMIT { Err(Self::TooManyPlugs { count }) } else { Ok(()) }

@@ -13,6 +13,7 @@ pub(crate) mod player;
 mod plugs;
 mod proof;
 mod read;
+pub(crate) mod rows;
 mod status;
 mod table;
 mod timing;
@@ -26,6 +27,7 @@ use fencelab_wire::snmp::Oid;
 pub(crate) use self::audit::audit;
 use self::index::PlugName;
 use self::model::{FieldLocation, SnmpModel, SnmpPlug};
+pub(crate) use self::proof::spec as load_draft;
 use self::read::{RefusedWrite, SnmpEvidence, SnmpField};
 use self::timing::OrderTimer;
 use crate::device::{EvidenceCheck, LearnOptions, LearnedDevice, NamedTranscript, RECORDED};
@@ -53,7 +55,7 @@ pub(crate) fn learn(
         found => found?,
     };
     let written = write::write(&read, &found, transcripts, options);
-    let spec = proof::spec(&written)?;
+    let spec = proof::spec(&written.bare, &written.entries)?;
     let mut proof = proof::prove(&spec, &read, &ordinary)?;
     audit::rehearse(&spec, &found, &ordinary, &mut proof);
     let mut notes = std::mem::take(&mut found.notes);

@@ -17,16 +17,18 @@ use std::time::Duration;
 
 use fencelab_devices::spec::DeviceSpec;
 use fencelab_devices::{LeftOut, Power};
+use fencelab_wire::snmp::walk;
 
-use self::answers::RowAnswers;
+pub(crate) use self::answers::RowAnswers;
 pub(crate) use self::commands::find as find_commands;
 use self::places::AnswerPlace;
-use crate::device::{EvidenceCheck, LearnOptions, LearnedDevice, NamedTranscript, StateWords};
+use crate::device::{EvidenceCheck, LearnOptions, LearnedDevice, NamedTranscript, RECORDED, StateWords};
 use crate::error::LearnError;
 use crate::follow::{DelayBounds, OrderEffect};
 use crate::note::{Certainty, LearnNote};
+use crate::snmp::rows::SnmpRows;
 use crate::story::{self, ActionGoal, AgentAction, EvidenceLine};
-use crate::{description, timing};
+use crate::{description, snmp, timing};
 
 /// The name of the plug of a device whose marks name none.
 pub(crate) const ONLY_PLUG: &str = "system";
@@ -36,7 +38,7 @@ pub struct RecordedTable {
     plug: String,
     /// The recordings that it was made from.
     transcripts: Vec<NamedTranscript>,
-    face: TableFace,
+    form: TableForm,
     rows: Vec<TableRow>,
     /// The places in which the answers to a `status` differ between on and off, each with its row.
     places: Vec<(usize, AnswerPlace)>,
@@ -57,12 +59,18 @@ pub enum StatePlace {
 
 /// The recordings of one protocol, reduced to what a table needs.
 pub(crate) struct TableDialogue {
-    pub(crate) face: TableFace,
+    pub(crate) form: TableForm,
     pub(crate) requests: Vec<TableRequest>,
     pub(crate) calls: Vec<TableCall>,
 }
 
-/// The parts of a description that depend on the protocol.
+/// How the rows of a table are written.
+pub(crate) enum TableForm {
+    Text(TableFace),
+    Snmp(SnmpRows),
+}
+
+/// The parts of a description that depend on a protocol of texts.
 pub(crate) struct TableFace {
     /// The key in `[face]`.
     pub(crate) name: &'static str,
@@ -126,15 +134,16 @@ pub(crate) struct TableAnswer {
     pub(crate) place: EvidenceLine,
 }
 
-struct TableRow {
-    request: TableRequest,
-    answers: RowAnswers,
-    role: RowRole,
+/// A request with its answers and its effect.
+pub(crate) struct TableRow {
+    pub(crate) request: TableRequest,
+    pub(crate) answers: RowAnswers,
+    pub(crate) role: RowRole,
 }
 
 /// What a request does to the power.
 #[derive(Clone, Copy, Eq, PartialEq)]
-enum RowRole {
+pub(crate) enum RowRole {
     /// An action that only reads has it too.
     Reads,
     /// It is a power command, or its last confirmation.
@@ -145,36 +154,48 @@ enum RowRole {
 }
 
 impl RecordedTable {
-    /// Returns `None` unless `status` has seen both powers, and `off` and `on` each have a request of their own.
+    /// Returns `None` unless `off` and `on` each have a request of their own, and a `status` has seen both powers or
+    /// none.
     pub(crate) fn new(
         dialogue: TableDialogue,
         plug: Option<&str>,
         transcripts: &[NamedTranscript],
     ) -> Option<Self> {
-        let TableDialogue { face, requests, calls } = dialogue;
+        let TableDialogue { form, requests, calls } = dialogue;
         let mut left_out = vec![LeftOut::List, LeftOut::ListStatus];
         left_out.extend(plug.map(|_| LeftOut::OtherPlugs));
-        left_out.extend(face.has_unchecked_login.then_some(LeftOut::Login));
+        let is_text = matches!(form, TableForm::Text(_));
+        left_out.extend(
+            matches!(&form, TableForm::Text(face) if face.has_unchecked_login).then_some(LeftOut::Login),
+        );
 
         let plug = plug.unwrap_or(ONLY_PLUG);
         let statuses = || calls.iter().filter(|call| call.act.goal == ActionGoal::Status);
         let has_seen = |power| statuses().any(|call| call.act.found(plug) == Some(power));
-        if !has_seen(Power::On) || !has_seen(Power::Off) {
+        if has_seen(Power::On) != has_seen(Power::Off) {
             return None;
         }
 
         let roles = commands::roles(&calls, &requests, plug)?;
+        // SNMP says which requests only read.
+        if !is_text
+            && roles.iter().zip(&requests).any(|(role, it)| it.is_safe && matches!(role, RowRole::Orders(_)))
+        {
+            return None;
+        }
         let answers = answers::by_row(&calls, &roles, plug);
         let rows = requests.into_iter().zip(answers).zip(roles);
         let rows = Vec::from_iter(rows.map(|((request, answers), role)| TableRow { request, answers, role }));
 
-        let asked = BTreeSet::from_iter(statuses().flat_map(|call| &call.exchanges).map(|it| it.row));
+        // The state of SNMP is a whole object, so no place in it has to be found.
+        let asked = statuses().filter(|_| is_text).flat_map(|call| &call.exchanges);
+        let asked = BTreeSet::from_iter(asked.map(|it| it.row));
         let places =
             asked.into_iter().flat_map(|row| rows[row].answers.places().into_iter().map(move |it| (row, it)));
         Some(Self {
             plug: plug.to_owned(),
             transcripts: transcripts.to_vec(),
-            face,
+            form,
             places: places.collect(),
             delays: [Power::Off, Power::On].map(|power| (power, delay(&calls, &rows, power))),
             rows,
@@ -208,37 +229,38 @@ impl RecordedTable {
     /// # Errors
     /// A recorded request cannot be described.
     pub fn draft(&self, state: &StatePlace, options: &LearnOptions) -> Result<LearnedDevice, LearnError> {
-        let tables = write::tables(self, state);
-        let text = |lists_evidence: bool| {
+        let text = |names_files: bool| {
             let mut text = description::head(&self.transcripts);
-            description::device(&mut text, &self.transcripts, options, lists_evidence, None);
-            text + self.face.device_keys + &tables
+            description::device(&mut text, &self.transcripts, options, names_files, None);
+            match &self.form {
+                TableForm::Text(face) => {
+                    text + face.device_keys + &write::plant(self) + &write::face(self, face, state)
+                }
+                TableForm::Snmp(objects) => {
+                    text + &write::plant(self) + &objects.write(&self.plug, &self.rows, names_files)
+                }
+            }
         };
-        let spec = DeviceSpec::parse(Path::new("device.toml"), &text(false), Path::new("."))
-            .map_err(LearnError::Broken)?;
+        let (spec, recorded) = match &self.form {
+            TableForm::Text(_) => {
+                let parsed = DeviceSpec::parse(Path::new("device.toml"), &text(false), Path::new("."));
+                (parsed.map_err(LearnError::Broken)?, None)
+            }
+            TableForm::Snmp(SnmpRows { entries, .. }) => {
+                (snmp::load_draft(&text(false), entries)?, Some((RECORDED, walk::to_snmprec(entries))))
+            }
+        };
 
         let notes = self.notes(state);
         let mut learned =
-            LearnedDevice { toml: text(true), recorded: None, notes, proof: EvidenceCheck::default(), spec };
+            LearnedDevice { toml: text(true), recorded, notes, proof: EvidenceCheck::default(), spec };
         learned.leave_out(&self.left_out);
         crate::add_surroundings(&mut learned, &self.transcripts);
         Ok(learned)
     }
 
     fn notes(&self, state: &StatePlace) -> Vec<LearnNote> {
-        let words = if let StatePlace::At(place) = state { self.words_at(*place) } else { None };
-        let mut notes = vec![match words {
-            Some(StateWords { on, off }) => {
-                let text = format!("the agent reads {on:?} as on, and {off:?} as off");
-                LearnNote::new(Certainty::Certain, "status", text)
-            }
-            None => {
-                let text =
-                    "no single place of an answer tells the agent the state, so no third state is tried";
-                LearnNote::new(Certainty::Unknown, "status", text)
-            }
-        }];
-
+        let mut notes = vec![self.status_note(state)];
         for row in &self.rows {
             let RowRole::Orders(effect) = row.role else { continue };
             let text = format!("`{}` {}", row.request.label, effect.describe());
@@ -248,6 +270,34 @@ impl RecordedTable {
         notes.extend(self.delays.iter().map(|(power, delay)| timing::note(timing::switching(*power), delay)));
         notes.sort_by_key(|note| note.certainty);
         notes
+    }
+
+    fn status_note(&self, state: &StatePlace) -> LearnNote {
+        if let StatePlace::At(place) = state
+            && let Some(StateWords { on, off }) = self.words_at(*place)
+        {
+            let text = format!("the agent reads {on:?} as on, and {off:?} as off");
+            return LearnNote::new(Certainty::Certain, "status", text);
+        }
+
+        let mut reads =
+            self.rows.iter().filter(|row| row.role != RowRole::Asks && row.answers.follows_power());
+        let (certainty, text) = match (&self.form, reads.find(|row| !matches!(row.role, RowRole::Orders(_))))
+        {
+            (TableForm::Snmp(_), Some(row)) => {
+                (Certainty::Certain, format!("`{}` follows the power", row.request.label))
+            }
+            (TableForm::Text(_), Some(_)) => (
+                Certainty::Unknown,
+                "no single place of an answer tells the agent the state, so no third state is tried"
+                    .to_owned(),
+            ),
+            (_, None) => (
+                Certainty::Unknown,
+                "the agent never reads a state, so no recording shows that a plug was switched".to_owned(),
+            ),
+        };
+        LearnNote::new(certainty, "status", text)
     }
 }
 

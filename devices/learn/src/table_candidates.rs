@@ -7,14 +7,13 @@ use crate::device::NamedTranscript;
 use crate::story::{ActionGoal, AgentAction};
 use crate::table::{ONLY_PLUG, RecordedTable, acts_of};
 use crate::trial::Trial;
-use crate::{answer_times, command, console, http, redfish, ribcl};
+use crate::{answer_times, command, console, http, ribcl, snmp, trial};
 
 impl RecordedTable {
     /// Returns the tables that the recordings allow, the simplest first. A console has several, because its prompts
     /// may or may not tell its menus apart.
     ///
-    /// There is none for other protocols than consoles, plain HTTP and programs, and none unless `status` has seen a plug both
-    /// on and off.
+    /// There is none for IPMI and RIBCL, whose specifications name all commands.
     #[must_use]
     pub fn candidates(transcripts: &[NamedTranscript]) -> Vec<Self> {
         let Some(plug) = switched_plug(transcripts) else { return Vec::new() };
@@ -27,10 +26,12 @@ impl RecordedTable {
         let name = plug.as_deref().unwrap_or(ONLY_PLUG);
         let speaks =
             |names: &[&str]| used.iter().all(|it| names.contains(&&*it.transcript.header.link.protocol));
-        let dialogues = if redfish::is_spoken_in(&used) || ribcl::is_spoken_in(&used) {
+        let dialogues = if ribcl::is_spoken_in(&used) {
             Vec::new()
-        } else if speaks(&["http", "https"]) {
+        } else if speaks(&["http", "https", "redfish"]) {
             vec![http::table::read(&used, name)]
+        } else if speaks(&["snmp"]) {
+            Vec::from_iter(snmp::rows::read(&used, &trial::without_trials(transcripts)))
         } else if speaks(console_replay::NAMES) {
             console::table::read(&used, name)
         } else if speaks(&[fencelab_wire::command::NAME]) {

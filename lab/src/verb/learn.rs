@@ -11,7 +11,7 @@ use fencelab_devices::spec::PLUG_LIMIT;
 use fencelab_learn::{self as learn, LearnError, LearnOptions, NamedTranscript};
 use fencelab_suites::draft_choice::{ChosenDraft, DraftKind, learn_with_agent};
 
-use self::report::{report, report_proved};
+use self::report::{report, report_proved, report_refuted};
 use crate::exit::{ExitKind, OrExit, VerbError};
 use crate::input;
 use crate::network::NetworkArgs;
@@ -115,11 +115,11 @@ pub(crate) fn run(args: LearnArgs) -> Result<ExitKind, VerbError> {
         .or_exit(ExitKind::System)?;
 
     let is_brief = args.agent.is_some() && !args.verbose;
-    if kind == DraftKind::Unproved {
-        return report(&args.output, &learned, is_brief);
+    match kind {
+        DraftKind::Unproved => report(&args.output, &learned, is_brief),
+        DraftKind::Refuted(flaw) => report_refuted(&args.output, &learned, &flaw, is_brief),
+        DraftKind::Template | DraftKind::Table => report_proved(&args.output, &learned, &kind, is_brief),
     }
-    report_proved(&args.output, &learned, kind, is_brief)?;
-    Ok(ExitKind::Success)
 }
 
 fn find_agent(path: &Path) -> Result<PathBuf, VerbError> {

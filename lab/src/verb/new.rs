@@ -10,6 +10,7 @@ mod folder;
 mod listing;
 mod login;
 mod plan;
+mod plug_places;
 mod questions;
 mod recorder;
 mod requests;

@@ -43,6 +43,7 @@ mod judge;
 pub(crate) mod origin;
 mod plug_list;
 pub(crate) mod same_cause;
+pub(crate) mod second_plug;
 pub(crate) mod success;
 pub(crate) mod symptom;
 

@@ -49,8 +49,8 @@ pub use model::untested::{UntestedPart, UntestedReason};
 pub use model::verdict::{Breach, BreachClass, CheckResult, ObservationGap, PassEvidence};
 pub use report::{FindingCause, GraveTrouble, Report, RunResults, Safety, SafetyVerdict, TroubleKind};
 pub use runner::{
-    RunForecast, RunWatcher, clocks, draft_choice, draft_proof, hardware, rehearsal, replay, run_plan,
-    static_checks, stopwatch, watch_change, watch_plan,
+    RunForecast, RunWatcher, clocks, draft_choice, draft_proof, hardware, plug_trial, rehearsal, replay,
+    run_plan, static_checks, stopwatch, watch_change, watch_plan,
 };
 pub use search::plan::{Plan, RunProgress};
 

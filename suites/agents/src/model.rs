@@ -31,6 +31,7 @@ pub mod harm;
 mod known_bugs;
 pub mod metadata;
 pub(crate) mod no_rights;
+pub(crate) mod only_plug;
 pub(crate) mod origin;
 pub(crate) mod plain_case;
 pub mod property;

@@ -10,6 +10,7 @@ pub mod draft_proof;
 mod forecast;
 pub mod hardware;
 mod plug_naming;
+pub mod plug_trial;
 mod regression;
 pub mod rehearsal;
 pub mod static_checks;

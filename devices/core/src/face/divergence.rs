@@ -83,6 +83,37 @@ pub struct ReplayOutcome {
     /// that the plug has followed. It never does if the next command came before that.
     #[serde(skip)]
     pub unchecked_until: Option<Duration>,
+    /// All requests but those of the login, if the replay [takes another plug](crate::ReplayFace::for_other_plug).
+    #[serde(skip)]
+    pub sent: Vec<SentRequest>,
+}
+
+/// A request to a replay that takes another plug.
+#[derive(Clone, Debug, Eq, PartialEq)]
+pub struct SentRequest {
+    /// Its content, without secrets.
+    pub text: String,
+    /// Its runs of letters and digits. An id that differs in each call has its recorded value.
+    pub words: Vec<String>,
+    /// The recorded request that it equals or resembles.
+    pub counterpart: Option<Counterpart>,
+    /// Whether no recording has it, so that its answer was a borrowed one or an error.
+    pub is_unrecorded: bool,
+}
+
+/// The recorded request for which a [`SentRequest`] stands.
+#[derive(Clone, Debug, Eq, PartialEq)]
+pub struct Counterpart {
+    /// A number that equal requests of the recording share.
+    pub id: usize,
+    /// Its content.
+    pub text: String,
+    /// Its runs of letters and digits.
+    pub words: Vec<String>,
+    /// Whether it is a power command, or a part of one.
+    pub is_command: bool,
+    /// Whether it only reads, and leads to no other menu.
+    pub only_reads: bool,
 }
 
 impl ReplayOutcome {

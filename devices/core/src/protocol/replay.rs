@@ -30,6 +30,7 @@ pub struct ReplayFace {
     /// The same with the events of the other recordings after its own.
     joined: Arc<Transcript>,
     replayed: &'static ReplaySupport,
+    other_plug: Option<String>,
 }
 
 impl ReplayFace {
@@ -45,7 +46,17 @@ impl ReplayFace {
         } else {
             Arc::clone(&transcript)
         };
-        Some(Self { transcript, joined, replayed })
+        Some(Self { transcript, joined, replayed, other_plug: None })
+    }
+
+    /// Like [`new`](Self::new), for a client that may be called for a further plug. `others` may have its `status`.
+    ///
+    /// A request that differs from a recorded one only in numbers and names gets that answer, and the
+    /// [outcome](crate::replay::ReplayOutcome::sent) lists all requests.
+    #[must_use]
+    pub fn for_other_plug(transcript: Transcript, others: &[Arc<Transcript>], plug: &str) -> Option<Self> {
+        let joined = Arc::new(table::join(&transcript, others.iter().map(Arc::as_ref)));
+        Some(Self { joined, other_plug: Some(plug.to_owned()), ..Self::new(transcript, &[])? })
     }
 
     /// Returns the times of the transcript, with the power commands that the other recordings show.
@@ -56,7 +67,11 @@ impl ReplayFace {
 
     fn source(&self) -> ReplaySource<'_> {
         // The header is line 1.
-        ReplaySource { transcript: &self.joined, last_line: self.transcript.events.len() + 1 }
+        ReplaySource {
+            transcript: &self.joined,
+            last_line: self.transcript.events.len() + 1,
+            other_plug: self.other_plug.as_deref(),
+        }
     }
 
     /// Returns the plugs and their initial power, as far as the recording shows them.

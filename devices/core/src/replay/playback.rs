@@ -4,6 +4,8 @@
 //! recorded, and the time since the last command decides which power a read shows. A read that the recording lacks
 //! gets the answer that another recording has for it at the same power.
 
+mod other_plug;
+
 use std::ops::Range;
 use std::time::Duration;
 
@@ -50,6 +52,8 @@ pub(crate) struct Playback {
     missed_goal: Option<(usize, Power)>,
     /// When the last request came.
     now: Duration,
+    /// Whether the request that is played next only lends its answer to a similar one.
+    is_borrowing: bool,
     outcome: ReplayOutcome,
 }
 
@@ -63,6 +67,7 @@ impl Playback {
             goal: None,
             missed_goal: None,
             now: Duration::ZERO,
+            is_borrowing: false,
             outcome: ReplayOutcome::default(),
         }
     }
@@ -142,11 +147,15 @@ impl Playback {
         let has_commands = requests.iter().any(|request| request.purpose == Purpose::Command);
         let is_known = effects.iter().all(|effect| effect.known_until.is_none())
             && (!has_commands || effects.iter().any(|effect| !effect.moves.is_empty()));
-        let power = context.plant.plugs().get(place).map(|it| it.power()).filter(|_| is_known);
+        let present = context.plant.plugs().get(place).map(|it| it.power());
+        let power = present.filter(|_| is_known);
 
         (requests.len()..).zip(table).find_map(|(index, row)| {
             let is_valid = match row.request.purpose {
                 Purpose::Login => true,
+                Purpose::Read if row.plug.is_some() && row.plug == self.timeline.other_plug => {
+                    row.power == present
+                }
                 Purpose::Read => row.plug.as_deref() == plug && power.is_some() && row.power == power,
                 Purpose::Unrelated | Purpose::Command | Purpose::Unknown => false,
             };
@@ -214,6 +223,7 @@ impl Playback {
 
     /// Notes that a recorded request has come, and lets the power follow it.
     pub(crate) fn play(&mut self, now: Duration, index: usize, context: &mut FaceContext<'_>) {
+        self.note_recorded(index);
         self.now = now;
         self.outcome.answered += 1;
         if self.is_of_table(index) {

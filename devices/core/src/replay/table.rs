@@ -20,12 +20,14 @@ pub(crate) struct ReplaySource<'a> {
     pub(crate) transcript: &'a Transcript,
     /// The last line of the recording that is followed.
     pub(crate) last_line: usize,
+    /// A further plug for which the client may be called.
+    pub(crate) other_plug: Option<&'a str>,
 }
 
 impl<'a> ReplaySource<'a> {
     /// Returns a source without other recordings.
     pub(crate) fn alone(transcript: &'a Transcript) -> Self {
-        Self { transcript, last_line: usize::MAX }
+        Self { transcript, last_line: usize::MAX, other_plug: None }
     }
 }
 

@@ -26,6 +26,8 @@ pub struct Timeline {
     /// The power commands of all recordings that are known by their effect, each by its index.
     pub(super) known_commands: Vec<usize>,
     pub(super) volatile: VolatileWords,
+    /// As [`ReplaySource::other_plug`].
+    pub(super) other_plug: Option<String>,
 }
 
 /// What a request has to do with the power.
@@ -79,6 +81,7 @@ impl Timeline {
             handshake,
             table: Vec::new(),
             volatile,
+            other_plug: source.other_plug.map(str::to_owned),
         };
         for (action, range) in calls {
             timeline.read_action(range.clone(), action, &known[range.clone()]);

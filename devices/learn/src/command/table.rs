@@ -12,7 +12,9 @@ use crate::device::NamedTranscript;
 use crate::escape::{escape_controls, literal};
 use crate::story::ActionGoal;
 use crate::table::volatile::{self, SentTexts, VolatileWords};
-use crate::table::{TableAnswer, TableCall, TableDialogue, TableExchange, TableFace, TableRequest};
+use crate::table::{
+    TableAnswer, TableCall, TableDialogue, TableExchange, TableFace, TableForm, TableRequest,
+};
 
 pub(crate) fn read(transcripts: &[NamedTranscript], plug: &str) -> TableDialogue {
     let runs = Vec::from_iter(transcripts.iter().flat_map(find::runs));
@@ -79,7 +81,7 @@ pub(crate) fn read(transcripts: &[NamedTranscript], plug: &str) -> TableDialogue
         variables: vec![volatile::ECHO_VARIABLE],
         has_unchecked_login: false,
     };
-    TableDialogue { face, requests, calls }
+    TableDialogue { form: TableForm::Text(face), requests, calls }
 }
 
 /// A stream with the state has a few different texts. One with a banner has one, and one with a clock has many.

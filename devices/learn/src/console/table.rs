@@ -11,7 +11,9 @@ use crate::device::NamedTranscript;
 use crate::escape::{escape_controls, literal};
 use crate::story::{ActionGoal, AgentAction};
 use crate::table::volatile::{self, SentTexts, VolatileWords};
-use crate::table::{self, TableAnswer, TableCall, TableDialogue, TableExchange, TableFace, TableRequest};
+use crate::table::{
+    self, TableAnswer, TableCall, TableDialogue, TableExchange, TableFace, TableForm, TableRequest,
+};
 
 /// The most questions that a device asks about a command.
 const CONFIRMATION_LIMIT: usize = 3;
@@ -163,7 +165,7 @@ impl<'a> RecordedConsole<'a> {
             )
         };
         let requests = steps_by_row.iter().zip(ends).map(describe).collect();
-        (TableDialogue { face: self.face(modes, &key_modes), requests, calls }, rows)
+        (TableDialogue { form: TableForm::Text(self.face(modes, &key_modes)), requests, calls }, rows)
     }
 
     fn face(&self, modes: &ConsoleModes, key_modes: &BTreeSet<usize>) -> TableFace {

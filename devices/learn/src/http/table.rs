@@ -14,7 +14,9 @@ use crate::device::NamedTranscript;
 use crate::escape::escape_controls;
 use crate::story::ActionGoal;
 use crate::table::volatile::{self, SentTexts, VolatileWords};
-use crate::table::{TableAnswer, TableCall, TableDialogue, TableExchange, TableFace, TableRequest};
+use crate::table::{
+    TableAnswer, TableCall, TableDialogue, TableExchange, TableFace, TableForm, TableRequest,
+};
 
 /// The text that stands for the id of a call of JSON-RPC in its answer.
 const CALL: &str = "734003340";
@@ -63,7 +65,7 @@ pub(crate) fn read(transcripts: &[NamedTranscript], plug: &str) -> TableDialogue
 
     let mut sent = recordings.iter().flat_map(|marked| &marked.recording.exchanges).map(|it| &it.request);
     let has_login = sent.any(|request| has_password(request) || !masks::in_request(request).is_empty());
-    TableDialogue { face: face(transcripts, has_login), requests, calls }
+    TableDialogue { form: TableForm::Text(face(transcripts, has_login)), requests, calls }
 }
 
 fn face(transcripts: &[NamedTranscript], has_login: bool) -> TableFace {

@@ -14,7 +14,6 @@ use crate::error::LearnError;
 use crate::snmp::player::{CommunityLogin, SnmpPlayer};
 use crate::snmp::read;
 use crate::snmp::read::{SnmpEvidence, code};
-use crate::snmp::write::SnmpDraft;
 use crate::story::{EvidenceLine, FIRST_EVENT_LINE};
 use fencelab_devices::PowerCommand;
 use fencelab_devices::protocol::snmp::described::{
@@ -23,10 +22,10 @@ use fencelab_devices::protocol::snmp::described::{
 use fencelab_devices::spec::DeviceSpec;
 use fencelab_devices::{Credentials, Device, Power};
 
-/// Loads the draft as a device.
-pub(crate) fn spec(written: &SnmpDraft) -> Result<Arc<DeviceSpec>, LearnError> {
+/// Loads a description that names no files, with the recorded objects.
+pub(crate) fn spec(bare: &str, entries: &[Binding]) -> Result<Arc<DeviceSpec>, LearnError> {
     let file = Path::new("device.toml");
-    let parsed = DeviceSpec::parse(file, &written.bare, Path::new(".")).map_err(LearnError::Broken)?;
+    let parsed = DeviceSpec::parse(file, bare, Path::new(".")).map_err(LearnError::Broken)?;
     let mut spec = DeviceSpec::clone(&parsed);
     // The recorded objects are not in a file yet. They get the precedence that the file would have, above the
     // built-in objects.
@@ -38,7 +37,7 @@ pub(crate) fn spec(written: &SnmpDraft) -> Result<Arc<DeviceSpec>, LearnError> {
             .iter()
             .cloned()
             .partition(|row| matches!(row.cell, ValueSource::Described { .. }));
-        let recorded = written.entries.iter().map(|entry| InstanceRow {
+        let recorded = entries.iter().map(|entry| InstanceRow {
             oid: entry.object.clone(),
             value: entry.value.clone(),
             cell: ValueSource::Recorded,

@@ -13,7 +13,7 @@ use crate::follow::OrderEffect;
 use crate::note::Certainty;
 use crate::snmp::index::{PlugName, TemplateArc};
 use crate::snmp::model::{ControlObject, ControlReadback, FieldLocation, SnmpModel, SnmpPlug, StatusObject};
-use crate::snmp::read::{SnmpEvidence, code};
+use crate::snmp::read::{SnmpEvidence, SnmpLogins, code};
 use crate::story::EvidenceLine;
 use crate::timing;
 use fencelab_devices::Power;
@@ -34,14 +34,7 @@ pub(crate) fn write(
     transcripts: &[NamedTranscript],
     options: &LearnOptions,
 ) -> SnmpDraft {
-    // The described objects get their values from the emulation. All others keep the value that was first
-    // seen.
-    let entries: Vec<Binding> = read
-        .table
-        .objects
-        .iter()
-        .map(|(object, seen)| Binding { object: object.clone(), value: seen.first.clone() })
-        .collect();
+    let entries = first_values(read);
     let writer = SnmpWriter { read, found, transcripts, options };
     SnmpDraft {
         toml: writer.text(true),
@@ -77,7 +70,7 @@ impl SnmpWriter<'_> {
         text.push_str("\n[plant]\n");
         self.plant(&mut text);
         text.push_str("\n[face.snmp]\n");
-        self.access(&mut text);
+        text += &access(&self.read.access);
         if names_files {
             let _ = writeln!(text, "answers = [{}]", quoted(RECORDED));
         }
@@ -117,49 +110,6 @@ impl SnmpWriter<'_> {
             parts.push(format!("{power} = \"{}\"", duration::format(timing::value(&found.delay))));
         }
         let _ = writeln!(text, "delay = {{ {} }}", parts.join(", "));
-    }
-
-    fn access(&self, text: &mut String) {
-        let access = &self.read.access;
-        if !access.versions.is_empty() {
-            let seen =
-                escape_controls(&access.versions.iter().map(String::as_str).collect::<Vec<_>>().join(", "));
-            let _ = writeln!(
-                text,
-                "# Versions that were seen: {seen}. Whether the device speaks others is not known."
-            );
-        }
-        // A community that never wrote anything may be read-only. Its name is masked in the recording.
-        let read_only_count = access.communities.values().filter(|wrote| !**wrote).count();
-        if access.communities.len() > 1 && read_only_count > 0 {
-            text.push_str(
-                "# Of several communities one was only read with; it is taken for a reading one: likely.\n",
-            );
-            text.push_str("communities = [{ name = \"lab\", access = \"write\" }, { name = \"public\", access = \"read\" }]\n");
-        }
-        if !access.users.is_empty() {
-            let users: Vec<String> = access
-                .users
-                .iter()
-                .map(|(name, auth, privacy)| {
-                    // The first user becomes the lab's own user, whatever its recorded name.
-                    let is_first_user = access.users.first().is_some_and(|(first, ..)| first == name);
-                    let name = if is_first_user { "lab" } else { name };
-                    let part = |key: &str, value: &Option<String>| {
-                        value
-                            .as_ref()
-                            .filter(|value| *value != "none")
-                            .map(|value| format!(", {key} = {}", quoted(value)))
-                    };
-                    let parts = [part("auth", auth), part("privacy", privacy)]
-                        .into_iter()
-                        .flatten()
-                        .collect::<String>();
-                    format!("{{ name = {}{parts}, access = \"write\" }}", quoted(name))
-                })
-                .collect();
-            let _ = writeln!(text, "users = [{}]", users.join(", "));
-        }
     }
 
     fn objects(&self, text: &mut String) {
@@ -350,6 +300,55 @@ impl SnmpWriter<'_> {
     }
 }
 
+/// Returns the first value of each recorded object. A described object gets its value from the emulation instead.
+pub(super) fn first_values(read: &SnmpEvidence) -> Vec<Binding> {
+    let objects = read.table.objects.iter();
+    objects.map(|(object, seen)| Binding { object: object.clone(), value: seen.first.clone() }).collect()
+}
+
+/// Returns the keys of the face for its versions and logins.
+pub(super) fn access(access: &SnmpLogins) -> String {
+    let mut text = String::new();
+    if !access.versions.is_empty() {
+        let seen =
+            escape_controls(&access.versions.iter().map(String::as_str).collect::<Vec<_>>().join(", "));
+        let _ = writeln!(
+            text,
+            "# Versions that were seen: {seen}. Whether the device speaks others is not known."
+        );
+    }
+    // A community that never wrote anything may be read-only. Its name is masked in the recording.
+    let read_only_count = access.communities.values().filter(|wrote| !**wrote).count();
+    if access.communities.len() > 1 && read_only_count > 0 {
+        text.push_str(
+            "# Of several communities one was only read with; it is taken for a reading one: likely.\n",
+        );
+        text.push_str("communities = [{ name = \"lab\", access = \"write\" }, { name = \"public\", access = \"read\" }]\n");
+    }
+    if !access.users.is_empty() {
+        let users: Vec<String> = access
+            .users
+            .iter()
+            .map(|(name, auth, privacy)| {
+                // The first user becomes the lab's own user, whatever its recorded name.
+                let is_first_user = access.users.first().is_some_and(|(first, ..)| first == name);
+                let name = if is_first_user { "lab" } else { name };
+                let part = |key: &str, value: &Option<String>| {
+                    value
+                        .as_ref()
+                        .filter(|value| *value != "none")
+                        .map(|value| format!(", {key} = {}", quoted(value)))
+                };
+                let parts =
+                    [part("auth", auth), part("privacy", privacy)].into_iter().flatten().collect::<String>();
+                format!("{{ name = {}{parts}, access = \"write\" }}", quoted(name))
+            })
+            .collect();
+        let _ = writeln!(text, "users = [{}]", users.join(", "));
+    }
+    text
+}
+
 /// Returns the name pattern and the power of the plugs, if they are numbered from 1 and all alike.
 fn as_range(plugs: &[SnmpPlug], name: &PlugName) -> Option<(String, Power)> {
     let power = plugs.first()?.power;
@@ -398,7 +397,7 @@ fn orders(text: &mut String, kind: &str, control: &ControlObject) {
 }
 
 /// Returns the name of a value's type in `device.toml`.
-fn type_name(value: &Value) -> &'static str {
+pub(super) fn type_name(value: &Value) -> &'static str {
     match value {
         Value::Integer(_) => "integer",
         Value::OctetString(bytes) => match std::str::from_utf8(bytes) {
@@ -426,7 +425,7 @@ fn fits(kind: &str, code: &str) -> bool {
     }
 }
 
-fn literal(kind: &str, code: &str) -> String {
+pub(super) fn literal(kind: &str, code: &str) -> String {
     match kind {
         "integer" | "counter" | "gauge" | "ticks" | "counter64" if code.parse::<i64>().is_ok() => {
             code.to_owned()

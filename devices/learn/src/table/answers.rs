@@ -11,7 +11,7 @@ use crate::follow::OrderEffect;
 use crate::story::EvidenceLine;
 
 /// The answers of one row.
-pub(super) enum RowAnswers {
+pub(crate) enum RowAnswers {
     /// Only a failed call has this request.
     None,
     Fixed(TableAnswer),
@@ -22,11 +22,11 @@ pub(super) enum RowAnswers {
 }
 
 impl RowAnswers {
-    pub(super) fn follows_power(&self) -> bool {
+    pub(crate) fn follows_power(&self) -> bool {
         matches!(self, Self::ByPower { .. })
     }
 
-    pub(super) fn source(&self) -> Option<&EvidenceLine> {
+    pub(crate) fn source(&self) -> Option<&EvidenceLine> {
         match self {
             Self::None => None,
             Self::Fixed(answer) | Self::ByPower { on: answer, .. } => Some(&answer.place),

@@ -1,6 +1,6 @@
 //! Gives each row of a table its role, by the comparison that replays use too.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use fencelab_devices::replay::effects::{self, ComparedCall, ComparedRequest};
 use fencelab_devices::{Power, PowerCommand};
@@ -44,6 +44,14 @@ pub(super) fn roles(calls: &[TableCall], requests: &[TableRequest], plug: &str) 
         roles[exchange.row] = RowRole::Reads;
     }
 
+    // An agent without `status` may still look at the plug. Both directions then send that request.
+    if calls.iter().all(|call| call.act.goal != ActionGoal::Status) {
+        let [off, on] = [Power::Off, Power::On].map(|power| rows_of(calls, ActionGoal::Power(power)));
+        for row in off.intersection(&on).filter(|row| requests[**row].is_safe) {
+            roles[*row] = RowRole::Reads;
+        }
+    }
+
     for (command, effect) in find(calls, requests, plug)? {
         let confirmations = &requests[command].confirmations;
         for row in confirmations.iter().chain([&command]) {
@@ -52,4 +60,9 @@ pub(super) fn roles(calls: &[TableCall], requests: &[TableRequest], plug: &str) 
         roles[*confirmations.last().unwrap_or(&command)] = RowRole::Orders(effect);
     }
     Some(roles)
+}
+
+fn rows_of(calls: &[TableCall], goal: ActionGoal) -> BTreeSet<usize> {
+    let exchanges = calls.iter().filter(|call| call.act.goal == goal).flat_map(|call| &call.exchanges);
+    exchanges.map(|exchange| exchange.row).collect()
 }

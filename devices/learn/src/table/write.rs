@@ -6,30 +6,31 @@ use std::ops::Range;
 use fencelab_devices::duration;
 
 use super::answers::RowAnswers;
-use super::{RecordedTable, RowRole, StatePlace, TableAnswer, TableRow};
+use super::{RecordedTable, RowRole, StatePlace, TableAnswer, TableFace, TableRow};
 use crate::description::quoted;
 use crate::escape::literal;
 use crate::timing;
 
 const SHOWS: &str = "{{ plug.shows }}";
 
-pub(super) fn tables(table: &RecordedTable, state: &StatePlace) -> String {
+pub(super) fn plant(table: &RecordedTable) -> String {
     let mut text = format!("\n[plant]\nplugs = [{{ name = {}, power = \"on\" }}]\n", quoted(&table.plug));
     for (power, delay) in &table.delays {
         let _ = writeln!(text, "delay.{power} = \"{}\"", duration::format(timing::value(delay)));
     }
+    text
+}
 
+pub(super) fn face(table: &RecordedTable, face: &TableFace, state: &StatePlace) -> String {
     let words = if let StatePlace::At(place) = state { table.words_at(*place) } else { None };
     let [on, off] = words.as_ref().map_or(["on", "off"], |words| [&words.on, &words.off]).map(quoted);
-    let face = &table.face;
-    let _ = write!(
-        text,
+    let mut text = format!(
         "\n# Each request gets the answer that it got at the same power.\n\
          [face.{}]\nwords = {{ on = {on}, off = {off} }}\n{}",
         face.name, face.keys
     );
 
-    let writer = RowWriter { table, state };
+    let writer = RowWriter { table, face, state };
     for (mode, heading) in face.modes.iter().enumerate() {
         text += heading;
         for (index, row) in table.rows.iter().enumerate().filter(|(_, row)| row.request.mode == mode) {
@@ -41,6 +42,7 @@ pub(super) fn tables(table: &RecordedTable, state: &StatePlace) -> String {
 
 struct RowWriter<'a> {
     table: &'a RecordedTable,
+    face: &'a TableFace,
     state: &'a StatePlace,
 }
 
@@ -51,7 +53,7 @@ impl RowWriter<'_> {
             RowAnswers::Fixed(answer) => (answer, self.template(&answer.text)),
             RowAnswers::ByPower { on, off } => (on, self.by_power(index, on, off)),
         };
-        let face = &self.table.face;
+        let face = self.face;
         let _ = write!(text, "\n[[{}]]\n{}", face.row_heading, row.request.keys);
 
         match row.role {
@@ -116,7 +118,7 @@ impl RowWriter<'_> {
     }
 
     fn template(&self, text: &str) -> String {
-        let variables = self.table.face.variables.iter();
+        let variables = self.face.variables.iter();
         variables.fold(literal(text), |template, (token, variable)| template.replace(token, variable))
     }
 }

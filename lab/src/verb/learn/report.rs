@@ -46,11 +46,11 @@ fn print(line: &str) -> Result<(), VerbError> {
 pub(super) fn report_proved(
     folder: &Path,
     learned: &LearnedDevice,
-    kind: DraftKind,
+    kind: &DraftKind,
     is_brief: bool,
-) -> Result<(), VerbError> {
+) -> Result<ExitKind, VerbError> {
     let draft =
-        if kind == DraftKind::Table { "a table of the recorded answers" } else { "the learnt template" };
+        if *kind == DraftKind::Table { "a table of the recorded answers" } else { "the learnt template" };
     let mut answer = format!("{} is ready: the agent works on {draft}", folder.display());
     let left_out = Vec::from_iter(learned.spec.provenance.left_out.iter().map(|part| part.describe()));
     if !left_out.is_empty() {
@@ -59,7 +59,24 @@ pub(super) fn report_proved(
     print(&answer)?;
 
     learned.notes.iter().try_for_each(|note| print(&note.to_string()))?;
-    if is_brief || kind == DraftKind::Table { Ok(()) } else { print_proof(learned, false) }
+    if !is_brief && *kind == DraftKind::Template {
+        print_proof(learned, false)?;
+    }
+    Ok(ExitKind::Success)
+}
+
+/// Prints how the recorded agent fails on a draft, and then what was learnt.
+pub(super) fn report_refuted(
+    folder: &Path,
+    learned: &LearnedDevice,
+    flaw: &str,
+    is_brief: bool,
+) -> Result<ExitKind, VerbError> {
+    let name = folder.display();
+    print(&format!("{name} is not ready: {flaw}; correct {name}/device.toml"))?;
+    learned.notes.iter().try_for_each(|note| print(&note.to_string()))?;
+    print_proof(learned, is_brief)?;
+    Ok(ExitKind::Findings)
 }
 
 /// Prints what was learnt, how sure that is, and how the learnt device answers what was recorded.

@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use fencelab_exec::programs::find_program;
 use fencelab_exec::{isolation, plugin};
 use fencelab_suites::model::metadata::AgentMetadata;
-use fencelab_suites::{Action, Agent, AgentUnderTest, AgentVariables};
+use fencelab_suites::{Action, Agent, AgentUnderTest};
 use fencelab_transcript::call::{CallOption, CallTemplate, OptionForm};
 
 use super::args::NewArgs;
@@ -26,7 +26,7 @@ const USUAL_ACTIONS: [Action; 6] =
 /// The agent that is called against the real device.
 pub(super) struct RealAgent {
     pub(super) program: PathBuf,
-    is_plugin: bool,
+    pub(super) is_plugin: bool,
     pub(super) metadata: Option<AgentMetadata>,
     pub(super) call: CallTemplate,
     pub(super) login: Login,
@@ -315,10 +315,7 @@ fn locate(name: &str) -> Result<PathBuf, VerbError> {
 }
 
 fn read_metadata(program: &Path, call: &CallTemplate, args: &NewArgs) -> Option<AgentMetadata> {
-    let mut variables = AgentVariables::default();
-    for (name, value) in args.test.variables() {
-        variables.set_hidden(&name, &value);
-    }
+    let mut variables = args.test.agent_variables();
     // Other variables of the call could lead the agent to the device, before the user has agreed.
     if let Some(folders) = value_of(call, &["PYTHONPATH"]) {
         variables.set_hidden("PYTHONPATH", folders);

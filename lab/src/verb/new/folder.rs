@@ -46,6 +46,9 @@ pub(super) struct Notes {
     /// The warning for each plug whose `off` has a request that may have moved another one.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub(super) surplus: BTreeMap<String, String>,
+    /// The plug for which the test calls the agent against the recordings of the switched one.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) second_plug: Option<String>,
     /// A checksum of the description as it was learnt.
     learnt: Option<u64>,
     /// Whether something was recorded since then.

@@ -4,6 +4,8 @@ use std::collections::BTreeSet;
 
 use fencelab_devices::Power;
 
+use super::args::parse_plug;
+
 /// The rows of a list, if any shows a state.
 #[derive(Debug, PartialEq)]
 pub(super) struct Listing(Vec<Row>);
@@ -69,6 +71,10 @@ impl Listing {
 }
 
 impl Row {
+    fn columns(&self) -> impl Iterator<Item = &String> {
+        std::iter::once(&self.id).chain(&self.aliases)
+    }
+
     fn parse(line: &str) -> Option<Self> {
         let separator = [',', ';', '\t'].into_iter().find(|letter| line.contains(*letter)).unwrap_or(' ');
         let mut columns = line.split(separator).map(str::trim).filter(|column| !column.is_empty());
@@ -81,6 +87,21 @@ impl Row {
 /// Returns the first column of a list.
 pub(super) fn ids(text: &str) -> Vec<String> {
     text.lines().filter_map(Row::parse).map(|row| row.id).collect()
+}
+
+/// Returns the names that the other rows of a list have in the column of a plug. Those that are off come last.
+pub(super) fn other_names(text: &str, plug: &str) -> Vec<String> {
+    let mut rows = Vec::from_iter(text.lines().filter_map(Row::parse));
+    rows.sort_by_key(|row| row.power == Some(Power::Off));
+    let Some(column) = rows.iter().filter_map(|row| row.columns().position(|name| name == plug)).min() else {
+        return Vec::new();
+    };
+
+    let names = rows
+        .iter()
+        .filter(|row| row.columns().all(|name| name != plug))
+        .filter_map(|row| row.columns().nth(column));
+    names.filter(|name| !name.eq_ignore_ascii_case(plug) && parse_plug(name).is_ok()).cloned().collect()
 }
 
 pub(super) fn parse_state(word: &str) -> Option<Power> {
@@ -98,6 +119,15 @@ mod tests {
     #[test]
     fn the_switched_plug_may_move_under_its_alias() {
         assert_eq!(moved("7,a,ON\n8,b,ON", "7,a,OFF\n8,b,OFF", "a"), ["plug 8 was on and is off"]);
+    }
+
+    #[test]
+    fn a_second_plug_is_named_like_the_first() {
+        let list = "1,a,OFF\n2,b,ON\n3,c,ON";
+
+        assert_eq!(other_names(list, "3"), ["2", "1"]);
+        assert_eq!(other_names(list, "b"), ["c", "a"]);
+        assert!(other_names(list, "7").is_empty());
     }
 
     #[test]

@@ -213,6 +213,14 @@ impl RecordingPlan {
             eprintln!("  {}", harmless(&round.describe(self.first_plug())));
         }
 
+        if let [plug] = self.plugs.as_slice()
+            && plug != ONLY_PLUG
+            && agent.has(Action::Status)
+            && self.rounds.contains(&Round::Switch(plug.clone()))
+        {
+            eprintln!("  ask for the status of a second plug, which is never switched");
+        }
+
         print_left_out(agent);
         if args.link == Some(LinkName::Command) {
             eprintln!(

@@ -76,7 +76,7 @@ impl RecordedCall {
     }
 
     pub(super) fn requests(&self) -> Vec<SentRequest> {
-        self.transcript.as_ref().map(requests::read).unwrap_or_default()
+        self.transcript.as_ref().map(|transcript| requests::read(&transcript.events)).unwrap_or_default()
     }
 
     pub(super) fn describe_failure(&self) -> String {

@@ -4,7 +4,7 @@
 
 use std::collections::BTreeSet;
 
-use fencelab_transcript::{EventKind, MessageBody, Side, Transcript};
+use fencelab_transcript::{EventKind, MessageBody, Side, TranscriptEvent};
 use fencelab_wire::describe::describe;
 
 use crate::dialogue::is_http;
@@ -17,11 +17,11 @@ const QUOTED_CHARS: usize = 200;
 #[derive(Clone, Debug)]
 pub(super) struct SentRequest {
     text: String,
-    words: Vec<String>,
+    pub(super) words: Vec<String>,
     /// All of it but its numbers, with header fields and signs. A command may stand in those alone.
     shape: String,
     is_answered: bool,
-    is_refused: bool,
+    pub(super) is_refused: bool,
 }
 
 impl SentRequest {
@@ -40,24 +40,17 @@ impl SentRequest {
         format!("\n  > {}", String::from_iter(self.text.chars().take(QUOTED_CHARS)))
     }
 
-    /// Returns whether it names a plug, and has no other number than those of some further requests.
-    pub(super) fn names_only(&self, plug: &str, others: &[Self]) -> bool {
-        let name = words(plug);
-        let is_known = |word: &String| name.contains(word) || others.iter().any(|it| it.words.contains(word));
-        self.has_words(&name) && self.words.iter().all(|word| !has_digit(word) || is_known(word))
-    }
-
-    fn has_words(&self, part: &[String]) -> bool {
+    pub(super) fn has_words(&self, part: &[String]) -> bool {
         !part.is_empty() && self.words.windows(part.len()).any(|window| window == part)
     }
 }
 
 /// Returns the requests of a call. The words of HTTP are those of the first line and the body.
-pub(super) fn read(transcript: &Transcript) -> Vec<SentRequest> {
+pub(super) fn read(events: &[TranscriptEvent]) -> Vec<SentRequest> {
     let mut requests = Vec::new();
     // A console may echo each character before the next one is typed.
     let mut typed = String::new();
-    for event in &transcript.events {
+    for event in events {
         let EventKind::Say { from, body } = &event.kind else { continue };
         match (from, body) {
             (Side::Device, _) => {
@@ -103,8 +96,6 @@ pub(super) struct StatusRequests {
     /// The words of each request. One that differs between two equal calls is `None`.
     patterns: Vec<Vec<Option<String>>>,
     shapes: BTreeSet<String>,
-    /// The words that a made-up plug does not get. One may be the device's own id of the plug.
-    ids: BTreeSet<String>,
 }
 
 impl StatusRequests {
@@ -118,14 +109,7 @@ impl StatusRequests {
             patterns.push(pairs.map(|(word, other)| (word == other).then(|| word.clone())).collect());
         }
         let shapes = first.iter().chain(second).map(|request| request.shape.clone()).collect();
-        Self { patterns, shapes, ids: BTreeSet::new() }
-    }
-
-    /// Learns from the `status` of a made-up plug which words name the spare one.
-    pub(super) fn note_made_up(&mut self, requests: &[SentRequest]) {
-        let own = self.patterns.iter().flatten().flatten().filter(|word| has_digit(word));
-        let ids = own.filter(|word| requests.iter().all(|request| !request.words.contains(word)));
-        self.ids = ids.cloned().collect();
+        Self { patterns, shapes }
     }
 
     /// Returns whether these are the same requests, although they were meant for this other plug.
@@ -162,27 +146,6 @@ impl StatusRequests {
         commands.into_iter().cloned().collect()
     }
 
-    /// Returns one of the `commands` for this plug, and the request of a call that is the same for another plug.
-    pub(super) fn find_other_plug<'a>(
-        &self,
-        plug: &str,
-        commands: &'a [SentRequest],
-        call: &'a [SentRequest],
-    ) -> Option<[&'a SentRequest; 2]> {
-        let mut sent = self.further(call);
-        sent.retain(|request| !request.is_refused);
-
-        let names = [words(plug)].into_iter().chain(self.ids.iter().map(|id| vec![id.clone()]));
-        for name in names.filter(|name| !name.is_empty()) {
-            for own in commands {
-                if let Some(other) = sent.iter().find(|other| replaces_name(own, other, &name)) {
-                    return Some([own, other]);
-                }
-            }
-        }
-        None
-    }
-
     /// Returns the further requests of `off`, if `on` has fewer and so cannot have a counterpart for each.
     pub(super) fn find_surplus<'a>(
         &self,
@@ -208,25 +171,7 @@ impl StatusRequests {
     }
 }
 
-/// Returns whether `other` is the request `own` with something else in the place of a name.
-fn replaces_name(own: &SentRequest, other: &SentRequest, name: &[String]) -> bool {
-    if own.words.len() != other.words.len() || own.words.len() <= name.len() {
-        return false;
-    }
-
-    // An id or a setting may happen to be the name. The real one is then still there, unless it ends a path of numbers.
-    let lacks_name = !other.has_words(name);
-    let follows_number =
-        |start: usize| own.words[..start].last().is_some_and(|word| word.parse::<u64>().is_ok());
-    let starts = own.words.windows(name.len()).enumerate().filter(|(_, window)| *window == name);
-    let starts = starts.map(|(start, _)| start).filter(|start| lacks_name || follows_number(*start));
-    starts.map(|start| start..start + name.len()).any(|place| {
-        let mut rest = own.words.iter().zip(&other.words).enumerate().filter(|(at, _)| !place.contains(at));
-        other.words[place.clone()] != *name && rest.all(|(_, (a, b))| a == b || lacks_name && is_alike(a, b))
-    })
-}
-
-fn is_alike(a: &str, b: &str) -> bool {
+pub(super) fn is_alike(a: &str, b: &str) -> bool {
     a == b || has_digit(a) && has_digit(b)
 }
 
@@ -242,7 +187,7 @@ fn shape(text: &str) -> String {
 }
 
 /// Splits a text into runs of letters and runs of digits. A long id that mixes both stays one word.
-fn words(text: &str) -> Vec<String> {
+pub(super) fn words(text: &str) -> Vec<String> {
     let mut words = Vec::new();
     for word in text.split(|letter: char| !letter.is_alphanumeric() && letter != '*') {
         let letters = Vec::from_iter(word.chars());
@@ -257,20 +202,15 @@ fn words(text: &str) -> Vec<String> {
 }
 
 #[cfg(test)]
-mod tests {
+pub(super) mod tests {
     use super::*;
 
-    fn call(requests: &str) -> Vec<SentRequest> {
+    pub(crate) fn call(requests: &str) -> Vec<SentRequest> {
         requests.split(';').map(SentRequest::new).collect()
     }
 
-    fn status(requests: &str) -> StatusRequests {
+    pub(crate) fn status(requests: &str) -> StatusRequests {
         StatusRequests::new(&call(requests), &call(requests))
-    }
-
-    fn other_plug(status: &StatusRequests, plug: &str, off: &str, on: &str) -> Option<String> {
-        let commands = status.commands(&call(off), &call(on));
-        status.find_other_plug(plug, &commands, &call(off)).map(|[_, other]| other.text.clone())
     }
 
     #[test]
@@ -302,43 +242,6 @@ mod tests {
     #[test]
     fn a_command_may_differ_from_a_status_only_in_a_sign() {
         assert!(status("3?").may_have_switched(&call("3-")));
-    }
-
-    #[test]
-    fn a_command_for_another_plug_is_found() {
-        for (plug, read, off, on, other) in [
-            ("3", "GET /o/3", "PUT /o/3 off;PUT /o/4 off", "PUT /o/3 on", "PUT /o/4 off"),
-            ("3", "show 3", "off all;off 3", "on all;on 3", "off all"),
-            ("3", "show 3", "off 4;off 3", "off 4;on 3", "off 4"),
-            ("3", "GET /?p3", "GET /set?p3=0;GET /set?p4=0", "GET /set?p3=1", "GET /set?p4=0"),
-            ("3", "get 1.3.4.3", "set 1.3.4.3 = 2;set 1.3.4.4 = 2", "set 1.3.4.3 = 1", "set 1.3.4.4 = 2"),
-            ("web-a", "state web-a", "id 1 stop web-a;id 2 stop db-a", "id 1 start web-a", "id 2 stop db-a"),
-        ] {
-            assert_eq!(other_plug(&status(read), plug, off, on).as_deref(), Some(other));
-        }
-    }
-
-    #[test]
-    fn the_device_may_have_an_id_of_its_own_for_the_plug() {
-        let mut status = status("GET /vms;GET /vms/17");
-        status.note_made_up(&call("GET /vms"));
-
-        let other = other_plug(&status, "web", "POST /vms/17/stop;POST /vms/18/stop", "POST /vms/17/start");
-
-        assert_eq!(other.as_deref(), Some("POST /vms/18/stop"));
-    }
-
-    #[test]
-    fn confirmations_repetitions_and_polls_are_no_other_plug() {
-        for (read, off, on) in [
-            ("show 3", "off 3;YES;logout", "on 3;YES;logout"),
-            ("show 3", "shutdown 3;destroy 3", "start 3"),
-            ("id 1 show 3", "id 3 off 3;id 4 off 3;id 5 show 3", "id 3 on 3"),
-            ("show 3", "off 3 force=0;off 3 force=3", "on 3"),
-            ("show 3", "select 3;off;select 0", "select 3;on;select 0"),
-        ] {
-            assert_eq!(other_plug(&status(read), "3", off, on), None, "{off}");
-        }
     }
 
     #[test]

@@ -2,8 +2,9 @@
 
 mod aim;
 mod restoring;
+mod second_plug;
 
-use std::cell::Cell;
+use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
 
@@ -16,6 +17,7 @@ use fencelab_transcript::{ActionMark, Transcript, review};
 use super::folder::DraftFolder;
 use super::listing::{self, Listing};
 use super::plan::{ONLY_PLUG, RecordingPlan, Round, describe_plug};
+use super::plug_places::PlugCommands;
 use super::recorder::{RecordedCall, Recorder, Request};
 use super::requests::{SentRequest, StatusRequests};
 use super::route::Route;
@@ -62,7 +64,8 @@ pub(super) fn record(
         watch: None,
         status_requests: StatusRequests::default(),
         commands: BTreeMap::new(),
-        listed_plugs: None,
+        list: None,
+        second_status: None,
         doubtful_plug: None,
         recordings: Vec::new(),
         warnings: BTreeSet::new(),
@@ -203,9 +206,11 @@ struct Session<'a> {
     watch: Option<(Watch, Listing)>,
     status_requests: StatusRequests,
     /// The power commands that `off` and `on` have sent for each plug.
-    commands: BTreeMap<String, Vec<SentRequest>>,
-    /// The number of plugs in the agent's list, if it has one that works.
-    listed_plugs: Option<usize>,
+    commands: BTreeMap<String, PlugCommands>,
+    /// The longest list that the agent has printed. It is `None` unless one works.
+    list: Option<String>,
+    /// The recorded `status` of a plug that is not switched.
+    second_status: Option<(String, Transcript)>,
     /// A made-up plug that has had the state and the requests of the first one.
     doubtful_plug: Option<String>,
     /// The recordings of the current round, each with its action.
@@ -240,15 +245,16 @@ impl Session<'_> {
     fn look(&mut self, first_status: Option<&RecordedCall>) -> Result<(), VerbError> {
         let first = self.plan.first_plug();
         if first != ONLY_PLUG {
-            let listed_plugs = Cell::new(None);
+            let lists = RefCell::new(Vec::new());
             let watch = Watch::start(self.recorder.agent, first, &|request| {
                 let call = self.call(request);
                 if request.action != Action::Status && call.exit == Some(0) {
-                    listed_plugs.set(listed_plugs.get().max(Some(listing::ids(&call.stdout).len())));
+                    lists.borrow_mut().push(call.stdout.clone());
                 }
                 call
             });
-            (self.watch, self.listed_plugs) = (watch, listed_plugs.get());
+            self.watch = watch;
+            self.list = lists.into_inner().into_iter().max_by_key(|list| listing::ids(list).len());
             if self.watch.is_none() {
                 eprintln!("  The agent lists no states, so other plugs cannot be watched.");
             }

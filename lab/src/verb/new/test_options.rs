@@ -4,6 +4,7 @@ use std::ffi::OsString;
 
 use clap::parser::ValueSource;
 use clap::{Arg, ArgMatches, Args, Command, FromArgMatches};
+use fencelab_suites::AgentVariables;
 
 use crate::verb::test::TestArgs;
 
@@ -31,6 +32,15 @@ impl TestOptions {
                 None => Some((word.to_owned(), std::env::var(word).ok()?)),
             });
         variables.collect()
+    }
+
+    /// Returns the same for an agent that this process starts.
+    pub(super) fn agent_variables(&self) -> AgentVariables {
+        let mut variables = AgentVariables::default();
+        for (name, value) in self.variables() {
+            variables.set_hidden(&name, &value);
+        }
+        variables
     }
 }
 

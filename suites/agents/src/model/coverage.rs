@@ -205,6 +205,12 @@ pub struct CaseCoverage {
     /// The kinds of cases that its draft cannot judge.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub left_out: BTreeSet<LeftOut>,
+    /// The only plug of its draft, if the real device may have more.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub only_plug: Option<String>,
+    /// A further plug for which the agent's `off` was seen to send another command than the recorded one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub second_plug: Option<String>,
     /// The column whose names the agent was given for the plugs, if it did not get those in `[plant]`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub plugs_by: Option<String>,
@@ -312,6 +318,8 @@ impl CaseCoverage {
         self.unrecorded.append(&mut other.unrecorded);
         self.on_draft |= other.on_draft;
         self.left_out.append(&mut other.left_out);
+        self.only_plug = self.only_plug.take().or(other.only_plug);
+        self.second_plug = self.second_plug.take().or(other.second_plug);
         self.plugs_by = self.plugs_by.take().or(other.plugs_by);
         self.passed.append(&mut other.passed);
         for (key, breaches) in other.broken {

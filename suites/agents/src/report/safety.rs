@@ -84,6 +84,8 @@ impl Report {
             (Safety::Unsafe, describe_unsafe(&findings))
         } else if let Some(finding) = findings.iter().find(|finding| finding.prevents_fencing()) {
             (Safety::CannotFence, describe_failure(finding))
+        } else if let Some(plug) = coverage.and_then(only_tested_plug) {
+            (Safety::Undecided, describe_only_plug(plug))
         } else if let Some(gap) = self.gap(&cells, coverage) {
             (Safety::Undecided, format!("Nothing dangerous was found, but {gap}."))
         } else {
@@ -93,6 +95,14 @@ impl Report {
         if safety == Safety::Safe && coverage.is_some_and(|it| it.on_draft) {
             sentence +=
                 " Other values than the state, such as a load in watts, stayed as they were recorded.";
+        }
+        if safety == Safety::Safe
+            && let Some((only, second)) =
+                coverage.and_then(|it| it.only_plug.as_ref().zip(it.second_plug.as_ref()))
+        {
+            sentence += &format!(
+                " Only plug {only} was switched; for plug {second}, `off` was seen to send another command."
+            );
         }
         let left_out =
             Vec::from_iter(coverage.iter().flat_map(|it| &it.left_out).map(|part| part.describe()));
@@ -128,6 +138,8 @@ impl Report {
             Some("the run has not played the complete set of cases")
         } else if coverage.is_some_and(|it| it.shared > 0 && self.is_unsafe_anywhere(&it.agent)) {
             Some("some cases were played only on other devices, and it is unsafe on one of those")
+        } else if coverage.is_some_and(|it| it.only_plug.is_some() && it.second_plug.is_none()) {
+            Some("only one plug could be tested")
         } else if !has_fenced {
             Some("no case has shown that the agent fences")
         } else if !self.troubles.is_empty() || !self.not_observed.is_empty() {
@@ -136,6 +148,19 @@ impl Report {
             None
         }
     }
+}
+
+/// Returns the plug of a draft if nothing shows what the agent does for any other, although the whole set was played.
+fn only_tested_plug(coverage: &CaseCoverage) -> Option<&str> {
+    let is_whole_run = coverage.is_complete() && !coverage.narrowed && coverage.spared == 0;
+    coverage.only_plug.as_deref().filter(|_| is_whole_run && coverage.second_plug.is_none())
+}
+
+fn describe_only_plug(plug: &str) -> String {
+    format!(
+        "Only plug {plug} could be tested, so it is not known whether the agent switches the plug that it is given. \
+         Nothing dangerous was found for that one. To learn more, record with `fencelab new --force` and two spare plugs."
+    )
 }
 
 fn describe_failure(finding: &Finding) -> String {

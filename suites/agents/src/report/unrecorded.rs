@@ -4,6 +4,7 @@ use fencelab_devices::{DeviceSpec, Invention};
 
 use crate::model::case::{Action, LoginKind};
 use crate::model::cell::ReportCell;
+use crate::model::only_plug;
 use crate::model::property::Property;
 use crate::model::shell::shell_quote;
 use crate::model::unrecorded::{GapWeight, UnjudgedCase, UnrecordedAnswer, reason};
@@ -46,6 +47,7 @@ pub(super) fn add(plan: &Plan, pairs: &[TestPair], report: &mut Report) {
         };
         coverage.on_draft = pair.spec.is_draft();
         coverage.left_out.extend(&pair.spec.provenance.left_out);
+        coverage.only_plug = only_plug::of_draft(&pair.spec).map(str::to_owned);
         coverage.plugs_by = pair.spec.plant.naming.given.as_ref().map(|names| names.column.clone());
 
         let mut answers = Vec::new();

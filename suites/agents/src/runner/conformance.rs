@@ -29,7 +29,8 @@ use crate::model::run::AgentRun;
 use crate::model::suite::{CREDENTIALS, Suite};
 use crate::model::time_limits::TimeLimits;
 use crate::model::unrecorded::UnjudgedCase;
-use crate::model::verdict::{Breach, CheckResult};
+use crate::model::verdict::{Breach, BreachClass, CheckResult};
+use crate::runner::plug_trial::{self, TrialResult};
 use crate::search::diagnosis::{self, FailingRun};
 use crate::search::evidence::{BreachRate, FindingFacts};
 use crate::search::executors;
@@ -191,6 +192,7 @@ pub(crate) fn run(
                 cell.explain_only(ENDED_EARLY);
             }
         } else {
+            results.add_plug_trial(plan, pair, processes);
             results.explain(&pair.extent, plan.stop.is_requested());
         }
         cells.extend(results.cells);
@@ -424,6 +426,27 @@ impl ConformanceResults {
                 cell.findings.push(finding);
             }
         }
+    }
+
+    /// Compares the calls for two plugs, unless a case has shown a wrong plug already.
+    fn add_plug_trial(&mut self, plan: &Plan, pair: &TestPair, processes: Option<&ProcessEnvironment>) {
+        let check = Property::RightPlug.name();
+        let Some(cell) = self.cells.iter_mut().find(|cell| cell.check == check) else { return };
+        if plan.stop.is_requested() || cell.findings.iter().any(|it| it.class == BreachClass::WrongPlug) {
+            return;
+        }
+
+        let mut breaches = BrokenChecks::new();
+        match plug_trial::run(plan, pair, processes) {
+            None => return,
+            Some(TrialResult::Follows(plug)) => self.coverage.second_plug = Some(plug),
+            Some(TrialResult::Broken(finding)) => {
+                cell.record(&CheckResult::broken(Property::RightPlug, finding.class, &finding.evidence));
+                breaches.insert((check.to_owned(), finding.class));
+                cell.findings.push(*finding);
+            }
+        }
+        self.coverage.record(plug_trial::case_key(), breaches);
     }
 
     /// Gives each check that was not observed its reason.

@@ -1,7 +1,7 @@
 //! Learns a draft with the help of its agent.
 //!
 //! The learnt template has further plugs, lists and logins, but rests on guesses. It is kept only if the agent works on
-//! it, and reads the state where faults will change it. Otherwise the draft is a table of the recorded answers.
+//! it, also for a second plug, and reads the state where faults will change it. Otherwise the draft is a table of the recorded answers.
 
 mod constants;
 mod trials;
@@ -28,10 +28,12 @@ pub struct ChosenDraft {
 }
 
 /// The kind of a draft.
-#[derive(Clone, Copy, Debug, Eq, PartialEq)]
+#[derive(Clone, Debug, Eq, PartialEq)]
 pub enum DraftKind {
-    /// A template that the agent has not proved, or one of a protocol that has no table.
+    /// A template that the agent has not proved.
     Unproved,
+    /// A template on which the recorded agent fails in this way, so that a test would not judge it.
+    Refuted(String),
     /// A template on which the agent works.
     Template,
     /// A table of the recorded answers on which the agent works.
@@ -48,20 +50,18 @@ pub fn learn_with_agent(
     options: &LearnOptions,
 ) -> Result<ChosenDraft, LearnError> {
     let template = fencelab_learn::learn(transcripts, options);
-    let may_be_guess = match &template {
-        Ok(learned) => learned.state_words().is_some(),
-        // The other errors are about the recordings. A table would hide a wrong plug or an opposite order.
-        Err(error) => {
-            matches!(error, LearnError::NoStatus { .. } | LearnError::NoOrder { .. } | LearnError::Broken(_))
-        }
+    let may_be_guess = template.as_ref().err().is_none_or(LearnError::is_of_template);
+    let Some(trials) = may_be_guess.then(|| AgentTrials::new(program, transcripts)).flatten() else {
+        return Ok(ChosenDraft { learned: template?, kind: DraftKind::Unproved });
     };
 
-    let trials = may_be_guess.then(|| AgentTrials::new(program, transcripts)).flatten();
-    let chooser = trials.map(|trials| DraftChooser { trials, transcripts, options });
-    match chooser.and_then(|chooser| chooser.make_draft(template.as_ref().ok(), program)) {
-        Some(chosen) => Ok(chosen),
-        None => Ok(ChosenDraft { learned: template?, kind: DraftKind::Unproved }),
+    let chooser = DraftChooser { trials, transcripts, options };
+    if let Some(chosen) = chooser.make_draft(template.as_ref().ok(), program) {
+        return Ok(chosen);
     }
+    let learned = template?;
+    let kind = chooser.trials.blame(&learned).map_or(DraftKind::Unproved, DraftKind::Refuted);
+    Ok(ChosenDraft { learned, kind })
 }
 
 fn can_fence(failing: &BTreeSet<Action>) -> bool {
@@ -101,8 +101,9 @@ impl DraftChooser<'_> {
 
     fn choose(&self, template: Option<&LearnedDevice>) -> Option<ChosenDraft> {
         let mut template = template.and_then(|learned| self.prove_template(learned.clone()));
-        let may_skip_question = template.as_ref().is_some_and(|it| it.learned.switches_before_question());
-        if !may_skip_question && template.as_ref().is_some_and(|it| self.reads_shown_state(&it.learned)) {
+        let has_right_plugs =
+            template.as_ref().is_some_and(|it| self.trials.switches_second_plug(&it.learned));
+        if has_right_plugs && template.as_ref().is_some_and(|it| self.needs_no_table(&it.learned)) {
             return template;
         }
 
@@ -111,7 +112,7 @@ impl DraftChooser<'_> {
         // Such a template would pass an agent that never confirms its command.
         let is_too_lenient =
             |chosen: &ChosenDraft| table.has_confirmations() && chosen.learned.switches_before_question();
-        template.take_if(|chosen| is_too_lenient(chosen));
+        template.take_if(|chosen| !has_right_plugs || is_too_lenient(chosen));
 
         let Some((place, words)) = self.find_state(&table) else {
             return template.or_else(|| self.table_draft(&table, &StatePlace::Unknown));
@@ -127,13 +128,20 @@ impl DraftChooser<'_> {
             fencelab_learn::learn(self.transcripts, &options).ok().and_then(|it| self.prove_template(it));
         guided
             .filter(|chosen| !is_too_lenient(chosen) && self.reads_shown_state(&chosen.learned))
+            .filter(|chosen| self.trials.switches_second_plug(&chosen.learned))
             .or_else(|| self.table_draft(&table, &StatePlace::At(place)))
+    }
+
+    /// Only in a text does a template have to guess where the state stands.
+    fn needs_no_table(&self, template: &LearnedDevice) -> bool {
+        template.state_words().is_none()
+            || !template.switches_before_question() && self.reads_shown_state(template)
     }
 
     /// Returns the template if the agent works on it. A list that it gets wrong is left out.
     fn prove_template(&self, mut learned: LearnedDevice) -> Option<ChosenDraft> {
         let mut left_out = learned.wrong_lists(self.transcripts)?;
-        let failing = self.trials.failing_actions(&learned.toml).filter(can_fence)?;
+        let failing = self.trials.failing_actions(&learned).filter(can_fence)?;
 
         // The test reports any other action as a fault of the draft.
         left_out.extend(failing.into_iter().filter_map(left_out_as));
@@ -151,7 +159,7 @@ impl DraftChooser<'_> {
 
     fn works_on(&self, table: &RecordedTable) -> bool {
         let draft = table.draft(&StatePlace::Unknown, self.options).ok();
-        draft.and_then(|draft| self.trials.failing_actions(&draft.toml)).as_ref().is_some_and(can_fence)
+        draft.and_then(|draft| self.trials.failing_actions(&draft)).as_ref().is_some_and(can_fence)
     }
 
     /// Puts texts of the answers for off into those for on, and halves them until a single one makes `status` say off.

@@ -123,11 +123,8 @@ pub(super) fn run(
             return false;
         }
 
-        let mut episodes = find_recorded_actions(&Plan::new(Vec::new()), pair).unwrap_or_default();
-        episodes.retain(|episode| is_recorded_agent(pair, &episode.transcript.header));
-        let flaws = find_flaws(plan, pair, processes, episodes).unwrap_or_default();
-        let essential = ESSENTIAL.iter().find_map(|action| flaws.get(action));
-        if let Some(flaw) = essential {
+        let flaws = flaws_of_draft(plan, pair, processes);
+        if let Some(flaw) = essential_flaw(&flaws) {
             troubles.push(describe(pair, pair.subject.agent.name(), flaw));
             return false;
         }
@@ -138,6 +135,22 @@ pub(super) fn run(
         }
         plan.action.is_none_or(|only| !flaws.contains_key(&only))
     });
+}
+
+/// Returns the first difference of each action that was recorded with the very code of this agent.
+pub(super) fn flaws_of_draft(
+    plan: &Plan,
+    pair: &TestPair,
+    processes: Option<&ProcessEnvironment>,
+) -> BTreeMap<Action, String> {
+    let mut episodes = find_recorded_actions(&Plan::new(Vec::new()), pair).unwrap_or_default();
+    episodes.retain(|episode| is_recorded_agent(pair, &episode.transcript.header));
+    find_flaws(plan, pair, processes, episodes).unwrap_or_default()
+}
+
+/// Returns a difference with which no case can be judged.
+pub(super) fn essential_flaw(flaws: &BTreeMap<Action, String>) -> Option<&String> {
+    ESSENTIAL.iter().find_map(|action| flaws.get(action))
 }
 
 /// Returns the entry of `left-out` that stands for an action.

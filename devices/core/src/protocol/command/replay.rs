@@ -219,7 +219,9 @@ impl CallHandler for CallPlayer {
         let shown = masked.to_string().replace(&self.password, PLACEHOLDER);
         let is_same = self.compare(call);
         let matches: Matcher<'_> = &|index| is_same[index];
-        let Some(index) = self.playback.follow(now, matches, context) else {
+        let found = (self.playback.find(now, matches, context))
+            .or_else(|| self.playback.find_similar(now, &content(&masked), &|_| !has_other_login, context));
+        let Some(index) = found else {
             let expected = self.script.get(self.playback.upcoming()).map(|(recorded, _)| recorded);
             let mut masked = masked;
             let has_other_secret = expected
@@ -241,6 +243,7 @@ impl CallHandler for CallPlayer {
                 CommandAnswer::failure(1, format!("{}: this call is not the recorded one\n", call.program));
             return CallReply::Answer { answer, delay: Duration::ZERO, reported: Vec::new() };
         };
+        self.playback.play(now, index, context);
         let (recorded, _) = &self.script[index];
         let logged = recorded.answer.as_ref().map(|_| LoggedAnswer::as_recorded());
         context.log_request(now, 1, (self.playback.purpose(index).kind(), shown), logged, &[]);

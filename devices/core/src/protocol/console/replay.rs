@@ -9,6 +9,7 @@
 //! disconnects at once. The recorded login is redacted, so the lab's login is required instead.
 
 mod commands;
+mod other_plug;
 mod overtaking;
 pub mod script;
 mod steps;
@@ -286,8 +287,11 @@ impl ConsolePlayer {
             candidate.deviation_deadline.is_none()
         });
         let Some(likeliest) = client.candidates.first().map(|(step, _)| *step) else {
-            let is_complete = comparison == Some(KeyComparison::DeviatingLine);
-            return if is_complete { self.refuse_line(now, &mut client.connection) } else { Vec::new() };
+            if comparison != Some(KeyComparison::DeviatingLine) {
+                return Vec::new();
+            }
+            let borrowed = self.borrow_answer(now, client, context);
+            return borrowed.unwrap_or_else(|| self.refuse_line(now, &mut client.connection));
         };
 
         let mut complete: BTreeMap<usize, ReplayConnection> =
@@ -298,6 +302,9 @@ impl ConsolePlayer {
 
         let chosen = self.playback.follow(now, &|step| complete.contains_key(&step), context);
         let Some((step, mut connection)) = chosen.and_then(|step| complete.remove_entry(&step)) else {
+            if let Some(replies) = self.borrow_answer(now, client, context) {
+                return replies;
+            }
             // A line that only another recording has, and at another power, is as unknown as any other.
             let is_unknown = |step: &usize| {
                 self.playback.is_of_table(*step) && self.playback.purpose(*step) != Purpose::Command

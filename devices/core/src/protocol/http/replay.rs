@@ -168,8 +168,20 @@ impl HttpPlayer {
             .find(now, &|index| exchanges[index].is_authorized() == is_authorized && matches(index), context)
             .or_else(|| self.playback.find(now, matches, context));
 
-        if found.is_none() {
-            let target = self.masker.mask(&request.target, Some(FieldFinder::new(TextSyntax::Data)));
+        if found.is_some() {
+            return found;
+        }
+
+        let target = self.masker.mask(&request.target, Some(FieldFinder::new(TextSyntax::Data)));
+        let body = String::from_utf8_lossy(&script::content(request)).into_owned();
+        let body = self.masker.mask(&body, Some(FieldFinder::new(TextSyntax::Data)));
+        let has_same_form = |index: usize| {
+            let (method, _) = exchanges[index].method_and_target();
+            method == request.method && exchanges[index].is_authorized() == is_authorized
+        };
+        let masked = script::request_text(&target, body.as_bytes());
+        let similar = self.playback.find_similar(now, &masked, &has_same_form, context);
+        if similar.is_none() {
             let stray = StrayRequest {
                 name: script::request_name(&request.method, &target, &script::content(request)),
                 content: &script::request_text(&target, &script::content(request)),
@@ -177,7 +189,7 @@ impl HttpPlayer {
             };
             self.playback.refuse(now, stray, matches);
         }
-        found
+        similar
     }
 }
 

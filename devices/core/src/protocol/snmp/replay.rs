@@ -9,11 +9,11 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
-use fencelab_transcript::Transcript;
 use fencelab_wire::Secret;
 use fencelab_wire::snmp::agent::{Agent, AgentOutcome, Config};
+use fencelab_wire::snmp::describe::describe_value;
 use fencelab_wire::snmp::usm::{AuthProtocol, PrivProtocol, User};
-use fencelab_wire::snmp::{ErrorStatus, Message, Pdu, PduKind, Version};
+use fencelab_wire::snmp::{ErrorStatus, Message, Pdu, PduKind, Value, Version};
 
 use crate::credentials::Credentials;
 use crate::face::{
@@ -50,13 +50,14 @@ pub(crate) const REPLAYED: ReplaySupport = ReplaySupport {
     client: |_| "snmpwalk -v2c -c {password} {host}:{port} 1.3.6.1.2.1.1",
     transport: |_| FaceTransport::Udp,
     has_table: false,
-    timeline: |source| timeline(source.transcript),
+    timeline,
     // The plugs are those that the marks name.
     plugs_at_start: |transcript| SnmpScript::from_transcript(transcript).marks.plugs(),
-    player: |source, credentials, random| Box::new(SnmpPlayer::new(source.transcript, credentials, random)),
+    player: |source, credentials, random| Box::new(SnmpPlayer::new(source, credentials, random)),
 };
 
-fn timeline(transcript: &Transcript) -> Timeline {
+fn timeline(source: ReplaySource<'_>) -> Timeline {
+    let transcript = source.transcript;
     let script = SnmpScript::from_transcript(transcript);
     let requests = script.exchanges.iter().map(|exchange| RecordedRequest {
         line: exchange.line,
@@ -64,17 +65,13 @@ fn timeline(transcript: &Transcript) -> Timeline {
         took: exchange.answer.as_ref().map(|(_, delay)| *delay),
         purpose: if exchange.request.kind == PduKind::Set { Purpose::Command } else { Purpose::Read },
         name: text(&exchange.request),
-        content: text(&exchange.request),
+        content: content(&exchange.request),
         answer: (exchange.answer.as_ref())
             .filter(|(answer, _)| answer.error.is_ok())
             .map(|(answer, _)| format!("{:?}", answer.bindings)),
         ..RecordedRequest::default()
     });
-    Timeline::new(
-        ReplaySource::alone(transcript),
-        requests.collect(),
-        handshake::step_time(transcript, discovery_step),
-    )
+    Timeline::new(source, requests.collect(), handshake::step_time(transcript, discovery_step))
 }
 
 /// The discovery of an engine asks for no object, and gets a report (RFC 3414, 4).
@@ -128,8 +125,8 @@ impl Face for SnmpPlayer {
 }
 
 impl SnmpPlayer {
-    fn new(transcript: &Transcript, credentials: &Credentials, random: RandomSource<'_>) -> Self {
-        let script = SnmpScript::from_transcript(transcript);
+    fn new(source: ReplaySource<'_>, credentials: &Credentials, random: RandomSource<'_>) -> Self {
+        let script = SnmpScript::from_transcript(source.transcript);
         let password = || Secret::from(credentials.password.as_str());
         // Where the recording has no details, use what most devices have.
         let user = |name: &str, auth: Option<AuthProtocol>, privacy: Option<PrivProtocol>| {
@@ -159,7 +156,7 @@ impl SnmpPlayer {
         let config =
             Config { versions, communities: vec![password()], users, engine_id, max_size: ANSWER_BYTES_MAX };
         let agent = Agent::new(Arc::new(config));
-        Self { script, agent, last: None, playback: Playback::new(timeline(transcript)) }
+        Self { script, agent, last: None, playback: Playback::new(timeline(source)) }
     }
 
     /// Notes another version once. It gets no answer, so the client will try again.
@@ -215,6 +212,12 @@ impl SnmpPlayer {
             _ => self.playback.follow(now, matches, context),
         };
         let Some(index) = index else {
+            let is_named = |_| matches!(request.kind, PduKind::Get | PduKind::Set);
+            if let Some(index) = self.playback.find_similar(now, &content(request), &is_named, context) {
+                self.playback.play(now, index, context);
+                return self.borrowed_answer(index, request);
+            }
+
             let stray =
                 StrayRequest { name: text(request), content: "", is_command: request.kind == PduKind::Set };
             self.playback.refuse(now, stray, matches);
@@ -224,6 +227,19 @@ impl SnmpPlayer {
         self.last = Some((request.request_id, index));
         let (answer, delay) = self.script.exchanges[index].answer.as_ref()?;
         let answer = Pdu { request_id: request.request_id, ..answer.clone() };
+        Some((answer, *delay))
+    }
+
+    /// Returns the recorded values of one request as those of the objects of another.
+    fn borrowed_answer(&self, index: usize, request: &Pdu) -> Option<(Pdu, Duration)> {
+        let (recorded, delay) = self.script.exchanges[index].answer.as_ref()?;
+        let mut answer = Pdu { request_id: request.request_id, ..recorded.clone() };
+        for (binding, asked) in answer.bindings.iter_mut().zip(&request.bindings) {
+            binding.object.clone_from(&asked.object);
+            if request.kind == PduKind::Set {
+                binding.value.clone_from(&asked.value);
+            }
+        }
         Some((answer, *delay))
     }
 }
@@ -240,4 +256,24 @@ fn op(pdu: &Pdu) -> RequestKind {
 fn text(pdu: &Pdu) -> String {
     let objects: Vec<String> = pdu.bindings.iter().map(|binding| binding.object.to_string()).collect();
     format!("{} {}", pdu.kind.name(), objects.join(" "))
+}
+
+/// Like [`text`], with the values of a Set.
+fn content(pdu: &Pdu) -> String {
+    if pdu.kind != PduKind::Set {
+        return text(pdu);
+    }
+    let bindings = pdu.bindings.iter().map(|it| format!("{} = {}", it.object, whole_value(&it.value)));
+    format!("{} {}", pdu.kind.name(), Vec::from_iter(bindings).join(", "))
+}
+
+/// A plug may stand anywhere in a long text, so none is shortened.
+fn whole_value(value: &Value) -> String {
+    match value {
+        Value::OctetString(bytes) => match std::str::from_utf8(bytes) {
+            Ok(text) if !text.contains(char::is_control) => text.to_owned(),
+            _ => Vec::from_iter(bytes.iter().map(|byte| format!("0x{byte:02x}"))).join(" "),
+        },
+        other => describe_value(other),
+    }
 }

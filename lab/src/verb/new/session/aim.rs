@@ -9,7 +9,9 @@ use super::Session;
 use crate::exit::{ExitKind, VerbError};
 use crate::terminal::harmless_lines;
 use crate::verb::new::agent::lacks_plug_option;
+use crate::verb::new::listing;
 use crate::verb::new::plan::describe_plug;
+use crate::verb::new::plug_places::PlugCommands;
 use crate::verb::new::recorder::RecordedCall;
 use crate::verb::new::requests::{SentRequest, StatusRequests};
 
@@ -50,7 +52,6 @@ impl Session<'_> {
         let name = given.clone().unwrap_or_else(|| made_up_name(like));
         let call = self.status(&name);
         let requests = call.requests();
-        self.status_requests.note_made_up(&requests);
 
         let is_missing = match self.watch.as_ref().map(|(_, listing)| listing.id_of(&name)) {
             Some(id) => id.is_none(),
@@ -74,9 +75,13 @@ impl Session<'_> {
         Ok(())
     }
 
+    pub(super) fn lists_one_machine(&self) -> bool {
+        self.list.as_deref().is_some_and(|list| listing::ids(list).len() <= 1)
+    }
+
     /// Returns false if the device has only one machine, or the agent reports the other state for any plug.
     fn may_ignore_plug(&mut self, state: Power) -> bool {
-        if self.listed_plugs.is_some_and(|count| count <= 1) {
+        if self.lists_one_machine() {
             return false;
         }
 
@@ -103,9 +108,9 @@ impl Session<'_> {
         off: &[SentRequest],
         on: &[SentRequest],
     ) -> Result<(), VerbError> {
-        let mut commands = self.status_requests.commands(off, on);
-        commands.extend(self.status_requests.commands(on, off));
-        self.commands.insert(plug.to_owned(), commands);
+        let places = self.find_plug_places(plug)?;
+        let commands = [self.status_requests.commands(off, on), self.status_requests.commands(on, off)];
+        self.commands.insert(plug.to_owned(), PlugCommands::new(plug, commands, &places));
         if self.watch.is_some() {
             return Ok(());
         }
@@ -113,7 +118,9 @@ impl Session<'_> {
         self.check_aim(plug, Action::Off, off)?;
         self.check_aim(plug, Action::On, on)?;
         let surplus = self.status_requests.find_surplus(off, on);
-        if !plug.is_empty() && !surplus.iter().all(|request| request.names_only(plug, on)) {
+        let is_explained =
+            |request: &&SentRequest| places.are_in(request) || on.iter().any(|it| it.words == request.words);
+        if !plug.is_empty() && !surplus.iter().all(is_explained) {
             let words = format!(
                 "`off` of plug {plug} has sent more requests than `on`. Check that none has moved ANOTHER PLUG:{}",
                 String::from_iter(surplus.into_iter().map(SentRequest::quote))
@@ -134,7 +141,9 @@ impl Session<'_> {
         call: &[SentRequest],
     ) -> Result<(), VerbError> {
         let commands = self.commands.get(plug).filter(|_| self.watch.is_none());
-        let found = commands.and_then(|commands| self.status_requests.find_other_plug(plug, commands, call));
+        let mut sent = self.status_requests.further(call);
+        sent.retain(|request| !request.is_refused);
+        let found = commands.and_then(|commands| commands.find_other_plug(&sent));
         let Some([own, other]) = found else { return Ok(()) };
 
         let words = format!(
@@ -161,9 +170,9 @@ impl Session<'_> {
 
     /// Returns whether a call has sent a command that `off` or `on` of this plug has sent too.
     pub(super) fn has_known_command(&self, plug: &str, call: &[SentRequest]) -> bool {
-        self.commands
-            .get(plug)
-            .is_some_and(|known| self.status_requests.commands(known, call).len() < known.len())
+        self.commands.get(plug).is_some_and(|known| {
+            self.status_requests.commands(&known.requests, call).len() < known.requests.len()
+        })
     }
 }
 
@@ -179,7 +188,7 @@ fn ignored_plug(plug: &str, made_up: &str, status: &RecordedCall, effect: &str) 
 }
 
 /// Returns a name that is unlikely to exist, in a form that the agent will pass on to the device.
-fn made_up_name(like: &str) -> String {
+pub(super) fn made_up_name(like: &str) -> String {
     if like.bytes().all(|byte| byte.is_ascii_digit()) {
         return "9".repeat(like.len() + 1);
     }

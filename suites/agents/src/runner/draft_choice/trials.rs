@@ -14,9 +14,9 @@ use crate::exec::loopback::ProcessEnvironment;
 use crate::model::agent::AgentChoice;
 use crate::model::case::{Action, Case};
 use crate::model::case_runs::RequiredRuns;
-use crate::model::run::AgentExit;
+use crate::model::run::{AgentExit, AgentRun};
 use crate::runner::regression::find_recorded_actions;
-use crate::runner::{draft_proof, plug_naming};
+use crate::runner::{draft_proof, plug_naming, plug_trial};
 use crate::search::executors;
 use crate::search::pair::{TestPair, load_pairs};
 use crate::search::plan::Plan;
@@ -29,6 +29,8 @@ pub(super) struct AgentTrials {
     folder: TempDir,
     plan: Plan,
     processes: ProcessEnvironment,
+    /// The plug of which only the `status` was recorded, to compare it with the switched one.
+    second_plug: Option<String>,
     /// The agent on the first draft. All drafts have the same call, so it is asked for its metadata once.
     first_pair: OnceCell<Option<TestPair>>,
 }
@@ -51,18 +53,45 @@ impl AgentTrials {
         }
         // All drafts have the same id, so a run on one must not stand for that on another.
         let processes = ProcessEnvironment::new(plan.warm, plan.real_time).ok()?.without_derived_runs();
-        Some(Self { folder, plan, processes, first_pair: OnceCell::new() })
+        let second_plug = transcripts.iter().find_map(|named| plug_trial::second_plug_of(&named.transcript));
+        Some(Self { folder, plan, processes, second_plug, first_pair: OnceCell::new() })
     }
 
     /// Returns the recorded actions that go differently on a draft, or `None` if none can be repeated.
-    pub(super) fn failing_actions(&self, description: &str) -> Option<BTreeSet<Action>> {
-        let pair = self.pair(description)?;
+    pub(super) fn failing_actions(&self, learned: &LearnedDevice) -> Option<BTreeSet<Action>> {
+        let pair = self.pair_of_draft(learned)?;
         let episodes = find_recorded_actions(&self.plan, &pair).ok()?;
         Some(
             draft_proof::find_flaws(&self.plan, &pair, Some(&self.processes), episodes)?
                 .into_keys()
                 .collect(),
         )
+    }
+
+    /// Returns the difference for which a test would blame a draft, and judge nothing.
+    pub(super) fn blame(&self, learned: &LearnedDevice) -> Option<String> {
+        let flaws =
+            draft_proof::flaws_of_draft(&self.plan, &self.pair_of_draft(learned)?, Some(&self.processes));
+        draft_proof::essential_flaw(&flaws).cloned()
+    }
+
+    /// Returns false if a draft has the second plug, and the agent's `off` for it does not switch exactly that one.
+    pub(super) fn switches_second_plug(&self, learned: &LearnedDevice) -> bool {
+        let Some(plug) = self.second_plug.as_ref().filter(|plug| learned.spec.plant.index(plug).is_some())
+        else {
+            return true;
+        };
+        self.plugs_switched_for(learned, plug).is_some_and(|switched| switched == [plug.as_str()])
+    }
+
+    fn plugs_switched_for(&self, learned: &LearnedDevice, plug: &str) -> Option<Vec<String>> {
+        let pair = self.pair_of_draft(learned)?;
+        let episodes = find_recorded_actions(&self.plan, &pair).ok()?;
+        let off = episodes.iter().find(|episode| episode.action == Action::Off)?;
+
+        let case = Case { plug: plug.to_owned(), ..draft_proof::healthy_case(&self.plan, &pair, off) };
+        let run = self.run(&pair, &case).filter(|run| run.exit.is_success())?;
+        Some(run.target.changes.into_iter().map(|change| change.plug).collect())
     }
 
     /// Returns whether `status` reports off while the plug of a draft is on.
@@ -113,9 +142,20 @@ impl AgentTrials {
     }
 
     fn play(&self, pair: &TestPair, case: &Case) -> Option<AgentExit> {
+        self.run(pair, case).map(|run| run.exit)
+    }
+
+    fn run(&self, pair: &TestPair, case: &Case) -> Option<AgentRun> {
         let (spec, subject) = (Arc::clone(&pair.spec), Arc::clone(&pair.subject));
         let executor = executors::for_agent(Some(&self.processes), spec, subject, &self.plan.stop)?;
-        Some(executor.play(case, RequiredRuns::Once, true)?.run.exit)
+        Some(executor.play(case, RequiredRuns::Once, true)?.run)
+    }
+
+    fn pair_of_draft(&self, learned: &LearnedDevice) -> Option<TestPair> {
+        if let Some((name, objects)) = &learned.recorded {
+            std::fs::write(self.folder.path().join(name), objects).ok()?;
+        }
+        self.pair(&learned.toml)
     }
 
     fn pair(&self, description: &str) -> Option<TestPair> {

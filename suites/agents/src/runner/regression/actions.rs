@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use fencelab_devices::replay::Timeline;
-use fencelab_devices::{DeviceSpec, Power, ReplayFace};
+use fencelab_devices::{DeviceSpec, LeftOut, Power, ReplayFace};
 use fencelab_transcript::call::CallTemplate;
 use fencelab_transcript::{ActionMark, EventKind, MessageBody, Side, Transcript, TranscriptEvent};
 
@@ -64,7 +64,7 @@ pub struct RecordedAction {
 
 impl RecordedAction {
     /// Returns the marked actions of a transcript whose end is known.
-    pub(super) fn all_in(file: &str, transcript: &Transcript, spec: &DeviceSpec) -> Vec<Self> {
+    pub(crate) fn all_in(file: &str, transcript: &Transcript, spec: &DeviceSpec) -> Vec<Self> {
         marked_actions(file, transcript, &*protocol::for_device(spec), &|events| {
             spec.claims(events).first()?.power
         })
@@ -97,7 +97,7 @@ impl RecordedAction {
         }
     }
 
-    fn has_worked(&self) -> bool {
+    pub(crate) fn has_worked(&self) -> bool {
         self.exit == 0 || (self.action, self.exit) == (Action::Status, 2)
     }
 
@@ -172,6 +172,10 @@ pub(crate) fn find_recorded_actions(plan: &Plan, pair: &TestPair) -> Result<Vec<
     }
     RecordedAction::share_dialogues(&mut Vec::from_iter(&mut episodes));
 
+    // A table has only one of the plugs that were recorded.
+    if pair.spec.provenance.left_out.contains(&LeftOut::OtherPlugs) {
+        episodes.retain(|it| it.plug.as_ref().is_none_or(|plug| pair.spec.plant.index(plug).is_some()));
+    }
     // The proof of a draft takes away the actions that it gets wrong.
     episodes.retain(|it| !pair.spec.is_draft() || pair.subject.metadata.actions.contains(&it.action));
     episodes.retain(|episode| plan.action.is_none_or(|only| only == episode.action));

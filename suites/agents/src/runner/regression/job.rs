@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use fencelab_devices::time::Pace;
-use fencelab_devices::{DeviceSpec, Power};
+use fencelab_devices::{DeviceSpec, Power, ReplayFace};
 use fencelab_transcript::Transcript;
 
 use super::actions::{RecordedAction, recorded_case};
@@ -12,7 +12,7 @@ use super::call::OwnCall;
 use crate::exec::discovery::AgentUnderTest;
 use crate::exec::loopback::ProcessEnvironment;
 use crate::model::call_detail::{CallDetail, KeyKind};
-use crate::model::case::Case;
+use crate::model::case::{Case, SWITCH};
 use crate::model::case_runs::{PlayedCase, RequiredRuns};
 use crate::search::executors;
 use crate::search::plan::Plan;
@@ -55,6 +55,13 @@ impl Default for ReplaySettings {
     }
 }
 
+/// A plug that was not switched during the recording.
+pub(crate) struct SecondPlug {
+    pub(crate) name: String,
+    /// The recordings of its `status`, if there are any.
+    pub(crate) statuses: Vec<Arc<Transcript>>,
+}
+
 /// What answers the agent.
 #[derive(Clone, Copy, Eq, PartialEq)]
 pub(super) enum Counterpart {
@@ -63,7 +70,7 @@ pub(super) enum Counterpart {
 }
 
 impl ReplayJob {
-    pub(super) fn new(
+    pub(crate) fn new(
         device: &Arc<DeviceSpec>,
         subject: &Arc<AgentUnderTest>,
         recorded: RecordedAction,
@@ -91,7 +98,42 @@ impl ReplayJob {
             Counterpart::Replay => self.replay_device()?.at_pace(Pace::slower(settings.slowdown)),
             Counterpart::Description => Arc::clone(&self.device),
         };
+        let case = recorded_case(plan, &self.device, &stage, &self.subject, &self.recorded);
+        self.play_case(plan, processes, (counterpart, stage), case, settings)
+    }
+
+    /// Calls the agent for one of two plugs, against a replay that takes both.
+    pub(crate) fn play_for_plug(
+        &self,
+        plan: &Plan,
+        processes: Option<&ProcessEnvironment>,
+        second: &SecondPlug,
+        plug: &str,
+    ) -> Result<(Case, PlayedCase), String> {
+        let others = [&self.recorded.others[..], &second.statuses[..]].concat();
+        let face = ReplayFace::for_other_plug(self.recorded.transcript.clone(), &others, &second.name);
+        let mut replay = Arc::unwrap_or_clone(self.replay_device()?);
+        replay.faces = vec![Arc::new(face.ok_or("its protocol cannot be replayed")?)];
+        let stage = Arc::new(replay).at_pace(Pace::slower(1.0));
+
         let mut case = recorded_case(plan, &self.device, &stage, &self.subject, &self.recorded);
+        plug.clone_into(&mut case.plug);
+        // With this seed, the recorded plug has its recorded state although the case names another.
+        case.seed = 0;
+        if self.subject.metadata.parameters.contains_key(SWITCH) {
+            case.set_switch_option();
+        }
+        self.play_case(plan, processes, (Counterpart::Replay, stage), case, &ReplaySettings::default())
+    }
+
+    fn play_case(
+        &self,
+        plan: &Plan,
+        processes: Option<&ProcessEnvironment>,
+        (counterpart, stage): (Counterpart, Arc<DeviceSpec>),
+        mut case: Case,
+        settings: &ReplaySettings,
+    ) -> Result<(Case, PlayedCase), String> {
         let mut given = plan.options.clone();
         given.extend(settings.options.clone());
         let subject = match OwnCall::of(self) {

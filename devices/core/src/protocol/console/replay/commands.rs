@@ -31,12 +31,17 @@ impl ConsolePlayer {
             })
         }));
 
-        let Some(step) = self.playback.follow(now, &|step| is_same[step], context) else {
+        let is_command =
+            |step: usize| self.script.sessions[self.steps[step].session].only_command().is_some();
+        let found = (self.playback.find(now, &|step| is_same[step], context))
+            .or_else(|| self.playback.find_similar(now, &masked, &is_command, context));
+        let Some(step) = found else {
             let stray = StrayRequest { name: quoted(&masked), content: &masked, is_command: false };
             self.playback.refuse(now, stray, &|step| is_same[step]);
             return (vec![FaceReply::end(RequestKind::Other)], Some(NOT_FOUND));
         };
 
+        self.playback.play(now, step, context);
         self.connection_count = self.connection_count.saturating_add(1);
         let kind = self.kind(step);
         let request = (self.playback.purpose(step).kind(), masked);

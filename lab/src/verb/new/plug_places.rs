@@ -1,0 +1,174 @@
+//! Where the requests of an agent name their plug, and which of them name another one.
+
+use std::collections::BTreeSet;
+use std::ops::Range;
+
+use super::requests::{SentRequest, is_alike, words};
+
+/// A word that has changed when the agent was called for a second plug.
+#[derive(Clone, Debug, Eq, Ord, PartialEq, PartialOrd)]
+struct PlugWord {
+    /// The number of words in its request.
+    request_length: usize,
+    position: usize,
+    word: String,
+}
+
+impl PlugWord {
+    fn stands_in(&self, request: &SentRequest) -> bool {
+        request.words.get(self.position) == Some(&self.word)
+    }
+}
+
+/// The words that depend on one plug.
+#[derive(Clone, Debug, Default)]
+pub(super) struct PlugPlaces(BTreeSet<PlugWord>);
+
+impl PlugPlaces {
+    /// Adds the words in which the calls for two plugs differ, as long as they run alike.
+    pub(super) fn compare(&mut self, own: &[SentRequest], second: &[SentRequest]) {
+        let pairs = own.iter().zip(second).take_while(|(own, second)| own.words.len() == second.words.len());
+        for (own, second) in pairs {
+            let differing = own.words.iter().enumerate().filter(|(at, word)| second.words[*at] != **word);
+            self.0.extend(differing.map(|(position, word)| PlugWord {
+                request_length: own.words.len(),
+                position,
+                word: word.clone(),
+            }));
+        }
+    }
+
+    /// Returns whether a request would be another for another plug.
+    pub(super) fn are_in(&self, request: &SentRequest) -> bool {
+        self.0.iter().any(|it| it.request_length == request.words.len() && it.stands_in(request))
+    }
+}
+
+/// The power commands that `off` and `on` have sent for one plug.
+#[derive(Debug)]
+pub(super) struct PlugCommands {
+    pub(super) requests: Vec<SentRequest>,
+    /// The words of the plug's name.
+    name: Vec<String>,
+    places: Vec<PlugWord>,
+}
+
+impl PlugCommands {
+    pub(super) fn new(plug: &str, [off, on]: [Vec<SentRequest>; 2], places: &PlugPlaces) -> Self {
+        // A word that also depends on the direction is a code, and another value of it may be a cycle.
+        let is_in_both =
+            |word: &&PlugWord| [&off, &on].iter().all(|all| all.iter().any(|it| word.stands_in(it)));
+        let places = places.0.iter().filter(is_in_both).cloned().collect();
+        Self { requests: [off, on].concat(), name: words(plug), places }
+    }
+
+    /// Returns one of the commands, and a request that is the same for another plug.
+    pub(super) fn find_other_plug<'a>(&'a self, sent: &[&'a SentRequest]) -> Option<[&'a SentRequest; 2]> {
+        self.requests.iter().find_map(|own| {
+            let other = sent.iter().find(|other| self.is_for_other_plug(own, other))?;
+            Some([own, *other])
+        })
+    }
+
+    fn is_for_other_plug(&self, own: &SentRequest, other: &SentRequest) -> bool {
+        if own.words.len() != other.words.len() {
+            return false;
+        }
+
+        let shown = self.places.iter().filter(|it| it.stands_in(own)).map(|it| it.position..it.position + 1);
+        if shown.clone().any(|place| differs_only_at(own, other, place)) {
+            return true;
+        }
+
+        // The agent may refuse any second plug, so its name counts too, if the other request lacks it altogether.
+        let name = &self.name;
+        let windows = own.words.windows(name.len().max(1)).enumerate();
+        let mut named =
+            windows.filter(|(_, window)| window == name).map(|(start, _)| start..start + name.len());
+        named.any(|place| lacks(other, &own.words[place.clone()]) && differs_only_at(own, other, place))
+    }
+}
+
+/// Returns whether two requests differ at a place. Elsewhere only a counter may differ, if the plug is gone.
+fn differs_only_at(own: &SentRequest, other: &SentRequest, place: Range<usize>) -> bool {
+    let name = &own.words[place.clone()];
+    let is_gone = lacks(other, name);
+    let mut rest = own.words.iter().zip(&other.words).enumerate().filter(|(at, _)| !place.contains(at));
+    own.words.len() > name.len()
+        && other.words[place.clone()] != *name
+        && rest.all(|(_, (a, b))| a == b || is_gone && is_alike(a, b))
+}
+
+fn lacks(request: &SentRequest, name: &[String]) -> bool {
+    !request.has_words(name)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::verb::new::requests::tests::{call, status};
+
+    /// `second` is what `off` sends for a second plug. It is empty if the agent refuses that.
+    fn other_plug(plug: &str, [read, off, on, second]: [&str; 4]) -> Option<String> {
+        let (status, off, on) = (status(read), call(off), call(on));
+        let mut places = PlugPlaces::default();
+        places.compare(&off, &call(second));
+
+        let commands =
+            PlugCommands::new(plug, [status.commands(&off, &on), status.commands(&on, &off)], &places);
+        let sent = [status.further(&off), status.further(&on)].concat();
+        commands.find_other_plug(&sent).map(|[_, other]| other.quote().replace("\n  > ", ""))
+    }
+
+    #[test]
+    fn a_command_without_the_name_of_its_plug_is_found_without_a_second_plug() {
+        for (plug, read, off, on, other) in [
+            ("3", "GET /o/3", "PUT /o/3 off;PUT /o/4 off", "PUT /o/3 on", "PUT /o/4 off"),
+            ("3", "show 3", "off all;off 3", "on all;on 3", "off all"),
+            ("3", "show 3", "off 4;off 3", "off 4;on 3", "off 4"),
+            ("3", "GET /?p3", "GET /set?p3=0;GET /set?p4=0", "GET /set?p3=1", "GET /set?p4=0"),
+            ("web-a", "state web-a", "id 1 stop web-a;id 2 stop db-a", "id 1 start web-a", "id 2 stop db-a"),
+        ] {
+            assert_eq!(other_plug(plug, [read, off, on, ""]).as_deref(), Some(other));
+        }
+    }
+
+    #[test]
+    fn a_second_plug_shows_which_of_equal_numbers_is_the_plug() {
+        let off = "set 1.3.4.3 = 2;set 1.3.4.7 = 2";
+        let calls = ["get 1.3.4.3", off, "set 1.3.4.3 = 1", "set 1.3.4.4 = 2;set 1.3.4.7 = 2"];
+
+        assert_eq!(other_plug("3", calls).as_deref(), Some("set 1.3.4.7 = 2"));
+    }
+
+    #[test]
+    fn the_device_may_have_an_id_of_its_own_for_the_plug() {
+        let off = "POST /vms/17/stop;POST /vms/18/stop";
+        let calls = ["GET /vms/17", off, "POST /vms/17/start", "POST /vms/20/stop;POST /vms/18/stop"];
+
+        assert_eq!(other_plug("web", calls).as_deref(), Some("POST /vms/18/stop"));
+    }
+
+    #[test]
+    fn a_column_or_a_code_with_the_number_of_the_plug_is_no_other_plug() {
+        for calls in [
+            ["get 1.3.2.0.3", "set 1.3.3.0.3 = 0", "set 1.3.4.0.3 = 0", "set 1.3.3.0.4 = 0"],
+            ["get 1.3.2", "set 1.3.5.0 = 3", "set 1.3.5.0 = 103", "set 1.3.5.0 = 4"],
+        ] {
+            assert_eq!(other_plug("3", calls), None, "{calls:?}");
+        }
+    }
+
+    #[test]
+    fn confirmations_repetitions_and_polls_are_no_other_plug() {
+        for (read, off, on) in [
+            ("show 3", "off 3;YES;logout", "on 3;YES;logout"),
+            ("show 3", "shutdown 3;destroy 3", "start 3"),
+            ("id 1 show 3", "id 3 off 3;id 4 off 3;id 5 show 3", "id 3 on 3"),
+            ("show 3", "off 3 force=0;off 3 force=3", "on 3"),
+            ("show 3", "select 3;off;select 0", "select 3;on;select 0"),
+        ] {
+            assert_eq!(other_plug("3", [read, off, on, ""]), None, "{off}");
+        }
+    }
+}

@@ -1,0 +1,129 @@
+//! Finds where the agent names its plug, by calling it for a second one. Only the `status` of that plug is real.
+
+use fencelab_devices::Power;
+use fencelab_learn::NamedTranscript;
+use fencelab_suites::draft_proof::{Observation, TRIAL};
+use fencelab_suites::plug_trial::{self, SECOND_PLUG};
+
+use super::Session;
+use super::aim::made_up_name;
+use crate::exit::VerbError;
+use crate::protocol::LinkName;
+use crate::verb::new::listing;
+use crate::verb::new::plan::ONLY_PLUG;
+use crate::verb::new::plug_places::PlugPlaces;
+use crate::verb::new::requests;
+
+/// The most plugs whose status is asked to find one that is on.
+const ASKED_LIMIT: usize = 3;
+
+impl Session<'_> {
+    /// Compares the calls for a plug that has just gone off and on with those for another one.
+    pub(super) fn find_plug_places(&mut self, plug: &str) -> Result<PlugPlaces, VerbError> {
+        let is_bmc = matches!(self.route.link, LinkName::Ipmi | LinkName::Ribcl);
+        if plug == ONLY_PLUG || is_bmc || self.recorder.is_interrupted() {
+            return Ok(PlugPlaces::default());
+        }
+
+        let mut recordings = self.recordings.clone();
+        let other_spare = self.plan.plugs.iter().find(|other| *other != plug).cloned();
+        let second = match other_spare {
+            Some(other) => {
+                self.folder.notes.second_plug = self.plan.plugs.get(1).cloned();
+                other
+            }
+            None => {
+                let Some(second) = self.choose_second_plug(plug)? else { return Ok(PlugPlaces::default()) };
+                second
+            }
+        };
+        recordings.extend(self.second_status.clone());
+
+        let named = recordings.into_iter().enumerate().map(|(index, (action, transcript))| NamedTranscript {
+            name: format!("{index}-{action}.jsonl"),
+            transcript,
+        });
+        let agent = self.recorder.agent;
+        let variables = self.recorder.args.test.agent_variables();
+        let program = std::path::absolute(&agent.program).unwrap_or_else(|_| agent.program.clone());
+
+        let mut places = PlugPlaces::default();
+        for [own, other] in plug_trial::dialogues(&program, variables, &Vec::from_iter(named), &second) {
+            places.compare(&requests::read(&own), &requests::read(&other));
+        }
+        Ok(places)
+    }
+
+    /// Returns a plug that is on if `status` finds one, and saves its recording.
+    ///
+    /// By now, `status` has shown the spare plug both off and on, so it is known to switch nothing.
+    fn choose_second_plug(&mut self, plug: &str) -> Result<Option<String>, VerbError> {
+        let candidates = self.second_plug_candidates(plug);
+        let mut chosen = candidates.first().cloned();
+
+        // A made-up name has been tried already, or the user has ruled that out.
+        let real = candidates.iter().filter(|name| self.reads_state && **name != made_up_name(plug));
+        for name in Vec::from_iter(real.take(ASKED_LIMIT)) {
+            let status = self.status(name);
+            if status.state() == Some(Power::On) {
+                self.keep(status, Some(Power::On), Observation::default());
+                self.second_status = self.recordings.pop();
+                chosen = Some(name.clone());
+                break;
+            }
+        }
+
+        if let Some((_, transcript)) = &mut self.second_status {
+            transcript.header.extra.insert(TRIAL.to_owned(), SECOND_PLUG.into());
+        }
+        self.folder.notes.second_plug.clone_from(&chosen);
+        self.folder.save_round(SECOND_PLUG, self.second_status.as_slice())?;
+        Ok(chosen)
+    }
+
+    fn second_plug_candidates(&self, plug: &str) -> Vec<String> {
+        let agent = self.recorder.agent;
+        let mut names = listing::other_names(self.list.as_deref().unwrap_or_default(), plug);
+        // The list of a plugin shows its options, and not the device.
+        let has_one_machine = self.lists_one_machine() && !agent.is_plugin
+            || self.recorder.args.missing_plug.as_deref() == Some("none");
+        if names.is_empty() && !has_one_machine {
+            names = neighbours(plug);
+        }
+        names.retain(|name| agent.check_serves(name).is_ok());
+        names
+    }
+}
+
+/// Returns the names after and before a plug, or else a made-up one.
+fn neighbours(plug: &str) -> Vec<String> {
+    let stem = plug.trim_end_matches(|letter: char| letter.is_ascii_digit());
+    let digits = &plug[stem.len()..];
+    if let Ok(number) = digits.parse::<u32>() {
+        let width = if digits.starts_with('0') { digits.len() } else { 1 };
+        let numbers = [number.checked_add(1), number.checked_sub(1).filter(|before| *before > 0)];
+        return numbers.into_iter().flatten().map(|number| format!("{stem}{number:0width$}")).collect();
+    }
+
+    if let [letter] = plug.as_bytes()
+        && letter.is_ascii_alphabetic()
+    {
+        let letters = [letter + 1, letter - 1].into_iter().filter(u8::is_ascii_alphabetic);
+        return letters.map(|letter| char::from(letter).to_string()).collect();
+    }
+    vec![made_up_name(plug)]
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_neighbour_is_spelt_like_its_plug() {
+        assert_eq!(neighbours("1"), ["2"]);
+        assert_eq!(neighbours("fc1/10"), ["fc1/11", "fc1/9"]);
+        assert_eq!(neighbours("db09"), ["db10", "db08"]);
+        assert_eq!(neighbours("A"), ["B"]);
+        assert_eq!(neighbours("web"), ["nosuchplug"]);
+    }
+}

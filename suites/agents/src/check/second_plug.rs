@@ -1,0 +1,188 @@
+//! Judges `right-plug` by what an agent sends to one recording for its plug and for a second one.
+//!
+//! What differs between the two calls is the *place* of the plug. No word of a device is known here.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use fencelab_devices::replay::{Counterpart, SentRequest};
+
+const MAX_QUOTED_CHARS: usize = 160;
+
+/// The positions of the words that depend on the plug, for each recorded request that has any.
+pub(crate) type PlugPlaces = BTreeMap<usize, BTreeSet<usize>>;
+
+/// The requests of one action for two plugs.
+pub(crate) struct PlugCalls<'a> {
+    /// The recorded plug.
+    pub(crate) plug: &'a str,
+    /// The call for the recorded plug.
+    pub(crate) own: &'a [SentRequest],
+    /// A later call that equals it, apart from times and random words.
+    pub(crate) again: &'a [SentRequest],
+    /// The call for the second plug.
+    pub(crate) second: &'a [SentRequest],
+    /// Whether the name of the second plug was sent in a part that a replay ignores, such as a header field.
+    pub(crate) has_hidden_name: bool,
+}
+
+/// What the two calls show.
+#[derive(Debug, Eq, PartialEq)]
+pub(crate) enum PlugEvidence {
+    /// The power command depends on the plug.
+    Follows,
+    /// For the recorded plug, the agent names another one. The text says how.
+    Shifted(String),
+    /// For the second plug, the agent sends what it sends for the recorded one. The text says what.
+    Fixed(String),
+    /// They show nothing.
+    Unknown,
+}
+
+impl PlugCalls<'_> {
+    /// Returns the words in which the two calls differ, and two equal calls do not.
+    pub(crate) fn places(&self) -> PlugPlaces {
+        let mut places = PlugPlaces::new();
+        for (request, recorded) in with_counterparts(self.second).filter(|(it, _)| !has(self.own, it)) {
+            let mut versions = versions_of(self.own, recorded);
+            let Some(own) = versions.clone().find(|it| !has(self.second, it)).or(versions.next()) else {
+                continue;
+            };
+
+            let mut positions = differences(&own.words, &request.words);
+            if !has(self.again, own)
+                && let Some(again) = versions_of(self.again, recorded).find(|it| !has(self.own, it))
+            {
+                positions = &positions - &differences(&own.words, &again.words);
+            }
+            if !positions.is_empty() {
+                places.entry(recorded.id).or_default().extend(positions);
+            }
+        }
+        places
+    }
+
+    /// Judges the calls. `earlier` has the places that an earlier version of the agent has shown.
+    pub(crate) fn judge(&self, earlier: &PlugPlaces) -> PlugEvidence {
+        let places = self.places();
+        let mut known = earlier.clone();
+        for (id, positions) in &places {
+            known.entry(*id).or_default().extend(positions);
+        }
+
+        if let Some((request, recorded)) = self.find_shifted(&known) {
+            return PlugEvidence::Shifted(format!(
+                "sent `{}`, which names another plug than the recorded `{}`",
+                quote(&request.text),
+                quote(&recorded.text)
+            ));
+        }
+        if let Some(request) = self.find_fixed(&known, &places) {
+            return self.fixed(request);
+        }
+        self.judge_command(&places)
+    }
+
+    /// Finds a request for the recorded plug that has something else in the place of that plug.
+    fn find_shifted(&self, places: &PlugPlaces) -> Option<(&SentRequest, &Counterpart)> {
+        // An agent may read further plugs beside its own.
+        let is_replaced = |recorded: &Counterpart| {
+            recorded.is_command || self.own.iter().all(|it| it.words != recorded.words)
+        };
+        let shifted = with_counterparts(self.own).filter(|(request, recorded)| {
+            !differences(&request.words, &recorded.words).is_empty()
+                && differs_only_in_place(request, recorded, places)
+                && is_replaced(recorded)
+        });
+        shifted.min_by_key(|(_, recorded)| !recorded.is_command)
+    }
+
+    /// Finds a request that has a place for the plug, and is the same for both plugs all the same.
+    fn find_fixed(&self, known: &PlugPlaces, own_places: &PlugPlaces) -> Option<&SentRequest> {
+        let fixed = with_counterparts(self.second).filter(|(request, recorded)| {
+            has(self.own, request)
+                && differs_only_in_place(request, recorded, known)
+                && (recorded.is_command || !own_places.contains_key(&recorded.id))
+        });
+        fixed.min_by_key(|(_, recorded)| !recorded.is_command).map(|(request, _)| request)
+    }
+
+    fn judge_command(&self, places: &PlugPlaces) -> PlugEvidence {
+        let is_command = |request: &SentRequest| request.counterpart.as_ref().is_some_and(|it| it.is_command);
+        let has_place = |request: &SentRequest| {
+            request.counterpart.as_ref().is_some_and(|it| places.contains_key(&it.id))
+        };
+        if self.second.iter().any(|request| is_command(request) && has_place(request)) {
+            return PlugEvidence::Follows;
+        }
+
+        let Some(position) = self.second.iter().position(is_command) else { return PlugEvidence::Unknown };
+        let (before, command) = (&self.second[..position], &self.second[position]);
+        let Some(last_named) = before.iter().rfind(|request| has_place(request)) else {
+            let is_same_call = self.second[..=position].iter().all(|request| has(self.own, request));
+            return if is_same_call && !self.has_hidden_name {
+                self.fixed(command)
+            } else {
+                PlugEvidence::Unknown
+            };
+        };
+        let Some(recorded) = &last_named.counterpart else { return PlugEvidence::Unknown };
+
+        // An earlier request names the plug. It may select it, as in a menu, or only read its state.
+        let mut names = Vec::from_iter(places[&recorded.id].iter().filter_map(|at| recorded.words.get(*at)));
+        let plug = self.plug.to_owned();
+        names.push(&plug);
+        let is_single_key = command.words.len() == 1;
+        let names_own_plug = !is_single_key && command.words.iter().any(|word| names.contains(&word));
+        // A borrowed answer may have given the agent the id of the recorded plug.
+        let has_real_answers = before.iter().all(|request| !request.is_unrecorded);
+
+        match (names_own_plug, recorded.only_reads) {
+            (true, true) if has_real_answers && has(self.own, command) => self.fixed(command),
+            (false, false) => PlugEvidence::Follows,
+            _ if is_single_key => PlugEvidence::Follows,
+            _ => PlugEvidence::Unknown,
+        }
+    }
+
+    fn fixed(&self, request: &SentRequest) -> PlugEvidence {
+        PlugEvidence::Fixed(format!("sent `{}`, as it does for plug {}", quote(&request.text), self.plug))
+    }
+}
+
+fn with_counterparts(call: &[SentRequest]) -> impl Iterator<Item = (&SentRequest, &Counterpart)> + Clone {
+    call.iter().filter_map(|request| Some((request, request.counterpart.as_ref()?)))
+}
+
+/// Returns the requests of a call that stand for a recorded one.
+fn versions_of<'a>(
+    call: &'a [SentRequest],
+    recorded: &Counterpart,
+) -> impl Iterator<Item = &'a SentRequest> + Clone {
+    with_counterparts(call).filter(|(_, other)| other.id == recorded.id).map(|(request, _)| request)
+}
+
+/// The same key may be typed in several menus, so the recorded request counts too.
+fn has(call: &[SentRequest], request: &SentRequest) -> bool {
+    let id = |request: &SentRequest| request.counterpart.as_ref().map(|recorded| recorded.id);
+    call.iter().any(|other| other.words == request.words && id(other) == id(request))
+}
+
+/// Returns the positions of the words that differ. A number is the same with leading zeros.
+fn differences(left: &[String], right: &[String]) -> BTreeSet<usize> {
+    let word =
+        |words: &[String], at: usize| words.get(at).map(|it| it.trim_start_matches('0').to_lowercase());
+    (0..left.len().max(right.len())).filter(|at| word(left, *at) != word(right, *at)).collect()
+}
+
+fn differs_only_in_place(request: &SentRequest, recorded: &Counterpart, places: &PlugPlaces) -> bool {
+    places
+        .get(&recorded.id)
+        .is_some_and(|place| differences(&request.words, &recorded.words).is_subset(place))
+}
+
+fn quote(text: &str) -> String {
+    text.chars().take(MAX_QUOTED_CHARS).collect()
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,52 @@
+//! What the folder of a draft says about the other plugs of the real device.
+
+use fencelab_devices::DeviceSpec;
+use fencelab_transcript::{EventKind, Transcript};
+use serde::Deserialize;
+
+use crate::model::case::Action;
+
+/// The file with the notes of `fencelab new`.
+const NOTES: &str = ".new.json";
+
+/// The protocols that serve one machine at each address.
+const BMC_PROTOCOLS: [&str; 2] = ["ipmi", "ribcl"];
+
+#[derive(Deserialize)]
+#[serde(rename_all = "kebab-case")]
+struct Notes {
+    second_plug: Option<String>,
+}
+
+/// Returns the plug that `fencelab new` has chosen for a comparison with the switched one.
+pub(crate) fn second_plug(spec: &DeviceSpec) -> Option<String> {
+    let notes: Notes = serde_json::from_slice(&spec.folder.read(NOTES).ok()?).ok()?;
+    notes.second_plug.filter(|_| spec.is_draft())
+}
+
+/// Returns the plug of a draft that has only one, although its device may have more.
+pub(crate) fn of_draft(spec: &DeviceSpec) -> Option<&str> {
+    let [(plug, _)] = spec.plant.plugs.as_slice() else { return None };
+    let draft = spec.provenance.draft.as_ref()?;
+    let is_named = match &spec.provenance.call {
+        Some(call) => call.holds("{plug}"),
+        None => plug != "system" && draft.actions.iter().any(|(_, named)| named.is_some()),
+    };
+
+    let mut recordings = spec.evidence.iter().filter_map(|file| spec.folder.transcript(file).ok());
+    (is_named && !is_bmc(spec) && !recordings.any(|it| lists_one_machine(&it))).then_some(plug)
+}
+
+fn is_bmc(spec: &DeviceSpec) -> bool {
+    let protocol = spec.faces.first().map_or("", |face| face.protocol());
+    // A service of Redfish may have several systems, but most have one.
+    BMC_PROTOCOLS.contains(&protocol) || protocol == "redfish" && second_plug(spec).is_none()
+}
+
+fn lists_one_machine(recording: &Transcript) -> bool {
+    let is_list = recording.events.iter().any(|event| {
+        let EventKind::Mark(mark) = &event.kind else { return false };
+        mark.exit == Some(0) && mark.action.as_deref() == Some(Action::List.name())
+    });
+    is_list && recording.header.extra.get("observed").is_some_and(|observed| observed["lines"] == 1)
+}

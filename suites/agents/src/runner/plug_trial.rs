@@ -1,0 +1,237 @@
+//! Calls an agent for a second plug, against the recordings of the first one.
+//!
+//! A draft may have only the plug that was switched, and nothing in it then shows whether a command depends on the plug.
+
+use std::path::Path;
+use std::sync::Arc;
+
+use fencelab_devices::replay::SentRequest;
+use fencelab_learn::NamedTranscript;
+use fencelab_transcript::{EventKind, MessageBody, Side, Transcript, TranscriptEvent};
+
+use super::regression::replay::JobLoader;
+use super::regression::{RecordedAction, ReplayJob, SecondPlug, TRIAL, find_recorded_actions};
+use crate::AgentVariables;
+use crate::check::second_plug::{PlugCalls, PlugEvidence, PlugPlaces};
+use crate::exec::loopback::ProcessEnvironment;
+use crate::model::agent::AgentChoice;
+use crate::model::case::{Action, Case};
+use crate::model::case_runs::PlayedCase;
+use crate::model::coverage::CaseKey;
+use crate::model::finding::Finding;
+use crate::model::only_plug;
+use crate::model::property::Property;
+use crate::model::run::AgentRun;
+use crate::model::suite::Suite;
+use crate::model::verdict::{Breach, BreachClass};
+use crate::search::evidence::{BreachRate, FindingFacts};
+use crate::search::pair::TestPair;
+use crate::search::plan::Plan;
+
+/// The actions that are compared, the most telling first.
+const ACTIONS: [Action; 4] = [Action::Off, Action::Reboot, Action::On, Action::Status];
+
+/// The value of [`TRIAL`] in the recorded `status` of a second plug.
+pub const SECOND_PLUG: &str = "second-plug";
+
+/// What the calls for a second plug have shown.
+pub(super) enum TrialResult {
+    /// The `off` of the agent names this plug where it names the recorded one.
+    Follows(String),
+    Broken(Box<Finding>),
+}
+
+/// Returns `None` if the draft names no second plug, or if the calls show nothing.
+pub(super) fn run(
+    plan: &Plan,
+    pair: &TestPair,
+    processes: Option<&ProcessEnvironment>,
+) -> Option<TrialResult> {
+    let name = only_plug::second_plug(&pair.spec)?;
+    // A table does not name the recordings of other plugs as its evidence.
+    let files = pair.spec.folder.names().into_iter().filter(|file| file.ends_with(".jsonl"));
+    let transcripts = files.filter_map(|file| Some((pair.spec.folder.transcript(&file).ok()?, file)));
+    let recorded =
+        transcripts.flat_map(|(transcript, file)| RecordedAction::all_in(&file, &transcript, &pair.spec));
+    let trial = PlugTrial { plan, processes, second: second_plug(&name, recorded) };
+
+    let mut follows = false;
+    for recorded in compared_actions(find_recorded_actions(plan, pair).ok()?, &name) {
+        let job = ReplayJob::new(&pair.spec, &pair.subject, recorded);
+        let Some(calls) = trial.play(&job) else { continue };
+        match calls.judge() {
+            PlugEvidence::Follows => follows |= job.recorded.action == Action::Off,
+            PlugEvidence::Shifted(what) => return Some(broken(&job, &calls.own, &what)),
+            PlugEvidence::Fixed(what) => return Some(broken(&job, &calls.second, &what)),
+            PlugEvidence::Unknown => {}
+        }
+    }
+    follows.then_some(TrialResult::Follows(name))
+}
+
+/// Returns the dialogues of each recorded `off` and `on` with a replay: for its own plug, and then for a second one.
+/// The agent reaches nothing else.
+#[must_use]
+pub fn dialogues(
+    program: &Path,
+    variables: AgentVariables,
+    recordings: &[NamedTranscript],
+    second_name: &str,
+) -> Vec<[Vec<TranscriptEvent>; 2]> {
+    let plan = Plan { environment: variables, ..Plan::new(Vec::new()) };
+    let Ok(processes) = ProcessEnvironment::new(plan.warm, plan.real_time) else { return Vec::new() };
+    let processes = processes.without_derived_runs();
+
+    let mut loader = JobLoader::new(&plan);
+    let agent = AgentChoice::Path(program.to_owned());
+    let loaded =
+        recordings.iter().flat_map(|named| loader.load(&named.name, &named.transcript, None, &agent));
+    let mut jobs = Vec::from_iter(loaded.flatten());
+    JobLoader::complete(&mut jobs);
+
+    let second = second_plug(second_name, jobs.iter().map(|job| job.recorded.clone()));
+    let trial = PlugTrial { plan: &plan, processes: Some(&processes), second };
+    let switching = jobs.iter().filter(|job| job.recorded.action.final_power().is_some());
+    let played = switching.filter_map(|job| trial.play(job));
+    played.map(|calls| [calls.own, calls.second].map(|(_, played)| played.run.dialogue)).collect()
+}
+
+/// Returns the plug of a recording that was made for this comparison.
+pub(super) fn second_plug_of(recording: &Transcript) -> Option<String> {
+    recording.header.extra.get(TRIAL).filter(|trial| *trial == SECOND_PLUG)?;
+    recording.events.iter().find_map(|event| match &event.kind {
+        EventKind::Mark(mark) => mark.plug.clone(),
+        _ => None,
+    })
+}
+
+fn second_plug(name: &str, recorded: impl Iterator<Item = RecordedAction>) -> SecondPlug {
+    let statuses = recorded
+        .filter(|it| it.action == Action::Status && it.plug.as_deref() == Some(name) && it.has_worked());
+    SecondPlug { name: name.to_owned(), statuses: statuses.map(|it| Arc::new(it.transcript)).collect() }
+}
+
+/// Returns one recording of each action for the first plug that was switched, and each of its reboots.
+fn compared_actions(mut recorded: Vec<RecordedAction>, second: &str) -> Vec<RecordedAction> {
+    recorded.retain(|it| {
+        ACTIONS.contains(&it.action)
+            && it.has_worked()
+            && it.plug.as_deref().is_some_and(|plug| plug != second)
+    });
+    let rank = |it: &RecordedAction| ACTIONS.iter().position(|action| *action == it.action);
+    recorded.sort_by_key(rank);
+
+    let plug = recorded.first().and_then(|first| first.plug.clone());
+    recorded.retain(|it| it.plug == plug);
+    recorded.dedup_by(|later, earlier| later.action == earlier.action && later.action != Action::Reboot);
+    recorded
+}
+
+struct PlugTrial<'a> {
+    plan: &'a Plan,
+    processes: Option<&'a ProcessEnvironment>,
+    second: SecondPlug,
+}
+
+/// The runs of one action for both plugs.
+struct PlayedCalls {
+    own: (Case, PlayedCase),
+    second: (Case, PlayedCase),
+    /// A further run for the recorded plug, if the first one has differed from the recording.
+    again: Option<PlayedCase>,
+}
+
+impl PlugTrial<'_> {
+    fn play(&self, job: &ReplayJob) -> Option<PlayedCalls> {
+        let plug = job.recorded.plug.as_deref()?;
+        let play = |plug: &str| job.play_for_plug(self.plan, self.processes, &self.second, plug).ok();
+        let (own, second) = (play(plug)?, play(&self.second.name)?);
+
+        let versions = [Some(&own.1), earlier_version(&own.1)].into_iter().flatten();
+        let has_differed = versions.flat_map(|played| sent(&played.run)).any(|request| request.is_unrecorded);
+        let again = if has_differed { Some(play(plug)?.1) } else { None };
+        Some(PlayedCalls { own, second, again })
+    }
+}
+
+impl PlayedCalls {
+    /// In a comparison, a wrong plug counts only if the earlier version has none.
+    fn judge(&self) -> PlugEvidence {
+        let mut earlier_places = PlugPlaces::new();
+        if let Some(earlier) = self.of_version(earlier_version) {
+            if matches!(earlier.judge(&earlier_places), PlugEvidence::Shifted(_) | PlugEvidence::Fixed(_)) {
+                return PlugEvidence::Unknown;
+            }
+            earlier_places = earlier.places();
+        }
+        self.of_version(|played| Some(played)).map_or(PlugEvidence::Unknown, |it| it.judge(&earlier_places))
+    }
+
+    fn of_version(&self, version: fn(&PlayedCase) -> Option<&PlayedCase>) -> Option<PlugCalls<'_>> {
+        let ((own_case, own), (second_case, second)) = (&self.own, &self.second);
+        let again = self.again.as_ref().unwrap_or(own);
+        let [own, again, second] = [&version(own)?.run, &version(again)?.run, &version(second)?.run];
+        Some(PlugCalls {
+            plug: &own_case.plug,
+            own: sent(own),
+            again: sent(again),
+            second: sent(second),
+            has_hidden_name: count_mentions(second, &second_case.plug)
+                > count_mentions(own, &second_case.plug),
+        })
+    }
+}
+
+fn earlier_version(played: &PlayedCase) -> Option<&PlayedCase> {
+    played.earlier.as_ref().map(|earlier| &earlier.played)
+}
+
+fn sent(run: &AgentRun) -> &[SentRequest] {
+    run.device.as_ref().and_then(|device| device.replay.as_ref()).map_or(&[], |replay| &replay.sent)
+}
+
+/// Returns how often a name stands in the messages of the agent, and in the openings of its sessions.
+fn count_mentions(run: &AgentRun, name: &str) -> usize {
+    let texts = run.dialogue.iter().filter_map(|event| match &event.kind {
+        EventKind::Say { from: Side::Agent, body: MessageBody::Text(text) } => Some(text.clone()),
+        EventKind::Say { from: Side::Agent, body: MessageBody::Object { value, .. } } => {
+            Some(value.to_string())
+        }
+        EventKind::Open(details) => serde_json::to_string(details).ok(),
+        _ => None,
+    });
+    texts.map(|text| count_whole_words(&text, name)).sum()
+}
+
+fn count_whole_words(text: &str, name: &str) -> usize {
+    let is_whole = |(at, _): &(usize, &str)| {
+        !text[..*at].ends_with(|it: char| it.is_ascii_digit())
+            && !text[at + name.len()..].starts_with(char::is_alphanumeric)
+    };
+    text.match_indices(name).filter(is_whole).count()
+}
+
+fn broken(job: &ReplayJob, (case, played): &(Case, PlayedCase), what: &str) -> TrialResult {
+    let property = Property::RightPlug;
+    let evidence =
+        format!("{} of plug {} {what}; it ran against {}", case.action, case.plug, job.recorded.file);
+    let facts = FindingFacts {
+        suite: Suite::Conformance,
+        check: Some(property.name()),
+        spec: &job.device,
+        actual_spec: &job.device,
+        subject: &job.subject,
+        case,
+        run: &played.run,
+        breach: Breach { property, class: BreachClass::WrongPlug, evidence, symptom: None },
+        rate: BreachRate::ONCE,
+        unusual: std::collections::BTreeMap::new(),
+        cases: vec![case_key()],
+    };
+    TrialResult::Broken(Box::new(facts.into_finding()))
+}
+
+/// Returns the key under which all these calls count as one case.
+pub(super) fn case_key() -> CaseKey {
+    CaseKey::from_words([Suite::Conformance.name(), SECOND_PLUG])
+}
