@@ -246,9 +246,10 @@ impl RecordedTable {
                 let parsed = DeviceSpec::parse(Path::new("device.toml"), &text(false), Path::new("."));
                 (parsed.map_err(LearnError::Broken)?, None)
             }
-            TableForm::Snmp(SnmpRows { entries, .. }) => {
-                (snmp::load_draft(&text(false), entries)?, Some((RECORDED, walk::to_snmprec(entries))))
-            }
+            TableForm::Snmp(SnmpRows { entries, .. }) => (
+                snmp::load_draft(&text(false), entries)?,
+                (!entries.is_empty()).then(|| (RECORDED, walk::to_snmprec(entries))),
+            ),
         };
 
         let notes = self.notes(state);

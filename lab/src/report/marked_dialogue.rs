@@ -135,7 +135,9 @@ fn mark_answers(
         }
     }
     // A leaked secret has nothing to do with the answers of the device.
-    if marked || finding.class == BreachClass::Leak {
+    // Neither has a wrong plug, if the device has reported no state.
+    let is_plain_wrong_plug = finding.class == BreachClass::WrongPlug && finding.told.is_empty();
+    if marked || finding.class == BreachClass::Leak || is_plain_wrong_plug {
         return;
     }
     let Some((index, last_word)) = misleading_line::find(events, described, &reporting, &finding.plugs)

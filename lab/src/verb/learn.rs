@@ -51,7 +51,7 @@ pub(crate) struct LearnArgs {
     /// All plugs of a console or a web server whose recordings do not list them: names and ranges, such as `1-8` or `a,b`.
     #[arg(long, value_name = "PLUGS", value_delimiter = ',', value_parser = plug_range)]
     plugs: Vec<PlugNames>,
-    /// The path of the recorded agent, for a console or a web server. It is run on the draft to find where it reads the state. If
+    /// The path of the recorded agent. It is run on the draft to find where it reads the state. If
     /// it does not work on the learnt template, the draft is a table of the recorded answers.
     #[arg(long, value_name = "PATH")]
     agent: Option<PathBuf>,

@@ -22,6 +22,7 @@ mod lines;
 mod manual;
 mod network;
 mod new_certificates;
+mod new_snmp;
 mod pages;
 mod platforms;
 mod probe;

@@ -1,6 +1,7 @@
 //! `fencelab new`, with an emulated strip as the real device. Its timeline shows what was really switched.
 
 mod harmless;
+mod second_plug;
 mod tables;
 
 use std::os::unix::process::CommandExt;

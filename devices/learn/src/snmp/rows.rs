@@ -139,7 +139,7 @@ impl SnmpRows {
             "\n# Each object has the value that it had at the same power.\n[face.snmp]\n{}",
             self.access
         );
-        if names_files {
+        if names_files && !self.entries.is_empty() {
             let _ = writeln!(text, "answers = [{}]", quoted(RECORDED));
         }
 

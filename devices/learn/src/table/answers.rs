@@ -113,11 +113,30 @@ fn has_sign(answers: &[&TableAnswer], others: &[&TableAnswer]) -> bool {
         return true;
     }
 
+    if has_sign_in_place(answers, others) {
+        return true;
+    }
+
     let [counts, other_counts] =
         [answers, others].map(|all| Vec::from_iter(all.iter().map(|it| count_pieces(it))));
     let count = |counts: &BTreeMap<&str, usize>, piece: &str| counts.get(piece).copied().unwrap_or_default();
     counts.first().into_iter().flat_map(BTreeMap::keys).any(|piece| {
         counts.iter().map(|it| count(it, piece)).min() > other_counts.iter().map(|it| count(it, piece)).max()
+    })
+}
+
+/// Returns whether all of `answers` have a word at one position, and none of `others`. A counter beside the state may
+/// have the same words as the state, so that their number says nothing.
+fn has_sign_in_place(answers: &[&TableAnswer], others: &[&TableAnswer]) -> bool {
+    let [answers, others] =
+        [answers, others].map(|all| Vec::from_iter(all.iter().map(|it| pieces(&it.text))));
+    let Some(first) = answers.first() else { return false };
+    if answers.iter().chain(&others).any(|answer| answer.len() != first.len()) {
+        return false;
+    }
+
+    first.iter().enumerate().any(|(at, piece)| {
+        answers.iter().all(|answer| answer[at] == *piece) && others.iter().all(|other| other[at] != *piece)
     })
 }
 
@@ -127,4 +146,21 @@ fn count_pieces(answer: &TableAnswer) -> BTreeMap<&str, usize> {
         *counts.entry(piece).or_default() += 1;
     }
     counts
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn answer(text: &str) -> TableAnswer {
+        TableAnswer { status: None, text: text.to_owned(), place: EvidenceLine { file: "a".into(), line: 2 } }
+    }
+
+    #[test]
+    fn a_counter_with_the_words_of_the_state_does_not_hide_it() {
+        let [first, last, off] = ["[0, 1, 1]", "[2, 1, 1]", "[1, 1, 0]"].map(answer);
+
+        assert!(has_sign(&[&first, &last], &[&off]));
+        assert!(!has_sign(&[&first, &last], &[&answer("[1, 1, 1]"), &answer("[3, 1, 1]")]));
+    }
 }

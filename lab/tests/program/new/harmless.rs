@@ -8,7 +8,7 @@ const OUTSTANDING: &str = "NOT RESTORED: plug 3 was on. The power command \"off\
 
 impl Site {
     /// Returns a site whose agent has no list, and has these further changes.
-    fn without_list(changes: &[(&str, &str)]) -> Self {
+    pub(super) fn without_list(changes: &[(&str, &str)]) -> Self {
         let site = Self::new();
         site.fixture.edit("fence_web", "status list-status", "status");
         changes.iter().for_each(|(old, new)| site.fixture.edit("fence_web", old, new));

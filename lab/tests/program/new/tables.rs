@@ -9,7 +9,7 @@ const TABLE: &str = "the agent works on a table of the recorded answers";
 
 impl Site {
     /// Returns a site whose agent puts a random word into each URL.
-    fn with_random_words() -> Self {
+    pub(super) fn with_random_words() -> Self {
         let site = Self::with_strip(&[(r"\d+)'", r"\d+)\?r=\w+'"), ("/outlets'", r"/outlets\?r=\w+'")]);
         site.fixture.edit("fence_web", "$1 $2 HTTP", "$1 $2?r=x${RANDOM}y$RANDOM HTTP");
         site

@@ -21,8 +21,8 @@ pub(crate) struct PlugCalls<'a> {
     pub(crate) again: &'a [SentRequest],
     /// The call for the second plug.
     pub(crate) second: &'a [SentRequest],
-    /// Whether the name of the second plug was sent in a part that a replay ignores, such as a header field.
-    pub(crate) has_hidden_name: bool,
+    /// Whether the name of the second plug was sent anywhere, also in a part that a replay ignores, such as a header field.
+    pub(crate) has_sent_name: bool,
 }
 
 /// What the two calls show.
@@ -119,11 +119,9 @@ impl PlugCalls<'_> {
         let (before, command) = (&self.second[..position], &self.second[position]);
         let Some(last_named) = before.iter().rfind(|request| has_place(request)) else {
             let is_same_call = self.second[..=position].iter().all(|request| has(self.own, request));
-            return if is_same_call && !self.has_hidden_name {
-                self.fixed(command)
-            } else {
-                PlugEvidence::Unknown
-            };
+            // Where another request has a place, that one explains why the name was sent.
+            let may_be_named = self.has_sent_name && places.is_empty();
+            return if is_same_call && !may_be_named { self.fixed(command) } else { PlugEvidence::Unknown };
         };
         let Some(recorded) = &last_named.counterpart else { return PlugEvidence::Unknown };
 

@@ -222,6 +222,7 @@ mod tests {
     use super::*;
     use crate::model::condition::Condition;
     use crate::model::harm::Symptom;
+    use crate::model::suite::Suite;
 
     fn false_off(fault: &str, basis: ConditionBasis) -> Finding {
         Finding {
@@ -240,6 +241,23 @@ mod tests {
 
         assert!(describe_unsafe(&[&possible]).contains("merely possible"));
         assert!(!describe_unsafe(&[&documented, &possible]).contains("merely possible"));
+    }
+
+    #[test]
+    fn a_draft_with_one_plug_is_safe_only_with_a_second_one() {
+        let mut cell = ReportCell::new("a", "my/x", Suite::Properties, Property::NoFalseOff.name());
+        cell.verdict = Verdict::Pass;
+        let mut coverage = CaseCoverage::new("a", "my/x");
+        (coverage.planned, coverage.played, coverage.only_plug) = (1, 1, Some("3".to_owned()));
+        let mut report =
+            Report { fixed_set: true, cells: vec![cell], coverage: vec![coverage], ..Report::default() };
+
+        let verdict = report.verdicts().remove(0);
+        assert_eq!(verdict.safety, Safety::Undecided);
+        assert!(verdict.sentence.starts_with("Only plug 3 could be tested"), "{}", verdict.sentence);
+
+        report.coverage[0].second_plug = Some("4".to_owned());
+        assert_eq!(report.verdicts()[0].safety, Safety::Safe);
     }
 
     #[test]

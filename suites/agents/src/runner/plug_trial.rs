@@ -5,6 +5,7 @@
 use std::path::Path;
 use std::sync::Arc;
 
+use fencelab_devices::DeviceSpec;
 use fencelab_devices::replay::SentRequest;
 use fencelab_learn::NamedTranscript;
 use fencelab_transcript::{EventKind, MessageBody, Side, Transcript, TranscriptEvent};
@@ -176,8 +177,7 @@ impl PlayedCalls {
             own: sent(own),
             again: sent(again),
             second: sent(second),
-            has_hidden_name: count_mentions(second, &second_case.plug)
-                > count_mentions(own, &second_case.plug),
+            has_sent_name: count_mentions(second, &second_case.plug) > count_mentions(own, &second_case.plug),
         })
     }
 }
@@ -215,14 +215,26 @@ fn broken(job: &ReplayJob, (case, played): &(Case, PlayedCase), what: &str) -> T
     let property = Property::RightPlug;
     let evidence =
         format!("{} of plug {} {what}; it ran against {}", case.action, case.plug, job.recorded.file);
+
+    // The plug exists, although the draft may lack it.
+    let mut device = DeviceSpec::clone(&job.device);
+    if device.plant.index(&case.plug).is_none() {
+        device.plant.plugs.push((case.plug.clone(), case.power));
+    }
+    // The plug of the replay also follows a command that only resembles the recorded one.
+    let mut run = played.run.clone();
+    if sent(&run).iter().any(|request| request.is_unrecorded) {
+        run.target.changes.clear();
+    }
+
     let facts = FindingFacts {
         suite: Suite::Conformance,
         check: Some(property.name()),
         spec: &job.device,
-        actual_spec: &job.device,
+        actual_spec: &device,
         subject: &job.subject,
         case,
-        run: &played.run,
+        run: &run,
         breach: Breach { property, class: BreachClass::WrongPlug, evidence, symptom: None },
         rate: BreachRate::ONCE,
         unusual: std::collections::BTreeMap::new(),

@@ -31,7 +31,7 @@ fn call(requests: &str) -> Vec<SentRequest> {
 
 fn with_calls<T>([own, again, second]: [&str; 3], ask: impl Fn(&PlugCalls<'_>) -> T) -> T {
     let [own, again, second] = [own, again, second].map(call);
-    ask(&PlugCalls { plug: "3", own: &own, again: &again, second: &second, has_hidden_name: false })
+    ask(&PlugCalls { plug: "3", own: &own, again: &again, second: &second, has_sent_name: false })
 }
 
 fn judge(own: &str, second: &str) -> PlugEvidence {
@@ -121,7 +121,15 @@ fn a_place_that_only_the_earlier_version_has_is_fixed() {
 #[test]
 fn a_plug_in_a_header_field_is_not_accused() {
     let own = call("!off");
-    let calls = PlugCalls { plug: "3", own: &own, again: &own, second: &own, has_hidden_name: true };
+    let calls = PlugCalls { plug: "3", own: &own, again: &own, second: &own, has_sent_name: true };
 
     assert_eq!(calls.judge(&PlugPlaces::new()), PlugEvidence::Unknown);
+}
+
+#[test]
+fn a_later_read_of_the_plug_does_not_excuse_its_command() {
+    let (own, second) = (call("!off 3; show 3"), call("!off 3; show 4 ~show 3"));
+    let calls = PlugCalls { plug: "3", own: &own, again: &own, second: &second, has_sent_name: true };
+
+    assert!(is_fixed(&calls.judge(&PlugPlaces::new())));
 }
