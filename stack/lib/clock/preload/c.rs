@@ -23,6 +23,7 @@ pub(crate) const CLOCK_MONOTONIC: c_int = 1;
 pub(crate) const TIMER_ABSTIME: c_int = 1;
 pub(crate) const SA_RESTART: c_int = 0x1000_0000;
 const SYS_GETTID: c_long = call_number(186, 178);
+pub(crate) const SYS_OPENAT: c_long = call_number(257, 56);
 pub(crate) const SYS_FUTEX: c_long = call_number(202, 98);
 pub(crate) const SYS_PPOLL: c_long = call_number(271, 73);
 
@@ -110,8 +111,6 @@ unsafe extern "C" {
     pub(crate) fn chdir(path: *const c_char) -> c_int;
     pub(crate) fn dup2(file: c_int, copy: c_int) -> c_int;
     pub(crate) fn getenv(name: *const c_char) -> *mut c_char;
-    pub(crate) fn open(path: *const c_char, flags: c_int, ...) -> c_int;
-    pub(crate) fn openat(folder: c_int, path: *const c_char, flags: c_int, ...) -> c_int;
     pub(crate) fn access(path: *const c_char, rights: c_int) -> c_int;
     pub(crate) fn pread(file: c_int, bytes: *mut u8, length: usize, from: i64) -> isize;
     pub(crate) fn write(file: c_int, bytes: *const u8, length: usize) -> isize;
@@ -133,6 +132,26 @@ unsafe extern "C" {
 /// If a plug-in loaded one of them later, its calls would reach us, but [`find`] would not see the originals.
 pub(crate) fn require_libraries() {
     core::hint::black_box([sem_post as *const (), mq_close as *const (), login_tty as *const ()]);
+}
+
+/// Opens a file that exists, with a system call. The search for an original of `open` could report an obstacle, and
+/// so come back here.
+///
+/// # Safety
+/// The path is a C string.
+pub(crate) unsafe fn openat(folder: c_int, path: *const c_char, flags: c_int) -> c_int {
+    // SAFETY: the caller's promise.
+    unsafe { original::syscall(SYS_OPENAT, folder as usize, path as usize, flags as usize, 0, 0, 0) as c_int }
+}
+
+/// Does the same in the working folder.
+///
+/// # Safety
+/// The path is a C string.
+pub(crate) unsafe fn open(path: *const c_char, flags: c_int) -> c_int {
+    const AT_FDCWD: c_int = -100;
+    // SAFETY: the caller's promise.
+    unsafe { openat(AT_FDCWD, path, flags) }
 }
 
 pub(crate) fn process_id() -> u32 {
@@ -248,6 +267,20 @@ macro_rules! originals {
 originals! {
     fn syscall(number: c_long, a: usize, b: usize, c: usize, d: usize, e: usize, f: usize) -> c_long;
     fn clock_gettime(clock: c_int, time: *mut Timespec) -> c_int;
+    fn times(used: Opaque) -> c_long;
+    fn sysinfo(uptime: *mut c_long) -> c_int;
+    fn adjtimex(state: Opaque) -> c_int;
+    fn clock_adjtime(clock: c_int, state: Opaque) -> c_int;
+    fn ntp_gettime(time: *mut Timeval) -> c_int;
+    fn ntp_gettimex(time: *mut Timeval) -> c_int;
+    fn open(path: *const c_char, flags: c_int, mode: c_uint) -> c_int;
+    fn open64(path: *const c_char, flags: c_int, mode: c_uint) -> c_int;
+    fn __open_2(path: *const c_char, flags: c_int) -> c_int;
+    fn __open64_2(path: *const c_char, flags: c_int) -> c_int;
+    fn openat(folder: c_int, path: *const c_char, flags: c_int, mode: c_uint) -> c_int;
+    fn openat64(folder: c_int, path: *const c_char, flags: c_int, mode: c_uint) -> c_int;
+    fn fopen(path: *const c_char, mode: *const c_char) -> Opaque => core::ptr::null_mut();
+    fn fopen64(path: *const c_char, mode: *const c_char) -> Opaque => core::ptr::null_mut();
     fn clock_nanosleep(clock: c_int, flags: c_int, time: *const Timespec, left: *mut Timespec) -> c_int => ENOSYS;
     fn ppoll(files: Opaque, count: usize, time: *const Timespec, mask: *const SignalSet) -> c_int;
     fn select(count: c_int, read: Opaque, write: Opaque, other: Opaque, time: *mut Timeval) -> c_int;

@@ -12,6 +12,7 @@
 #[macro_use]
 mod c;
 mod alarms;
+mod clock_files;
 mod executable;
 mod lists;
 #[path = "../src/page.rs"]

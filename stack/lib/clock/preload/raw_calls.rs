@@ -3,13 +3,21 @@
 
 use core::ffi::{c_int, c_long, c_uint};
 
-use crate::c::{Strings, Timespec, call_number, original};
+use crate::c::{CLOCK_REALTIME, SYS_OPENAT, Strings, Timespec, call_number, original};
 use crate::executable::Executable;
-use crate::{alarms, programs, time};
+use crate::{alarms, clock_files, programs, time};
 
 const CLOCK_GETTIME: c_long = call_number(228, 113);
-/// AArch64 does not have this call.
+const GETTIMEOFDAY: c_long = call_number(96, 169);
+const TIMES: c_long = call_number(100, 153);
+const SYSINFO: c_long = call_number(99, 179);
+const ADJTIMEX: c_long = call_number(159, 171);
+const CLOCK_ADJTIME: c_long = call_number(305, 266);
+const GETITIMER: c_long = call_number(36, 102);
+// AArch64 does not have these three calls.
 const ALARM: c_long = call_number(37, -1);
+const TIME: c_long = call_number(201, -2);
+const OPEN: c_long = call_number(2, -3);
 const SETITIMER: c_long = call_number(38, 103);
 const TIMER_SETTIME: c_long = call_number(223, 110);
 const TIMERFD_SETTIME: c_long = call_number(286, 86);
@@ -34,6 +42,18 @@ pub(crate) unsafe fn call(number: c_long, [a, b, c, d, e, f]: [usize; 6]) -> c_l
                     *result = Timespec::from_nanos(now);
                     return 0;
                 }
+            }
+            GETTIMEOFDAY => return time::gettimeofday(a as _, b as _).into(),
+            TIME => return time::time(a as _),
+            TIMES => return time::times(a as _),
+            SYSINFO => return time::sysinfo(a as _).into(),
+            ADJTIMEX => return time::correct_state(call(c, d) as c_int, CLOCK_REALTIME, a as _).into(),
+            CLOCK_ADJTIME => return time::correct_state(call(c, d) as c_int, a as c_int, b as _).into(),
+            GETITIMER => return alarms::getitimer(a as c_int, b as _).into(),
+            OPEN | SYS_OPENAT => {
+                let file = call(c, d);
+                clock_files::check(file != -1, if number == OPEN { a } else { b } as _);
+                return file;
             }
             ALARM | SETITIMER | TIMER_SETTIME | TIMERFD_SETTIME => alarms::note_foreign_timer(),
             SETSOCKOPT => {

@@ -68,6 +68,7 @@ fn check_reports(page: &Page) -> Result<(), Ungoverned> {
     let program = ProgramName::read(&page.culprit);
     Err(match obstacle {
         Obstacle::ForeignTimer => Ungoverned::ForeignTimer(program),
+        Obstacle::ForeignClock => Ungoverned::ForeignClock(program),
         Obstacle::StrayProgram => Ungoverned::StrayProgram(program),
         Obstacle::MissingFunction => Ungoverned::MissingFunction(program),
     })

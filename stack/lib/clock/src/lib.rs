@@ -54,6 +54,9 @@ pub enum Ungoverned {
     /// A program has set a timer of the kernel.
     #[error("{0} sets a timer that the virtual clock does not have, such as the timeout of a socket")]
     ForeignTimer(ProgramName),
+    /// A program has opened a file that shows the real time.
+    #[error("{0} reads the real time from a file, such as /proc/uptime")]
+    ForeignClock(ProgramName),
     /// A thread is still asleep, although the clock has ended its wait.
     #[error("{0} has missed the signal with which the virtual clock ends a wait")]
     MissedWakeUp(ProgramName),

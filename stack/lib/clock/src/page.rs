@@ -73,6 +73,8 @@ pub(crate) enum Obstacle {
     StrayProgram,
     /// It calls a function that the preloaded library has, but this C library does not.
     MissingFunction,
+    /// It opens a file that shows the real time.
+    ForeignClock,
 }
 
 /// The state of one clock.
@@ -243,7 +245,8 @@ impl Page {
         Some(match self.obstacle.load(SeqCst) {
             1 => Obstacle::ForeignTimer,
             2 => Obstacle::StrayProgram,
-            _ => Obstacle::MissingFunction,
+            3 => Obstacle::MissingFunction,
+            _ => Obstacle::ForeignClock,
         })
     }
 

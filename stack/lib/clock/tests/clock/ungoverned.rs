@@ -53,6 +53,12 @@ fn timers_that_are_set_with_raw_system_calls_are_noticed() {
 }
 
 #[test]
+fn a_file_with_the_real_time_is_noticed() {
+    let names = ["uptime-file", "uptime-stream", "raw-uptime-file"];
+    assert_noticed(&names, |error| *error == Ungoverned::ForeignClock(NAME.into()));
+}
+
+#[test]
 fn unknown_waits_are_noticed_with_the_name_of_their_program() {
     let names = ["raw-sleep", "raw-poll", "c11-lock"];
     assert_noticed(

@@ -10,7 +10,7 @@ fn date_shows_the_jump_of_a_sleep() {
 
 #[test]
 fn all_ways_to_read_the_time_show_the_jump() {
-    assert_scenes_take(1000, &["readings"]);
+    assert_scenes_take(1000, &["readings", "rare-readings"]);
 }
 
 #[test]

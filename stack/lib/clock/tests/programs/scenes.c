@@ -20,8 +20,11 @@
 #include <sys/epoll.h>
 #include <sys/signalfd.h>
 #include <sys/syscall.h>
+#include <sys/sysinfo.h>
 #include <sys/time.h>
 #include <sys/timerfd.h>
+#include <sys/times.h>
+#include <sys/timex.h>
 #include <sys/wait.h>
 #include <threads.h>
 #include <unistd.h>
@@ -87,6 +90,35 @@ static void readings(void) {
     assert(after(CLOCK_BOOTTIME, 0).tv_sec == uptime + 1000);
     assert(after(CLOCK_PROCESS_CPUTIME_ID, 0).tv_sec < 1000);
     assert(syscall(SYS_clock_gettime, CLOCK_REALTIME, &now) == 0 && now.tv_sec == date + 1000);
+}
+
+/* Newer versions of the C library have no header for it. */
+struct milli_time {
+    time_t seconds;
+    unsigned short millis, zone[2];
+};
+int ftime(struct milli_time *);
+
+static void rare_readings(void) {
+    struct tms used;
+    time_t date = time(NULL) + 1000, uptime = after(CLOCK_MONOTONIC, 1000).tv_sec;
+    clock_t ticks = times(&used) + 1000 * sysconf(_SC_CLK_TCK);
+    struct milli_time old;
+    struct sysinfo machine;
+    struct timeval day;
+    struct ntptimeval ntp;
+    struct timex state = {0};
+    sleep(1000);
+    assert(times(&used) == ticks && syscall(SYS_times, &used) == ticks && used.tms_utime < 1000);
+    assert(ftime(&old) == 0 && old.seconds == date);
+    assert(sysinfo(&machine) == 0 && machine.uptime == uptime);
+    assert(syscall(SYS_sysinfo, &machine) == 0 && machine.uptime == uptime);
+    assert(syscall(SYS_gettimeofday, &day, NULL) == 0 && day.tv_sec == date);
+    /* A container may refuse these calls. */
+    assert(ntp_gettime(&ntp) < 0 || ntp.time.tv_sec == date);
+    assert(adjtimex(&state) < 0 || state.time.tv_sec == date);
+    assert(clock_adjtime(CLOCK_REALTIME, &state) < 0 || state.time.tv_sec == date);
+    assert(syscall(SYS_adjtimex, &state) < 0 || state.time.tv_sec == date);
 }
 
 /* The standard input stays silent. All signals are blocked, which must not keep the clock from ending the wait. */
@@ -479,6 +511,9 @@ static void foreign(void) {
     if (is("raw-itimer")) syscall(SYS_setitimer, ITIMER_REAL, &(struct itimerval){{0}, {1000}}, NULL);
     if (is("raw-sleep")) syscall(SYS_nanosleep, &long_time, NULL);
     if (is("raw-poll")) syscall(SYS_ppoll, NULL, 0, &(struct timespec){1000}, NULL, 8);
+    if (is("uptime-file")) open("/proc/uptime", O_RDONLY);
+    if (is("uptime-stream")) fopen("/proc/uptime", "r");
+    if (is("raw-uptime-file")) syscall(SYS_openat, AT_FDCWD, "/proc/uptime", O_RDONLY);
     if (is("c11-lock")) lock_in_c11();
     if (is("namespace")) unshare(CLONE_NEWPID);
     if (is("system") && clearenv() == 0) system(":");
@@ -529,7 +564,7 @@ int main(int count, char **words) {
         {"woken", woken},         {"cancelled", cancelled}, {"impatient", impatient}, {"deaf", deaf},
         {"unreaped", unreaped},   {"timer", timer},       {"endless", endless},     {"watch", watch},
         {"requests", requests},   {"spawn", spawn},       {"missing", missing},     {"inherited-alarm", inherited_alarm},
-        {"yield", yield},
+        {"yield", yield},         {"rare-readings", rare_readings},
     };
     if (count > 2) variant = words[2];
     for (size_t at = 0; at < sizeof scenes / sizeof *scenes; at++) {
