@@ -82,6 +82,17 @@ fn load_is_not_blamed_where_time_plays_no_part() {
 }
 
 #[test]
+fn a_long_hang_on_a_healthy_device_is_repeated_and_load_does_not_save_it() {
+    let folder = agent_with(&["[[ ${FENCELAB_CLOCK-} ]] && sleep 1000 && return", TIME_OUT]);
+    let test = "test ./fence_mine apc/rpdu-cli --suite properties --property meets-deadline --action off \
+                --power on --fault=";
+
+    let terminal = output_of(folder.path(), test, 8);
+
+    assert!(terminal.contains("the two clocks disagree"), "{terminal}");
+}
+
+#[test]
 fn a_finding_of_real_time_with_a_spoilt_confirmation_is_undecided() {
     let folder = agent_with(&["mkdir \"$mark\" && return", TIME_OUT]);
     let terminal = output_of(folder.path(), &format!("{TEST} --real-time"), 8);

@@ -34,6 +34,7 @@ use crate::model::call_detail::CallDetail;
 use crate::model::case::{Case, DEBUG_FILE};
 use crate::model::conduct::ProcessNotes;
 use crate::model::connection::ConnectionDetails;
+use crate::model::deadline::ActionDeadline;
 use crate::model::protocol;
 use crate::model::run::{AgentExit, AgentResult};
 use crate::model::time_limits::TimeLimits;
@@ -88,6 +89,9 @@ pub struct AgentJob<'a> {
     pub sandbox: Option<&'a CaseSandbox>,
 }
 
+/// A run that is killed this long after its deadline has clearly missed it.
+const PAST_DEADLINE: Duration = Duration::from_secs(1);
+
 /// The way in which an agent's process is started.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 pub(crate) enum StartMode {
@@ -98,6 +102,8 @@ pub(crate) enum StartMode {
     Cold,
     /// Cold, and killed as soon as it is late. That is all that is needed to confirm a hang.
     UntilLate,
+    /// The same for an agent that has missed the time limit which Pacemaker gives its action.
+    UntilDeadline,
     /// Cold, and with a tracer that notes the programs that it starts.
     Traced,
     /// Cold, and with a look at the programs that it leaves running.
@@ -328,10 +334,14 @@ impl AgentRunner {
             &subject.metadata.defaults(),
             protocol.exchange_counts(spec, case.by_name),
         );
-        let bound = match limits.allowed_time(case.action) {
-            Some(allowed) if start_mode == StartMode::UntilLate => allowed,
-            _ => limits.kill_time(case.action),
+        let late = match start_mode {
+            StartMode::UntilLate => limits.allowed_time(case.action),
+            StartMode::UntilDeadline => {
+                ActionDeadline::new(&subject.metadata, case.action).map(|it| it.limit + PAST_DEADLINE)
+            }
+            StartMode::Warm | StartMode::Cold | StartMode::Traced | StartMode::Watched => None,
         };
+        let bound = late.unwrap_or(Duration::MAX).min(limits.kill_time(case.action));
         env.extend(AgentInput::environment(&case));
         env.extend(protocol.variables(&case));
         if let Some(stand_ins) = &stand_ins {

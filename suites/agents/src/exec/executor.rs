@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use fencelab_devices::DeviceSpec;
 
+use crate::exec::agent_runner::StartMode;
 use crate::exec::discovery::AgentUnderTest;
 use crate::model::case::Case;
 use crate::model::case_runs::{EarlierRuns, PlainRun, PlayedCase, RequiredRuns};
@@ -18,9 +19,9 @@ pub(crate) trait CaseExecutor {
     /// case proves nothing.
     fn play(&self, case: &Case, needs: RequiredRuns, record: bool) -> Option<PlayedCase>;
 
-    /// Plays and records a case as a cluster would run the agent: a program starts as a new process, and in real time. With
-    /// `until_late` it is killed as soon as its allowed time is over.
-    fn play_ordinarily(&self, case: &Case, needs: RequiredRuns, _until_late: bool) -> Option<PlayedCase> {
+    /// Plays and records a case as a cluster would run the agent: a program starts as a new process, and in real time. The
+    /// start mode says when it is killed.
+    fn play_ordinarily(&self, case: &Case, needs: RequiredRuns, _: StartMode) -> Option<PlayedCase> {
         self.play(case, needs, true)
     }
 

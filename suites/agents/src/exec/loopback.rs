@@ -216,8 +216,7 @@ impl CaseExecutor for ProcessExecutor<'_> {
         self.play_in_real_time(why, case, needs, record, StartMode::Warm)
     }
 
-    fn play_ordinarily(&self, case: &Case, needs: RequiredRuns, until_late: bool) -> Option<PlayedCase> {
-        let start_mode = if until_late { StartMode::UntilLate } else { StartMode::Cold };
+    fn play_ordinarily(&self, case: &Case, needs: RequiredRuns, start_mode: StartMode) -> Option<PlayedCase> {
         self.play_in_real_time(ASKED_FOR.to_owned(), case, needs, true, start_mode)
     }
 

@@ -9,6 +9,7 @@ use fencelab_base::sync::lock;
 use fencelab_devices::Power;
 use fencelab_devices::fault::RequestKind;
 
+use crate::exec::agent_runner::StartMode;
 use crate::exec::executor::CaseExecutor;
 use crate::exec::loopback::ProcessEnvironment;
 use crate::exec::parallel::run_queues;
@@ -206,7 +207,7 @@ pub fn compare_clocks(
         if searched.run.took() > longest {
             return None;
         }
-        let ordinary = executor.play_ordinarily(&case, RequiredRuns::Once, false)?.run;
+        let ordinary = executor.play_ordinarily(&case, RequiredRuns::Once, StartMode::Cold)?.run;
         let (agent, device) = (pair.subject.agent.name().to_owned(), pair.spec.id.clone());
         Some(ClockComparison { agent, device, case, clock: searched.clock, searched: searched.run, ordinary })
     };

@@ -12,11 +12,13 @@ use fencelab_base::process::hold_up::HoldUpMeter;
 use fencelab_base::sync::lock;
 
 pub(super) use self::early::EarlyRepetitions;
+use crate::exec::agent_runner::StartMode;
 use crate::exec::loopback::ProcessEnvironment;
 use crate::exec::parallel::run_queues;
+use crate::model::call_detail::CallDetail;
 use crate::model::cell::totals;
 use crate::model::excuse::Excuse;
-use crate::model::finding::{Confirmation, Finding, SpoiltConfirmation};
+use crate::model::finding::{Confirmation, Finding, Repetition, SpoiltConfirmation};
 use crate::model::harm::Harm;
 use crate::model::property::Property;
 use crate::model::suite::Suite;
@@ -224,13 +226,15 @@ impl Confirmer<'_> {
 
         let (played, held_up) = self
             .meter
-            .measure(|| executor.play_ordinarily(&repetition.case, repetition.needs, is_hang(finding)));
+            .measure(|| executor.play_ordinarily(&repetition.case, repetition.needs, start_mode(finding)));
         let played = played?;
         if (repetition.shows)(&played) {
             return Some(Outcome::Shown(attempt));
         }
 
-        Some(match margin::of(finding, repetition, &played) {
+        // Load makes an agent slower, so it cannot hide that one is late without any fault.
+        let margin = margin::of(finding, repetition, &played).filter(|_| !is_healthy_hang(finding));
+        Some(match margin {
             Some(margin) if held_up >= margin => Outcome::Spoilt(SpoiltConfirmation { held_up, margin }),
             _ => {
                 Outcome::Absent(format!("{} after {:.1} s", played.run.exit, played.run.took().as_secs_f64()))
@@ -246,12 +250,26 @@ fn needs_confirmation(plan: &Plan, finding: &Finding) -> bool {
 
 /// Returns how long a repetition would take, if that is too long. That of a hang ends as soon as the agent is late.
 fn excessive_duration(finding: &Finding) -> Option<Duration> {
-    let repetition = finding.repetition.as_ref().filter(|it| it.was_virtual && !is_hang(finding))?;
+    let repetition =
+        finding.repetition.as_ref().filter(|it| it.was_virtual && start_mode(finding) == StartMode::Cold)?;
     (repetition.took > LONGEST_REPETITION).then_some(repetition.took)
 }
 
-fn is_hang(finding: &Finding) -> bool {
-    finding.class == BreachClass::Hang && finding.is_of(Property::Bounded)
+/// Returns how the agent of a repetition is started. For a hang, it need not run on once it is late.
+fn start_mode(finding: &Finding) -> StartMode {
+    if is_healthy_hang(finding) && finding.is_of(Property::MeetsDeadline) {
+        return StartMode::UntilDeadline;
+    }
+    let is_unbounded = finding.class == BreachClass::Hang && finding.is_of(Property::Bounded);
+    if is_unbounded || is_healthy_hang(finding) { StartMode::UntilLate } else { StartMode::Cold }
+}
+
+/// Returns whether the agent hangs on a device that it can reach, and that has no fault.
+fn is_healthy_hang(finding: &Finding) -> bool {
+    let is_healthy = |repetition: &Repetition| {
+        repetition.case.faults.is_empty() && !repetition.case.details.iter().any(CallDetail::prevents_contact)
+    };
+    finding.class == BreachClass::Hang && finding.repetition.as_ref().is_some_and(is_healthy)
 }
 
 fn was_virtual(finding: &Finding) -> bool {

@@ -83,10 +83,10 @@ impl<'a> EarlyRepetitions<'a> {
         let subject = Arc::new(subject.unfollowed());
         let executor =
             ProcessExecutor::new(processes, subject, substitutes, attempt.cutoff.clone(), REPEAT_RULES);
-        let until_late = super::is_hang(finding);
+        let start_mode = super::start_mode(finding);
         scope.spawn(move || {
             let Repetition { case, needs, shows, .. } = &attempt.repetition;
-            let played = executor.play_ordinarily(case, *needs, until_late);
+            let played = executor.play_ordinarily(case, *needs, start_mode);
             attempt.has_shown.get_or_init(|| played.is_some_and(|played| shows(&played)));
         });
     }
