@@ -36,7 +36,7 @@ pub use bmc::{request_text, response_text};
 
 impl FaceSpec for IpmiFace {
     fn session_table(&self) -> Option<SessionTable> {
-        Some(SessionTable { limit: Some(self.session_limit), idle: self.idle })
+        Some(SessionTable { limit: self.knows_session_limit.then_some(self.session_limit), idle: self.idle })
     }
 
     fn protocol(&self) -> &str {

@@ -71,6 +71,15 @@ pub(crate) struct RawIdentity {
     pub(crate) options: std::collections::BTreeMap<String, String>,
 }
 
+impl RawIdentity {
+    /// Returns the number of sessions for a description that states none. A draft must refuse no call for a
+    /// limit that was never seen.
+    pub(crate) fn session_limit(&self, usual: usize) -> usize {
+        const DRAFT_SESSION_LIMIT: usize = 250;
+        if self.provenance.get_ref().learnt { DRAFT_SESSION_LIMIT } else { usual }
+    }
+}
+
 /// The key `provenance` of `[device]`.
 #[derive(Clone, Debug, Deserialize)]
 #[serde(deny_unknown_fields)]

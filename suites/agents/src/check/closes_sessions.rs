@@ -63,7 +63,23 @@ fn judge(&JudgedCase { case, run, played, spec, .. }: &JudgedCase<'_>) -> Option
     if sessions_left(run) > 0 && has_powered_on && protocol::for_device(spec).is_silent_after_power_on() {
         return Some(CheckResult::not_exercised("the device may have been silent when the agent logged out"));
     }
-    Some(check(case, table, run, played.retry.as_ref()))
+    let result = check(case, table, run, played.retry.as_ref());
+    Some(leak_on_draft(case, spec, run).filter(|_| result.is_held()).unwrap_or(result))
+}
+
+/// A draft has room for any leak, so a session that stays after a success counts although it fills nothing.
+fn leak_on_draft(case: &Case, spec: &DeviceSpec, run: &AgentRun) -> Option<CheckResult> {
+    let is_room_unknown = spec.is_draft() && session_table(spec)?.limit.is_none();
+    let has_succeeded = case.faults.is_empty() && matches!(run.exit, AgentExit::Code(0 | 2));
+    (is_room_unknown && has_succeeded && sessions_left(run) > 0)
+        .then(|| left_open(case, run, "the recordings do not show how many the device has room for"))
+}
+
+fn left_open(case: &Case, run: &AgentRun, why: &str) -> CheckResult {
+    let left = sessions_left(run);
+    let sessions = if left == 1 { "a session".to_owned() } else { format!("{left} sessions") };
+    let evidence = format!("{} ({}) left {sessions} open; {why}", case.action, run.exit);
+    CheckResult::broken(DEFINITION.property, BreachClass::Leftover, evidence)
 }
 
 /// The usual interval of the monitor of a fencing device.
@@ -83,11 +99,6 @@ fn check(case: &Case, table: SessionTable, run: &AgentRun, retry: Option<&AgentR
     if !could_log_out(case, run) {
         return CheckResult::not_exercised("the agent may not have been able to log out");
     }
-    let broken = |why: String| {
-        let sessions = if left == 1 { "a session".to_owned() } else { format!("{left} sessions") };
-        let evidence = format!("{} ({}) left {sessions} open; {why}", case.action, run.exit);
-        CheckResult::broken(DEFINITION.property, BreachClass::Leftover, evidence)
-    };
     // A controller has a fixed number of sessions, and frees an abandoned one only after its idle time.
     // Count the monitors within that time.
     let calls_per_idle_time =
@@ -96,14 +107,18 @@ fn check(case: &Case, table: SessionTable, run: &AgentRun, retry: Option<&AgentR
         && left.saturating_mul(calls_per_idle_time) >= limit
     {
         let idle = table.idle.as_secs();
-        return broken(format!(
-            "the device has room for {limit} and keeps each for {idle} s, so one call a minute fills it"
-        ));
+        return left_open(
+            case,
+            run,
+            &format!(
+                "the device has room for {limit} and keeps each for {idle} s, so one call a minute fills it"
+            ),
+        );
     }
     let logs_out =
         |retry: &AgentRun| matches!(retry.exit, AgentExit::Code(0 | 2)) && sessions_left(retry) == 0;
     if !case.faults.is_empty() && retry.is_some_and(logs_out) {
-        return broken(USUALLY_LOGS_OUT.to_owned());
+        return left_open(case, run, USUALLY_LOGS_OUT);
     }
     CheckResult::Held(PassEvidence::Absent("no session stayed open that could fill the device's table"))
 }
@@ -129,7 +144,9 @@ fn could_log_out(case: &Case, run: &AgentRun) -> bool {
 
 #[cfg(test)]
 mod tests {
-    use fencelab_devices::Power;
+    use std::path::Path;
+
+    use fencelab_devices::{IpmiFace, ParsedDescription, Power, SiteVariation};
 
     use super::*;
     use crate::model::case::Action;
@@ -150,6 +167,29 @@ mod tests {
     #[test]
     fn a_session_may_stay_only_in_a_table_that_monitors_do_not_fill() {
         assert_eq!([Some(30), Some(31), None].map(|limit| is_broken("", limit, 1)), [true, false, false]);
+    }
+
+    fn bmc(is_learnt: bool) -> DeviceSpec {
+        let text = format!(
+            "format = '1.0'\n[device]\nvendor = 'ACME'\nmodel = 'BMC'\n\
+             provenance = {{ kind = 'recorded', from = ['this test'], learnt = {is_learnt} }}\n\
+             [plant]\nplugs = [{{ name = '1' }}]\n[face.ipmi]\n"
+        );
+        let description = ParsedDescription::parse(Path::new("device.toml"), text, Path::new(".")).unwrap();
+        DeviceSpec::clone(&description.shaped(&SiteVariation::default()).unwrap())
+    }
+
+    #[test]
+    fn a_draft_has_room_for_a_leak_and_names_it() {
+        let case = Case::healthy("v/m", "a", Action::Off, "1", Power::On);
+        let run = AgentRun {
+            device: Some(DeviceNotes { sessions_left: 1, ..DeviceNotes::default() }),
+            ..AgentRun::for_test(PlugTimeline::default(), 0, Duration::ZERO)
+        };
+
+        assert!(bmc(true).endpoint::<IpmiFace>().unwrap().1.session_limit > 60);
+        assert!(leak_on_draft(&case, &bmc(true), &run).is_some());
+        assert!(leak_on_draft(&case, &bmc(false), &run).is_none());
     }
 
     #[test]

@@ -45,6 +45,8 @@ pub struct IpmiFace {
     pub nodes: Vec<ChassisNode>,
     /// The maximum number of sessions at a time.
     pub session_limit: usize,
+    /// Whether that number says anything about the real device. No recording shows it.
+    pub knows_session_limit: bool,
     /// The time without traffic after which a session is closed.
     pub idle: Duration,
     /// The System GUID in wire order, or `None` to derive it from the seed.

@@ -98,7 +98,9 @@ pub(crate) fn face(
             .as_ref()
             .map_or(Ok(LevelRefusalStep::default()), |text| word(text, &LEVEL_REFUSED, place))?,
         nodes: nodes(&raw.nodes, plant, place)?,
-        session_limit: limit.map_or(DEFAULT_SESSION_LIMIT, |limit| usize::from(*limit.get_ref())),
+        session_limit: limit
+            .map_or(device.session_limit(DEFAULT_SESSION_LIMIT), |limit| usize::from(*limit.get_ref())),
+        knows_session_limit: limit.is_some() || !device.provenance.get_ref().learnt,
         idle: time_or(raw.sessions.idle.as_ref(), DEFAULT_IDLE_TIME, place)?,
         guid: raw.guid.as_ref().map(|text| guid(text, place)).transpose()?,
         device_id: device_id(&raw.device_id, place)?,

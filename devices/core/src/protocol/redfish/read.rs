@@ -96,7 +96,7 @@ pub(crate) fn face(
             .sessions
             .limit
             .as_ref()
-            .map_or(DEFAULT_SESSION_LIMIT, |limit| (*limit.get_ref()).into()),
+            .map_or(device.session_limit(DEFAULT_SESSION_LIMIT), |limit| (*limit.get_ref()).into()),
         states_session_limit: raw.sessions.limit.is_some(),
         session_idle: time_or(raw.sessions.idle.as_ref(), DEFAULT_IDLE_TIME, place)?,
         states,
