@@ -49,7 +49,22 @@ impl StateWords {
         if let (Ok(on), Ok(off)) = (on.parse::<u32>(), off.parse::<u32>()) {
             return (7..).find(|number| ![on, off].contains(number)).map(|number| number.to_string());
         }
-        (on.parse::<bool>().is_ok() && off.parse::<bool>().is_ok()).then(|| "null".to_owned())
+        if on.parse::<bool>().is_ok() && off.parse::<bool>().is_ok() {
+            return Some("null".to_owned());
+        }
+        self.third_hex_value()
+    }
+
+    /// Such a number may have a bit for each plug, so the bits in which on and off differ stay as they are for on.
+    fn third_hex_value(&self) -> Option<String> {
+        let parse = |text: &str| u32::from_str_radix(text.trim_start_matches("0x"), 16).ok();
+        let (on, off) = (parse(&self.on)?, parse(&self.off)?);
+        let third = on ^ 1_u32.checked_shl((on ^ off).trailing_ones())?;
+
+        let digits = self.on.trim_start_matches("0x");
+        let (prefix, width) = (self.on.strip_suffix(digits)?, digits.len());
+        let is_upper = [&self.on, &self.off].iter().any(|text| text.contains(char::is_uppercase));
+        Some(if is_upper { format!("{prefix}{third:0width$X}") } else { format!("{prefix}{third:0width$x}") })
     }
 }
 
@@ -156,4 +171,19 @@ fn with_provenance(description: &str, key: &str, values: &[impl AsRef<str>]) -> 
         return description.to_owned();
     }
     description.replacen(START, &format!("{START}{key} = [{}], ", list(values.iter().map(AsRef::as_ref))), 1)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_third_state_among_hexadecimal_numbers_is_one_too() {
+        for (on, off, third) in
+            [("0x01", "0x00", Some("0x03")), ("FF", "FB", Some("FE")), ("ON", "OFF", None)]
+        {
+            let words = StateWords { on: on.to_owned(), off: off.to_owned() };
+            assert_eq!(words.third_value().as_deref(), third);
+        }
+    }
 }

@@ -183,8 +183,8 @@ impl DraftChooser<'_> {
         // An agent that takes any word for off shows that under `state-unknown`.
         let made_up = TriedState { shows: "Zzyzx".to_owned(), is_on: false };
         if words.third_value().is_none() && self.trials.read_as_off(learned, vec![made_up]).is_empty() {
-            let constants = constants::further_states(&String::from_utf8_lossy(&source), &words);
-            states = self.trials.read_as_off(learned, constants);
+            let read_as_off = |states| self.trials.read_as_off(learned, states);
+            states = constants::taken_for_off(&String::from_utf8_lossy(&source), &words, &read_as_off);
         }
 
         learned.toml = learned.with_states(&states);

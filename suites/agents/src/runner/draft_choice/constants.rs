@@ -9,8 +9,41 @@ use fencelab_learn::{StateWords, TriedState};
 const TRIED_LIMIT: usize = 24;
 const LENGTHS: std::ops::RangeInclusive<usize> = 3..=24;
 
+/// Returns the constants of a source that its agent takes for off. `read_as_off` keeps those of some states.
+///
+/// One that it also takes for off when it is misspelt is no state that the agent knows.
+pub(super) fn taken_for_off(
+    source: &str,
+    words: &StateWords,
+    read_as_off: &dyn Fn(Vec<TriedState>) -> Vec<TriedState>,
+) -> Vec<TriedState> {
+    let mut states = read_as_off(further_states(source, words));
+    states.retain(|state| read_as_off(vec![misspell(state)]).is_empty());
+    states
+}
+
+fn misspell(state: &TriedState) -> TriedState {
+    let mut shows = state.shows.clone();
+    let last = if shows.pop().is_some_and(|last| last.eq_ignore_ascii_case(&'q')) { 'z' } else { 'q' };
+    shows.push(last);
+    TriedState { shows, is_on: state.is_on }
+}
+
+/// Returns whether a device shows its states as words, and not as numbers, letters or truth values.
+fn has_words(words: &StateWords) -> bool {
+    let both = [words.on.to_lowercase(), words.off.to_lowercase()];
+    let is_number = |text: &String| text.trim_start_matches("0x").chars().all(|it| it.is_ascii_hexdigit());
+    let is_word =
+        |text: &String| text.matches(char::is_alphabetic).count() > 1 && text.parse::<bool>().is_err();
+    !both.iter().all(is_number) && both.iter().any(is_word)
+}
+
 /// Returns the quoted words of a source that stand nearest to a known state, as in a table of states.
-pub(super) fn further_states(source: &str, words: &StateWords) -> Vec<TriedState> {
+fn further_states(source: &str, words: &StateWords) -> Vec<TriedState> {
+    if !has_words(words) {
+        return Vec::new();
+    }
+
     let quoted = quoted_words(source);
     let is_known =
         |text: &str| [&*words.on, &*words.off, "on", "off"].iter().any(|it| it.eq_ignore_ascii_case(text));
@@ -50,5 +83,28 @@ mod tests {
         let states = further_states(source, &StateWords { on: "UP".to_owned(), off: "HALTED".to_owned() });
 
         assert_eq!(Vec::from_iter(states.iter().map(TriedState::name)), ["suspended", "powering-off", "vms"]);
+    }
+
+    fn state_words(on: &str, off: &str) -> StateWords {
+        StateWords { on: on.to_owned(), off: off.to_owned() }
+    }
+
+    #[test]
+    fn no_word_is_tried_where_the_device_has_none() {
+        for (on, off) in [("ff", "fb"), ("0x0F", "0x0B"), ("Y", "N"), ("True", "False")] {
+            assert!(further_states(r#"{"default": "off"}"#, &state_words(on, off)).is_empty(), "{on}");
+        }
+    }
+
+    #[test]
+    fn a_word_that_only_begins_like_the_one_for_off_is_no_state() {
+        let read_as_off = |mut states: Vec<TriedState>| {
+            states.retain(|state| state.shows.starts_with('d') || state.shows == "suspended");
+            states
+        };
+
+        let states = taken_for_off("'up' 'default' 'suspended'", &state_words("up", "down"), &read_as_off);
+
+        assert_eq!(Vec::from_iter(states.iter().map(TriedState::name)), ["suspended"]);
     }
 }
