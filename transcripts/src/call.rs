@@ -11,6 +11,7 @@
 //! assert_eq!(text.arguments, ["--url=http://{host}:{port}/api", "-V", "7", "on"]);
 //! ```
 
+mod bmc_key;
 mod marking;
 mod option;
 mod secret_file;
@@ -50,6 +51,8 @@ pub struct CallTemplate {
     pub actions: BTreeMap<String, String>,
     /// The actions that were called without the option for the plug.
     pub without_plug: Vec<String>,
+    /// How the agent takes the options that may be added, if its metadata says so. They are not stored.
+    pub spellings: Vec<CallOption>,
 }
 
 /// A call as the agent gets it.
@@ -111,6 +114,11 @@ impl CallTemplate {
         self.options.iter().any(|option| option.value.contains(placeholder))
     }
 
+    /// Returns whether the agent gets any option as an argument.
+    pub fn has_arguments(&self) -> bool {
+        self.options.iter().any(|option| option.form.is_argument())
+    }
+
     /// Returns whether all options that take the password call it a token, as `api_token` does.
     pub fn has_only_token(&self) -> bool {
         let mut holders = self.options.iter().filter(|option| option.value.contains("{password}")).peekable();
@@ -121,6 +129,11 @@ impl CallTemplate {
     pub fn set(&mut self, key: &str, value: &str) {
         if let Some(option) = self.options.iter_mut().rfind(|option| option.key() == key) {
             value.clone_into(&mut option.value);
+            return;
+        }
+
+        if let Some(spelling) = self.spellings.iter().find(|option| option.key() == key) {
+            self.options.push(spelling.with_value(value));
             return;
         }
 
@@ -206,7 +219,7 @@ impl From<StoredCall> for CallTemplate {
     fn from(stored: StoredCall) -> Self {
         let StoredCall { program, env, arguments, input, user, actions, without_plug } = stored;
         let options = option::parse(&CallText { env, arguments, input });
-        Self { launcher: Vec::new(), program, options, user, actions, without_plug }
+        Self { program, options, user, actions, without_plug, ..Self::default() }
     }
 }
 

@@ -171,7 +171,14 @@ pub(super) fn prepare(
         }
     }
     ensure!(words.next().is_some(), "the report does not say how the agent was called; run it again");
-    for word in words {
+    while let Some(word) = words.next() {
+        // No script is run here either, if it is a word of its own.
+        if let Some(option) = option_in_place_of_script(word)
+            && words.next_if(|next| *next == "<secret>").is_some()
+        {
+            call.arguments.extend([option, "{password}"].map(String::from));
+            continue;
+        }
         ensure!(
             word.starts_with("--") || known.is_some(),
             "a reproducer cannot tell what the argument {word:?} means"
@@ -199,6 +206,15 @@ pub(super) fn prepare(
         "the agent takes no address, and a reproducer cannot lead it to its device"
     );
     Ok(call)
+}
+
+/// Returns the standard argument that takes the secret which the script of this one prints.
+fn option_in_place_of_script(word: &str) -> Option<&str> {
+    match word {
+        "-S" => Some("-p"),
+        "-R" => Some("-P"),
+        _ => word.strip_suffix("-script"),
+    }
 }
 
 /// Returns the made-up password, with the kind of characters that the finding is about.

@@ -43,6 +43,7 @@ impl KnownCall {
     pub(super) fn translate(text: &str) -> anyhow::Result<String> {
         ensure!(!text.contains("{password-script}"), "a reproducer runs no script for the password");
         ensure!(!text.contains("password-file}"), "a reproducer writes no file for the password");
+        ensure!(!text.contains("{password-in-hex}"), "a reproducer has no key for the BMC");
         ensure!(!text.contains("{path}"), "a reproducer cannot play a serial line");
         Ok(fill(
             text,

@@ -96,7 +96,7 @@ pub(crate) struct RecordArgs {
     plug: Option<String>,
     /// A file with the logins of the device, one `name=value` per line.
     ///
-    /// IPMI: user, password, and kg if the BMC has a key of its own. SNMP: community; or user, password, auth (SHA),
+    /// IPMI: user, password, and kg (a text, or 0x and its digits) if the BMC has a key of its own. SNMP: community; or user, password, auth (SHA),
     /// privacy (AES) and privacy-password. HTTP: user and password. Consoles: user, password, identity (the file of an SSH key), and prompt if the
     /// device asks for a password in unusual words. Programs: user, password, community, privacy-password, kg and token.
     ///

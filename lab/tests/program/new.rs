@@ -1,5 +1,6 @@
 //! `fencelab new`, with an emulated strip as the real device. Its timeline shows what was really switched.
 
+mod calls;
 mod harmless;
 mod tables;
 
@@ -559,9 +560,9 @@ fn an_agent_need_not_take_values_in_quotes() {
     run.assert_prints("checks held").assert_never_prints("in quotes");
 }
 
-/// An agent that takes only standard input, and has neither `reboot` nor a default action.
+/// An agent that has neither `reboot` nor a default action.
 const SERIAL_AGENT: &str = r#"#!/usr/bin/env bash
-while IFS='=' read -r name value; do printf -v "$name" %s "$value"; done
+while IFS='=' read -r name value; do printf -v "$name" %s "$value"; done < <(if (($#)); then printf '%s\n' "${@#--}"; else cat; fi)
 if [[ $action == metadata ]]; then
     echo '<resource-agent name="fence_line"><parameters>' '<parameter name="'{action,line,plug}'"/>'
     echo '</parameters><actions>' '<action name="'{on,off,status,metadata}'"/>' '</actions></resource-agent>'

@@ -25,6 +25,7 @@ mod pacemaker;
 pub(crate) mod parallel;
 mod rack;
 mod recorded_input;
+mod recorded_words;
 mod request_counts;
 mod second_call;
 mod stand_ins;

@@ -40,18 +40,22 @@ impl CallTemplate {
         self.holds("{host}")
     }
 
-    /// Puts `{plug}` in place of a plug, also as a part of a path. Returns whether the call has it.
+    /// Puts `{plug}` in place of a plug, also as a part of a path or a query. Returns whether the call has it.
     pub fn mark_plug(&mut self, plug: &str) -> bool {
         if self.holds("{plug}") || self.mark_value(plug, "{plug}", PLUG_WORDS) {
             return true;
         }
 
-        let step = format!("/{plug}");
+        self.mark_plug_in_address('/', plug) || self.mark_plug_in_address('=', plug)
+    }
+
+    fn mark_plug_in_address(&mut self, separator: char, plug: &str) -> bool {
+        let step = format!("{separator}{plug}");
         for option in self.options.iter_mut().filter(|option| option.value.contains("{host}")) {
-            if let Some((before, after)) = option.value.rsplit_once(&step)
-                && !after.starts_with(is_part_of_word)
-            {
-                option.value = format!("{before}/{{plug}}{after}");
+            let mut ends = option.value.rmatch_indices(step.as_str()).map(|(at, _)| at + step.len());
+            let found = ends.find(|end| !option.value[*end..].starts_with(is_part_of_word));
+            if let Some(end) = found {
+                option.value.replace_range(end - plug.len()..end, "{plug}");
             }
         }
         self.holds("{plug}")
@@ -100,7 +104,9 @@ impl CallTemplate {
 
 fn is_setting(option: &CallOption) -> bool {
     let is_number = option.value.parse::<u32>().is_ok();
-    option.is_named("method") || is_number && option.is_named(SETTING_WORDS) && !option.is_named("port")
+    option.form == OptionForm::Flag
+        || option.is_named("method")
+        || is_number && option.is_named(SETTING_WORDS) && !option.is_named("port")
 }
 
 fn is_url_without_port(value: &str) -> bool {

@@ -3,7 +3,7 @@
 use super::CallText;
 
 /// The placeholders that a call may have.
-const PLACEHOLDERS: &str = "action authority host password password-file password-script path plug port raw-password-file stand-ins user";
+const PLACEHOLDERS: &str = "action authority host password password-file password-in-hex password-script path plug port raw-password-file stand-ins user";
 
 /// The way in which an option is written.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
@@ -20,6 +20,15 @@ pub enum OptionForm {
     Attached,
     /// A flag, or a value without a name. All of the word is the value.
     Bare,
+    /// An argument that the agent's metadata shows to be a flag. Its value, which is not written, is `1`.
+    Flag,
+}
+
+impl OptionForm {
+    /// Returns whether such an option is among the arguments, which every user of the machine can read.
+    pub fn is_argument(self) -> bool {
+        !matches!(self, Self::Variable | Self::Line)
+    }
 }
 
 /// One option of a call.
@@ -31,17 +40,31 @@ pub struct CallOption {
     pub name: String,
     /// Its value, which may hold placeholders.
     pub value: String,
+    /// Its name in the agent's metadata, if that is known. It is not stored.
+    parameter: Option<String>,
 }
 
 impl CallOption {
     /// Creates an option.
     pub fn new(form: OptionForm, name: &str, value: &str) -> Self {
-        Self { form, name: name.to_owned(), value: value.to_owned() }
+        Self { form, name: name.to_owned(), value: value.to_owned(), parameter: None }
+    }
+
+    /// Returns it with the name that the agent's metadata has for it, such as `ip` for `-a`.
+    #[must_use]
+    pub fn known_as(self, parameter: &str) -> Self {
+        Self { parameter: Some(parameter.to_owned()), ..self }
+    }
+
+    /// Returns the same option with another value.
+    #[must_use]
+    pub fn with_value(&self, value: &str) -> Self {
+        Self { value: value.to_owned(), ..self.clone() }
     }
 
     /// Returns its name as standard input would spell it: `api_host` for `--api-host`.
     pub fn key(&self) -> String {
-        self.name.trim_start_matches('-').replace('-', "_")
+        self.parameter.clone().unwrap_or_else(|| self.name.trim_start_matches('-').replace('-', "_"))
     }
 
     /// Returns whether its value holds no placeholder.
@@ -64,6 +87,7 @@ impl CallOption {
             OptionForm::Joined => text.arguments.push(format!("{name}={value}")),
             OptionForm::Separate => text.arguments.extend([name.clone(), value.to_owned()]),
             OptionForm::Attached | OptionForm::Bare => text.arguments.push(format!("{name}{value}")),
+            OptionForm::Flag => text.arguments.push(name.clone()),
         }
     }
 }

@@ -11,6 +11,9 @@ use super::{CallOption, CallTemplate, OptionForm, SecretFile};
 const PASSWORD: &str = "{password}";
 const SCRIPT: &str = "{password-script}";
 const USER_WORDS: &str = "username user login userid l uid account";
+/// Words in the name of a secret that a call may have beside the password of its login.
+const SECOND_SECRET_WORDS: &str =
+    "community enable encryption priv privacy privpass privpasswd privpassword proxy sudo";
 /// Words in the name of an option whose value is an address or a file, and so no secret.
 const PLACE_WORDS: &str = "addr address conf config endpoint host hostname ip ipaddr proxy server uri url";
 
@@ -20,15 +23,16 @@ impl CallTemplate {
         let user = self.options.iter().find(|option| {
             let key = option.key();
             let last_word = key.rsplit('_').next().unwrap_or_default();
-            option.is_fixed() && (option.name == "-l" || names::classify(last_word) == Some(NameKind::User))
+            option.is_fixed()
+                && (option.name == "-l" && key == "l" || names::classify(last_word) == Some(NameKind::User))
         });
         user.map(|option| option.value.clone())
     }
 
     /// Returns the value of the option that is named like a password, or else like another secret.
     pub fn find_password(&self) -> Option<String> {
-        let mut options: Vec<&CallOption> = self.options.iter().collect();
-        options.sort_by_key(|option| !is_password(option));
+        let mut options = Vec::from_iter(self.options.iter().filter(|option| !option.is_bmc_key()));
+        options.sort_by_key(|option| (!is_password(option), option.is_named(SECOND_SECRET_WORDS)));
         options.into_iter().flat_map(named_secrets).next()
     }
 
@@ -97,6 +101,7 @@ impl CallTemplate {
     #[must_use]
     pub fn hide_secrets(&mut self, known: &[String], dialogue: &str) -> bool {
         self.user.take_if(|user| known.contains(user));
+        self.hide_hex_keys();
         for secret in known {
             self.mark_secret(secret);
         }
@@ -121,12 +126,21 @@ impl CallTemplate {
 }
 
 fn is_password(option: &CallOption) -> bool {
-    option.name == "-p" || names::classify(&option.key()) == Some(NameKind::Password)
+    option.name == "-p" && option.key() == "p" || names::classify(&option.key()) == Some(NameKind::Password)
 }
 
 /// Returns the secrets that the name of an option, or a name within its value, gives away.
 fn named_secrets(option: &CallOption) -> Vec<String> {
-    let key = if ["-p", "-P"].contains(&option.name.as_str()) { "password".to_owned() } else { option.key() };
+    if option.form == OptionForm::Flag {
+        return Vec::new();
+    }
+
+    // Only without metadata does a letter have to be guessed.
+    let key = if ["p", "P"].contains(&option.key().as_str()) && option.name.starts_with('-') {
+        "password".to_owned()
+    } else {
+        option.key()
+    };
     let mut secrets = given::in_value(&key, &option.value);
     secrets.retain(|secret| !secret.is_empty() && CallOption::new(option.form, "", secret).is_fixed());
     secrets.into_iter().map(str::to_owned).collect()

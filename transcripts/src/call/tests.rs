@@ -62,3 +62,29 @@ fn a_stored_call_reads_back() {
     let stored = serde_json::to_value(&call).unwrap();
     assert_eq!(CallTemplate::deserialize(stored).unwrap(), call);
 }
+
+#[test]
+fn a_second_secret_is_not_taken_for_the_password() {
+    for second in
+        ["--snmp-priv-passwd=Other-4711", "--hexadecimal-kg=c0ffee11", "--enable-password=Other-4711"]
+    {
+        let call = parse(&format!("fence_x {second} --password=Walnut-7731"));
+        assert_eq!(call.find_password().as_deref(), Some("Walnut-7731"), "{second}");
+    }
+}
+
+#[test]
+fn a_hexadecimal_key_stays_hexadecimal() {
+    let mut call = parse("fence_x --hexadecimal-kg=c0ffee11 --password=Walnut-7731");
+    assert_eq!(call.find_bmc_key().as_deref(), Some("0xc0ffee11"));
+
+    assert!(call.hide_secrets(&[], ""));
+    assert_eq!(call.fill(&[]).arguments, ["--hexadecimal-kg={password-in-hex}", "--password={password}"]);
+}
+
+#[test]
+fn a_plug_is_found_in_a_query() {
+    let mut call = parse("fence_x --url=http://{host}/power?outlet=3&wait=30");
+    assert!(call.mark_plug("3"));
+    assert_eq!(call.fill(&[]).arguments, ["--url=http://{host}/power?outlet={plug}&wait=30"]);
+}

@@ -36,7 +36,13 @@ fn credential(
     password: Option<String>,
     kg: Option<String>,
 ) -> Option<IpmiCredential> {
-    Some(IpmiCredential { username, password: Secret::from(password?), kg: kg.map(Secret::from) })
+    Some(IpmiCredential { username, password: Secret::from(password?), kg: kg.map(parse_key) })
+}
+
+/// A key may have any bytes, so it can also be written as `0x` and hexadecimal digits.
+fn parse_key(text: String) -> Secret {
+    let bytes = text.strip_prefix("0x").and_then(|digits| fencelab_base::hex::decode(digits.as_bytes()));
+    bytes.map_or_else(|| Secret::from(text), Secret::new)
 }
 
 #[cfg(test)]

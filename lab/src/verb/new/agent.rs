@@ -19,6 +19,9 @@ use crate::protocol::LinkName;
 /// The options by which agents choose a plug.
 const PLUG_OPTIONS: [&str; 6] = ["plug", "port", "n", "outlet", "relay", "uuid"];
 
+/// What separates the nodes of a plugin. An entry of the list may be `NODE:MACHINE` or `NODE=MACHINE`.
+const NODE_SEPARATORS: [char; 6] = [' ', '\t', ',', ';', ':', '='];
+
 /// The actions that are tried with an agent without metadata.
 const USUAL_ACTIONS: [Action; 6] =
     [Action::Status, Action::Off, Action::On, Action::Reboot, Action::List, Action::Monitor];
@@ -42,7 +45,7 @@ impl RealAgent {
         let mut call = CallTemplate::parse(&args.command, input)
             .ok_or_else(|| usage("after `--`, name the agent itself, and then its options"))?;
         if call.options.iter().any(|option| option.value.contains(['\n', '\r'])) {
-            return Err(usage("an option of the agent has a line break in its value"));
+            return Err(usage("an option of the agent has a line break in its value; remove it"));
         }
 
         let program = locate(&call.program)?;
@@ -53,8 +56,8 @@ impl RealAgent {
         let is_plugin = plugin::is_plugin(&program);
         if is_plugin {
             plugin_options_to_input(&mut call);
-        } else if let Some(metadata) = &metadata {
-            arguments_to_input(&mut call, metadata);
+        } else if let Some(named) = metadata.as_ref().and_then(|metadata| metadata.read_call(&call)) {
+            call = named;
         }
 
         let (host, port) = split_address(&args.device)?;
@@ -121,17 +124,46 @@ impl RealAgent {
         self.parameter(&["plug", "port"]).filter(|_| self.parameter(&["port_as_ip"]).is_none())
     }
 
+    /// Returns a call for an action on all plugs. A plugin gets all its parameters for every action.
+    pub(super) fn without_plug(&self, call: &CallTemplate) -> CallTemplate {
+        if !self.is_plugin {
+            return call.without_plug();
+        }
+
+        let mut call = call.clone();
+        call.options.retain(|option| option.name != "plug" || option.value != "{plug}");
+        call
+    }
+
     /// Fails if a plugin is set up for other nodes. It might switch one of them, whichever it is asked for.
     pub(super) fn check_serves(&self, plug: &str) -> Result<(), VerbError> {
         let nodes = Vec::from_iter(self.call.options.iter().filter(|it| self.is_plugin && holds_nodes(it)));
-        if plug.is_empty() || nodes.is_empty() || nodes.iter().any(|it| lists_node(&it.value, plug)) {
+        let is_listed = nodes.iter().any(|it| lists_node(&it.value, plug));
+        if plug.is_empty() || nodes.is_empty() || is_listed || self.node_behind_plug().is_some() {
             return Ok(());
         }
 
         let names = Vec::from_iter(nodes.iter().map(|option| option.key())).join("` or `");
         Err(usage(format!(
-            "plug {plug} is not in the plugin's `{names}`, so another node might be switched; spell both alike"
+            "plug {plug} is not in the plugin's `{names}`, so another node might be switched; \
+             give --plug the name of the node, or else put {plug} there"
         )))
+    }
+
+    /// Returns the only node of a plugin that has a parameter of its own for the plug, as in `hostname=node3` and
+    /// `outlet=3`. The name of the node then chooses nothing.
+    fn node_behind_plug(&self) -> Option<&str> {
+        let parameters = &self.metadata.as_ref().filter(|_| self.is_plugin)?.parameters;
+        let is_own = |option: &&CallOption| option.name != "plug" && parameters.contains_key(&option.name);
+        self.call
+            .options
+            .iter()
+            .filter(is_own)
+            .find(|option| option.value == "{plug}" && is_named_like_plug(option))?;
+
+        let mut nodes = self.call.options.iter().filter(|option| holds_nodes(option));
+        let node = &nodes.next()?.value;
+        (!node.contains(NODE_SEPARATORS) && nodes.all(|other| other.value == *node)).then_some(node)
     }
 
     /// An agent takes the last of several values, which need not be the one that the user agrees to.
@@ -175,11 +207,16 @@ impl RealAgent {
             }
         }
 
-        let named = self.call.options.iter().find_map(named_port);
-        if self.port.zip(named).is_some_and(|(given, named)| given != named) {
-            return Err(usage("the agent's options name another port than --device"));
+        // An agent may have a port for each of several protocols, and use only one.
+        let named = Vec::from_iter(self.call.options.iter().filter_map(named_port));
+        if let (Some(given), Some(other)) = (self.port, named.first())
+            && !named.contains(&given)
+        {
+            return Err(usage(format!(
+                "the agent's options name another port than --device; write {other} there too, or {given} in the option"
+            )));
         }
-        self.port = self.port.or(named);
+        self.port = self.port.or(named.first().copied());
         self.call.mark_address("{host}", self.port);
         Ok(())
     }
@@ -195,12 +232,12 @@ impl RealAgent {
         if self.call.holds("{action}") {
             return Ok(());
         }
-        if self.metadata.is_some() && self.call.fill(&[]).arguments.is_empty() {
-            self.call.set("action", "{action}");
-            return Ok(());
-        }
-
-        if !USUAL_ACTIONS.iter().any(|action| self.call.mark_action(action.name())) {
+        // With metadata that explains the call, a word such as `on` is the value of another option.
+        if !self.call.spellings.is_empty() {
+            if self.parameter(&["action", "option"]).is_some() || !self.call.mark_action("status") {
+                self.call.set("action", "{action}");
+            }
+        } else if !USUAL_ACTIONS.iter().any(|action| self.call.mark_action(action.name())) {
             if self.call.options.iter().any(|option| option.name.is_empty() && !option.value.starts_with('-'))
             {
                 return Err(usage("it is not clear where the agent takes its action; write `status` there"));
@@ -209,7 +246,8 @@ impl RealAgent {
         }
         if self.call.actions.iter().any(|(action, word)| action != word) {
             return Err(usage(
-                "the agent must take the words `off` and `on`; record other programs with `fencelab record`",
+                "the agent must take the words `off` and `on`; write `status` as its action, or record another \
+                 program with `fencelab record`",
             ));
         }
         Ok(())
@@ -218,17 +256,13 @@ impl RealAgent {
     fn mark_plug(&mut self, args: &NewArgs) -> Result<(), VerbError> {
         let plugs = &args.plug;
         let standard = self.plug_option();
-        for option in self.call.options.iter_mut().filter(|option| is_plug_option(option)) {
-            if !plugs.contains(&option.value) {
-                return Err(usage(format!(
-                    "the agent's option `{}` names a plug that --plug does not; only those are switched. \
-                     If it is a network port, add it to --device",
-                    option.name
-                )));
-            }
-            "{plug}".clone_into(&mut option.value);
-        }
+        self.mark_plug_options(plugs)?;
 
+        if self.is_plugin && !plugs.is_empty() && value_of(&self.call, &["plug"]).is_none() {
+            let node = self.node_behind_plug().filter(|node| plugs.iter().all(|plug| plug != node));
+            let node = node.unwrap_or("{plug}").to_owned();
+            self.call.set("plug", &node);
+        }
         if self.call.holds("{plug}") && !plugs.is_empty() {
             return Ok(());
         }
@@ -255,16 +289,54 @@ impl RealAgent {
             self.metadata.is_none() && self.call.options.iter().any(|it| it.form == OptionForm::Line);
         let name = self.parameter(&["plug", "port"]).or(reads_lines.then_some("plug"));
         let name = name.filter(|_| can_ask).ok_or_else(lacks_plug_option)?;
+        if self.call.has_arguments() && self.parameter(&["port_as_ip"]).is_some() {
+            return Err(usage(
+                "the agent takes no plug among its arguments; give all its options on standard input, as lines of \
+                 NAME=VALUE, or leave --plug out if the device has only one",
+            ));
+        }
         self.call.set(name, "{plug}");
         self.may_lack_plugs = true;
         Ok(())
+    }
+
+    /// Marks the options that are named like a plug. All must have the same one of those that may be switched.
+    fn mark_plug_options(&mut self, plugs: &[String]) -> Result<(), VerbError> {
+        let mut first = None;
+        for option in
+            self.call.options.iter_mut().filter(|it| is_plug_option(it) && plugs.contains(&it.value))
+        {
+            if *first.get_or_insert(option.value.clone()) != option.value {
+                return Err(usage(format!(
+                    "the agent's option `{}` names a second plug; give only one. If both are needed, record the \
+                     agent with `fencelab record`",
+                    option.name
+                )));
+            }
+            "{plug}".clone_into(&mut option.value);
+        }
+
+        // A plugin is asked for its node, whatever the plug of that node is.
+        let node = self.node_behind_plug();
+        let is_node = |option: &CallOption| option.name == "plug" && Some(option.value.as_str()) == node;
+        match self.call.options.iter().find(|option| is_plug_option(option) && !is_node(option)) {
+            Some(option) => Err(usage(format!(
+                "the agent's option `{}` names a plug that --plug does not; only those are switched. If that plug is \
+                 spare, give --plug the same value. If it is a network port, add it to --device. If it is neither, \
+                 record the agent with `fencelab record`",
+                option.name
+            ))),
+            None => Ok(()),
+        }
     }
 
     /// Looks for the plug under any name. A flag has the value 1, and must not be taken for that plug.
     fn mark_unusual_plug(&mut self, plugs: &[String]) -> bool {
         let parameters = self.metadata.iter().flat_map(|metadata| &metadata.parameters);
         let flags = Vec::from_iter(parameters.filter(|(_, it)| it.kind == "boolean").map(|(name, _)| name));
-        let set_aside = Vec::from_iter(self.call.options.extract_if(.., |it| flags.contains(&&it.name)));
+        let is_flag =
+            |option: &mut CallOption| option.form == OptionForm::Line && flags.contains(&&option.name);
+        let set_aside = Vec::from_iter(self.call.options.extract_if(.., is_flag));
 
         let is_found = plugs.iter().any(|plug| self.call.mark_plug(plug));
         self.call.options.extend(set_aside);
@@ -293,7 +365,11 @@ fn is_action(word: &str) -> bool {
 }
 
 fn is_plug_option(option: &CallOption) -> bool {
-    option.is_fixed() && PLUG_OPTIONS.contains(&option.key().as_str())
+    option.is_fixed() && option.form != OptionForm::Flag && is_named_like_plug(option)
+}
+
+fn is_named_like_plug(option: &CallOption) -> bool {
+    PLUG_OPTIONS.contains(&option.key().as_str())
 }
 
 fn holds_nodes(option: &CallOption) -> bool {
@@ -302,9 +378,8 @@ fn holds_nodes(option: &CallOption) -> bool {
         && plugin::NODE_PARAMETERS.split(' ').any(|name| name.eq_ignore_ascii_case(&option.key()))
 }
 
-/// An entry of the list may be `NODE:MACHINE` or `NODE=MACHINE`.
 fn lists_node(list: &str, node: &str) -> bool {
-    list.split([' ', '\t', ',', ';', ':', '=']).any(|word| word.eq_ignore_ascii_case(node))
+    list.split(NODE_SEPARATORS).any(|word| word.eq_ignore_ascii_case(node))
 }
 
 fn locate(name: &str) -> Result<PathBuf, VerbError> {
@@ -336,17 +411,6 @@ fn avoid_proxies(call: &mut CallTemplate, args: &NewArgs) {
     for (name, value) in isolation::proxy_changes(&variables, "127.0.0.1", args.test.has_host_network()) {
         call.options.retain(|option| option.form != OptionForm::Variable || option.name != name);
         call.options.extend(value.map(|value| CallOption::new(OptionForm::Variable, &name, &value)));
-    }
-}
-
-/// Moves the arguments to standard input, as a cluster gives them. Other users cannot read them there.
-fn arguments_to_input(call: &mut CallTemplate, metadata: &AgentMetadata) {
-    let Some(named) = metadata.name_options(call) else { return };
-
-    call.options.retain(|option| option.form == OptionForm::Variable);
-    call.options.extend(named.iter().map(|(name, value)| CallOption::new(OptionForm::Line, name, value)));
-    if !named.iter().any(|(name, _)| name == "action" || name == "option") {
-        call.options.push(CallOption::new(OptionForm::Line, "action", "{action}"));
     }
 }
 

@@ -15,13 +15,17 @@ use crate::exit::{ExitKind, VerbError};
 pub(super) const WRONG_PASSWORD: &str = "Wr0ng-4fencelab";
 
 /// The variables of `record` that take the value of a standard option.
-const VARIABLES: [(&str, &str); 5] = [
+const VARIABLES: [(&str, &str); 4] = [
     ("FENCELAB_CONSOLE_IDENTITY", "identity_file"),
     ("FENCELAB_SNMP_AUTH", "snmp_auth_prot"),
     ("FENCELAB_SNMP_COMMUNITY", "community"),
     ("FENCELAB_SNMP_PRIVACY", "snmp_priv_prot"),
-    ("FENCELAB_SNMP_PRIVACY_PASSWORD", "snmp_priv_passwd"),
 ];
+
+/// Words in the name of the passphrase for the encryption of SNMPv3.
+const PRIVACY_WORDS: &str = "encryption priv privacy privkey privpass privpasswd privpassword";
+const SECRET_WORDS: &str =
+    "key pass passphrase passwd password privkey privpass privpasswd privpassword pw pwd secret";
 
 /// The keys of all protocols. `record` checks the file again for its own.
 const LOGIN_FILE: LoginFileFormat =
@@ -36,6 +40,8 @@ pub(super) struct Login {
     pub(super) secrets: SecretScan,
     /// The variables from which the stand-ins of the call's scripts print their secrets.
     script_variables: Vec<(String, String)>,
+    /// The passphrase for the encryption of SNMPv3, if a script prints it.
+    scripted_privacy: Option<String>,
 }
 
 impl Login {
@@ -76,12 +82,21 @@ impl Login {
             password: password.unwrap_or_default(),
             secrets,
             script_variables: scripts.variables,
+            scripted_privacy: scripts.privacy,
         })
+    }
+
+    /// Returns whether the agent can be given another password.
+    pub(super) fn is_replaceable(&self, call: &CallTemplate) -> bool {
+        call.holds("{password}") || self.script_variables.iter().any(|(_, secret)| *secret == self.password)
     }
 
     /// Returns the variables from which `record` reads the login.
     pub(super) fn variables(&self, call: &CallTemplate, password: &str) -> Vec<(String, String)> {
         let mut variables = self.script_variables.clone();
+        for (_, secret) in variables.iter_mut().filter(|(_, secret)| *secret == self.password) {
+            password.clone_into(secret);
+        }
         for protocol in ["BMC", "CONSOLE", "SNMP"] {
             variables.push((format!("FENCELAB_{protocol}_USER"), self.user.clone()));
             variables.push((format!("FENCELAB_{protocol}_PASSWORD"), password.to_owned()));
@@ -89,9 +104,12 @@ impl Login {
         if self.user.is_empty() {
             variables.push(("FENCELAB_SNMP_COMMUNITY".to_owned(), password.to_owned()));
         }
-        for (name, option) in VARIABLES {
-            let value = value_of(call, &[option]).unwrap_or_default();
-            variables.push((name.to_owned(), fill(value, &[("password", password), ("user", &self.user)])));
+        let named = VARIABLES.map(|(name, option)| (name, value_of(call, &[option]).map(str::to_owned)));
+        let privacy = self.scripted_privacy.clone().or_else(|| privacy_password(call));
+        let others = [("FENCELAB_SNMP_PRIVACY_PASSWORD", privacy), ("FENCELAB_BMC_KG", call.find_bmc_key())];
+        for (name, value) in named.into_iter().chain(others) {
+            let value = fill(&value.unwrap_or_default(), &[("password", password), ("user", &self.user)]);
+            variables.push((name.to_owned(), value));
         }
 
         variables.retain(|(_, value)| !value.is_empty());
@@ -104,6 +122,12 @@ impl Login {
 pub(super) fn value_of<'a>(call: &'a CallTemplate, names: &[&str]) -> Option<&'a str> {
     let option = call.options.iter().rfind(|option| names.contains(&option.key().as_str()));
     option.map(|option| option.value.as_str())
+}
+
+fn privacy_password(call: &CallTemplate) -> Option<String> {
+    let is_secret = |option: &CallOption| option.is_named(SECRET_WORDS) && !option.is_named("file script");
+    let option = call.options.iter().rfind(|option| option.is_named(PRIVACY_WORDS) && is_secret(option));
+    option.map(|option| option.value.clone())
 }
 
 /// Returns the password in the file that a value names, or else the value.
@@ -149,10 +173,14 @@ fn chosen_password(call: &CallTemplate, choice: &str) -> Result<Option<String>, 
     }
 
     let key = choice.trim_start_matches('-').replace('-', "_");
+    let is_named = |option: &CallOption| option.key() == key || option.name.trim_start_matches('-') == key;
     let mut options = (1_usize..).zip(&call.options);
-    match options.find(|(position, it)| position.to_string() == key || !key.is_empty() && it.key() == key) {
+    match options.find(|(position, it)| position.to_string() == key || !key.is_empty() && is_named(it)) {
         Some((_, option)) => Ok(Some(content_if_file(option.value.clone()))),
         // The user may have typed the password itself, so the choice is not quoted.
-        None => Err(VerbError::new(ExitKind::Usage, "--password-in names no option of the agent")),
+        None => Err(VerbError::new(
+            ExitKind::Usage,
+            "--password-in names no option of the agent; give the name of one, its position from 1 on, or `none`",
+        )),
     }
 }

@@ -249,5 +249,5 @@ fn print_left_out(agent: &RealAgent) {
 }
 
 fn can_log_in_wrongly(agent: &RealAgent) -> bool {
-    agent.has(Action::Status) && agent.call.holds("{password}")
+    agent.has(Action::Status) && agent.login.is_replaceable(&agent.call)
 }

@@ -172,7 +172,7 @@ impl<'a> Recorder<'a> {
         let password = if request.has_wrong_password { WRONG_PASSWORD } else { &login.password };
         // An agent outside the standard keeps its plug, because it might take none for all.
         let omits_plug = request.is_for_all_plugs() && self.agent.plug_option().is_some();
-        let mut call = if omits_plug { route.call.without_plug() } else { route.call.clone() };
+        let mut call = if omits_plug { self.agent.without_plug(&route.call) } else { route.call.clone() };
         if let Some(method) = request.method {
             call.set("method", method);
         }

@@ -17,6 +17,8 @@ const PASSWORD_SCRIPTS: [&str; 2] = ["password_script", "passwd_script"];
 pub(super) struct ScriptOutputs {
     /// The output of the standard script for the password.
     pub(super) password: Option<String>,
+    /// The output of the standard script for the encryption of SNMPv3.
+    pub(super) privacy: Option<String>,
     /// Each output, under the name of the variable from which the stand-in of its script prints it.
     pub(super) variables: Vec<(String, String)>,
 }
@@ -43,7 +45,7 @@ pub(super) fn run_all(
             Err(_) => continue,
         };
 
-        // On standard input the secret replaces its script, so that a wrong password can be tried.
+        // On standard input the secret replaces its script. It must never become an argument.
         let names = if is_password {
             vec!["password", "passwd"]
         } else {
@@ -59,6 +61,9 @@ pub(super) fn run_all(
 
         if is_password {
             outputs.password = Some(secret.clone());
+        }
+        if key == "snmp_priv_passwd_script" {
+            outputs.privacy = Some(secret.clone());
         }
         outputs.variables.push((variable, secret));
     }

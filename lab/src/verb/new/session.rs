@@ -137,6 +137,9 @@ fn find_route(
     let mut words = format!(
         "{what}, so nothing was switched:{quotation}\nCheck its options, or name the protocol with --link."
     );
+    if !has_answer && recorder.agent.call.has_arguments() {
+        words += " If it reads only standard input, give its options there, as lines of NAME=VALUE.";
+    }
     if plan.state.is_none() {
         words += " If it has no working `status`, give the present state: --state on, or --state off.";
     }

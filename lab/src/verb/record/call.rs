@@ -106,9 +106,12 @@ fn mark_intent(words: &[String], input: &str, intent: &CommandIntent) -> Option<
         let (_, word) = ACTIONS.iter().find(|(name, _)| *name == action)?;
         template.mark_action(word).then_some(())?;
         template.actions = [(action.to_owned(), (*word).to_owned())].into();
-        // A plugin for one machine also has its node in a variable.
+        // A plugin for one machine also has its node, or the plug of that node, in a variable.
         for option in template.options.iter_mut().filter(|it| Some(&it.value) == intent.plug.as_ref()) {
-            if option.form == OptionForm::Bare || option.is_named(NODE_PARAMETERS) {
+            if option.form == OptionForm::Bare
+                || option.is_named(NODE_PARAMETERS)
+                || option.is_named("outlet plug relay")
+            {
                 "{plug}".clone_into(&mut option.value);
             }
         }

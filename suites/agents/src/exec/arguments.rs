@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use fencelab_devices::spec::SandboxSpec;
 
 use super::recorded_input::RecordedInput;
-use super::{input_lines, pacemaker};
+use super::{input_lines, pacemaker, recorded_words};
 use crate::exec::connection;
 use crate::model::account::Account;
 use crate::model::call_detail::CallDetail;
@@ -15,6 +15,7 @@ use crate::model::environment::AgentVariables;
 use crate::model::flag;
 use crate::model::metadata::AgentMetadata;
 use crate::model::protocol::{self, DeviceProtocol};
+use crate::model::recorded_call::ACTION;
 use crate::model::run::AgentCall;
 
 /// The address at which the agent finds the device.
@@ -39,9 +40,7 @@ pub struct AgentInput {
     pub(crate) plain_value: Option<String>,
 }
 
-/// The names of the option for the action. In this list and the following ones, the newest name comes first.
-const ACTION: &[&str] = &["action", "option"];
-/// The names of the option for the address.
+/// The names of the option for the address. In this list and the following ones, the newest name comes first.
 pub(crate) const IP: &[&str] = &["ip", "ipaddr"];
 /// The names of the option for the port.
 pub(crate) const PORT: &[&str] = &["ipport"];
@@ -131,9 +130,9 @@ impl AgentInput {
         // Options that the agent does not list are left out, because they would only cause a warning.
         pairs.extend(options.into_iter().filter(|(key, _)| metadata.parameters.contains_key(key)));
         if let Some(recorded) =
-            recorded.filter(|_| !matches!(case.action, Action::Metadata | Action::Manpage))
+            recorded.as_ref().filter(|_| !matches!(case.action, Action::Metadata | Action::Manpage))
         {
-            recorded.translate(&mut pairs);
+            recorded.translate(&mut pairs, script);
         }
         connection::adjust_options(&mut pairs, case, metadata);
         pairs.retain(|(key, _)| !crate::model::required::is_left_out(case, key));
@@ -143,6 +142,16 @@ impl AgentInput {
                 if let Some(old) = metadata.old_name(name) {
                     old.clone_into(name);
                 }
+            }
+        }
+        if let Some(recorded) = &recorded {
+            recorded.use_recorded_names(&mut pairs);
+        }
+        if let Some(words) = metadata.call.as_ref().and_then(|call| call.words.as_ref()) {
+            let (port, password) = (place.port.to_string(), account.for_login(case.login).password);
+            let placeholders = [("{host}", &*place.host), ("{port}", &port), ("{password}", &password)];
+            if let Some(args) = recorded_words::write(words, case, &pairs, &placeholders) {
+                return AgentInput { args, stdin: String::new(), variables, plain_value };
             }
         }
         match case.mode {

@@ -25,7 +25,7 @@ use crate::exec::local_address;
 use crate::exec::rack::{CaseRack, NotPlayed, RackSettings};
 use crate::exec::stop::CaseCutoff;
 use crate::exec::substitutes::DeviceSubstitutes;
-use crate::model::call_detail::{AddressForm, CallDetail};
+use crate::model::call_detail::{AddressForm, CallDetail, KeyKind};
 use crate::model::case::Case;
 use crate::model::case_runs::{EarlierRuns, PlayedCase, RequiredRuns, RunClock};
 use crate::model::connection::{ConnectionDetails, playable, without};
@@ -279,7 +279,11 @@ impl ProcessExecutor<'_> {
         }
 
         // Remove the details that this agent, this device or this machine cannot have.
-        let configured = self.substitutes.with_intended_node(planned, &spec);
+        let mut configured = self.substitutes.with_intended_node(planned, &spec);
+        let needs_key = self.subject.metadata.call.as_ref().is_some_and(|call| call.needs_key());
+        if needs_key && ConnectionDetails::from_case(planned).key.is_none() {
+            configured.to_mut().details.insert(CallDetail::KeyFile(KeyKind::Right));
+        }
         let case = playable(&configured, &spec, &self.subject.metadata);
         let address_left_out = ConnectionDetails::from_case(&case).address.and_then(|form| {
             if testability::sandbox_for(&self.subject.agent, self.spec()).is_some() {

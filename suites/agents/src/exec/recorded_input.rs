@@ -3,15 +3,16 @@
 //! The address and the password stay placeholders until the agent starts. Reports show the call with them,
 //! so that a reproducer can put its own there.
 
-use fencelab_transcript::call::{self, CallText, OptionForm};
+use fencelab_transcript::call::{self, CallOption, CallText, OptionForm};
 
 use super::arguments::argument;
 use super::pacemaker::OptionPairs;
 use crate::model::account::Account;
+use crate::model::call_detail::CallDetail;
 use crate::model::case::{Action, Case, LoginKind};
-use crate::model::protocol::DeviceProtocol;
-use crate::model::recorded_call::{COMMUNITY, RecordedCall};
-use crate::model::required::PLUG;
+use crate::model::protocol::{self, DeviceProtocol, PASSWORD, SECRETS, USER};
+use crate::model::recorded_call::{ACTION, COMMUNITY, RecordedCall};
+use crate::model::required::{ADDRESS, PLUG};
 
 /// A recorded call with the values of one case.
 pub(super) struct RecordedInput<'a> {
@@ -83,11 +84,15 @@ impl<'a> RecordedInput<'a> {
     }
 
     /// Turns the standard options of a case into the agent's own.
-    pub(super) fn translate(&self, pairs: &mut OptionPairs) {
+    pub(super) fn translate(&self, pairs: &mut OptionPairs, script: &str) {
         let RecordedCall { printed, own, replaced, fixed, .. } = self.call;
-        pairs.retain(|(name, _)| {
-            name == "action" || printed.parameters.contains_key(name) && !replaced.contains(&name.as_str())
+        let takes_action = !own.iter().any(|(_, value)| value == "{action}");
+        pairs.retain(|(name, _)| match name.as_str() {
+            "action" => takes_action,
+            name => printed.parameters.contains_key(name) && !replaced.contains(&name),
         });
+
+        self.keep_recorded_login(pairs, script);
 
         let mut added = OptionPairs::new();
         for (name, value) in own.iter().chain(fixed) {
@@ -114,7 +119,58 @@ impl<'a> RecordedInput<'a> {
         pairs.splice(..0, added);
     }
 
+    /// Gives a case each part of the recorded login, and no further secret unless it asks for another session.
+    fn keep_recorded_login(&self, pairs: &mut OptionPairs, script: &str) {
+        let call = self.call;
+        if call.template.holds("{password") && call.has_session(self.case.options.iter()) {
+            let is_recorded =
+                |name: &str| call.login.iter().any(|(recorded, _)| is_same_part(recorded, name));
+            pairs.retain(|(name, _)| !protocol::is_login_option(name) || is_recorded(name));
+        }
+
+        for (name, value) in &call.login {
+            let is_script = name.ends_with("_script");
+            let value = if is_script { script.to_owned() } else { call::fill(value, &self.values) };
+            match pairs.iter_mut().find(|(given, _)| is_same_part(given, name)) {
+                // Arguments that had a script must not get the secret itself.
+                Some(pair) if is_script && call.words.is_some() => *pair = (name.clone(), value),
+                Some(_) => {}
+                None => pairs.push((name.clone(), value)),
+            }
+        }
+    }
+
+    /// Gives each standard option the one of its names that was recorded. The agent may not read the other.
+    pub(super) fn use_recorded_names(&self, pairs: &mut OptionPairs) {
+        let RecordedCall { printed, template, words, .. } = self.call;
+        // Pacemaker has its own names for the action and the plug.
+        let chooses_names =
+            self.case.details.contains(&CallDetail::OldNames) || self.case.details.pacemaker().is_some();
+        if self.call.is_other_agent || chooses_names {
+            return;
+        }
+
+        let options = words.as_ref().unwrap_or(template).options.iter();
+        for recorded in options.filter(|option| option.form != OptionForm::Variable).map(CallOption::key) {
+            let groups = [ACTION, ADDRESS, PLUG, USER, PASSWORD];
+            let Some(names) = groups.into_iter().find(|names| names.contains(&recorded.as_str())) else {
+                continue;
+            };
+            if printed.parameters.contains_key(&recorded)
+                && pairs.iter().all(|(name, _)| *name != recorded)
+                && let Some((name, _)) = pairs.iter_mut().find(|(name, _)| names.contains(&name.as_str()))
+            {
+                *name = recorded;
+            }
+        }
+    }
+
     fn has_plug(&self) -> bool {
         !self.call.template.without_plug.iter().any(|action| action == self.case.action.name())
     }
+}
+
+/// Returns whether two options take the same part of a login.
+fn is_same_part(first: &str, second: &str) -> bool {
+    SECRETS.iter().chain([&USER]).any(|names| names.contains(&first) && names.contains(&second))
 }

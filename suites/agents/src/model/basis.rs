@@ -10,6 +10,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::model::case::{Case, LoginKind, OptionMode};
 use crate::model::documents;
+use crate::model::metadata::AgentMetadata;
 use crate::model::run::AgentRun;
 use crate::model::source_report::ConditionBasis;
 
@@ -52,12 +53,21 @@ fn source_without_behaviour(case: &Case, spec: &DeviceSpec) -> ConditionSource {
 }
 
 /// Returns the basis of a case that was played. Hardware has shown only what a draft repeats from a recording.
-pub(crate) fn of_run(case: &Case, spec: &DeviceSpec, run: &AgentRun) -> ConditionBasis {
+pub(crate) fn of_run(
+    case: &Case,
+    spec: &DeviceSpec,
+    metadata: &AgentMetadata,
+    run: &AgentRun,
+) -> ConditionBasis {
     let basis = of_case(case, spec);
     let Some(draft) = &spec.provenance.draft else { return basis };
 
     let mut requests = run.requests.iter().filter(|request| request.kind != RequestKind::Session);
+    // By default, a draft also takes versions and cipher suites that nobody has tried on the device.
+    let has_other_session =
+        metadata.call.as_ref().is_some_and(|call| call.is_complete && !call.has_session(case.options.iter()));
     let is_as_recorded = draft.has_action(case.action.name(), &case.plug)
+        && !has_other_session
         && case.action.final_power() != Some(case.power)
         && requests.all(|request| request.origin == AnswerOrigin::Recorded);
     if basis == ConditionBasis::Seen && !is_as_recorded { ConditionBasis::Documented } else { basis }

@@ -64,8 +64,15 @@ pub(crate) const DOMAIN_PROTOCOLS: [&str; 3] = ["http", "https", "redfish"];
 /// Returns whether the suites themselves give the secret of the login in this option, so that nobody else may set it.
 #[must_use]
 pub fn is_login_option(name: &str) -> bool {
-    [PASSWORD, PASSWORD_SCRIPT].iter().chain(&snmp::SECRETS).any(|names| names.contains(&name))
+    SECRETS.iter().any(|names| names.contains(&name))
 }
+
+/// The secrets of a login, each with the options that take it or a script for it.
+pub(crate) const SECRETS: [&[&str]; 3] = [
+    &["password", "passwd", "password_script", "passwd_script"],
+    &["community"],
+    &["snmp_priv_passwd", "snmp_priv_passwd_script"],
+];
 
 /// The protocol of a device, as the suites see it.
 pub(crate) type BoxedProtocol = Box<dyn DeviceProtocol>;
@@ -185,9 +192,18 @@ pub(crate) trait DeviceProtocol: Debug + Send + Sync {
         false
     }
 
+    /// Returns the [`connection_options`](Self::connection_options), with the settings of the agent's recorded call.
+    fn ways(&self, metadata: &AgentMetadata) -> Vec<AgentOptions> {
+        let mut ways = self.connection_options(metadata);
+        if let Some(call) = &metadata.call {
+            call.fit_ways(&mut ways);
+        }
+        ways
+    }
+
     /// Returns the options that an operator must give this agent to reach the device at all.
     fn options(&self, metadata: &AgentMetadata) -> AgentOptions {
-        keep_listed(metadata, self.connection_options(metadata).into_iter().next().unwrap_or_default())
+        keep_listed(metadata, self.ways(metadata).into_iter().next().unwrap_or_default())
     }
 
     /// Returns the index of the endpoint that an agent with these options connects to.

@@ -3,6 +3,7 @@
 //! Cases and checkers know only the standard options, such as `plug` and `password`. So the agent gets
 //! metadata that lists those, and `exec::recorded_input` translates each call back into its own.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use fencelab_devices::{DeviceSpec, Power};
@@ -11,11 +12,13 @@ use fencelab_transcript::call::{CallOption, CallTemplate, OptionForm};
 
 use crate::model::account::Account;
 use crate::model::case::{Action, Case};
+use crate::model::connection::{IDENTITY_FILE, SSL_INSECURE, SSL_SECURE};
 use crate::model::metadata::{AgentMetadata, AgentParameter};
 use crate::model::protocol::standard_options::{self, OptionRole, SHOWN_BY_SESSION};
-use crate::model::protocol::{self, PASSWORD, PASSWORD_SCRIPT, USER};
+use crate::model::protocol::{self, AgentOptions, PASSWORD, PASSWORD_SCRIPT, USER};
 use crate::model::required::{ADDRESS, PLUG};
 
+pub(crate) const ACTION: &[&str] = &["action", "option"];
 const PORT: &[&str] = &["ipport"];
 pub(crate) const COMMUNITY: &[&str] = &["community"];
 
@@ -32,6 +35,9 @@ const STANDARD: [(&[&str], &str); 7] = [
 
 /// The options with cases of their own whose recorded value a device may need in all other cases.
 const NEEDED: [&str; 5] = ["login_timeout", "power_timeout", "power_wait", "shell_timeout", "ssl"];
+
+/// The options that are about the address, the key or the files of the recording machine, which a case has not.
+const LOCAL: [&str; 5] = ["debug", "debug_file", IDENTITY_FILE, "inet4_only", "inet6_only"];
 
 /// The recorded call, as it applies to one agent.
 #[derive(Clone, Debug, Default, Eq, PartialEq)]
@@ -52,6 +58,14 @@ pub struct RecordedCall {
     pub(crate) replaced: Vec<&'static str>,
     /// The further options, which apply unless a case sets them.
     pub(crate) fixed: Vec<(String, String)>,
+    /// The standard options that cases vary and checkers read, such as `method`. Each case begins with these values.
+    pub(crate) settings: AgentOptions,
+    /// The standard options of the login. A case has each of them, also where its protocol would not give it.
+    pub(crate) login: Vec<(String, String)>,
+    /// The call as the metadata explains it, if it has arguments. A case is written in these words where it can be.
+    pub(crate) words: Option<CallTemplate>,
+    /// Whether the call has worked on this very device, which then needs no further option to open a session.
+    pub(crate) is_complete: bool,
 }
 
 impl RecordedCall {
@@ -76,6 +90,15 @@ impl RecordedCall {
         let mut call = Self { template, printed: printed.clone(), ..Self::default() };
         call.is_other_agent = !is_same && find_program(name).is_some();
         call.sort_options(&options, spec);
+        if call.is_other_agent {
+            call.settings.clear();
+            call.login.clear();
+        } else {
+            // Among arguments, the library of ClusterLabs refuses a plug that the agent does not declare.
+            let needs_lines = printed.parameters.contains_key("port_as_ip") && has(&options, PLUG, "{plug}");
+            call.words = printed.read_call(&call.template).filter(|it| it.has_arguments() && !needs_lines);
+            call.is_complete = spec.is_draft();
+        }
         let telling = if call.own.is_empty() { &options } else { &call.own };
         let has_options =
             telling.iter().all(|(name, _)| name == "action" || printed.parameters.contains_key(name));
@@ -97,17 +120,26 @@ impl RecordedCall {
             by_suites.extend(PLUG);
         }
 
-        for option in options.iter().filter(|(_, value)| value != "{action}") {
+        for option in options {
             let (name, value) = (option.0.as_str(), option.1.as_str());
             let is_fixed = CallOption::new(OptionForm::Line, name, value).is_fixed();
+            let is_listed = self.printed.parameters.contains_key(name);
+            if ACTION.contains(&name) && value == "{action}" || self.is_local(name, is_fixed) {
+                continue;
+            }
+
             if let Some((names, placeholder)) = STANDARD.iter().find(|(names, _)| names.contains(&name)) {
                 let is_usual = by_suites.contains(&name) && (is_fixed || value == *placeholder);
-                if !is_usual || !self.printed.parameters.contains_key(name) {
+                if !is_usual || !is_listed {
                     self.own.push(option.clone());
                     self.replaced.extend(*names);
+                } else if !ADDRESS.contains(&name) && !PORT.contains(&name) && !PLUG.contains(&name) {
+                    self.login.push(option.clone());
                 }
-            } else if is_left_to_cases(name) && !Self::is_only_carrier(value, options) {
-                continue;
+            } else if protocol::is_login_option(name) {
+                self.login.push(option.clone());
+            } else if is_listed && is_fixed && is_setting(name) {
+                self.settings.insert(option.0.clone(), option.1.clone());
             } else if is_fixed || value.contains("{stand-ins}") {
                 self.fixed.push(option.clone());
             } else {
@@ -125,11 +157,49 @@ impl RecordedCall {
         }
     }
 
-    /// Returns whether a value has the plug or the address, which the standard option for it then lacks.
-    fn is_only_carrier(value: &str, options: &[(String, String)]) -> bool {
-        [(PLUG, "{plug}"), (ADDRESS, "{host}")]
-            .iter()
-            .any(|(names, placeholder)| value.contains(placeholder) && !has(options, names, placeholder))
+    /// Returns whether the lab has something of its own in place of an option.
+    fn is_local(&self, name: &str, is_fixed: bool) -> bool {
+        let has = |name: &str| self.printed.parameters.contains_key(name);
+        match name {
+            // The cases of certificates choose between the two.
+            SSL_SECURE => has(SSL_INSECURE),
+            // The recorder has taken a part of it for a secret.
+            "ssh_options" => !is_fixed,
+            // As a flag, it names no file.
+            "debug" if self.printed.parameters.get(name).is_none_or(|it| it.kind == "boolean") => false,
+            _ => LOCAL.contains(&name),
+        }
+    }
+
+    /// Makes the recorded way of reaching the device the usual one, and gives the others the remaining settings.
+    pub(crate) fn fit_ways(&self, ways: &mut Vec<AgentOptions>) {
+        if self.is_verbatim || self.is_other_agent {
+            return;
+        }
+        if ways.is_empty() && (self.template.holds("{password") || !self.settings.is_empty()) {
+            ways.push(AgentOptions::new());
+        }
+        let Some((usual, others)) = ways.split_first_mut() else { return };
+
+        usual.retain(|name, _| !self.is_complete || !chooses_session(name));
+        usual.extend(self.settings.clone());
+        let mut common = self.settings.clone();
+        common.retain(|name, _| !chooses_session(name) && !["ssh", "secure"].contains(&name.as_str()));
+        for way in others {
+            way.extend(common.clone());
+        }
+    }
+
+    /// Returns whether these options ask for the same kind of session as the recorded call.
+    pub(crate) fn has_session<'a>(&self, options: impl Iterator<Item = (&'a String, &'a String)>) -> bool {
+        let asked = BTreeMap::from_iter(options.filter(|(name, _)| chooses_session(name)));
+        self.is_complete
+            && asked.into_iter().eq(self.settings.iter().filter(|(name, _)| chooses_session(name)))
+    }
+
+    /// Returns whether the agent was recorded with a key for SSH, and takes no password in its place.
+    pub(crate) fn needs_key(&self) -> bool {
+        self.value_of(IDENTITY_FILE).is_some() && self.printed.find_parameter(PASSWORD).is_none()
     }
 
     /// Returns whether the template passes a placeholder on, and not the suites.
@@ -156,16 +226,19 @@ impl RecordedCall {
         self.own.iter().any(|(own, _)| own == name)
     }
 
-    /// Returns whether the call can also be written as arguments, which every user can read.
+    /// Returns whether a call on standard input can also be written as arguments, which every user can read.
     pub(crate) fn suits_arguments(&self) -> bool {
         let mut options = self.own.iter().chain(&self.fixed);
         let takes_arguments =
             self.printed.parameters.values().any(|it| it.long.is_some() || it.short.is_some())
-                || !self.template.fill(&[]).arguments.is_empty();
+                || self.template.has_arguments();
         !self.is_verbatim
+            && self.words.is_none()
             && takes_arguments
             && options.all(|(name, value)| {
-                self.printed.parameters.contains_key(name) && !value.contains("{password}")
+                self.printed.parameters.contains_key(name)
+                    && !value.contains("{password}")
+                    && !value.contains("{password-in-hex}")
             })
     }
 
@@ -238,25 +311,32 @@ fn login_options(
     recorded: &[(String, String)],
 ) -> Vec<&'static str> {
     let protocol = protocol::for_device(spec);
-    let case =
-        Case { options: protocol.options(metadata), ..Case::healthy("", "", Action::Off, "", Power::On) };
-    let mut as_recorded = case.clone();
-    as_recorded
-        .options
-        .extend(recorded.iter().filter(|(name, _)| SHOWN_BY_SESSION.contains(&&**name)).cloned());
+    let usual = protocol.options(metadata);
+    let mut as_recorded = usual.clone();
+    as_recorded.extend(recorded.iter().filter(|(name, _)| SHOWN_BY_SESSION.contains(&&**name)).cloned());
 
-    let cases = [case.with_arguments(), case, as_recorded.with_arguments(), as_recorded];
+    let mut cases = Vec::new();
+    for options in protocol.connection_options(metadata).into_iter().chain([usual, as_recorded]) {
+        let case = Case { options, ..Case::healthy("", "", Action::Off, "", Power::On) };
+        cases.extend([case.with_arguments(), case]);
+    }
     let credentials = cases.iter().flat_map(|case| protocol.credentials(case, &Account::from_seed(0), ""));
     credentials.flat_map(|(names, _)| names).copied().collect()
 }
 
-/// Returns whether the cases or the device's protocol choose the value of an option.
-fn is_left_to_cases(name: &str) -> bool {
-    match standard_options::role(name, &AgentParameter::default()) {
-        OptionRole::Call | OptionRole::Session | OptionRole::Logging => true,
+fn role(name: &str) -> OptionRole {
+    standard_options::role(name, &AgentParameter::default())
+}
+
+fn chooses_session(name: &str) -> bool {
+    role(name) == OptionRole::Session
+}
+
+/// Returns whether the cases or the device's protocol vary the value of an option.
+fn is_setting(name: &str) -> bool {
+    match role(name) {
+        OptionRole::Session | OptionRole::Logging => true,
         OptionRole::Directed => !NEEDED.contains(&name),
-        OptionRole::Generic | OptionRole::Untouched => {
-            ["ssl_secure", "inet4_only", "inet6_only"].contains(&name)
-        }
+        OptionRole::Call | OptionRole::Generic | OptionRole::Untouched => false,
     }
 }

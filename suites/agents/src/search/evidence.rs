@@ -112,7 +112,7 @@ impl FindingFacts<'_> {
             plug: claim.plug.clone(),
             power: claim.power,
         });
-        let basis = basis::of_run(self.case, self.actual_spec, self.run);
+        let basis = basis::of_run(self.case, self.actual_spec, &self.subject.metadata, self.run);
         let mut finding = Finding {
             id: id(&[
                 self.subject.agent.name(),

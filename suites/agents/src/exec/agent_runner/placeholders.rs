@@ -6,6 +6,7 @@ use std::io::{self, Write};
 use std::os::unix::fs::OpenOptionsExt;
 use std::path::Path;
 
+use fencelab_base::hex;
 use fencelab_exec::sandbox::Placeholders;
 use fencelab_exec::{plugin, process};
 use fencelab_serve::PtyEndpoint;
@@ -30,7 +31,9 @@ impl AgentRunner {
         let Some(call) = &job.subject.metadata.call else { return Ok(None) };
         let password = job.account.for_login(job.case.login).password;
         let is_own_script = call.carries("{password-script}");
-        if is_own_script || call.keeps_words && call.template.holds("{password-script}") {
+        if call.template.holds("{password-script}")
+            || call.login.iter().any(|(name, _)| name.ends_with("_script"))
+        {
             env.insert(PASSWORD_VARIABLE.to_owned(), password.clone());
         }
         if call.is_plugin {
@@ -59,6 +62,7 @@ impl AgentRunner {
         let mut values = vec![
             ("host", job.place.host.clone()),
             ("port", job.place.port.to_string()),
+            ("password-in-hex", hex::encode(password.as_bytes())),
             ("password", password),
             ("password-script", script),
             ("authority", job.authority.unwrap_or(&self.authority).display().to_string()),

@@ -142,7 +142,8 @@ fn options(face: &IpmiFace) -> AgentOptions {
 fn variants(face: &IpmiFace) -> Vec<OptionVariant> {
     let mut variants = Vec::new();
     if face.v15 && face.v20 {
-        variants.push(vec![("lanplus", Some("0".to_owned()))]);
+        // A recorded call may have either kind.
+        variants.extend(["0", "1"].map(|flag| vec![("lanplus", Some(flag.to_owned()))]));
     }
     if face.v20 {
         // These suites of IPMI 2.0 cover each algorithm for integrity: SHA-1 (2 and 3), HMAC-MD5 (8), MD5 (12) and SHA-256 (17).

@@ -30,8 +30,6 @@ const COMMUNITY: &[&str] = &["community"];
 const PRIV_PASSWORD: &[&str] = &["snmp_priv_passwd"];
 const PRIV_PASSWORD_SCRIPT: &[&str] = &["snmp_priv_passwd_script"];
 
-pub(super) const SECRETS: [&[&str]; 3] = [COMMUNITY, PRIV_PASSWORD, PRIV_PASSWORD_SCRIPT];
-
 /// The account whose name in a description stands for the lab's own.
 const LAB: &str = "lab";
 
@@ -72,7 +70,7 @@ impl DeviceProtocol for SnmpProtocol {
     }
 
     fn wrong_logins(&self, metadata: &AgentMetadata) -> Vec<(LoginKind, AgentOptions)> {
-        self.0.as_deref().map(|face| wrong_logins(face, metadata)).unwrap_or_default()
+        self.0.as_deref().map(|face| wrong_logins(face, metadata, self.ways(metadata))).unwrap_or_default()
     }
 
     fn credentials(&self, case: &Case, account: &Account, script: &str) -> LoginOptions {
@@ -191,9 +189,13 @@ fn variants(face: &SnmpFace, metadata: &AgentMetadata) -> Vec<OptionVariant> {
 
 /// Returns the logins that must fail, each with its options: a wrong community or passphrase, an unknown
 /// user, and read-only accounts.
-fn wrong_logins(face: &SnmpFace, metadata: &AgentMetadata) -> Vec<(LoginKind, AgentOptions)> {
+fn wrong_logins(
+    face: &SnmpFace,
+    metadata: &AgentMetadata,
+    ways: Vec<AgentOptions>,
+) -> Vec<(LoginKind, AgentOptions)> {
     let mut logins = Vec::new();
-    for way in connection_options(face, metadata) {
+    for way in ways {
         let is_v3 = way.get(VERSION).is_some_and(|version| version == "3");
         logins.push((LoginKind::WrongPassword, way.clone()));
         if is_v3 {

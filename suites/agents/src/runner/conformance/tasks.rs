@@ -72,7 +72,7 @@ impl<'a> TaskBuilder<'a> {
         let usual_plug =
             plan.plugs_of(spec).first().or(default_plug(&plugs).copied()).cloned().unwrap_or_default();
         let protocol = protocol::for_device(spec);
-        let ways = protocol.connection_options(&subject.metadata);
+        let ways = protocol.ways(&subject.metadata);
         TaskBuilder { plan, spec, subject, plugs, usual_plug, protocol, ways }
     }
 

@@ -13,6 +13,7 @@ use fencelab_transcript::{ActionMark, EventKind, MessageBody, Side, Transcript, 
 use crate::exec::discovery::AgentUnderTest;
 use crate::model::case::{Action, Case, SWITCH};
 use crate::model::protocol::{self, DeviceProtocol};
+use crate::model::recorded_call::RecordedCall;
 use crate::search::pair::TestPair;
 use crate::search::plan::Plan;
 
@@ -198,10 +199,18 @@ pub(crate) fn recorded_case(
     let mut case = Case::healthy(&spec.id, &label, episode.action, &plug.unwrap_or_default(), episode.power);
     case.seed = plan.seed;
     case.options = protocol.options(&subject.metadata);
-    case.options.extend(episode.options.iter().cloned());
+    let recorded = CallTemplate::from_header(&episode.transcript.header);
+    let named = recorded.as_ref().and_then(|recorded| subject.metadata.printed().name_options(recorded));
+    let is_as_device_call = |(call, named): (&RecordedCall, &Vec<(String, String)>)| {
+        let listed = named.iter().filter(|(name, _)| subject.metadata.parameters.contains_key(name));
+        call.has_session(listed.map(|(name, value)| (name, value)))
+    };
+    if !subject.metadata.call.as_deref().zip(named.as_ref()).is_some_and(is_as_device_call) {
+        case.options.extend(episode.options.iter().cloned());
+    }
     case.options.retain(|key, _| subject.metadata.parameters.contains_key(key));
-    if let Some(recorded) = CallTemplate::from_header(&episode.transcript.header) {
-        let named = subject.metadata.printed().name_options(&recorded).unwrap_or_default();
+    if let Some(recorded) = recorded {
+        let named = named.unwrap_or_default();
         case.options.extend(named.into_iter().filter(|(name, _)| {
             PACING_OPTIONS.contains(&name.as_str()) && subject.metadata.parameters.contains_key(name)
         }));

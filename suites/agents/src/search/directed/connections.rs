@@ -68,7 +68,7 @@ pub(super) fn list(space: &SearchSpace, spec: &DeviceSpec, subject: &AgentUnderT
     }
     let given = space.replay_options(&base);
     let mut ways = vec![base.options.clone()];
-    for way in protocol::for_device(spec).connection_options(&subject.metadata).into_iter().skip(1) {
+    for way in protocol::for_device(spec).ways(&subject.metadata).into_iter().skip(1) {
         let mut options = base.options.clone();
         options.extend(way);
         options.extend(given.clone());

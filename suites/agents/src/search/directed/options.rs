@@ -205,7 +205,7 @@ impl<'a> OptionCases<'a> {
     fn other_connections(&self) -> Vec<Vec<(String, Option<String>)>> {
         let protocol = protocol::for_device(self.spec);
         let usual = protocol.options(self.metadata);
-        let ways = protocol.connection_options(self.metadata).into_iter();
+        let ways = protocol.ways(self.metadata).into_iter();
         let others = ways.filter(|way| protocol.face(self.spec, way) != protocol.face(self.spec, &usual));
         let change = |way: AgentOptions| {
             let left_out = usual.keys().map(|name| (name.clone(), None));
