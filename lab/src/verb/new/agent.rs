@@ -38,6 +38,8 @@ pub(super) struct RealAgent {
     pub(super) port: Option<u16>,
     /// Whether it was given the plug in the standard option, although no metadata says that it takes one.
     pub(super) may_lack_plugs: bool,
+    /// Whether it gets the option `action`, although neither the user's call nor any metadata has that.
+    pub(super) may_lack_action: bool,
 }
 
 impl RealAgent {
@@ -70,6 +72,7 @@ impl RealAgent {
             host,
             port,
             may_lack_plugs: false,
+            may_lack_action: false,
         };
         if args.link != Some(LinkName::Command) {
             agent.mark_address()?;
@@ -243,6 +246,7 @@ impl RealAgent {
                 return Err(usage("it is not clear where the agent takes its action; write `status` there"));
             }
             self.call.set("action", "{action}");
+            self.may_lack_action = self.metadata.is_none();
         }
         if self.call.actions.iter().any(|(action, word)| action != word) {
             return Err(usage(

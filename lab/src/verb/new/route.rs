@@ -63,6 +63,27 @@ pub(super) fn candidates(
     agent: &RealAgent,
     questions: &mut Questions,
 ) -> Result<Vec<Route>, VerbError> {
+    let mut routes = ways_to_device(args, agent, questions)?;
+    if agent.may_lack_action {
+        let older = Vec::from_iter(routes.iter().cloned().map(with_older_action));
+        routes.extend(older);
+    }
+    Ok(routes)
+}
+
+/// Early agents call their action `option`, and refuse `action`.
+fn with_older_action(mut route: Route) -> Route {
+    for option in route.call.options.iter_mut().filter(|option| option.value == "{action}") {
+        option.name = option.name.replace("action", "option");
+    }
+    route
+}
+
+fn ways_to_device(
+    args: &NewArgs,
+    agent: &RealAgent,
+    questions: &mut Questions,
+) -> Result<Vec<Route>, VerbError> {
     let link = args.link.or_else(|| evident_link(agent));
     if link == Some(LinkName::Command) {
         return Ok(vec![through_wrappers(agent, &args.device)]);

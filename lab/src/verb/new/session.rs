@@ -126,7 +126,8 @@ fn find_route(
             if may_be_redfish && transcript.canonical().contains("GET /redfish/v1") {
                 route.link = LinkName::Redfish;
             }
-            return Ok((route, (action == Action::Status).then_some(call)));
+            let has_status = action == Action::Status && !may_ignore_status(recorder, plan, &call);
+            return Ok((route, has_status.then_some(call)));
         }
     }
 
@@ -146,7 +147,21 @@ fn find_route(
     if plan.state.is_none() {
         words += " If it has no working `status`, give the present state: --state on, or --state off.";
     }
+    if recorder.agent.may_lack_action {
+        words += " If its action is called neither `action` nor `option`, add that option with the value `status`.";
+    }
     Err(VerbError::new(ExitKind::Network, words + &network_advice(recorder)))
+}
+
+/// Returns whether only an exit code of 0 speaks for a `status` that the agent does not advertise, and the user doubts.
+///
+/// An agent may end like that after any action that it does not know.
+fn may_ignore_status(recorder: &Recorder<'_>, plan: &RecordingPlan, status: &RecordedCall) -> bool {
+    let mut words = status.stdout.split(|letter: char| !letter.is_alphanumeric());
+    recorder.agent.metadata.is_none()
+        && plan.state == Some(Power::On)
+        && status.exit == Some(0)
+        && !words.any(|word| word.eq_ignore_ascii_case("on"))
 }
 
 /// Returns a further line for the message about a call that has failed on the real device.
@@ -427,7 +442,12 @@ impl Session<'_> {
         if state != Some(wanted) {
             let words = format!(
                 "`{action}` reported success on the real device, but `status` does not show {name} as {wanted}. \
-                 Fix the agent, or give a slow device more time with --settle.{}",
+                 Fix the agent, or give a slow device more time with --settle.{}{}",
+                if self.recorder.agent.metadata.is_none() {
+                    " If it has no `status`, add --state."
+                } else {
+                    ""
+                },
                 self.describe_commands(plug, &order)
             );
             return Err(VerbError::new(ExitKind::Findings, words));

@@ -137,3 +137,30 @@ fn a_plug_that_the_agent_does_not_declare_needs_standard_input() {
     let input = format!("<<END\nip=127.0.0.1\nusername=lab\npassword={PASSWORD}\nEND");
     site.run_agent(AGREED, &input).assert_prints("my/web is ready");
 }
+
+#[test]
+fn an_agent_without_metadata_may_call_its_action_option() {
+    let site = Site::new();
+    let agent = AGENT.replace("== metadata", "== never");
+    let agent = agent
+        .replace("\tcase $name in\n", "\tcase $name in\n\taction) exit 1 ;;\n\toption) action=$value ;;\n");
+    site.fixture.write_program("fence_web", &agent);
+    let input = format!("<<END\nip=127.0.0.1\nusername=lab\npassword={PASSWORD}\nplug=3\nEND");
+
+    site.run_agent(AGREED, &input).assert_success().assert_prints("my/web is ready");
+}
+
+#[test]
+fn an_agent_that_succeeds_for_any_action_has_no_status_if_the_user_gives_the_state() {
+    let site = Site::new();
+    let agent = AGENT
+        .replace("== metadata", "== never")
+        .replace("status) is on", "status) ask GET /outlets ;;\nnever) is on");
+    site.fixture.write_program("fence_web", &agent);
+    let input =
+        format!("<<END\nip=127.0.0.1\nipport={}\nusername=lab\npassword={PASSWORD}\nplug=3\nEND", site.port);
+
+    let run = site.run_agent(&format!("{AGREED} --state on"), &input);
+
+    run.assert_prints("Restored: plug 3 is on.").assert_prints("my/web is ready");
+}

@@ -75,7 +75,7 @@ impl Session<'_> {
         Ok(())
     }
 
-    pub(super) fn lists_one_machine(&self) -> bool {
+    fn lists_one_machine(&self) -> bool {
         self.list.as_deref().is_some_and(|list| listing::ids(list).len() <= 1)
     }
 

@@ -83,9 +83,10 @@ impl Session<'_> {
 
     fn second_plug_candidates(&self, plug: &str) -> Vec<String> {
         let agent = self.recorder.agent;
-        let mut names = listing::other_names(self.list.as_deref().unwrap_or_default(), plug);
+        let list = self.list.as_deref().unwrap_or_default();
+        let mut names = listing::other_names(list, plug);
         // The list of a plugin shows its options, and not the device.
-        let has_one_machine = self.lists_one_machine() && !agent.is_plugin
+        let has_one_machine = listing::ids(list).len() == 1 && !agent.is_plugin
             || self.recorder.args.missing_plug.as_deref() == Some("none");
         if names.is_empty() && !has_one_machine {
             names = neighbours(plug);
