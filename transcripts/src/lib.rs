@@ -5,6 +5,7 @@
 //!
 //! * [`Transcript`] holds a whole file, [`TranscriptReader`] and [`Writer`] stream one, and a [`TranscriptFile`] writes one
 //!   atomically.
+//! * [`actions`] reads the marks: what the agent was asked to do, and how that ended.
 //! * [`fmt`] produces the canonical form, which keeps diffs small.
 //! * [`lint`] reports what is wrong with a file, where, and how to fix it.
 //! * [`redact`] replaces secrets with placeholders, [`scan`] finds those that remain, and [`review`]
@@ -25,6 +26,7 @@
 //! # Ok::<(), fencelab_transcript::Error>(())
 //! ```
 
+pub mod actions;
 mod bytes;
 pub mod call;
 mod decode;

@@ -19,6 +19,9 @@ pub struct Transcript {
 }
 
 impl Transcript {
+    /// The line of the first event in the canonical text. Lines count from 1, and the header comes first.
+    pub const FIRST_EVENT_LINE: usize = 2;
+
     /// Parses a text. `name` is its name in errors.
     ///
     /// # Errors
@@ -67,19 +70,17 @@ impl Transcript {
 
     /// Returns the known secrets that are still in the transcript, each with its line in the canonical text.
     pub fn find_leaks(&self, scan: &SecretScan) -> Vec<SecretLeak> {
-        // The header is line 1, so the event with index 0 is in line 2.
-        const FIRST_EVENT_LINE: usize = 2;
         let mut leaks = Vec::new();
         for leak in scan.header(&self.header) {
             leaks.push(SecretLeak { line: 1, ..leak });
         }
         for (index, event) in self.events.iter().enumerate() {
             for leak in scan.event(event) {
-                leaks.push(SecretLeak { line: index + FIRST_EVENT_LINE, ..leak });
+                leaks.push(SecretLeak { line: index + Self::FIRST_EVENT_LINE, ..leak });
             }
         }
         for joined in LineJoiner::join_all(&self.events) {
-            let line = joined.start() + FIRST_EVENT_LINE;
+            let line = joined.start() + Self::FIRST_EVENT_LINE;
             for secret in joined.leaks(scan) {
                 leaks.push(SecretLeak { secret: secret.name.clone(), line, field: "text".into() });
             }

@@ -3,8 +3,8 @@
 use std::fmt::Write as _;
 use std::sync::Arc;
 
+use fencelab_transcript::Transcript;
 use fencelab_transcript::call::{CallTemplate, CallText};
-use fencelab_transcript::{EventKind, Transcript};
 
 use crate::description::{list, quoted};
 use crate::device::{LearnedDevice, NamedTranscript};
@@ -44,7 +44,7 @@ fn merge(transcripts: &[NamedTranscript]) -> Option<CallTemplate> {
 }
 
 fn has_succeeded(transcript: &Transcript) -> bool {
-    transcript.events.iter().any(|event| matches!(&event.kind, EventKind::Mark(mark) if mark.exit == Some(0)))
+    transcript.actions().iter().any(|action| action.exit() == Some(0))
 }
 
 fn write(text: &mut String, call: &CallTemplate) {

@@ -46,7 +46,7 @@ use crate::knowledge::{PlugEvidence, PowerKnowledge};
 use crate::note::{Certainty, LearnNote};
 use crate::story::ActionGoal;
 use fencelab_devices::Power;
-use fencelab_devices::protocol::console::replay::script::ConsoleScript;
+use fencelab_devices::replay::marks::plugs_at_start;
 use fencelab_devices::spec::DeviceSpec;
 
 /// Learns a device from console transcripts.
@@ -115,10 +115,8 @@ pub(crate) fn check(
             return Err(LearnError::Unspoken { device: spec.id.clone(), protocol });
         }
     }
-    let starts: Vec<KnownPowers> = transcripts
-        .iter()
-        .map(|named| ConsoleScript::from_transcript(&named.transcript).marks.plugs().into_iter().collect())
-        .collect();
+    let starts: Vec<KnownPowers> =
+        transcripts.iter().map(|named| plugs_at_start(&named.transcript).into_iter().collect()).collect();
     Ok(proof::prove(spec, &read, &starts))
 }
 

@@ -1,17 +1,18 @@
 //! The common model of recordings for all protocols: exchanges that read and write fields, and the marked
 //! actions around them.
 
-use std::collections::{BTreeSet, HashMap};
+use std::collections::BTreeSet;
 use std::fmt;
 use std::sync::Arc;
 use std::time::Duration;
 
-use fencelab_transcript::{ActionMark, EventKind, Map, Transcript, TranscriptEvent};
+use fencelab_transcript::Transcript;
+use fencelab_transcript::actions::{ActionKind, MarkedAction, MarkedPower};
 
 use fencelab_devices::Power;
 
 /// The line of a transcript's first event. Lines count from 1, and the header comes first.
-pub(crate) const FIRST_EVENT_LINE: usize = 2;
+pub(crate) const FIRST_EVENT_LINE: usize = Transcript::FIRST_EVENT_LINE;
 /// The exit code with which the `status` of a fence agent reports that a plug is on.
 pub(crate) const EXIT_ON: i32 = 0;
 /// The exit code with which it reports that a plug is off.
@@ -155,40 +156,18 @@ pub(crate) type FieldRecordings<K> = Vec<FieldRecording<K>>;
 /// Returns the marked actions of a transcript, in the order in which they began.
 pub(crate) fn acts(name: &Arc<str>, transcript: &Transcript) -> Vec<AgentAction> {
     let after_last_line = transcript.events.len() + FIRST_EVENT_LINE;
-    let mut acts: Vec<AgentAction> = Vec::new();
-    // The open actions, by the action and the plug that an end mark names.
-    let mut open: HashMap<(&str, Option<&str>), Vec<usize>> = HashMap::new();
-    for (index, event) in transcript.events.iter().enumerate() {
-        let TranscriptEvent { kind: EventKind::Mark(mark), .. } = event else { continue };
-        let line = index + FIRST_EVENT_LINE;
-        let place = EvidenceLine { file: Arc::clone(name), line };
-        if mark.phase == ActionMark::BEGIN {
-            let Some(action) = &mark.action else { continue };
-            open.entry((action.as_str(), mark.plug.as_deref())).or_default().push(acts.len());
-            acts.push(AgentAction {
-                goal: parse_goal(action),
-                is_reading: ["status", "list", "list-status", "monitor", "get", "walk"]
-                    .contains(&action.as_str()),
-                plug: mark.plug.clone(),
-                begin: line,
-                end: after_last_line,
-                exit: None,
-                before: powers(&mark.before),
-                after: Vec::new(),
-                place,
-            });
-        } else if mark.phase == ActionMark::END {
-            // An end belongs to the last open begin of the same action and plug (FORMAT.md, 4).
-            let Some(action) = &mark.action else { continue };
-            let begun = open.get_mut(&(action.as_str(), mark.plug.as_deref())).and_then(Vec::pop);
-            if let Some(act) = begun.and_then(|index| acts.get_mut(index)) {
-                act.end = line;
-                act.exit = mark.exit;
-                act.after = powers(&mark.after);
-            }
-        }
-    }
-    acts
+    let to_act = |action: MarkedAction<'_>| AgentAction {
+        plug: action.plug().map(str::to_owned),
+        goal: goal_of(action.kind()),
+        is_reading: action.kind().only_reads(),
+        begin: action.begin.line(),
+        end: action.end.map_or(after_last_line, |end| end.line()),
+        exit: action.exit(),
+        before: owned_powers(action.powers_before()),
+        after: owned_powers(action.powers_after()),
+        place: EvidenceLine { file: Arc::clone(name), line: action.begin.line() },
+    };
+    transcript.actions().into_iter().filter(|action| action.name().is_some()).map(to_act).collect()
 }
 
 /// A map from the lines of a transcript to its marked actions. Each entry has a line, and the index of the action
@@ -238,21 +217,15 @@ pub(crate) fn by_action<T>(acts: &[AgentAction], lines: impl Iterator<Item = (us
     items
 }
 
-fn parse_goal(action: &str) -> ActionGoal {
-    match action {
-        "off" | "disable" => ActionGoal::Power(Power::Off),
-        "on" | "enable" => ActionGoal::Power(Power::On),
-        "reboot" | "cycle" => ActionGoal::Cycle,
-        "status" => ActionGoal::Status,
-        _ => ActionGoal::Other,
+fn goal_of(kind: ActionKind) -> ActionGoal {
+    match kind {
+        ActionKind::Switch(power) => ActionGoal::Power(power.into()),
+        ActionKind::Cycle => ActionGoal::Cycle,
+        ActionKind::Status => ActionGoal::Status,
+        ActionKind::Survey | ActionKind::Unknown => ActionGoal::Other,
     }
 }
 
-fn powers(map: &Map) -> Vec<(String, Power)> {
-    let power = |value: &serde_json::Value| match value.as_str() {
-        Some("on") => Some(Power::On),
-        Some("off") => Some(Power::Off),
-        _ => None,
-    };
-    map.iter().filter_map(|(plug, value)| Some((plug.clone(), power(value)?))).collect()
+fn owned_powers(powers: Vec<(&str, MarkedPower)>) -> Vec<(String, Power)> {
+    powers.into_iter().map(|(plug, power)| (plug.to_owned(), power.into())).collect()
 }

@@ -1,6 +1,6 @@
 //! Collects what the recordings of a learnt device show.
 
-use fencelab_transcript::{EventKind, Transcript};
+use fencelab_transcript::Transcript;
 
 use crate::origin::Draft;
 use crate::spec::raw::RawDeviceFile;
@@ -15,12 +15,9 @@ pub(super) fn read(file: &RawDeviceFile, evidence: &[Transcript]) -> Option<Draf
     let mut draft = Draft { refusals: face.known_refusals(), ..Draft::default() };
     for transcript in evidence {
         draft.requests.extend(face.request_keys(transcript));
-        for event in &transcript.events {
-            if let EventKind::Mark(mark) = &event.kind
-                && let Some(action) = &mark.action
-            {
-                draft.actions.insert((action.clone(), mark.plug.clone()));
-            }
+        for action in transcript.actions() {
+            let Some(name) = action.name() else { continue };
+            draft.actions.insert((name.to_owned(), action.plug().map(str::to_owned)));
         }
     }
     Some(draft)

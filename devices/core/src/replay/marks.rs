@@ -1,77 +1,75 @@
-//! Reads from the marks of a transcript which plugs exist, their initial power, and the power that each
-//! action leads to.
-//!
-//! A mark is an event that notes the beginning or the end of an action of the agent, such as `off` for one
-//! plug.
+//! What a replay takes from the marked actions of a transcript: the plugs with their initial power, and the power
+//! that each part of the recording leads to.
 
-use fencelab_transcript::{ActionMark, EventKind, Map, Transcript};
-use serde_json::Value;
+use fencelab_transcript::Transcript;
+use fencelab_transcript::actions::{ActionKind, MarkedAction, MarkedPower};
 
 use crate::plant::{Power, PowerCommand};
 
-/// The facts about plugs that the marks of a transcript have given so far.
-#[derive(Debug, Default)]
-pub struct MarkedPlugs {
-    /// The plugs that marks name, with their initial power if it is known.
-    plugs: Vec<(String, Option<Power>)>,
-}
-
-impl MarkedPlugs {
-    /// Takes the next mark. The first state that any mark gives for a plug counts as its initial power.
-    pub(crate) fn take(&mut self, mark: &ActionMark) {
-        if mark.phase == ActionMark::NOTE {
-            return;
+impl From<MarkedPower> for Power {
+    fn from(power: MarkedPower) -> Self {
+        match power {
+            MarkedPower::On => Self::On,
+            MarkedPower::Off => Self::Off,
         }
-        let Some(plug) = &mark.plug else { return };
-        let state = |states: &Map| match states.get(plug).and_then(Value::as_str) {
-            Some("on") => Some(Power::On),
-            Some("off") => Some(Power::Off),
-            _ => None,
-        };
-        let action = mark.action.as_deref().unwrap_or_default();
-        let begins = mark.phase == ActionMark::BEGIN;
-        let reported = match (action, mark.exit) {
-            _ if begins => state(&mark.before),
-            // At the end of `status`, a fence agent exits with 0 if the plug is on, and with 2 if it is off.
-            // The end of any other action does not show the initial state.
-            ("status", Some(0)) => Some(Power::On),
-            ("status", Some(2)) => Some(Power::Off),
-            _ => None,
-        };
-        match self.plugs.iter_mut().find(|(name, _)| name == plug) {
-            Some((_, power)) => *power = power.or(reported),
-            None => self.plugs.push((plug.clone(), reported)),
-        }
-    }
-
-    /// Returns the plugs with their initial power, which is on if it is unknown. If the marks name no plug,
-    /// there is one.
-    pub fn plugs(self) -> Vec<(String, Power)> {
-        let mut plugs: Vec<(String, Power)> =
-            self.plugs.into_iter().map(|(name, power)| (name, power.unwrap_or(Power::On))).collect();
-        if plugs.is_empty() {
-            plugs.push(("1".to_owned(), Power::On));
-        }
-        plugs
     }
 }
 
-/// The part of a transcript from one mark to the next.
+/// Returns the plugs that the marks name, each with the first state that they give for it, or else on. If they name
+/// none, there is one.
+#[must_use]
+pub fn plugs_at_start(transcript: &Transcript) -> Vec<(String, Power)> {
+    plugs_with_default(transcript, None)
+}
+
+/// Like [`plugs_at_start`]. An action that names no plug is about `default`, if there is one.
+pub(crate) fn plugs_with_default(transcript: &Transcript, default: Option<&str>) -> Vec<(String, Power)> {
+    let mut plugs: Vec<(&str, Option<MarkedPower>)> = Vec::new();
+    for action in transcript.actions() {
+        let Some(plug) = action.plug().or(default) else { continue };
+        let stated = action.power_before().or(action.found_power());
+        match plugs.iter_mut().find(|(name, _)| *name == plug) {
+            Some((_, power)) => *power = power.or(stated),
+            None => plugs.push((plug, stated)),
+        }
+    }
+
+    if plugs.is_empty() {
+        plugs.push(("1", None));
+    }
+    plugs.into_iter().map(|(name, power)| (name.to_owned(), power.map_or(Power::On, Power::from))).collect()
+}
+
+/// A part of a transcript that belongs to one action, or to none.
 #[derive(Debug, Default)]
-pub(super) struct MarkedAction {
+pub(crate) struct MarkedPart {
     /// The line at which it begins.
     pub(super) line: usize,
-    pub(super) plug: Option<String>,
+    pub(crate) plug: Option<String>,
     /// The states that it takes the plug through.
     pub(super) brings: Vec<Power>,
     pub(super) only_reads: bool,
     /// The power that it has reported, if it is a status.
     pub(super) found: Option<Power>,
-    is_status: bool,
     has_failed: bool,
 }
 
-impl MarkedAction {
+impl MarkedPart {
+    fn of_action(action: &MarkedAction<'_>) -> Self {
+        Self {
+            line: action.begin.line(),
+            plug: action.plug().map(str::to_owned),
+            brings: match action.kind() {
+                ActionKind::Switch(power) => vec![power.into()],
+                ActionKind::Cycle => vec![Power::Off, Power::On],
+                ActionKind::Status | ActionKind::Survey | ActionKind::Unknown => Vec::new(),
+            },
+            only_reads: action.kind().only_reads(),
+            found: action.found_power().map(Power::from),
+            has_failed: action.exit().is_some_and(|exit| exit != 0),
+        }
+    }
+
     /// Returns false for what lies between two actions, and for an unknown action.
     pub(super) fn is_marked(&self) -> bool {
         self.only_reads || !self.brings.is_empty()
@@ -91,39 +89,67 @@ impl MarkedAction {
     }
 }
 
-/// Cuts a transcript at its marks. Nothing is known about the parts outside of actions.
-pub(super) fn actions(transcript: &Transcript) -> Vec<MarkedAction> {
-    let mut actions = vec![MarkedAction::default()];
-    // The header is line 1.
-    for (line, event) in (2..).zip(&transcript.events) {
-        let EventKind::Mark(mark) = &event.kind else { continue };
-        if mark.phase == ActionMark::NOTE {
+/// Cuts a transcript into parts that follow each other. The first begins before any event.
+pub(crate) fn parts(transcript: &Transcript) -> Vec<MarkedPart> {
+    let mut parts = vec![MarkedPart::default()];
+    let mut last_end = None;
+    for action in transcript.actions() {
+        let end = action.end.map(|end| end.line());
+        // A status within another action is a part of that action.
+        if action.kind().only_reads() && end.is_some() && end < last_end {
             continue;
         }
-        if let Some(ended) = actions.last_mut() {
-            ended.has_failed = mark.exit.is_some_and(|exit| exit != 0);
-            ended.found = if ended.is_status { reported_power(mark) } else { None };
-        }
 
-        let name = mark.action.as_deref().filter(|_| mark.phase == ActionMark::BEGIN).unwrap_or_default();
-        let brings = match name {
-            "off" | "disable" => vec![Power::Off],
-            "on" | "enable" => vec![Power::On],
-            "reboot" => vec![Power::Off, Power::On],
-            _ => Vec::new(),
-        };
-        let only_reads = matches!(name, "status" | "monitor" | "list" | "list-status");
-        let (plug, is_status) = (mark.plug.clone(), name == "status");
-        actions.push(MarkedAction { line, plug, brings, only_reads, is_status, ..MarkedAction::default() });
+        parts.extend(last_end.filter(|line| *line < action.begin.line()).map(unmarked_from));
+        parts.push(MarkedPart::of_action(&action));
+        last_end = end;
     }
-    actions
+    parts.extend(last_end.map(unmarked_from));
+    parts
 }
 
-/// Returns the power at the end of a `status`. Some agents print it, and end with 0 in any case.
-fn reported_power(end: &ActionMark) -> Option<Power> {
-    match (end.after.values().next().filter(|_| end.after.len() == 1).and_then(Value::as_str), end.exit) {
-        (Some("off"), Some(0 | 2)) | (None, Some(2)) => Some(Power::Off),
-        (Some("on") | None, Some(0)) => Some(Power::On),
-        _ => None,
+fn unmarked_from(line: usize) -> MarkedPart {
+    MarkedPart { line, ..MarkedPart::default() }
+}
+
+/// Returns the index of the part that has this line.
+pub(crate) fn part_at(parts: &[MarkedPart], line: usize) -> usize {
+    parts.partition_point(|part| part.line <= line).saturating_sub(1)
+}
+
+#[cfg(test)]
+mod tests {
+    use std::time::Duration;
+
+    use fencelab_transcript::{ActionMark, DeviceIdentity, LinkInfo, TranscriptEvent, TranscriptHeader};
+
+    use super::*;
+
+    /// Returns the command that each part has carried out. A mark with an exit code is an end.
+    fn commands(marks: &[(&str, Option<i32>)]) -> Vec<Option<PowerCommand>> {
+        let event = |(action, exit): &(&str, Option<i32>)| {
+            let mark = match exit {
+                Some(_) => ActionMark::end(*action, None, *exit),
+                None => ActionMark::begin(*action, None),
+            };
+            TranscriptEvent::mark(Duration::ZERO, 0, mark)
+        };
+        let header = TranscriptHeader::new(DeviceIdentity::new("a", "b"), LinkInfo::new("raw", "tcp", 1));
+
+        let parts = parts(&Transcript { header, events: marks.iter().map(event).collect() });
+        parts.iter().map(|part| part.goal().filter(|_| part.has_switched())).collect()
+    }
+
+    #[test]
+    fn a_cycle_switches_off_and_on() {
+        assert_eq!(commands(&[("cycle", None), ("cycle", Some(0))]), [None, Some(PowerCommand::Cycle), None]);
+    }
+
+    #[test]
+    fn a_status_within_an_action_does_not_end_it() {
+        let marks = |exit| [("off", None), ("status", None), ("status", Some(0)), ("off", Some(exit))];
+
+        assert_eq!(commands(&marks(0)), [None, Some(PowerCommand::Off), None]);
+        assert_eq!(commands(&marks(1)), [None, None, None]);
     }
 }

@@ -5,7 +5,7 @@
 
 use std::collections::{HashMap, HashSet};
 
-use super::marks::MarkedAction;
+use super::marks::MarkedPart;
 use super::request::{Purpose, RecordedRequest, RequestKey};
 use super::table::KnownEffect;
 use crate::wording;
@@ -15,7 +15,7 @@ use crate::wording;
 /// `known` has the effect of each request, as far as the table shows it. Words decide only where it shows none.
 pub(super) fn assign(
     requests: &mut [RecordedRequest],
-    action: &MarkedAction,
+    action: &MarkedPart,
     known: &[Option<KnownEffect>],
 ) -> Vec<usize> {
     if action.only_reads {
@@ -83,7 +83,7 @@ fn enclosing_poll(requests: &[RecordedRequest]) -> Vec<usize> {
 }
 
 /// Returns the commands by the strongest sign that any request has.
-fn find_commands(requests: &[RecordedRequest], action: &MarkedAction) -> Vec<usize> {
+fn find_commands(requests: &[RecordedRequest], action: &MarkedPart) -> Vec<usize> {
     if requests.iter().any(|request| request.purpose == Purpose::Command) {
         return select(requests, |_, request| {
             request.purpose == Purpose::Command && request.answer.is_some()

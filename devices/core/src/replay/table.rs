@@ -9,7 +9,7 @@ use std::ops::Range;
 use fencelab_transcript::Transcript;
 
 use super::effects::{self, ComparedCall, ComparedRequest};
-use super::marks::MarkedAction;
+use super::marks::MarkedPart;
 use super::request::{Purpose, RecordedRequest, RequestKey};
 use super::volatile::{SentTexts, VolatileWords, pieces};
 use crate::plant::{Power, PowerCommand};
@@ -43,7 +43,7 @@ pub(crate) fn join<'a>(own: &Transcript, others: impl IntoIterator<Item = &'a Tr
 }
 
 /// A marked action with the indexes of its requests.
-pub(super) type RecordedCall<'a> = (&'a MarkedAction, Range<usize>);
+pub(super) type RecordedCall<'a> = (&'a MarkedPart, Range<usize>);
 
 /// What the comparison of the recordings shows about a request.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
@@ -85,7 +85,7 @@ impl TableFindings {
         let switching = calls.iter().filter(|(action, _)| action.has_switched());
         for plug in BTreeSet::from_iter(switching.map(|(action, _)| &action.plug)) {
             let is_about_plug =
-                |action: &MarkedAction| action.plug == *plug || action.plug.is_none() && action.only_reads;
+                |action: &MarkedPart| action.plug == *plug || action.plug.is_none() && action.only_reads;
             let of_plug = calls.iter().filter(|(action, _)| action.is_marked() && is_about_plug(action));
             findings.compare_plug(requests, &Vec::from_iter(of_plug.cloned()), plug.as_deref());
         }
@@ -162,7 +162,7 @@ impl<'a> PlugComparison<'a> {
     }
 
     /// Notes the effects of the requests of a call, if it has all the commands that its action needs.
-    fn mark_call(&self, action: &MarkedAction, call: Range<usize>, effects: &mut [Option<KnownEffect>]) {
+    fn mark_call(&self, action: &MarkedPart, call: Range<usize>, effects: &mut [Option<KnownEffect>]) {
         let sent =
             Vec::from_iter(call.clone().filter_map(|at| Some((at, *self.commands.get(&self.key(at))?))));
         let has = |wanted| sent.iter().any(|(_, command)| *command == wanted);
@@ -234,7 +234,7 @@ fn are_comparable(calls: &[ComparedCall]) -> bool {
 
 impl TableRow {
     /// Returns the rows of a call whose requests have their purposes.
-    pub(super) fn of_call(action: &MarkedAction, requests: &[RecordedRequest]) -> Vec<Self> {
+    pub(super) fn of_call(action: &MarkedPart, requests: &[RecordedRequest]) -> Vec<Self> {
         let command = requests.iter().position(|request| request.purpose == Purpose::Command);
         let before_command =
             action.brings.first().filter(|_| action.brings.len() == 1).map(|it| it.opposite());

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, HashSet};
 use std::ops::Range;
 use std::time::Duration;
 
-use super::marks::{self, MarkedAction};
+use super::marks::{self, MarkedPart};
 use super::purposes;
 use super::request::{Purpose, RecordedRequest, RequestKey};
 use super::table::{KnownEffect, ReplaySource, TableFindings, TableRow};
@@ -59,10 +59,9 @@ impl Timeline {
         mut requests: Vec<RecordedRequest>,
         handshake: Option<Duration>,
     ) -> Self {
-        let actions = marks::actions(source.transcript);
-        let owners: Vec<usize> = (requests.iter())
-            .map(|request| actions.partition_point(|action| action.line <= request.line) - 1)
-            .collect();
+        let actions = marks::parts(source.transcript);
+        let owners: Vec<usize> =
+            (requests.iter()).map(|request| marks::part_at(&actions, request.line)).collect();
         let mut calls = Vec::new();
         let mut start = 0;
         for owned in owners.chunk_by(|left, right| left == right) {
@@ -158,7 +157,7 @@ impl Timeline {
         }
     }
 
-    fn read_action(&mut self, range: Range<usize>, action: &MarkedAction, known: &[Option<KnownEffect>]) {
+    fn read_action(&mut self, range: Range<usize>, action: &MarkedPart, known: &[Option<KnownEffect>]) {
         let commands = purposes::assign(&mut self.requests[range.clone()], action, known);
         let effects = &mut self.effects[range];
         effects.iter_mut().for_each(|effect| effect.plug.clone_from(&action.plug));

@@ -5,7 +5,6 @@ use std::collections::HashMap;
 use std::time::Duration;
 
 use fencelab_transcript::redact::PLACEHOLDER;
-use fencelab_transcript::{EventKind, Transcript};
 use fencelab_wire::command::{CommandAnswer, CommandCall, is_password_variable};
 use regex::Regex;
 
@@ -15,8 +14,8 @@ use super::{CallHandler, CallReply, CommandEndpoint};
 use crate::credentials::Credentials;
 use crate::face::{FaceContext, LoggedAnswer};
 use crate::fault::RequestKind;
-use crate::plant::{Plant, Power};
-use crate::replay::marks::MarkedPlugs;
+use crate::plant::Plant;
+use crate::replay::marks;
 use crate::replay::playback::{Matcher, Playback, StrayRequest};
 use crate::replay::request::RecordedRequest;
 use crate::replay::table::ReplaySource;
@@ -32,7 +31,7 @@ pub(super) const REPLAYED: ReplaySupport = ReplaySupport {
     transport: |_| FaceTransport::Tcp,
     has_table: true,
     timeline,
-    plugs_at_start,
+    plugs_at_start: marks::plugs_at_start,
     player: |source, credentials, _| Box::new(CommandEndpoint::new(CallPlayer::new(source, credentials))),
 };
 
@@ -65,16 +64,6 @@ fn content(call: &CommandCall) -> String {
     format!("{} {} {}", call.program, call.arguments.join(" "), call.input)
 }
 
-fn plugs_at_start(transcript: &Transcript) -> Vec<(String, Power)> {
-    let mut plugs = MarkedPlugs::default();
-    for event in &transcript.events {
-        if let EventKind::Mark(mark) = &event.kind {
-            plugs.take(mark);
-        }
-    }
-    plugs.plugs()
-}
-
 /// The handler that replays the calls of a transcript.
 #[derive(Debug)]
 struct CallPlayer {
@@ -87,12 +76,10 @@ struct CallPlayer {
 impl CallPlayer {
     fn new(source: ReplaySource<'_>, credentials: &Credentials) -> Self {
         let transcript = source.transcript;
+        let parts = marks::parts(transcript);
         let with_plug = |recorded: RecordedCall| {
-            // The first event is in line 2, after the header.
-            let earlier = transcript.events.iter().take(recorded.line - 2).rev();
-            let mut marks = earlier
-                .filter_map(|event| if let EventKind::Mark(mark) = &event.kind { Some(mark) } else { None });
-            (recorded, marks.next().and_then(|mark| mark.plug.clone()))
+            let plug = parts[marks::part_at(&parts, recorded.line)].plug.clone();
+            (recorded, plug)
         };
         Self {
             script: recorded::calls(transcript).into_iter().map(with_plug).collect(),

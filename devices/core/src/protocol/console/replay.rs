@@ -28,6 +28,7 @@ use crate::face::{
 };
 use crate::fault::RequestKind;
 use crate::interpreter::session::StreamEnd;
+use crate::replay::marks;
 use crate::replay::playback::{Matcher, Playback, StrayRequest};
 use crate::replay::request::Purpose;
 use crate::replay::table::ReplaySource;
@@ -82,8 +83,7 @@ pub(crate) const REPLAYED: ReplaySupport = ReplaySupport {
     },
     has_table: true,
     timeline,
-    // The plugs are those that the marks name.
-    plugs_at_start: |transcript| ConsoleScript::from_transcript(transcript).marks.plugs(),
+    plugs_at_start: marks::plugs_at_start,
     player: |source, credentials, _| Box::new(ConsolePlayer::new(source, credentials)),
 };
 

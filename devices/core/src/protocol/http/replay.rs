@@ -22,6 +22,7 @@ use crate::face::{FaceContext, FaceReply, LoggedAnswer};
 use crate::fault::RequestKind;
 use crate::protocol::http::proofs::has_hash;
 use crate::protocol::http::server::{HttpEndpoint, HttpHandler};
+use crate::replay::marks;
 use crate::replay::playback::{Matcher, Playback, StrayRequest};
 use crate::replay::request::Purpose;
 use crate::replay::table::ReplaySource;
@@ -47,7 +48,8 @@ const REPLAYED: ReplaySupport = ReplaySupport {
     has_table: true,
     timeline,
     // The plugs are those that the marks name.
-    plugs_at_start: |transcript| HttpScript::from_transcript(transcript).marks.plugs(),
+    // The marks of a single server name no plug.
+    plugs_at_start: |transcript| marks::plugs_with_default(transcript, Some("system")),
     player: |source, credentials, _| Box::new(HttpEndpoint::new(HttpPlayer::new(source, credentials))),
 };
 

@@ -52,7 +52,7 @@ pub(crate) const REPLAYED: ReplaySupport = ReplaySupport {
     has_table: false,
     timeline: |source| timeline(source.transcript),
     // The plugs are those that the marks name.
-    plugs_at_start: |transcript| SnmpScript::from_transcript(transcript).marks.plugs(),
+    plugs_at_start: crate::replay::marks::plugs_at_start,
     player: |source, credentials, random| Box::new(SnmpPlayer::new(source.transcript, credentials, random)),
 };
 

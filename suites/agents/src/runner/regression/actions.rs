@@ -7,8 +7,9 @@ use std::time::Duration;
 
 use fencelab_devices::replay::Timeline;
 use fencelab_devices::{DeviceSpec, Power, ReplayFace};
+use fencelab_transcript::actions::MarkedAction;
 use fencelab_transcript::call::CallTemplate;
-use fencelab_transcript::{ActionMark, EventKind, MessageBody, Side, Transcript, TranscriptEvent};
+use fencelab_transcript::{EventKind, MessageBody, Side, Transcript, TranscriptEvent};
 
 use crate::exec::discovery::AgentUnderTest;
 use crate::model::case::{Action, Case, SWITCH};
@@ -224,45 +225,23 @@ fn marked_actions(
     protocol: &dyn DeviceProtocol,
     first_state: FirstReportedState<'_>,
 ) -> Vec<RecordedAction> {
-    let mut episodes = Vec::new();
-    let mut open: Option<(&TranscriptEvent, &ActionMark, usize)> = None;
-    for (index, event) in transcript.events.iter().enumerate() {
-        let EventKind::Mark(mark) = &event.kind else { continue };
-        match mark.phase.as_str() {
-            ActionMark::BEGIN => open = Some((event, mark, index)),
-            ActionMark::END => {
-                let Some((begin_event, begin_mark, begin_index)) = open.take() else { continue };
-                let events = transcript.events.get(begin_index..=index).unwrap_or_default();
-                let parsed = parse_marked_action(
-                    file,
-                    transcript,
-                    protocol,
-                    first_state,
-                    (begin_event, begin_mark),
-                    mark,
-                    events,
-                );
-                let number = episodes.len() + 1;
-                episodes.extend(parsed.map(|it| RecordedAction { number, offset: begin_index, ..it }));
-            }
-            _ => {}
-        }
-    }
-    episodes
+    let actions = transcript.actions().into_iter();
+    let episodes =
+        actions.filter_map(|marked| parse_marked_action(file, transcript, protocol, first_state, &marked));
+    episodes.zip(1..).map(|(episode, number)| RecordedAction { number, ..episode }).collect()
 }
 
-/// Returns the action between two marks, or `None` if they lack its name or its exit code. `events` are those from mark to mark.
+/// Returns the episode of an action, or `None` if its marks lack its name or its exit code.
 fn parse_marked_action(
     file: &str,
     whole: &Transcript,
     protocol: &dyn DeviceProtocol,
     first_state: FirstReportedState<'_>,
-    (begin_event, begin): (&TranscriptEvent, &ActionMark),
-    end: &ActionMark,
-    events: &[TranscriptEvent],
+    marked: &MarkedAction<'_>,
 ) -> Option<RecordedAction> {
+    let events = whole.events.get(marked.begin.index..=marked.end?.index)?;
     let mut options = session_options(events, protocol);
-    let action = match begin.action.as_deref().or(end.action.as_deref())? {
+    let action = match marked.name()? {
         "cycle" => {
             options.push(("method".to_owned(), "cycle".to_owned()));
             Action::Reboot
@@ -270,22 +249,16 @@ fn parse_marked_action(
         name => name.parse().ok()?,
     };
 
-    let plug = begin.plug.clone().or_else(|| end.plug.clone());
-    let state = |states: &fencelab_transcript::Map| {
-        let of_plug = plug.as_deref().and_then(|plug| states.get(plug)).or_else(|| states.values().next());
-        match of_plug.and_then(serde_json::Value::as_str) {
-            Some("on") => Some(Power::On),
-            Some("off") => Some(Power::Off),
-            _ => None,
-        }
+    // An action for all plugs is repeated with the first one.
+    let stated = match marked.plug() {
+        Some(_) => marked.power_before(),
+        None => marked.powers_before().first().map(|(_, power)| *power),
     };
     // If no mark gives the initial state, the device's first report does, or else the agent's own result.
-    let concluded = match (action, end.exit) {
-        (Action::Status, Some(2)) => Power::Off,
-        _ => Power::On,
-    };
-    let power = state(&begin.before).or_else(|| first_state(events)).unwrap_or(concluded);
-    let started = begin_event.at;
+    let concluded = marked.found_power().map_or(Power::On, Power::from);
+    let power = stated.map(Power::from).or_else(|| first_state(events)).unwrap_or(concluded);
+
+    let started = events.first()?.at;
     let mut events = events.to_vec();
     for event in &mut events {
         event.at = event.at.saturating_sub(started);
@@ -295,16 +268,16 @@ fn parse_marked_action(
     Some(RecordedAction {
         file: file.to_owned(),
         number: 1,
-        offset: 0,
+        offset: marked.begin.index,
         label: format!("{file} at {:.3}s, {action}", started.as_secs_f64()),
         action,
         power,
-        after: state(&end.after),
-        exit: end.exit?,
+        after: marked.power_after().map(Power::from),
+        exit: marked.exit()?,
         options,
         transcript,
         others: Vec::new(),
-        plug,
+        plug: marked.plug().map(str::to_owned),
     })
 }
 
@@ -359,6 +332,20 @@ mod tests {
         assert_eq!(off.options, [("lanplus".to_owned(), "0".to_owned())]);
         let suite = ("cipher".to_owned(), "3".to_owned());
         assert_eq!(episodes[0].options, [("lanplus".to_owned(), "1".to_owned()), suite]);
+    }
+
+    #[test]
+    fn a_status_within_an_action_does_not_take_its_end() {
+        let mut lines = Vec::from_iter(TWO.lines());
+        // The begin of `off` moves before that of `status`.
+        lines[1..=4].rotate_right(1);
+        let nested = lines.join("\n").replace(r#""t":1.0"#, r#""t":0.0"#);
+
+        let transcript = Transcript::parse("two.jsonl", &nested).unwrap();
+        let episodes = marked_actions("two.jsonl", &transcript, &*protocol::any_bmc(), &|_| None);
+
+        let lengths = Vec::from_iter(episodes.iter().map(|it| (it.action, it.transcript.events.len())));
+        assert_eq!(lengths, [(Action::Off, 6), (Action::Status, 3)]);
     }
 
     #[test]

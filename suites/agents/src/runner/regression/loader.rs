@@ -5,8 +5,8 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use fencelab_devices::DeviceSpec;
+use fencelab_transcript::Transcript;
 use fencelab_transcript::call::CallTemplate;
-use fencelab_transcript::{ActionMark, EventKind, Transcript};
 
 use super::actions::RecordedAction;
 use super::job::ReplayJob;
@@ -51,11 +51,7 @@ impl<'a> JobLoader<'a> {
             Err(why) => return vec![Err(why)],
         };
 
-        let begun = transcript
-            .events
-            .iter()
-            .filter(|event| matches!(&event.kind, EventKind::Mark(mark) if mark.phase == ActionMark::BEGIN));
-        let rest = (begun.count() > jobs.len())
+        let rest = (transcript.actions().len() > jobs.len())
             .then(|| format!("a further action in it is unknown or has no exit code; {HOW_TO_MARK}"));
         jobs.into_iter().map(Ok).chain(rest.map(Err)).collect()
     }

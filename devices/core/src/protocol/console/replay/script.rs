@@ -13,15 +13,11 @@ use fencelab_wire::http::{CredentialKind, values};
 use fencelab_wire::serial::Line;
 use serde_json::Value;
 
-use crate::replay::marks::MarkedPlugs;
-
 /// A console transcript, prepared for replay.
 #[derive(Debug, Default)]
 pub struct ConsoleScript {
     /// The sessions, in the order in which they began.
     pub sessions: Vec<ConsoleRecording>,
-    /// What the marks say about the plugs.
-    pub marks: MarkedPlugs,
     /// The decoder with which each session begins.
     pub(super) keys: KeyDecoder,
     /// Whether an output is cut where the device has paused.
@@ -152,7 +148,6 @@ impl ConsoleScript {
     fn take(&mut self, line: usize, event: &TranscriptEvent) {
         match &event.kind {
             EventKind::Open(details) => self.open(line, event, details),
-            EventKind::Mark(mark) => self.marks.take(mark),
             EventKind::Close(side) => {
                 let Some(session) = self.session(event.session) else { return };
                 let status = event.extra.get("status").and_then(Value::as_u64);

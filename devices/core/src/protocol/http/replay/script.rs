@@ -9,13 +9,12 @@ use fencelab_secrets::fields::{FieldFinder, TextSyntax};
 use fencelab_secrets::names::NameKind;
 use fencelab_secrets::{PLACEHOLDER, SecretMasker, apply, http};
 use fencelab_transcript::redact::OMITTED;
-use fencelab_transcript::{ActionMark, EventKind, MessageBody, Side, Transcript, TranscriptEvent};
+use fencelab_transcript::{EventKind, MessageBody, Side, Transcript, TranscriptEvent};
 use fencelab_wire::http::coding::{CodingList, UNPACKED_LIMIT};
 use fencelab_wire::http::relay::WebServer;
 use fencelab_wire::http::{Request, RequestParser, Response, ResponseParser, comparable_form};
 
 use crate::protocol::http::proofs::mask_computed;
-use crate::replay::marks::MarkedPlugs;
 use crate::replay::request::{Purpose, RecordedRequest};
 use crate::replay::volatile::{VolatileWords, WordPairs};
 use crate::wording;
@@ -25,8 +24,6 @@ use crate::wording;
 pub struct HttpScript {
     /// The requests and their answers, in the order in which they were asked.
     pub exchanges: Vec<HttpExchange>,
-    /// What the marks say about the plugs.
-    pub(super) marks: MarkedPlugs,
 }
 
 /// A recorded HTTP request and its answer.
@@ -63,7 +60,6 @@ impl HttpScript {
                         last.hangs_up = true;
                     }
                 }
-                EventKind::Mark(mark) => script.mark(mark),
                 _ => {}
             }
         }
@@ -107,13 +103,6 @@ impl HttpScript {
                 });
             }
         }
-    }
-
-    fn mark(&mut self, mark: &ActionMark) {
-        let mut named = mark.clone();
-        // The marks of a single server name no plug.
-        named.plug.get_or_insert_with(|| "system".to_owned());
-        self.marks.take(&named);
     }
 }
 

@@ -8,8 +8,6 @@ use fencelab_wire::snmp::usm::{AuthProtocol, PrivProtocol};
 use fencelab_wire::snmp::{Pdu, PduKind, Version, body};
 use serde_json::Value;
 
-use crate::replay::marks::MarkedPlugs;
-
 /// An SNMP transcript, prepared for replay.
 #[derive(Debug, Default)]
 pub(super) struct SnmpScript {
@@ -18,8 +16,6 @@ pub(super) struct SnmpScript {
     pub(super) versions: Vec<Version>,
     /// The users that sent requests, with their protocols.
     pub(super) users: Vec<RecordedUser>,
-    /// What the marks say about the plugs.
-    pub(super) marks: MarkedPlugs,
 }
 
 /// A user of SNMPv3, with the protocols that the recording shows.
@@ -68,7 +64,6 @@ impl SnmpScript {
     fn take(&mut self, line: usize, event: &TranscriptEvent) {
         match &event.kind {
             EventKind::Open(details) => self.open(details),
-            EventKind::Mark(mark) => self.marks.take(mark),
             EventKind::Say { from, body: MessageBody::Object { protocol, value } } if protocol == "snmp" => {
                 let Ok((message, _)) = body::from_json(value) else { return };
                 let Some(pdu) = message.pdu() else { return };
