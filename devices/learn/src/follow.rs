@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use crate::knowledge::{KnownPower, PlugEvidence, PowerKnowledge};
 use crate::story::{ActionGoal, EvidenceLine, FieldExchange, FieldRecordings};
-use fencelab_devices::Power;
+use fencelab_devices::{Power, PowerCommand};
 
 /// The values that a field showed while a plug's power was known, each with the first line that shows it.
 #[derive(Clone, Debug, Default)]
@@ -202,6 +202,22 @@ impl OrderEffect {
             Self::On => "switches a plug on",
             Self::Off => "switches a plug off",
             Self::Cycle => "switches a plug off and on again",
+        }
+    }
+
+    pub(crate) fn command(self) -> PowerCommand {
+        match self {
+            Self::On => PowerCommand::On,
+            Self::Off => PowerCommand::Off,
+            Self::Cycle => PowerCommand::Cycle,
+        }
+    }
+
+    pub(crate) fn from_command(command: PowerCommand) -> Self {
+        match command {
+            PowerCommand::On => Self::On,
+            PowerCommand::Off => Self::Off,
+            _ => Self::Cycle,
         }
     }
 

@@ -9,7 +9,7 @@ use std::time::Duration;
 use fencelab_transcript::Transcript;
 use fencelab_transcript::actions::{ActionKind, MarkedAction, MarkedPower};
 
-use fencelab_devices::Power;
+use fencelab_devices::{Power, PowerCommand};
 
 /// The line of a transcript's first event. Lines count from 1, and the header comes first.
 pub(crate) const FIRST_EVENT_LINE: usize = Transcript::FIRST_EVENT_LINE;
@@ -44,6 +44,18 @@ pub(crate) enum ActionGoal {
     Status,
     /// Something that says nothing about the power of one plug.
     Other,
+}
+
+impl ActionGoal {
+    /// Returns the command that reaches it, if it needs one.
+    pub(crate) fn command(self) -> Option<PowerCommand> {
+        match self {
+            Self::Power(Power::Off) => Some(PowerCommand::Off),
+            Self::Power(Power::On) => Some(PowerCommand::On),
+            Self::Cycle => Some(PowerCommand::Cycle),
+            Self::Status | Self::Other => None,
+        }
+    }
 }
 
 /// An action of an agent, such as `off`, between its begin and end marks.

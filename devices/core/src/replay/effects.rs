@@ -1,11 +1,19 @@
 //! Finds the power commands by their effect: each is the request at which the recorded `off` and `on` part.
 //!
-//! Replays and drafts share this. It knows no word of any device.
+//! Replays and drafts share this. It knows no word of any device. [`find_commands`] compares whole calls, and needs no
+//! knowledge of their answers. A learner that can read the power narrows each call down with [`find_changes`]. Both
+//! rule requests out by their [`RequestUses`].
+
+mod changes;
+mod uses;
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::volatile::pieces;
 use crate::plant::PowerCommand;
+
+pub use changes::{ChangeProof, ShownChange, find_changes};
+pub use uses::RequestUses;
 
 /// A request that one or more calls have sent.
 #[derive(Clone, Copy, Debug)]
@@ -33,7 +41,8 @@ pub fn find_commands(
     calls: &[ComparedCall],
     requests: &[ComparedRequest<'_>],
 ) -> Option<BTreeMap<usize, PowerCommand>> {
-    let [offs, ons] = [PowerCommand::Off, PowerCommand::On].map(|goal| own_requests(calls, goal));
+    let uses = uses_in(calls);
+    let [offs, ons] = [PowerCommand::Off, PowerCommand::On].map(|goal| own_requests(calls, &uses, goal));
 
     let mut commands = BTreeMap::new();
     for (goal, own, opposite) in [(PowerCommand::Off, &offs, &ons), (PowerCommand::On, &ons, &offs)] {
@@ -41,31 +50,37 @@ pub fn find_commands(
         commands.extend(own.iter().filter_map(|own| Some((parting(own, opposite, requests)?, goal))));
     }
 
-    for own in own_requests(calls, PowerCommand::Cycle) {
+    for own in own_requests(calls, &uses, PowerCommand::Cycle) {
         commands.extend(parting(&own, &offs[0], requests).map(|row| (row, PowerCommand::Cycle)));
     }
     Some(commands)
 }
 
+fn uses_in(calls: &[ComparedCall]) -> RequestUses<usize> {
+    let without_goal = calls.iter().filter(|call| call.goal.is_none());
+    let mut uses = RequestUses::with_harmless(without_goal.flat_map(|call| &call.rows).copied());
+    for call in calls {
+        if let Some(goal) = call.goal {
+            uses.add_toward(goal, call.rows.iter().copied());
+        }
+    }
+    uses
+}
+
 /// Returns for each call that has reached this goal the requests that calls with other goals lack.
 ///
 /// A reboot may consist of an off and an on. It then has no command of its own, and takes none from them.
-fn own_requests(calls: &[ComparedCall], goal: PowerCommand) -> Vec<Vec<usize>> {
-    let rows_unless = |goals: &[PowerCommand]| {
-        let others = calls.iter().filter(|call| call.goal.is_none_or(|it| !goals.contains(&it)));
-        BTreeSet::from_iter(others.flat_map(|call| &call.rows).copied())
-    };
-    let shared = rows_unless(&[goal, PowerCommand::Cycle]);
-    let of_off =
-        &rows_unless(&[PowerCommand::Cycle]) - &rows_unless(&[PowerCommand::Off, PowerCommand::Cycle]);
+fn own_requests(calls: &[ComparedCall], uses: &RequestUses<usize>, goal: PowerCommand) -> Vec<Vec<usize>> {
+    let is_of_off = |row| uses.is_own(row, PowerCommand::Off) && !uses.is_own(row, PowerCommand::Cycle);
 
     let mut all = Vec::new();
     for call in calls.iter().filter(|call| call.goal == Some(goal) && call.has_switched) {
-        if goal == PowerCommand::Cycle && call.rows.iter().any(|row| of_off.contains(row)) {
+        if goal == PowerCommand::Cycle && call.rows.iter().any(is_of_off) {
             continue;
         }
-        let mut seen = shared.clone();
-        all.push(Vec::from_iter(call.rows.iter().copied().filter(|row| seen.insert(*row))));
+        let mut seen = BTreeSet::new();
+        let own = call.rows.iter().copied().filter(|row| uses.is_own(row, goal) && seen.insert(*row));
+        all.push(Vec::from_iter(own));
     }
     all.retain(|own| !own.is_empty());
     all

@@ -7,6 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
 use fencelab_devices::protocol::command::recorded::{self, RecordedCall};
+use fencelab_devices::replay::effects::{ChangeProof, RequestUses, find_changes};
 use fencelab_devices::{Power, PowerCommand};
 use fencelab_wire::command::CommandAnswer;
 
@@ -182,32 +183,18 @@ impl CallRun {
 
     /// Returns each order that the action must have given, with the range of steps in which to look for it.
     fn changes(&self) -> Vec<(PowerCommand, Range<usize>)> {
-        let order = |power| if power == Power::On { PowerCommand::On } else { PowerCommand::Off };
-        let readings: Vec<(usize, Power)> =
-            self.steps.iter().enumerate().filter_map(|(at, step)| Some((at, step.shows?))).collect();
-        let mut changes = Vec::new();
-        let mut since = 0;
-        for (&(_, old_power), &(index, new_power)) in readings.iter().zip(readings.iter().skip(1)) {
-            if new_power != old_power {
-                changes.push((order(new_power), since..index));
-                since = index;
-            }
-        }
+        let Some(goal) = self.act.goal.command() else { return Vec::new() };
+        let shown = Vec::from_iter(self.steps.iter().map(|step| step.shows));
+        let mut seen = find_changes(goal, &shown);
+        seen.retain(|change| change.proof == ChangeProof::Seen);
+
         // An agent may not read the state at all, or only after its order. Any step may then be the order,
         // unless the very first or the very last step is a reading of the goal.
-        let starts_or_ends_at = |goal| {
-            readings.first() == Some(&(0, goal)) || readings.last() == Some(&(self.steps.len() - 1, goal))
-        };
-        match self.act.goal {
-            ActionGoal::Power(goal)
-                if changes.is_empty() && (readings.is_empty() || !starts_or_ends_at(goal)) =>
-            {
-                vec![(order(goal), 0..self.steps.len())]
-            }
-            ActionGoal::Cycle if changes.is_empty() => vec![(PowerCommand::Cycle, 0..self.steps.len())],
-            ActionGoal::Power(_) | ActionGoal::Cycle => changes,
-            ActionGoal::Status | ActionGoal::Other => Vec::new(),
+        let mut ends = [shown.first(), shown.last()].into_iter().flatten().flatten();
+        if seen.is_empty() && !ends.any(|power| self.act.goal == ActionGoal::Power(*power)) {
+            return vec![(goal, 0..self.steps.len())];
         }
+        seen.into_iter().map(|change| (change.command, change.requests)).collect()
     }
 }
 
@@ -281,31 +268,21 @@ fn orders(runs: &[CallRun]) -> Result<BTreeMap<CallKey, (PowerCommand, Vec<Evide
     let reading = runs
         .iter()
         .flat_map(|run| run.steps.iter().filter(|step| run.act.is_reading || step.shows.is_some()));
-    // A call that shows the power, or that was made in an action that only reads, is no order.
-    let harmless: BTreeSet<&CallKey> = reading.map(|step| &step.key).collect();
+    let mut uses = RequestUses::with_harmless(reading.map(|step| &step.key));
     let mut changes: Vec<(PowerCommand, Vec<&CallStep>)> = Vec::new();
     for run in runs {
         for (order, steps) in run.changes() {
-            changes.push((
-                order,
-                run.steps[steps].iter().filter(|step| !harmless.contains(&step.key)).collect(),
-            ));
+            let steps = Vec::from_iter(run.steps[steps].iter().filter(|step| !uses.is_harmless(&&step.key)));
+            uses.add_toward(order, steps.iter().map(|step| &step.key));
+            changes.push((order, steps));
         }
     }
+
     // Cycles come last, so that a cycle which consists of a known off or on can be skipped below.
     changes.sort_by_key(|(order, _)| *order == PowerCommand::Cycle);
     let mut orders: BTreeMap<CallKey, (PowerCommand, Vec<EvidenceLine>)> = BTreeMap::new();
     for (order, steps) in &changes {
-        // A call that also comes before another kind of change, such as a login, is not this order.
-        let place_in_other_change = |step: &CallStep| {
-            let others = changes.iter().filter(|(other, _)| other != order && *other != PowerCommand::Cycle);
-            others
-                .flat_map(|(_, steps)| steps)
-                .find(|other| other.key == step.key)
-                .map(|other| other.place.clone())
-        };
-        let mut candidates: Vec<&CallStep> =
-            steps.iter().copied().filter(|step| place_in_other_change(step).is_none()).collect();
+        let mut candidates = Vec::from_iter(steps.iter().filter(|step| uses.is_own(&&step.key, *order)));
         if *order == PowerCommand::Cycle && steps.iter().any(|step| orders.contains_key(&step.key)) {
             continue;
         }
@@ -317,7 +294,7 @@ fn orders(runs: &[CallRun]) -> Result<BTreeMap<CallKey, (PowerCommand, Vec<Evide
             orders.entry(step.key.clone()).or_insert((*order, rivals.collect()));
         } else if *order == PowerCommand::Off
             && let Some(step) = steps.last()
-            && let Some(on) = place_in_other_change(step)
+            && let Some(on) = place_before_on(&changes, step)
         {
             // Each call before the off also comes before an on.
             return Err(LearnError::Toggles {
@@ -328,4 +305,11 @@ fn orders(runs: &[CallRun]) -> Result<BTreeMap<CallKey, (PowerCommand, Vec<Evide
         }
     }
     Ok(orders)
+}
+
+/// Returns where the call of a step also comes before an on.
+fn place_before_on(changes: &[(PowerCommand, Vec<&CallStep>)], step: &CallStep) -> Option<EvidenceLine> {
+    let ons = changes.iter().filter(|(order, _)| *order == PowerCommand::On);
+    let same = ons.flat_map(|(_, steps)| steps).find(|other| other.key == step.key)?;
+    Some(same.place.clone())
 }

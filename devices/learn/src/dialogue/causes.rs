@@ -1,7 +1,7 @@
 //! Finds the orders. An order is a request after which the power of a plug changed.
 //!
-//! All requests before a change are suspects. One is cleared by what a recording shows, never by its absence: it was also made in
-//! an action that only reads, or on the way to the other power. If several suspects remain, none becomes an order.
+//! The requests before a change are its suspects, unless their [effects](fencelab_devices::replay::effects) rule them out. This
+//! module weighs the suspects that remain. If several are alike, none becomes an order.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -14,6 +14,7 @@ use crate::follow::OrderEffect;
 use crate::note::{Certainty, LearnNote};
 use crate::story::{ActionGoal, EvidenceLine};
 use fencelab_devices::Power;
+use fencelab_devices::replay::effects::{ChangeProof, RequestUses, ShownChange, find_changes};
 use fencelab_devices::wording::{self, WordKind};
 
 /// The orders of a device, and the switching that the recordings do not explain.
@@ -33,17 +34,6 @@ pub(crate) struct OrderDoubt {
     pub(crate) suspects: BTreeSet<usize>,
     note: LearnNote,
     difference: AnswerDifference,
-}
-
-/// How the recordings show that a plug changed.
-#[derive(Clone, Copy, Debug, Eq, Ord, PartialEq, PartialOrd)]
-enum ChangeProof {
-    /// One action read the old power, and then the new one.
-    Seen,
-    /// The new power was read in a later action, or the old one was not read.
-    Suggested,
-    /// Only the mark says so.
-    Claimed,
 }
 
 /// A change of power, with the requests before it.
@@ -145,38 +135,15 @@ pub(crate) fn find(runs: &[MarkedRun<'_>]) -> Result<FoundOrders, LearnError> {
     let mut changes: Vec<PowerChange<'_, '_>> =
         (0..runs.len()).flat_map(|index| changes_in(runs, index)).collect();
 
-    // A request that was also made in an action that only reads is not the order.
-    let read_keys = keys(runs.iter().filter(|run| run.act.is_reading).flat_map(|run| &run.steps));
+    let uses = uses_in(runs, &changes);
     for change in &mut changes {
-        change.before.retain(|step| !step.form.is_innocent && !read_keys.contains(&step.key));
+        change.before.retain(|step| !step.form.is_innocent && !uses.is_harmless(&step.key));
     }
-    // Returns the requests that were made on the way to a power: in a successful action with that goal, or
-    // before a change to it that was seen.
-    let toward = |power: Power| {
-        let whole_runs =
-            runs.iter().filter(|run| run.act.goal == ActionGoal::Power(power) && run.act.has_succeeded());
-        let seen_changes = changes.iter().filter(|change| {
-            change.effect == OrderEffect::from_power(power) && change.proof == ChangeProof::Seen
-        });
-        keys(
-            whole_runs
-                .flat_map(|run| &run.steps)
-                .chain(seen_changes.flat_map(|change| change.before.iter().copied())),
-        )
-    };
-    let toward_off = toward(Power::Off);
-    let toward_on = toward(Power::On);
     refuse_toggle(&changes)?;
-    refuse_opposite_order(runs, &changes, &read_keys)?;
+    refuse_opposite_order(runs, &changes, &uses)?;
 
-    // A request that was also made on the way to the other power is not the order.
     for change in &mut changes {
-        let is_cleared = |key: &usize| match change.effect {
-            OrderEffect::Off => toward_on.contains(key),
-            OrderEffect::On => toward_off.contains(key),
-            OrderEffect::Cycle => toward_on.contains(key) && toward_off.contains(key),
-        };
-        change.before.retain(|step| !is_cleared(&step.key));
+        change.before.retain(|step| uses.may_cause(&step.key, change.effect.command()));
     }
     let mut changes = join_cycles(changes);
     // The clearest changes come first, because their orders explain the others.
@@ -186,11 +153,32 @@ pub(crate) fn find(runs: &[MarkedRun<'_>]) -> Result<FoundOrders, LearnError> {
     for change in &changes {
         explain(change, &changes, &mut found);
     }
-    let readings: BTreeSet<usize> = read_keys.into_iter().chain(runs.iter().flat_map(polled_keys)).collect();
+    let readings: BTreeSet<usize> =
+        read_keys(runs).into_iter().chain(runs.iter().flat_map(polled_keys)).collect();
     for change in &changes {
         found.note_unproven(change, &readings);
     }
     Ok(found)
+}
+
+/// A request is on the way to a power in a successful action with that goal, or before a change to it that was seen.
+fn uses_in(runs: &[MarkedRun<'_>], changes: &[PowerChange<'_, '_>]) -> RequestUses<usize> {
+    let mut uses = RequestUses::with_harmless(read_keys(runs));
+    for run in runs.iter().filter(|run| run.act.has_succeeded()) {
+        if let Some(goal) = run.act.goal.command() {
+            uses.add_toward(goal, run.steps.iter().map(|step| step.key));
+        }
+    }
+    for change in changes.iter().filter(|change| change.proof == ChangeProof::Seen) {
+        let suspects = change.before.iter().filter(|step| !step.form.is_innocent);
+        uses.add_toward(change.effect.command(), suspects.map(|step| step.key));
+    }
+    uses
+}
+
+/// Returns the requests of the actions that only read.
+fn read_keys(runs: &[MarkedRun<'_>]) -> BTreeSet<usize> {
+    keys(runs.iter().filter(|run| run.act.is_reading).flat_map(|run| &run.steps))
 }
 
 /// Returns the requests that show the power, and that an off or an on repeats. A client does not repeat a toggle.
@@ -208,76 +196,31 @@ fn keys<'r, 'a: 'r>(steps: impl Iterator<Item = &'r RunStep<'a>>) -> BTreeSet<us
 /// Returns the changes of the run at this index, each with the requests since the previous one.
 fn changes_in<'r, 'a>(runs: &'r [MarkedRun<'a>], index: usize) -> Vec<PowerChange<'r, 'a>> {
     let run = &runs[index];
-    // Only a successful off, on or reboot has changes. `None` stands for a reboot.
-    let goal = match run.act.goal {
-        ActionGoal::Power(power) if run.act.has_succeeded() => Some(power),
-        ActionGoal::Cycle if run.act.has_succeeded() => None,
-        _ => return Vec::new(),
-    };
+    let Some(goal) = run.act.goal.command().filter(|_| run.act.has_succeeded()) else { return Vec::new() };
+    let shown = Vec::from_iter(run.steps.iter().map(|step| step.shows));
+
     let mut changes = Vec::new();
-    let mut before = Vec::new();
-    let mut all_steps = Vec::new();
-    let mut last_power = None;
-    for step in &run.steps {
-        all_steps.push(step);
-        if !step.is_query {
-            before.push(step);
+    for ShownChange { command, mut proof, requests } in find_changes(goal, &shown) {
+        if proof == ChangeProof::Claimed && is_shown_later(runs, index) {
+            proof = ChangeProof::Suggested;
         }
-        let Some(power) = step.shows else { continue };
-        let proof = match last_power.replace(power) {
-            // The power differs from the previous reading, and has not moved away from the goal.
-            Some(old) if old != power && goal.is_none_or(|goal| goal == power) => ChangeProof::Seen,
-            // The first reading already shows the goal, or off in a reboot.
-            None if goal.unwrap_or(Power::Off) == power => ChangeProof::Suggested,
-            _ => continue,
-        };
+        let all_steps = Vec::from_iter(&run.steps[requests]);
+        let before = all_steps.iter().copied().filter(|step| !step.is_query).collect();
         changes.push(PowerChange {
             run,
-            effect: OrderEffect::from_power(power),
+            effect: OrderEffect::from_command(command),
             proof,
-            before: std::mem::take(&mut before),
-            all_steps: std::mem::take(&mut all_steps),
+            before,
+            all_steps,
         });
     }
-
-    // The mark may claim a change that no answer of this action shows. A goal of `None` is a cycle.
-    match goal {
-        Some(goal) if last_power != Some(goal) => {
-            let proof = if next_reading(runs, index) == Some(goal) || ends_in_transition(run) {
-                ChangeProof::Suggested
-            } else {
-                ChangeProof::Claimed
-            };
-            changes.push(PowerChange {
-                run,
-                effect: OrderEffect::from_power(goal),
-                proof,
-                before,
-                all_steps,
-            });
-        }
-        None if changes.is_empty() => {
-            changes.push(PowerChange {
-                run,
-                effect: OrderEffect::Cycle,
-                proof: ChangeProof::Claimed,
-                before,
-                all_steps,
-            });
-        }
-        // A reboot whose last reading shows off must have switched on after it.
-        None if last_power != Some(Power::On) => {
-            changes.push(PowerChange {
-                run,
-                effect: OrderEffect::On,
-                proof: ChangeProof::Claimed,
-                before,
-                all_steps,
-            });
-        }
-        _ => {}
-    }
     changes
+}
+
+/// Returns whether an off or an on that has not seen its goal was on the way to it.
+fn is_shown_later(runs: &[MarkedRun<'_>], index: usize) -> bool {
+    let ActionGoal::Power(goal) = runs[index].act.goal else { return false };
+    next_reading(runs, index) == Some(goal) || ends_in_transition(&runs[index])
 }
 
 /// Returns whether the last reading of an action shows neither power, although the same request did before.
@@ -325,12 +268,12 @@ fn refuse_toggle(changes: &[PowerChange<'_, '_>]) -> Result<(), LearnError> {
 fn refuse_opposite_order(
     runs: &[MarkedRun<'_>],
     changes: &[PowerChange<'_, '_>],
-    read_keys: &BTreeSet<usize>,
+    uses: &RequestUses<usize>,
 ) -> Result<(), LearnError> {
     for (index, run) in runs.iter().enumerate() {
         let ActionGoal::Power(goal) = run.act.goal else { continue };
         let is_suspect =
-            |step: &&RunStep<'_>| !step.is_query && !step.form.is_innocent && !read_keys.contains(&step.key);
+            |step: &&RunStep<'_>| !step.is_query && !step.form.is_innocent && !uses.is_harmless(&step.key);
         let suspects = || run.steps.iter().filter(is_suspect);
         let Some(order) = suspects().max_by_key(|step| step.form.weight) else { continue };
 
