@@ -315,7 +315,7 @@ fn login(read: &ConsoleEvidence, notes: &mut Vec<LearnNote>) -> Option<LearnedLo
         let text = "a line has a password; the draft takes any there, and any word before it as the user";
         notes.push(LearnNote::new(Certainty::Unknown, "login", text).with_evidence([&line.place]));
     }
-    let Some(first) = with_login.first() else {
+    let Some(first) = read::clearest_login(&read.visits) else {
         let over_ssh = read.visits.iter().all(|visit| visit.carrier == fencelab_devices::ConsoleCarrier::Ssh);
         let text = if over_ssh {
             "SSH asked for the login; what the device itself would ask is not known"

@@ -100,6 +100,8 @@ pub struct ConsoleLogin {
     pub delay: Duration,
     /// Whether SSH accepts any client, and the device prompts for the login itself.
     pub asks_over_ssh: bool,
+    /// Whether an empty name leads to the prompt for the password, and not to that for the user again.
+    pub takes_empty_user: bool,
     /// The users who may log in. `lab` stands for the lab's own user.
     pub users: Vec<String>,
 }

@@ -225,6 +225,7 @@ fn login(raw: &raw::RawConsoleLogin, reader: &mut TextReader<'_, '_>) -> Result<
         mask: raw.mask.as_ref().map_or_else(String::new, |mask| mask.get_ref().clone()),
         delay: time_or(raw.delay.as_ref(), Duration::ZERO, place)?,
         asks_over_ssh: raw.asks_over_ssh.unwrap_or(false),
+        takes_empty_user: raw.takes_empty_user.unwrap_or(false),
         users: raw.users.clone().unwrap_or_else(|| vec!["lab".to_owned()]),
     })
 }

@@ -127,6 +127,7 @@ pub(crate) struct RawConsoleLogin {
     pub(crate) mask: Option<SpannedText>,
     pub(crate) delay: Option<SpannedText>,
     pub(crate) asks_over_ssh: Option<bool>,
+    pub(crate) takes_empty_user: Option<bool>,
     pub(crate) users: Option<Vec<String>>,
 }
 

@@ -331,3 +331,23 @@ proptest! {
         }
     }
 }
+
+#[test]
+fn the_labs_user_may_log_in_after_enter_was_taken_for_a_name() {
+    let first_prompt = r#"{"t":0.2,"s":1,"from":"device","text":"User: "}"#;
+    let waking = [
+        r#"{"t":0.1,"s":1,"from":"agent","text":"\r\n"}"#,
+        r#"{"t":0.1,"s":1,"from":"device","text":"\r\nPassword: "}"#,
+        r#"{"t":0.1,"s":1,"from":"agent","text":"********\r\n"}"#,
+        first_prompt,
+    ];
+    let woken = RECORDED.replace("PROTOCOL", "serial").replace(first_prompt, &waking.join("\n"));
+    let spec = DeviceSpec::from_transcript(Transcript::parse("woken.jsonl", &woken).unwrap()).unwrap();
+    let mut partner =
+        ReplayTerminal { device: Device::new(spec, &Credentials::default(), 9), ..ReplayTerminal::new() };
+    partner.connect();
+
+    partner.type_text("\r\rlab\rfencelab\r");
+
+    assert_eq!(partner.type_text("status 3\r"), "status 3\r\n3 is on\r\n> ");
+}

@@ -1,4 +1,5 @@
-//! Reads `ssh HOST COMMAND` as a session in which that command was typed.
+//! Reads the sessions of a console. `ssh HOST COMMAND` counts as one in which that command was typed, and each login
+//! on a serial line begins one.
 
 use fencelab_devices::protocol::console::replay::script::{
     ConsoleRecording, ConsoleScript, RecordedKeystroke, ReplayKey,
@@ -13,8 +14,10 @@ const REDIRECTIONS: [&str; 5] = [" 2>&1", " 2>/dev/null", " 2> /dev/null", " >/d
 /// Returns the sessions of a console transcript.
 pub(crate) fn sessions(transcript: &Transcript) -> Vec<ConsoleRecording> {
     let mut sessions = ConsoleScript::from_transcript(transcript).sessions;
-    if transcript.header.link.protocol != "ssh" {
-        return sessions;
+    match transcript.header.link.protocol.as_str() {
+        "ssh" => {}
+        "serial" => return sessions.into_iter().flat_map(ConsoleRecording::split_at_logins).collect(),
+        _ => return sessions,
     }
 
     let opens = (FIRST_EVENT_LINE..).zip(&transcript.events).filter_map(|(line, event)| match &event.kind {

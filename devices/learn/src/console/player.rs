@@ -68,6 +68,15 @@ impl ConsolePlayer {
         Some(greeting)
     }
 
+    /// Presses Enter until a serial line shows its first prompt, and returns the last answer.
+    pub(crate) fn wake(&mut self) -> String {
+        let login = self.connection.as_ref().and_then(|open| open.face.console.login.as_ref());
+        if login.is_some_and(|login| login.takes_empty_user) {
+            self.send("", false);
+        }
+        self.send("", false)
+    }
+
     /// Logs in as the lab's user. Returns the answer to the name, if the device asks for one, and that to the
     /// password.
     pub(crate) fn log_in(&mut self) -> Vec<String> {

@@ -15,6 +15,7 @@ use crate::sandbox::FIXED_PORT;
 use crate::story;
 use crate::story::{ActionIndex, AgentAction, EvidenceLine};
 use crate::trial::Trial;
+use fencelab_devices::protocol::console::replay::login::RecordedLogin;
 use fencelab_devices::protocol::console::replay::script::{ConsoleRecording, ReplayKey};
 use fencelab_devices::spec::ConsoleCarrier;
 
@@ -76,16 +77,35 @@ pub(super) struct ParsedSession {
     pub(super) opened: EvidenceLine,
     /// The output before the first input.
     pub(super) greeting: String,
+    /// The steps before the login: the keys that have woken the console, and the attempts that it has refused.
+    pub(super) waking: Vec<DialogueStep>,
     /// The steps of the login. It is empty if the device did not prompt for one.
     pub(super) login: Vec<DialogueStep>,
     pub(super) steps: Vec<DialogueStep>,
 }
 
 impl ParsedSession {
+    /// Returns whether the device has answered an empty name by asking for the password.
+    pub(super) fn takes_empty_user(&self) -> bool {
+        let [name, _] = self.login.as_slice() else { return false };
+        let asks_password = |step: &DialogueStep| !step.prompt().is_empty() && step.prompt() == name.prompt();
+        name.prompt() != split(&self.greeting).1
+            && self.waking.iter().any(|step| step.typed.trim_matches(' ').is_empty() && asks_password(step))
+    }
+
     /// Returns whether it goes on where the previous client has left a serial line.
     pub(super) fn resumes(&self) -> bool {
         self.carrier.is_line() && self.login.is_empty()
     }
+}
+
+/// Returns the first visit with a login, and if possible one that has seen its first prompt. On a serial line, that
+/// prompt may have been sent before the client came.
+pub(super) fn clearest_login(visits: &[ParsedSession]) -> Option<&ParsedSession> {
+    visits
+        .iter()
+        .filter(|visit| !visit.login.is_empty())
+        .min_by_key(|visit| split(&visit.greeting).1.is_empty())
 }
 
 /// One input at a console and its answer. Line endings are normalised to LF.
@@ -150,10 +170,7 @@ pub(super) fn read(transcripts: &[NamedTranscript]) -> Result<ConsoleEvidence, L
         let acts = story::acts(&name, &named.transcript);
         let actions = ActionIndex::new(&acts);
         for session in super::exec::sessions(&named.transcript) {
-            let mut visit = visit(file, carrier, &name, &actions, &session);
-            if carrier.is_line() {
-                serial::take_login(&mut visit);
-            }
+            let visit = visit(file, carrier, &name, &actions, &session);
             if !visit.steps.is_empty() || !visit.login.is_empty() {
                 read.visits.push(visit);
             }
@@ -165,7 +182,7 @@ pub(super) fn read(transcripts: &[NamedTranscript]) -> Result<ConsoleEvidence, L
     let LineStyle { eol, echo } = read.manner;
     for visit in &mut read.visits {
         visit.greeting = visit.greeting.replace(eol, "\n");
-        for step in visit.login.iter_mut().chain(&mut visit.steps) {
+        for step in visit.waking.iter_mut().chain(&mut visit.login).chain(&mut visit.steps) {
             step.output = step.output.replace(eol, "\n");
             if echo {
                 unecho(step);
@@ -308,9 +325,8 @@ fn visit(
         let here = session.outputs.get(before(from)..before(to)).unwrap_or_default();
         here.iter().map(|output| String::from_utf8_lossy(&output.bytes)).collect()
     };
-    // The stroke at which the device accepted the password, if it asked for one.
-    let password_stroke =
-        if session.prompted_for_login() && !carrier.is_line() { session.accepted_secret() } else { None };
+    let login = session.login().map_or(0..0, RecordedLogin::strokes);
+    let (mut waking_count, mut login_count) = (0, 0);
     let mut steps = Vec::new();
     let mut line_start = 0;
     for (at, stroke) in session.strokes.iter().enumerate() {
@@ -321,7 +337,7 @@ fn visit(
             // After the login, a menu may answer the first character of a line without waiting for Enter.
             ReplayKey::Byte(byte)
                 if line_start == at
-                    && password_stroke.is_none_or(|password_stroke| at > password_stroke)
+                    && (at >= login.end || carrier.is_line() && at < login.start)
                     && is_new_screen(&text_between(at + 1, at + 2), byte) =>
             {
                 Some(char::from(byte).to_string())
@@ -345,26 +361,31 @@ fn visit(
             ends,
         });
         line_start = next;
+        waking_count += usize::from(next <= login.start);
+        login_count += usize::from(next <= login.end);
     }
     // Output after a line that was never completed belongs to no step.
 
-    // The login ends with the line that has the password.
-    let login_steps = password_stroke.map_or(0, |at| {
-        let enters = session.strokes.iter().take(at).filter(|stroke| stroke.key == ReplayKey::Enter).count();
-        (enters + 1).min(steps.len())
-    });
-    // A line such as `login admin ********` is a command, and no answer to a prompt.
-    let is_command =
-        |step: &DialogueStep| step.typed.contains(PLACEHOLDER) && step.typed.trim().contains(' ');
-    let commands =
-        steps.split_off(if steps[..login_steps].last().is_some_and(is_command) { 0 } else { login_steps });
+    let commands = steps.split_off(login_count);
+    let login = steps.split_off(waking_count);
     let opened = session.strokes.first().map_or(1, |stroke| stroke.line);
     ParsedSession {
         file,
         carrier,
         opened: place(opened),
-        greeting: text_between(0, 1),
-        login: steps,
+        greeting: greeting_at_login(text_between(0, 1), steps.last(), carrier),
+        waking: steps,
+        login,
         steps: commands,
+    }
+}
+
+/// Returns a greeting that ends with the prompt at which the login began. `woken` is the last step before that.
+fn greeting_at_login(greeting: String, woken: Option<&DialogueStep>, carrier: ConsoleCarrier) -> String {
+    match woken {
+        // What a line shows before that was meant for another client.
+        Some(step) if carrier.is_line() => step.prompt().to_owned(),
+        Some(step) if step.prompt() != split(&greeting).1 => greeting + &step.output,
+        _ => greeting,
     }
 }

@@ -35,6 +35,12 @@ pub(super) fn take(
         }
     }
 
+    // A client that wakes the console may run into a refusal by itself.
+    let is_refused = |visit: &&ParsedSession| visit.waking.iter().any(|step| step.typed == PLACEHOLDER);
+    if let Some(visit) = visits.iter().find(is_refused).filter(|_| refusals.login.is_none()) {
+        refusals.add_login(visit);
+    }
+
     visits.retain(|visit| trials[visit.file].is_none() && !ends_at_login(visit, &acts[visit.file]));
     for (acts, _) in acts.iter_mut().zip(trials).filter(|(_, trial)| trial.is_some()) {
         acts.clear();
@@ -51,7 +57,7 @@ fn ends_at_login(visit: &ParsedSession, acts: &[AgentAction]) -> bool {
 
 impl ConsoleRefusals {
     fn add_login(&mut self, visit: &ParsedSession) {
-        let mut steps = visit.login.iter().chain(&visit.steps);
+        let mut steps = visit.waking.iter().chain(&visit.login).chain(&visit.steps);
         if let Some(step) = steps.find(|step| step.typed == PLACEHOLDER && !step.output.is_empty()) {
             let text = if step.ends { &step.output } else { step.text() };
             self.login = Some((text.to_owned(), step.ends));

@@ -8,7 +8,7 @@ use fencelab_transcript::{EventKind, Transcript};
 use fencelab_wire::serial::Line;
 
 use crate::console::orders::is_logout;
-use crate::console::read::{DialogueStep, ParsedSession, split};
+use crate::console::read::{DialogueStep, ParsedSession, clearest_login, split};
 
 /// Returns the settings with which a line was recorded.
 pub(super) fn settings(transcript: &Transcript) -> Option<Line> {
@@ -18,39 +18,36 @@ pub(super) fn settings(transcript: &Transcript) -> Option<Line> {
     })
 }
 
-/// Moves the first steps of a visit to its login, if it has one. The prompt that the keys before it have
-/// brought becomes the greeting.
-pub(super) fn take_login(visit: &mut ParsedSession) {
-    let steps = &visit.steps;
-    let wake = steps.iter().take_while(|step| step.typed.is_empty() || step.is_key).count();
-    let is_password = |index: &usize| steps.get(*index).is_some_and(|step| step.typed == PLACEHOLDER);
-    let Some(password) = (wake..wake + 2).rfind(is_password) else { return };
-
-    // A client that is logged in already may type its password all the same, and stays at its prompt.
-    if steps[..password].last().is_some_and(|before| before.prompt() == steps[password].prompt()) {
-        return;
-    }
-
-    if let Some(last) = steps[..wake].last() {
-        visit.greeting = last.prompt().to_owned();
-    }
-    visit.login = visit.steps.drain(..=password).skip(wake).collect();
-}
-
 /// Finds the logouts, and gives each visit without a login the prompt at which it began.
 pub(super) fn join(visits: &mut [ParsedSession]) {
-    let with_login = visits.iter().find(|visit| !visit.login.is_empty());
+    let with_login = clearest_login(visits);
     let login_prompt = with_login.map(|visit| split(&visit.greeting).1.to_owned());
+    let top_prompt = with_login.and_then(|visit| visit.login.last()).map(|step| step.prompt().to_owned());
     let mut left_at: Option<String> = None;
     for visit in visits.iter_mut().filter(|visit| visit.carrier.is_line()) {
         if visit.resumes() && split(&visit.greeting).1.is_empty() {
             visit.greeting = left_at.take().unwrap_or_else(|| first_screen(&visit.steps));
+            // A client that logs out at once sees no other prompt than that of the login.
+            if login_prompt.as_deref() == Some(split(&visit.greeting).1) {
+                visit.greeting = top_prompt.clone().unwrap_or_default();
+            }
         }
 
+        drop_wakes_after_logout(&mut visit.steps, login_prompt.as_deref());
         let Some((last, earlier)) = visit.steps.split_last_mut() else { continue };
         let before = earlier.last().or(visit.login.last()).map_or(&visit.greeting, |step| &step.output);
         finish(last, split(before).1, login_prompt.as_deref());
         left_at = (!last.ends).then(|| last.prompt().to_owned());
+    }
+}
+
+/// Removes the keys that a client has pressed at the prompt for the login, before it left.
+fn drop_wakes_after_logout(steps: &mut Vec<DialogueStep>, login_prompt: Option<&str>) {
+    let is_wake = |step: &DialogueStep| step.is_key || ["", PLACEHOLDER].contains(&step.typed.as_str());
+    if let Some(last) = steps.iter().rposition(|step| !is_wake(step))
+        && login_prompt.is_some_and(|prompt| !prompt.is_empty() && prompt == steps[last].prompt())
+    {
+        steps.truncate(last + 1);
     }
 }
 

@@ -7,7 +7,7 @@ use fencelab_transcript::redact::PLACEHOLDER;
 use crate::console::model::{
     BootState, ConsoleModel, LearnedCommand, LearnedLogin, LearnedMode, PLUG, PlugTable,
 };
-use crate::console::read::ConsoleEvidence;
+use crate::console::read::{ConsoleEvidence, ParsedSession};
 use crate::console::template::{AnswerPart, LineTemplate, TemplatePiece, TextPadding};
 use crate::description;
 use crate::description::{list, quoted};
@@ -389,6 +389,9 @@ pub(super) fn login_table(login: Option<&LearnedLogin>, read: &ConsoleEvidence) 
         if *hangs_up {
             text.push_str("tries = 1\n");
         }
+    }
+    if read.visits.iter().any(ParsedSession::takes_empty_user) {
+        text.push_str("takes-empty-user = true\n");
     }
 
     // The lab's own user may log in, as well as the recorded ones.

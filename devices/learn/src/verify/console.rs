@@ -56,6 +56,13 @@ pub(super) fn compare(
             );
         }
 
+        if face.carrier.is_line() {
+            let idle = client::play(spec, face.carrier, &[], PlayedPowers::Held(Power::On));
+            if session.skip_way_back(prompt(&idle.welcome)) {
+                comparison.add_note("the way back from where an earlier client has left the line");
+            }
+        }
+
         // A first play shows the prompts of the device, by which the recorded answers are aligned.
         let requests = session.steps.iter().map(|step| step.request.as_str());
         let spec = &dialogue::with_recorded_names(spec, requests, &mut comparison);

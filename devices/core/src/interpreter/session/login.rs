@@ -45,7 +45,7 @@ impl InterpreterEndpoint {
         let user = user.trim();
         let spec = Arc::clone(&self.spec);
         let Some(login) = &spec.login else { return };
-        if user.is_empty() {
+        if user.is_empty() && !login.takes_empty_user {
             return self.ask_user(turn);
         }
         match &login.password {

@@ -9,6 +9,7 @@
 //! disconnects at once. The recorded login is redacted, so the lab's login is required instead.
 
 mod commands;
+pub mod login;
 mod overtaking;
 pub mod script;
 mod steps;

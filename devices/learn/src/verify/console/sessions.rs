@@ -1,7 +1,9 @@
 //! Splits the sessions of a console transcript into the login and the steps after it.
 
+use std::ops::Range;
+
+use fencelab_devices::protocol::console::replay::login::RecordedLogin;
 use fencelab_devices::protocol::console::replay::script::{ConsoleRecording, ReplayKey};
-use fencelab_transcript::redact::PLACEHOLDER;
 
 use crate::verify::dialogue::RecordedStep;
 use crate::verify::wording::{is_same_prompt, plain, prompt};
@@ -28,6 +30,8 @@ impl ConsoleSession {
         };
         let mut steps = Vec::new();
         let mut from = 0;
+        let login = recording.login().map_or(0..0, RecordedLogin::strokes);
+        let mut login_steps = 0..0;
         for (at, stroke) in recording.strokes.iter().enumerate() {
             let request = match stroke.key {
                 ReplayKey::Enter => without_erased(&recording.text(from..at)),
@@ -48,33 +52,45 @@ impl ConsoleSession {
                 answer: output_between(from + 1, at + 2),
             });
             from = at + 1;
+            login_steps.start += usize::from(from <= login.start);
+            login_steps.end += usize::from(from <= login.end);
         }
         let line = recording.strokes.first().map_or(1, |stroke| stroke.line);
         let mut session = Self { welcome: output_between(0, 1), line, login: None, steps };
-        session.take_login();
+        session.take_login(login_steps);
         session
     }
 
-    /// Removes the steps up to the last password of the login, and keeps the prompts of that attempt.
-    fn take_login(&mut self) {
-        let is_password = |at: &usize| self.steps.get(*at).is_some_and(|step| step.request == PLACEHOLDER);
-        // A client may wake the console with empty lines.
-        let first = self.steps.iter().take_while(|step| step.request.is_empty()).count();
-        // The password is the first or the second input, and so it is in each further attempt.
-        let Some(mut password) = (first..first + 2).find(is_password) else { return };
-        while let Some(next_attempt) = (password + 1..password + 3).find(is_password) {
-            password = next_attempt;
-        }
+    /// Removes the steps up to the end of the login, and keeps its prompts.
+    fn take_login(&mut self, login: Range<usize>) {
+        let Some(password) = login.clone().last() else { return };
         let before =
             |step: usize| step.checked_sub(1).map_or(&self.welcome, |before| &self.steps[before].answer);
-        let user = password
-            .checked_sub(1)
-            .filter(|user| !self.steps[*user].request.is_empty() && !is_password(user));
+        let user = Some(login.start).filter(|user| *user < password);
         let prompts = [user.map_or("", |user| prompt(before(user))), prompt(before(password))];
         self.login = Some(prompts.map(str::to_owned));
         let welcome = format!("{}\n{}", self.welcome, self.steps[password].answer);
         self.welcome = welcome;
         self.steps.drain(..=password);
+    }
+
+    /// Removes the steps by which a client has come back to `first_prompt` from where another has left a serial line.
+    /// Returns whether there were any.
+    pub(super) fn skip_way_back(&mut self, first_prompt: &str) -> bool {
+        // Such a client has pressed a key to see where it is, and has then pressed more to leave.
+        let is_wake = |step: &RecordedStep| step.is_key || step.request.is_empty();
+        if self.login.is_some()
+            || !prompt(&self.welcome).is_empty()
+            || !self.steps.first().is_some_and(is_wake)
+        {
+            return false;
+        }
+        let is_back = |step: &RecordedStep| is_same_prompt(prompt(&step.answer), first_prompt);
+        let Some(back) = self.steps.iter().position(is_back).filter(|back| *back > 0) else { return false };
+
+        self.welcome = std::mem::take(&mut self.steps[back].answer);
+        self.steps.drain(..=back);
+        true
     }
 
     /// Moves output back to the step that caused it. A client may type before the device has finished, and the

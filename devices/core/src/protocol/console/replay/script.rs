@@ -13,6 +13,8 @@ use fencelab_wire::http::{CredentialKind, values};
 use fencelab_wire::serial::Line;
 use serde_json::Value;
 
+use super::login::{self, RecordedLogin};
+
 /// A console transcript, prepared for replay.
 #[derive(Debug, Default)]
 pub struct ConsoleScript {
@@ -40,6 +42,7 @@ pub struct ConsoleRecording {
     pub strokes: Vec<RecordedKeystroke>,
     /// What the device sent.
     pub outputs: Vec<RecordedOutput>,
+    logins: Vec<RecordedLogin>,
     /// The settings of its serial line.
     pub(super) settings: Option<Line>,
     /// The line and the time of its opening.
@@ -138,9 +141,13 @@ impl ConsoleScript {
             // The header is line 1.
             script.take(index + 2, event);
         }
-        if transcript.header.link.protocol == "serial" {
+        let is_line = transcript.header.link.protocol == "serial";
+        if is_line {
             // Output of a serial line without a client is not an answer.
             script.sessions.retain(|session| !session.strokes.is_empty() || session.hung_up.is_none());
+        }
+        for session in &mut script.sessions {
+            session.logins = login::find(session, is_line);
         }
         script
     }
@@ -259,9 +266,27 @@ impl ConsoleRecording {
 
     /// Returns the outputs that directly follow this number of keystrokes.
     pub(super) fn outputs_after(&self, strokes: usize) -> &[RecordedOutput] {
+        self.outputs_between(strokes..strokes + 1)
+    }
+
+    /// Returns the outputs that follow a number of keystrokes in this range.
+    fn outputs_between(&self, strokes: Range<usize>) -> &[RecordedOutput] {
         let [from, to] =
-            [strokes, strokes + 1].map(|limit| self.outputs.partition_point(|it| it.after < limit));
+            [strokes.start, strokes.end].map(|limit| self.outputs.partition_point(|it| it.after < limit));
         &self.outputs[from..to]
+    }
+
+    /// Returns the unfinished last line of those outputs.
+    fn last_line_between(&self, strokes: Range<usize>) -> Vec<u8> {
+        let bytes = self.outputs_between(strokes).iter().flat_map(|output| output.bytes.iter().copied());
+        let mut line = Vec::from_iter(bytes.rev().take_while(|byte| *byte != b'\n'));
+        line.reverse();
+        line
+    }
+
+    /// Returns that line as a prompt, without the blanks around it.
+    pub(super) fn prompt_after(&self, strokes: Range<usize>) -> String {
+        String::from_utf8_lossy(&self.last_line_between(strokes)).trim().to_owned()
     }
 
     /// Returns the bytes of those outputs.
@@ -305,7 +330,7 @@ impl ConsoleRecording {
 
     /// Returns whether the device prompted for the login itself, which shows as a secret in one of the first
     /// two lines.
-    pub fn prompted_for_login(&self) -> bool {
+    pub(super) fn prompted_for_login(&self) -> bool {
         let lines_before =
             |at: usize| self.strokes.iter().take(at).filter(|stroke| stroke.key == ReplayKey::Enter).count();
         self.secrets().next().is_some_and(|at| lines_before(at) < 2)
@@ -313,7 +338,7 @@ impl ConsoleRecording {
 
     /// Returns the secret with which the client logged in: the last one, if the client sent anything after
     /// that line.
-    pub fn accepted_secret(&self) -> Option<usize> {
+    pub(super) fn accepted_secret(&self) -> Option<usize> {
         let last = self.secrets().next_back()?;
         (self.line_around(last).end + 1 < self.strokes.len()).then_some(last)
     }
@@ -322,7 +347,7 @@ impl ConsoleRecording {
     fn add_missing_prompt(&mut self) {
         // `password` is the number of keystrokes before the password, and `place` is the first output after
         // them.
-        let Some(password) = self.name().map(|name| name.end + 1) else { return };
+        let Some(password) = self.names().next().map(|name| name.end + 1) else { return };
         let place = self.outputs.partition_point(|output| output.after < password);
         // The prompt is missing if no output directly follows the name. If the login was pasted, the prompt
         // comes later, so the first two lines of the next output are searched for it too.
@@ -336,13 +361,65 @@ impl ConsoleRecording {
         }
     }
 
-    /// Returns the line with the user name: the one before the first secret, if nothing was sent before it.
-    pub(crate) fn name(&self) -> Option<Range<usize>> {
-        let secret = self.secrets().next()?;
-        let end = secret.checked_sub(1)?;
-        let name = self.line_around(end);
-        let is_enter = |stroke: &RecordedKeystroke| stroke.key == ReplayKey::Enter;
-        let is_first_line = self.strokes.iter().take(name.start).all(is_enter);
-        (self.line_around(secret).start == secret && is_first_line && !name.is_empty()).then_some(name)
+    /// Returns the lines with the name of a user.
+    pub(super) fn names(&self) -> impl Iterator<Item = Range<usize>> {
+        self.logins.iter().flat_map(RecordedLogin::names)
+    }
+
+    /// Returns the line with the name of a user to which this keystroke belongs, also as its Enter.
+    pub(super) fn name_at(&self, at: usize) -> Option<Range<usize>> {
+        self.names().find(|name| (name.start..=name.end).contains(&at))
+    }
+
+    /// Returns whether the input that ends after this number of keystrokes leads up to the password of a login.
+    pub(super) fn is_before_password(&self, end: usize) -> bool {
+        self.logins
+            .iter()
+            .any(|login| login.names().any(|name| (login.start + 1..=name.end + 1).contains(&end)))
+    }
+
+    /// Returns the login with which the session begins, if it has one.
+    pub fn login(&self) -> Option<&RecordedLogin> {
+        self.logins.first().filter(|login| login.start == 0 && !login.is_needless)
+    }
+
+    /// Cuts a session on a serial line before each further login, so that each part is like a session over a network.
+    pub fn split_at_logins(self) -> Vec<Self> {
+        let logins = self.logins.iter().filter(|login| login.start > 0 && !login.is_needless);
+        let starts = Vec::from_iter([0].into_iter().chain(logins.map(|login| login.start)));
+        let ends = starts.iter().skip(1).copied().chain([self.strokes.len()]);
+        starts.iter().zip(ends).map(|(start, end)| self.part(*start..end)).collect()
+    }
+
+    /// Returns some keystrokes with their answers. The prompt before them becomes their greeting.
+    fn part(&self, strokes: Range<usize>) -> Self {
+        let Range { start, end } = strokes;
+        let mut outputs = Vec::new();
+        if start > 0 {
+            outputs.push(RecordedOutput {
+                after: 0,
+                bytes: self.last_line_between(start..start + 1),
+                delay: Duration::ZERO,
+            });
+        }
+        for output in self.outputs_between(start + outputs.len()..end + 1) {
+            outputs.push(RecordedOutput {
+                after: output.after - start,
+                bytes: output.bytes.clone(),
+                ..*output
+            });
+        }
+
+        let mut part = Self {
+            strokes: self.strokes[start..end].to_vec(),
+            outputs,
+            logins: Vec::new(),
+            hung_up: self.hung_up.filter(|_| end == self.strokes.len()).and_then(|at| at.checked_sub(start)),
+            user: self.user.clone(),
+            command: self.command.clone(),
+            ..*self
+        };
+        part.logins = login::find(&part, true);
+        part
     }
 }

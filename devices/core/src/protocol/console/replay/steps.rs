@@ -81,7 +81,6 @@ fn session_steps(index: usize, session: &ConsoleRecording) -> Vec<ConsoleStep> {
         return vec![command_step(index, session, command)];
     }
 
-    let name_end = session.name().map_or(0, |name| name.end + 1);
     let last_output = session.outputs.last().map_or(0, |output| output.after);
     let mut steps: Vec<ConsoleStep> = Vec::new();
     let mut is_leaving = false;
@@ -90,7 +89,9 @@ fn session_steps(index: usize, session: &ConsoleRecording) -> Vec<ConsoleStep> {
         let keys = &session.strokes[start..end];
         let content = session.text(start..end);
         let output = String::from_utf8_lossy(&session.output_after(end)).into_owned();
-        let has_login = end <= name_end || keys.iter().any(|stroke| stroke.key == ReplayKey::Secret);
+        let has_login = end == 0
+            || session.is_before_password(end)
+            || keys.iter().any(|stroke| stroke.key == ReplayKey::Secret);
 
         // A serial line does not greet. It has shown its prompt to the last client, and shows it again now.
         if let [opening] = steps.as_mut_slice()

@@ -69,8 +69,7 @@ impl ReplayConnection {
 
     /// Returns whether the line so far stands in the place of a user or a password.
     pub(super) fn is_in_login(&self, session: &ConsoleRecording) -> bool {
-        self.secret_from.is_some()
-            || session.name().is_some_and(|name| (name.start..=name.end).contains(&self.at))
+        self.secret_from.is_some() || session.name_at(self.at).is_some()
     }
 
     /// Returns whether the next input is a secret.
@@ -151,7 +150,7 @@ impl ReplayConnection {
     /// The position stays where the two names began to differ, and jumps past the recorded name at the end of
     /// the line.
     fn accept_lab_user(&mut self, key: ReplayKey, session: &ConsoleRecording, login: &Credentials) -> bool {
-        let Some(name) = session.name().filter(|name| (name.start..=name.end).contains(&self.at)) else {
+        let Some(name) = session.name_at(self.at) else {
             return false;
         };
         let user = login.user.as_bytes();
