@@ -105,6 +105,15 @@ impl LearnedDevice {
     /// # Errors
     /// The folder cannot be written. It is then unchanged.
     pub fn replace(&self, folder: &Path, transcripts: &[NamedTranscript]) -> io::Result<()> {
+        self.with_files(transcripts, |files| fencelab_base::atomic::write_folder(folder, files))
+    }
+
+    /// Calls `take` with the name and the content of each file of the device's folder.
+    pub(crate) fn with_files<T>(
+        &self,
+        transcripts: &[NamedTranscript],
+        take: impl FnOnce(&[(&str, &[u8])]) -> T,
+    ) -> T {
         let texts: Vec<String> = transcripts.iter().map(|named| named.transcript.canonical()).collect();
         let names = transcripts.iter().map(|named| evidence_name(&named.name));
         let mut files: Vec<(&str, &[u8])> = names.zip(texts.iter().map(String::as_bytes)).collect();
@@ -112,7 +121,7 @@ impl LearnedDevice {
             files.push((name, recorded.as_bytes()));
         }
         files.push((DESCRIPTION, self.toml.as_bytes()));
-        fencelab_base::atomic::write_folder(folder, &files)
+        take(&files)
     }
 }
 

@@ -33,6 +33,7 @@ pub(crate) use self::answer::for_plug;
 pub(crate) use self::audit::audit;
 use self::login::LearntLogin;
 use self::model::HttpModel;
+pub(crate) use self::page::without_handlers;
 use self::proof::ProofHints;
 use self::refusals::{Refusals, Trial};
 use self::write::RecordedService;
@@ -62,7 +63,7 @@ const FINAL_STATUSES: std::ops::Range<u16> = 200..600;
 
 /// Returns whether an exchange is one of a browser that tells nothing about the device: an image, a style or a program, an answer
 /// that refers to the browser's cache, or the start of another protocol.
-fn is_page_part(exchange: &ParsedExchange) -> bool {
+pub(crate) fn is_page_part(exchange: &ParsedExchange) -> bool {
     let answer = &exchange.response;
     let kind = answer.headers.get("content-type").unwrap_or_default().to_ascii_lowercase();
     let is_static = ["image/", "font", "text/css"].iter().any(|part| kind.contains(part))

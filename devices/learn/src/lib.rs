@@ -24,6 +24,7 @@ mod dialogue;
 mod difference;
 mod error;
 mod escape;
+mod evidence;
 mod follow;
 mod http;
 mod ipmi;
@@ -54,6 +55,7 @@ pub use device::{
 };
 pub use difference::AnswerDifference;
 pub use error::LearnError;
+pub use evidence::EvidenceFit;
 pub use note::{Certainty, LearnNote};
 pub use renaming::{PlugNames, RENAMED_VARIANT};
 pub use story::EvidenceLine;
@@ -78,10 +80,11 @@ pub fn learn(transcripts: &[NamedTranscript], options: &LearnOptions) -> Result<
     let mut learned = best_draft(&answer_times::without_invented(transcripts), options)?;
     add_surroundings(&mut learned, transcripts);
     let is_missing = |plug: &&String| learned.spec.plant.plugs.iter().all(|(name, _)| name != *plug);
-    match options.plugs.iter().find(is_missing) {
-        Some(plug) => Err(LearnError::NoSuchPlug(plug.clone())),
-        None => Ok(learned),
+    if let Some(plug) = options.plugs.iter().find(is_missing) {
+        return Err(LearnError::NoSuchPlug(plug.clone()));
     }
+    learned.check_evidence(transcripts)?;
+    Ok(learned)
 }
 
 /// Adds what all drafts take over unchanged: the answer times, the call of the agent, and its sandbox.

@@ -107,8 +107,9 @@ pub(crate) fn run(args: LearnArgs) -> Result<ExitKind, VerbError> {
             learn::learn(&named, &options).map(|learned| ChosenDraft { learned, kind: DraftKind::Unproved })
         }
     };
-    let ChosenDraft { learned, kind } =
-        chosen.map_err(|error| VerbError::new(ExitKind::Input, with_commands(&error, &named)))?;
+    let ChosenDraft { learned, kind } = chosen
+        .and_then(|chosen| check_amended(chosen, &named))
+        .map_err(|error| VerbError::new(ExitKind::Input, with_commands(&error, &named)))?;
     learned
         .replace(&args.output, &named)
         .map_err(|error| anyhow!("cannot write {}: {error}", args.output.display()))
@@ -120,6 +121,18 @@ pub(crate) fn run(args: LearnArgs) -> Result<ExitKind, VerbError> {
     }
     report_proved(&args.output, &learned, kind, is_brief)?;
     Ok(ExitKind::Success)
+}
+
+/// Compares a draft with its recordings again if the experiments with its agent may have changed it.
+fn check_amended(mut chosen: ChosenDraft, named: &[NamedTranscript]) -> Result<ChosenDraft, LearnError> {
+    if chosen.kind == DraftKind::Unproved || !chosen.learned.spec.provenance.left_out.is_empty() {
+        return Ok(chosen);
+    }
+    chosen.learned.check_evidence(named)?;
+    if !chosen.learned.proof.serves() {
+        chosen.kind = DraftKind::Unproved;
+    }
+    Ok(chosen)
 }
 
 fn find_agent(path: &Path) -> Result<PathBuf, VerbError> {

@@ -75,7 +75,7 @@ impl<'s, 'a> PageLayout<'s, 'a> {
 }
 
 /// Returns a page without the scripts of its links, as in `onclick="confirm('Switch all OFF?')"`.
-pub(super) fn without_handlers(page: &str) -> String {
+pub(crate) fn without_handlers(page: &str) -> String {
     let mut parts = page.split("onclick=\"");
     let start = parts.next().into_iter();
     start.chain(parts.map(|part| part.split_once('"').map_or(part, |(_, rest)| rest))).collect()

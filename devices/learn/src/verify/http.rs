@@ -19,6 +19,7 @@ use super::wording::FixedWording;
 use crate::device::NamedTranscript;
 use crate::error::LearnError;
 use crate::http::exchange::{HttpRecording, HttpReplayClient, ParsedExchange};
+use crate::http::{is_page_part, without_handlers};
 
 pub(super) fn compare(
     spec: &Arc<DeviceSpec>,
@@ -28,6 +29,9 @@ pub(super) fn compare(
     let mut comparison = Comparison::default();
     let mut recording = HttpRecording::from_transcript(named);
     recording.exchanges.retain(|exchange| exchange.response.status != 401);
+    if spec.is_draft() {
+        recording.exchanges.retain(|exchange| !is_page_part(exchange));
+    }
     if recording.missing > 0 {
         comparison.add_note(format!("{} requests whose answer is missing or masked", recording.missing));
     }
@@ -110,7 +114,7 @@ fn compare_texts(
             at: exchange.at,
             request: fencelab_devices::protocol::http::line(&exchange.request),
             is_key: false,
-            answer: as_lines(&exchange.response),
+            answer: as_lines(spec, &exchange.response),
         })
         .collect();
     let requests = recorded.iter().map(|step| step.request.as_str());
@@ -122,7 +126,7 @@ fn compare_texts(
             let was_turning = dialogue::is_turning(&client.device);
             let answer = client.ask(exchange);
             let is_served = answer.as_ref().is_some_and(|answer| answer.status < 400);
-            let text = answer.as_ref().map_or_else(String::new, as_lines);
+            let text = answer.as_ref().map_or_else(String::new, |answer| as_lines(spec, answer));
             let is_unknown = !is_served && exchange.response.status < 400;
             let text = if is_unknown { String::new() } else { text };
             let status = exchange.response.status;
@@ -151,9 +155,13 @@ fn depends_on_site(status: u16) -> bool {
 }
 
 /// Returns an answer with one part of a page or a script on each line.
-fn as_lines(response: &Response) -> String {
+fn as_lines(spec: &DeviceSpec, response: &Response) -> String {
     let outcome = if response.status < 400 { "accepted" } else { "refused" };
-    let content =
-        String::from_utf8_lossy(&response.body).replace([',', '{', '}'], "\n").replace("><", ">\n<");
+    let mut content = String::from_utf8_lossy(&response.body).into_owned();
+    // A draft was learnt without the scripts of links, whose words for on and off are no states.
+    if spec.is_draft() {
+        content = without_handlers(&content);
+    }
+    let content = content.replace([',', '{', '}'], "\n").replace("><", ">\n<");
     format!("{outcome}\n{content}\n")
 }

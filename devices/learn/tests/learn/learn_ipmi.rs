@@ -163,3 +163,17 @@ fn a_recording_without_a_command_teaches_nothing() {
     let error = learn(&[record(&mut bench)], &LearnOptions::default()).unwrap_err();
     assert_eq!(error, LearnError::NoCommands { file: "bmc.jsonl".to_owned() });
 }
+
+#[test]
+fn a_draft_that_accepts_a_command_which_its_evidence_refuses_does_not_serve() {
+    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../transcripts/corpus/openipmi/ipmi_sim");
+    let recordings = ["power.jsonl", "script-fails.jsonl"].map(|name| NamedTranscript {
+        name: name.to_owned(),
+        transcript: Transcript::load(&folder.join(name)).unwrap(),
+    });
+
+    let learned = learn(&recordings, &LearnOptions::default()).unwrap();
+
+    let wrong = learned.proof.differences.iter().filter(|difference| difference.power);
+    assert_eq!(Vec::from_iter(wrong.map(|it| it.place.to_string())), ["script-fails.jsonl:48"]);
+}

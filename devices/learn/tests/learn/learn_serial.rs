@@ -1,7 +1,7 @@
 //! Tests of learning a console on a serial line, whose one session outlasts its clients.
 
-use fencelab_learn::NamedTranscript;
 use fencelab_learn::verify::verify_evidence;
+use fencelab_learn::{LearnedDevice, NamedTranscript};
 use fencelab_transcript::EventKind;
 
 use crate::learn_console::{learned, recording};
@@ -84,4 +84,102 @@ fn prompts_that_take_turns_have_the_same_commands() {
     for lines in [&["", "off 2", "list"][..], &["", "", "off 2", "list"]] {
         assert_eq!(last_answer(&draft, lines), "2: Off\n3: On\nRPC3>");
     }
+}
+
+/// The device takes Enter for an empty name. The recorder masks the next Enter, because it answers a prompt for a secret.
+const EMPTY_ATTEMPT: &[&str] = &["\n", "\nPassword: ", "********\n", "Sorry\nlogin: "];
+const LOGOUT: &[&str] = &["quit\n", "\nlogin: "];
+
+/// Learns from an off and an on that both begin and end in the same way. The draft must be ready, and must take the
+/// lab's login at its first prompt.
+fn learned_between(before: &[&[&str]], after: &[&[&str]]) -> LearnedDevice {
+    let recordings = [("off", OFF), ("on", ON)]
+        .map(|(action, turns)| visit(action, 0, &[before, &[turns], after].concat()));
+
+    let draft = learned(&recordings);
+
+    assert_eq!(draft.proof.differences, [], "{}", draft.toml);
+    assert_eq!(last_answer(&draft, &["lab", "fencelab"]), "Welcome\nRPC3>");
+    draft
+}
+
+#[test]
+fn enter_may_be_taken_for_an_empty_name() {
+    let draft = learned_between(&[EMPTY_ATTEMPT, &LOGIN[2..]], &[LOGOUT]);
+
+    assert_eq!(last_answer(&draft, &[""]), "Password: ");
+    assert_eq!(last_answer(&draft, &["", ""]), "Sorry\nlogin: ");
+}
+
+#[test]
+fn several_keys_may_wake_the_line() {
+    let draft = learned_between(&[&["\u{3}", "\nlogin: ", "\n", "\nlogin: "], LOGIN], &[LOGOUT]);
+
+    assert_eq!(last_answer(&draft, &[""]), "login: ");
+}
+
+#[test]
+fn a_client_may_log_in_for_each_command() {
+    let again = [EMPTY_ATTEMPT, &LOGIN[2..], &["list\n", "2: On\n3: Off\nRPC3>"], LOGOUT].concat();
+    let off = visit("off", 0, &[EMPTY_ATTEMPT, &LOGIN[2..], OFF, LOGOUT, &again]);
+
+    let draft = learned(&[off, visit("on", 0, &[EMPTY_ATTEMPT, &LOGIN[2..], ON, LOGOUT])]);
+
+    assert_eq!(draft.proof.differences, [], "{}", draft.toml);
+    assert_eq!(last_answer(&draft, &["lab", "fencelab", "quit", "lab", "fencelab"]), "Welcome\nRPC3>");
+}
+
+#[test]
+fn a_client_may_log_out_before_it_logs_in() {
+    learned_between(&[WAKE, LOGOUT, &LOGIN[2..]], &[]);
+    learned_between(&[LOGOUT, &LOGIN[2..]], &[]);
+}
+
+#[test]
+fn a_client_may_press_enter_after_its_logout() {
+    learned_between(&[LOGIN], &[LOGOUT, &LOGIN[..2]]);
+}
+
+#[test]
+fn a_command_with_a_password_is_no_further_attempt_to_log_in() {
+    let enable = ["enable\n", "Password: ", "********\n", "RPC3>"];
+
+    let draft = learned_between(&[LOGIN, &enable], &[LOGOUT]);
+
+    assert_eq!(last_answer(&draft, &["lab", "fencelab", "enable"]), "Password: ");
+}
+
+#[test]
+fn a_client_may_find_the_line_in_another_menu() {
+    let off = visit("off", 0, &[WAKE, OFF, &["setup\n", "Setup>"]]);
+    let on = visit("on", 0, &[&["\n", "Setup>", "back\n", "RPC3>"], ON]);
+
+    let draft = learned(&[off, on]);
+
+    assert_eq!(draft.proof.differences, [], "{}", draft.toml);
+}
+
+#[test]
+fn a_line_behind_a_port_server_may_be_woken() {
+    let mut recordings = [visit("off", 0, &[LOGIN, OFF]), visit("on", 0, &[LOGIN, ON])];
+    for named in &mut recordings {
+        named.transcript.header.link.protocol = "raw".to_owned();
+    }
+
+    let draft = learned(&recordings);
+
+    assert_eq!(draft.proof.differences, [], "{}", draft.toml);
+    assert_eq!(last_answer(&draft, &["lab", "fencelab"]), "Welcome\nRPC3>");
+}
+
+#[test]
+fn a_draft_that_a_test_would_refuse_does_not_serve() {
+    let recordings = without_login();
+    let mut draft = learned(&recordings);
+    draft.toml = draft.toml.replace("prompt = \"RPC3>\"", "prompt = \"Other#\"");
+
+    draft.check_evidence(&recordings).unwrap();
+
+    assert!(!draft.proof.serves());
+    assert_eq!(draft.proof.differences[0].request, "the prompt");
 }

@@ -5,10 +5,9 @@ use std::sync::Arc;
 use std::time::Instant;
 
 use fencelab_devices::DeviceSpec;
-use fencelab_learn::NamedTranscript;
-use fencelab_learn::verify::{Comparison, DifferenceWeight, WeightedDifference, verify_evidence};
+use fencelab_learn::EvidenceFit;
 
-use super::actions::{TRIAL, find_recorded_actions};
+use super::actions::find_recorded_actions;
 use crate::model::cell::{ReportCell, Verdict};
 use crate::model::suite::{RECORDING, Suite};
 use crate::model::untested::{UntestedPart, UntestedReason};
@@ -31,18 +30,13 @@ pub(crate) fn check_recordings(
         })
         .collect();
     let mut cells = Vec::new();
-    // A draft that leaves something out does not claim to answer all of its recordings. Its agent has proved the rest.
-    for spec in plan.devices.iter().filter(|spec| spec.provenance.left_out.is_empty()) {
+    for spec in &plan.devices {
         let mut checked = Vec::new();
         for name in &spec.evidence {
             if plan.stop.is_requested() {
                 return cells;
             }
-            // A wrong login leaves nothing to compare.
-            if spec.folder.transcript(name).is_ok_and(|it| it.header.extra.contains_key(TRIAL)) {
-                continue;
-            }
-            checked.push(CheckedEvidence::new(
+            checked.extend(CheckedEvidence::new(
                 spec,
                 name,
                 repeated.contains(&(spec.id.as_str(), name.clone())),
@@ -59,41 +53,30 @@ pub(crate) fn check_recordings(
 struct CheckedEvidence<'a> {
     name: &'a str,
     cell: ReportCell,
-    comparison: Result<Comparison, String>,
+    fit: EvidenceFit,
     /// Whether an agent repeats its actions.
     is_repeated: bool,
-    /// A draft need not have each detail, such as the moment of a change, where its agent shows that it works.
-    checks_details: bool,
 }
 
 impl<'a> CheckedEvidence<'a> {
-    fn new(spec: &Arc<DeviceSpec>, name: &'a str, is_repeated: bool) -> Self {
+    fn new(spec: &Arc<DeviceSpec>, name: &'a str, is_repeated: bool) -> Option<Self> {
         let begun = Instant::now();
+        let fit = EvidenceFit::of(spec, name)?;
         let mut cell = ReportCell::new(RECORDING, &spec.id, Suite::Regression, name);
-        let transcript = spec.folder.transcript(name).map_err(|error| error.to_string());
-        let comparison = transcript.and_then(|transcript| {
-            verify_evidence(spec, NamedTranscript { name: name.to_owned(), transcript })
-                .map_err(|error| error.to_string())
-        });
         cell.took = begun.elapsed();
-        Self { name, cell, comparison, is_repeated, checks_details: !spec.is_draft() || !is_repeated }
+        Some(Self { name, cell, fit, is_repeated })
     }
 
     fn shows_switching(&self) -> bool {
-        self.is_repeated || self.comparison.as_ref().is_ok_and(|comparison| comparison.switching > 0)
+        self.is_repeated || self.fit.comparison.as_ref().is_ok_and(|comparison| comparison.switching > 0)
     }
 
     /// Judges the transcript, and returns its cell. Returns `None` if it fits and an agent repeats it, because it has a cell then.
     ///
     /// Any difference from the description fails. A transcript without switching passes only if another one of the device shows it.
     fn into_cell(self, any_shows_switching: bool, troubles: &mut Vec<UntestedPart>) -> Option<ReportCell> {
-        let Self { name, mut cell, comparison, is_repeated, checks_details } = self;
-        let mut weights = vec![DifferenceWeight::Switching, DifferenceWeight::Identity];
-        weights.extend(checks_details.then_some(DifferenceWeight::Detail));
-        let differences: Vec<&WeightedDifference> = comparison
-            .iter()
-            .flat_map(|comparison| weights.iter().flat_map(|weight| comparison.of_weight(*weight)))
-            .collect();
+        let Self { name, mut cell, fit, is_repeated } = self;
+        let differences = fit.misfits();
         if let Some(first) = differences.first() {
             cell.cases = 1;
             cell.judged = 1;
@@ -108,7 +91,7 @@ impl<'a> CheckedEvidence<'a> {
             troubles.push(part.with_device(&cell.device).with_subject(name));
             return Some(cell);
         }
-        let why = match comparison {
+        let why = match fit.comparison {
             _ if is_repeated => return None,
             Ok(comparison)
                 if any_shows_switching
