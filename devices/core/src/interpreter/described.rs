@@ -102,6 +102,8 @@ pub struct ConsoleLogin {
     pub asks_over_ssh: bool,
     /// Whether an empty name leads to the prompt for the password, and not to that for the user again.
     pub takes_empty_user: bool,
+    /// Whether a new client does not see the first prompt, as on a serial line behind a port server.
+    pub waits_for_enter: bool,
     /// The users who may log in. `lab` stands for the lab's own user.
     pub users: Vec<String>,
 }

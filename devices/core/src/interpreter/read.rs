@@ -226,6 +226,7 @@ fn login(raw: &raw::RawConsoleLogin, reader: &mut TextReader<'_, '_>) -> Result<
         delay: time_or(raw.delay.as_ref(), Duration::ZERO, place)?,
         asks_over_ssh: raw.asks_over_ssh.unwrap_or(false),
         takes_empty_user: raw.takes_empty_user.unwrap_or(false),
+        waits_for_enter: raw.waits_for_enter.unwrap_or(false),
         users: raw.users.clone().unwrap_or_else(|| vec!["lab".to_owned()]),
     })
 }

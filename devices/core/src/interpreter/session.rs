@@ -124,6 +124,8 @@ impl InterpreterEndpoint {
         if self.spec.login.is_none() || !self.prompts_for_login() {
             turn.session.user = user.map(str::to_owned);
             self.enter(turn);
+        } else if self.spec.login.as_ref().is_some_and(|login| login.waits_for_enter) {
+            self.begin_login(turn);
         } else {
             self.ask_user(turn);
         }

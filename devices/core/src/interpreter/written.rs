@@ -128,6 +128,7 @@ pub(crate) struct RawConsoleLogin {
     pub(crate) delay: Option<SpannedText>,
     pub(crate) asks_over_ssh: Option<bool>,
     pub(crate) takes_empty_user: Option<bool>,
+    pub(crate) waits_for_enter: Option<bool>,
     pub(crate) users: Option<Vec<String>>,
 }
 

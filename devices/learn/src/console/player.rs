@@ -68,9 +68,14 @@ impl ConsolePlayer {
         Some(greeting)
     }
 
-    /// Presses Enter until a serial line shows its first prompt, and returns the last answer.
+    /// Presses Enter until the console shows its first prompt, unless it does so by itself. Returns the last answer.
     pub(crate) fn wake(&mut self) -> String {
-        let login = self.connection.as_ref().and_then(|open| open.face.console.login.as_ref());
+        let Some(open) = &self.connection else { return String::new() };
+        let login = open.face.console.login.as_ref().filter(|_| self.device.prompts_for_login(open.index));
+        if !open.face.carrier.is_line() && login.is_none_or(|login| !login.waits_for_enter) {
+            return String::new();
+        }
+
         if login.is_some_and(|login| login.takes_empty_user) {
             self.send("", false);
         }

@@ -92,7 +92,7 @@ impl ConsoleVerifier<'_> {
         self.player.wait_until(steps.first().map_or(start, |step| start + step.at));
         let Some(greeting) = self.player.connect(visit.carrier) else { return };
         let (eol, is_line) = (self.read.manner.eol, visit.carrier.is_line());
-        if !is_line {
+        if !is_line && !visit.waits_for_enter {
             let greeting = greeting.replace(eol, "\n");
             self.compare(&visit.opened, "a connection", &visit.greeting, &greeting, self.is_turning());
         }

@@ -75,10 +75,12 @@ pub(super) struct ParsedSession {
     pub(super) file: usize,
     pub(super) carrier: ConsoleCarrier,
     pub(super) opened: EvidenceLine,
-    /// The output before the first input.
+    /// The output before the first input. If the console was woken, it ends with the prompt that this has brought.
     pub(super) greeting: String,
     /// The steps before the login: the keys that have woken the console, and the attempts that it has refused.
     pub(super) waking: Vec<DialogueStep>,
+    /// Whether a console on the network has shown the first prompt of its login only after those steps.
+    pub(super) waits_for_enter: bool,
     /// The steps of the login. It is empty if the device did not prompt for one.
     pub(super) login: Vec<DialogueStep>,
     pub(super) steps: Vec<DialogueStep>,
@@ -368,24 +370,27 @@ fn visit(
 
     let commands = steps.split_off(login_count);
     let login = steps.split_off(waking_count);
+    let greeting = text_between(0, 1);
+    let waits_for_enter =
+        !carrier.is_line() && steps.last().is_some_and(|woken| woken.prompt() != split(&greeting).1);
+    let greeting = match steps.last() {
+        // What a line shows before it is woken was meant for another client.
+        Some(woken) if carrier.is_line() || greeting.is_empty() => woken.prompt().to_owned(),
+        Some(woken) if waits_for_enter => {
+            format!("{}\n{}", greeting.trim_end_matches(['\r', '\n']), woken.prompt())
+        }
+        _ => greeting,
+    };
+
     let opened = session.strokes.first().map_or(1, |stroke| stroke.line);
     ParsedSession {
         file,
         carrier,
         opened: place(opened),
-        greeting: greeting_at_login(text_between(0, 1), steps.last(), carrier),
+        greeting,
+        waits_for_enter,
         waking: steps,
         login,
         steps: commands,
-    }
-}
-
-/// Returns a greeting that ends with the prompt at which the login began. `woken` is the last step before that.
-fn greeting_at_login(greeting: String, woken: Option<&DialogueStep>, carrier: ConsoleCarrier) -> String {
-    match woken {
-        // What a line shows before that was meant for another client.
-        Some(step) if carrier.is_line() => step.prompt().to_owned(),
-        Some(step) if step.prompt() != split(&greeting).1 => greeting + &step.output,
-        _ => greeting,
     }
 }

@@ -7,7 +7,7 @@ use fencelab_transcript::redact::PLACEHOLDER;
 use crate::console::model::{
     BootState, ConsoleModel, LearnedCommand, LearnedLogin, LearnedMode, PLUG, PlugTable,
 };
-use crate::console::read::{ConsoleEvidence, ParsedSession};
+use crate::console::read::{ConsoleEvidence, ParsedSession, clearest_login};
 use crate::console::template::{AnswerPart, LineTemplate, TemplatePiece, TextPadding};
 use crate::description;
 use crate::description::{list, quoted};
@@ -392,6 +392,9 @@ pub(super) fn login_table(login: Option<&LearnedLogin>, read: &ConsoleEvidence) 
     }
     if read.visits.iter().any(ParsedSession::takes_empty_user) {
         text.push_str("takes-empty-user = true\n");
+    }
+    if clearest_login(&read.visits).is_some_and(|visit| visit.waits_for_enter) {
+        text.push_str("waits-for-enter = true\n");
     }
 
     // The lab's own user may log in, as well as the recorded ones.

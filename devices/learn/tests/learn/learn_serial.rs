@@ -1,5 +1,9 @@
 //! Tests of learning a console on a serial line, whose one session outlasts its clients.
 
+use std::net::SocketAddr;
+use std::time::Duration;
+
+use fencelab_devices::{Credentials, Device};
 use fencelab_learn::verify::verify_evidence;
 use fencelab_learn::{LearnedDevice, NamedTranscript};
 use fencelab_transcript::EventKind;
@@ -169,7 +173,11 @@ fn a_line_behind_a_port_server_may_be_woken() {
     let draft = learned(&recordings);
 
     assert_eq!(draft.proof.differences, [], "{}", draft.toml);
-    assert_eq!(last_answer(&draft, &["lab", "fencelab"]), "Welcome\nRPC3>");
+    assert_eq!(last_answer(&draft, &["", "lab", "fencelab"]), "Welcome\nRPC3>");
+
+    let mut device = Device::new(draft.spec, &Credentials::default(), 1);
+    device.connect(Duration::ZERO, 0, SocketAddr::from(([192, 0, 2, 1], 1)), None);
+    assert_eq!(device.take_output_for(Duration::from_secs(1), 0).len(), 0, "it is silent until it is woken");
 }
 
 #[test]

@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use crate::face::{Face as _, FaceContext, LoggedAnswer, RequestOutcome};
 use crate::fault::{FaultEffect, RequestKind};
+use crate::interpreter::described::ConsoleText;
 use crate::interpreter::session::line::{ConsoleSession, LoginStage};
 use crate::interpreter::session::{InterpreterEndpoint, SessionTurn};
 
@@ -27,17 +28,18 @@ impl InterpreterEndpoint {
 
     /// Sends the first login prompt, if there is one.
     pub(super) fn ask_user(&self, turn: &mut SessionTurn<'_, '_>) {
-        let Some(login) = &self.spec.login else { return };
-        match &login.user {
-            Some(text) => {
-                turn.session.stage = LoginStage::User;
-                self.send_text(Some(text), turn);
-            }
-            None => {
-                turn.session.stage = LoginStage::Password { user: self.credentials.user.clone() };
-                self.send_text(login.password.as_ref(), turn);
-            }
-        }
+        let prompt = self.begin_login(turn);
+        self.send_text(prompt, turn);
+    }
+
+    /// Lets the session wait for a login, and returns its first prompt.
+    pub(super) fn begin_login(&self, turn: &mut SessionTurn<'_, '_>) -> Option<&ConsoleText> {
+        let login = self.spec.login.as_ref()?;
+        turn.session.stage = match login.user {
+            Some(_) => LoginStage::User,
+            None => LoginStage::Password { user: self.credentials.user.clone() },
+        };
+        login.user.as_ref().or(login.password.as_ref())
     }
 
     pub(super) fn handle_user(&mut self, user: &str, turn: &mut SessionTurn<'_, '_>) {

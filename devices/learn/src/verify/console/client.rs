@@ -59,9 +59,7 @@ pub(super) fn play(
 
 fn log_in(client: &mut ConsolePlayer, carrier: ConsoleCarrier) -> PlayedSession {
     let mut welcome = plain(&client.connect(carrier).unwrap_or_default());
-    if carrier.is_line() {
-        append(&mut welcome, &client.wake());
-    }
+    append(&mut welcome, &client.wake());
 
     let mut prompts = Vec::new();
     for answer in client.log_in() {
