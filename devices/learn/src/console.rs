@@ -46,7 +46,7 @@ use crate::knowledge::{PlugEvidence, PowerKnowledge};
 use crate::note::{Certainty, LearnNote};
 use crate::story::ActionGoal;
 use fencelab_devices::Power;
-use fencelab_devices::protocol::console::replay::script::ConsoleScript;
+use fencelab_devices::replay::marks::plugs_at_start;
 use fencelab_devices::spec::DeviceSpec;
 
 /// Learns a device from console transcripts.
@@ -115,10 +115,8 @@ pub(crate) fn check(
             return Err(LearnError::Unspoken { device: spec.id.clone(), protocol });
         }
     }
-    let starts: Vec<KnownPowers> = transcripts
-        .iter()
-        .map(|named| ConsoleScript::from_transcript(&named.transcript).marks.plugs().into_iter().collect())
-        .collect();
+    let starts: Vec<KnownPowers> =
+        transcripts.iter().map(|named| plugs_at_start(&named.transcript).into_iter().collect()).collect();
     Ok(proof::prove(spec, &read, &starts))
 }
 
@@ -317,7 +315,7 @@ fn login(read: &ConsoleEvidence, notes: &mut Vec<LearnNote>) -> Option<LearnedLo
         let text = "a line has a password; the draft takes any there, and any word before it as the user";
         notes.push(LearnNote::new(Certainty::Unknown, "login", text).with_evidence([&line.place]));
     }
-    let Some(first) = with_login.first() else {
+    let Some(first) = read::clearest_login(&read.visits) else {
         let over_ssh = read.visits.iter().all(|visit| visit.carrier == fencelab_devices::ConsoleCarrier::Ssh);
         let text = if over_ssh {
             "SSH asked for the login; what the device itself would ask is not known"
