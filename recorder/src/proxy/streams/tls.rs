@@ -21,6 +21,8 @@ use super::web_proxy::WebRoute;
 
 /// The most bytes that are read at once, which is one TLS record.
 const READ_BYTES: usize = 16_384;
+/// Less than the shortest record with content, so that at most one ends within this many bytes.
+const STEP_BYTES: usize = 16;
 /// The time that each side has for its handshake.
 const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(20);
 /// In TLS 1.3, a device refuses a certificate only after the handshake. That is how long this may take.
@@ -111,6 +113,8 @@ async fn connect(
 struct TlsSide {
     socket: TcpStream,
     tls: Box<dyn TlsSession>,
+    /// What has been received and not yet decrypted.
+    encrypted: Vec<u8>,
     /// What has been decrypted and not yet read.
     plain: Vec<u8>,
     is_open: bool,
@@ -119,7 +123,7 @@ struct TlsSide {
 impl TlsSide {
     async fn handshake(socket: TcpStream, tls: Box<dyn TlsSession>) -> io::Result<Self> {
         socket.set_nodelay(true)?;
-        let mut side = Self { socket, tls, plain: Vec::new(), is_open: true };
+        let mut side = Self { socket, tls, encrypted: Vec::new(), plain: Vec::new(), is_open: true };
         let handshake = async {
             side.flush().await?;
             while side.tls.is_handshaking() {
@@ -134,12 +138,24 @@ impl TlsSide {
         timeout(HANDSHAKE_TIMEOUT, handshake).await?
     }
 
+    /// Stops after one record with content. Some clients of an iLO take each record for one document, so the relay must
+    /// not join them.
     async fn decrypt_more(&mut self) -> io::Result<()> {
-        let mut bytes = Vec::with_capacity(READ_BYTES);
-        if self.socket.read_buf(&mut bytes).await? == 0 {
+        self.encrypted.reserve(READ_BYTES);
+        if self.encrypted.is_empty() && self.socket.read_buf(&mut self.encrypted).await? == 0 {
             return Err(io::ErrorKind::UnexpectedEof.into());
         }
-        self.is_open = self.tls.receive(&bytes, &mut self.plain)?;
+
+        let known = self.plain.len();
+        let mut used = 0;
+        for step in self.encrypted.chunks(STEP_BYTES) {
+            used += step.len();
+            self.is_open = self.tls.receive(step, &mut self.plain)?;
+            if !self.is_open || self.plain.len() > known {
+                break;
+            }
+        }
+        self.encrypted.drain(..used);
         Ok(())
     }
 
@@ -171,5 +187,29 @@ impl HttpTransport for TlsSide {
         self.tls.close();
         let _ = self.flush().await;
         false
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use tokio::net::TcpListener;
+
+    use super::*;
+
+    #[tokio::test]
+    async fn records_that_arrive_together_are_received_one_by_one() {
+        let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let socket = TcpStream::connect(listener.local_addr().unwrap()).await.unwrap();
+        let (accepted, _) = listener.accept().await.unwrap();
+        let names = ["localhost".to_owned()];
+        let (near, far) = tokio::join!(connect(socket, None, None), accept(accepted, &names, false));
+        let ((mut near, _), mut far) = (near.unwrap(), far.unwrap());
+
+        far.tls.send(b"a").unwrap();
+        far.tls.send(b"b").unwrap();
+        far.flush().await.unwrap();
+
+        assert_eq!(near.receive().await, b"a");
+        assert_eq!(near.receive().await, b"b");
     }
 }
