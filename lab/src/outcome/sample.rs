@@ -43,6 +43,7 @@ pub(crate) fn finding(plugs: usize) -> Finding {
         workaround: None,
         workaround_option: None,
         asleep: false,
+        on_serial_line: false,
         symptom: Some(Symptom::FalseOff),
         conditions: vec![Condition::Misled],
         triggers: vec![Condition::Misled],

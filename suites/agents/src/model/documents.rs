@@ -1,16 +1,17 @@
 //! Finds the document that describes a fault for a device. A fault without one is merely possible there.
 
-use fencelab_devices::DeviceSpec;
 use fencelab_devices::fault::FaultKind;
 use fencelab_devices::rule::StateMeaning;
+use fencelab_devices::{ConsoleCarrier, DeviceSpec};
 
-const ANY: &[&str] = &[];
+/// All protocols but that of a serial line, which has no network.
+const OVER_IP: &[&str] = &[];
 const HTTP: &[&str] = &["http", "https", "redfish"];
 const TCP: &[&str] = &["http", "https", "redfish", "telnet", "ssh", "raw", "tls", "smapi", "virt", "xvm"];
 
 /// Each row has the names of faults, their protocols, and the document that describes them there.
 const DOCUMENTS: [(&[&str], &[&str], &str); 13] = [
-    (&["drop", "delay", "duplicate", "reorder"], ANY, "RFC 1122, 1.1.3: IP does not guarantee delivery"),
+    (&["drop", "delay", "duplicate", "reorder"], OVER_IP, "RFC 1122, 1.1.3: IP does not guarantee delivery"),
     (&["split", "split-word"], TCP, "RFC 9293, 3.7: TCP does not keep the boundaries of what was written"),
     (&["close"], TCP, "RFC 9293, 3.6: either side may close a connection"),
     (&["error"], &["ipmi"], "IPMI 2.0, table 5-2"),
@@ -51,15 +52,30 @@ pub(super) fn of_device(spec: &DeviceSpec) -> &str {
 
 fn of_protocol(fault: &str, protocol: &str) -> Option<&'static str> {
     let mut rows = DOCUMENTS.into_iter().filter(|(faults, ..)| faults.contains(&fault));
-    let (_, _, document) =
-        rows.find(|(_, protocols, _)| protocols.is_empty() || protocols.contains(&protocol))?;
+    let (_, _, document) = rows.find(|(_, protocols, _)| includes(protocols, protocol))?;
     Some(document)
+}
+
+fn includes(protocols: &[&str], protocol: &str) -> bool {
+    if protocols == OVER_IP {
+        protocol != ConsoleCarrier::Serial.name()
+    } else {
+        protocols.contains(&protocol)
+    }
 }
 
 #[cfg(test)]
 mod tests {
     use fencelab_devices::SourceBasis;
     use fencelab_devices::fault::CATALOGUE;
+
+    #[test]
+    fn no_document_about_ip_describes_a_serial_line() {
+        for fault in ["drop", "delay"] {
+            assert_eq!(super::of_protocol(fault, "serial"), None);
+            assert!(super::of_protocol(fault, "rfc2217").is_some());
+        }
+    }
 
     #[test]
     fn each_fault_with_a_document_is_a_documented_one() {

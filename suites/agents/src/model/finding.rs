@@ -183,6 +183,9 @@ pub struct Finding {
     /// Whether the machine of its case is paused, suspended or hibernated.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub asleep: bool,
+    /// Whether the device of its case is on a serial line, where some faults have another effect.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub on_serial_line: bool,
     /// How to confirm it, for an external agent on an emulated device.
     #[serde(skip)]
     pub repetition: Option<Repetition>,

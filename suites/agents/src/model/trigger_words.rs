@@ -53,6 +53,8 @@ impl Finding {
             (_, Some(FaultKind::DoneLate(_))) => "the device accepts the command but carries it out late",
             (_, Some(FaultKind::Flap(_))) => "the plug returns to its old state by itself",
             (_, Some(FaultKind::Refuse | FaultKind::OneSession)) => "the device refuses the login",
+            (_, Some(FaultKind::Close)) if self.on_serial_line => "the console restarts instead of answering",
+            (_, Some(FaultKind::Delay(_))) if self.on_serial_line => "a command or its answer is delayed",
             (_, Some(FaultKind::Close)) => "the device closes the connection",
             (_, Some(FaultKind::Empty | FaultKind::Short(0))) => "the answer is empty",
             (_, Some(FaultKind::Longer(_))) => "the answer has more content than was asked for",
@@ -117,6 +119,18 @@ mod tests {
         ] {
             let (fault, shape) = (fault.to_owned(), shape.to_owned());
             let finding = Finding { triggers: vec![trigger], fault, shape, ..Finding::for_test() };
+            assert_eq!(finding.describe_triggers(), expected);
+        }
+    }
+
+    #[test]
+    fn only_a_connection_is_closed() {
+        for (on_serial_line, expected) in [
+            (false, "if the device closes the connection"),
+            (true, "if the console restarts instead of answering"),
+        ] {
+            let (triggers, fault) = (vec![Condition::Silence], "close".to_owned());
+            let finding = Finding { triggers, fault, on_serial_line, ..Finding::for_test() };
             assert_eq!(finding.describe_triggers(), expected);
         }
     }
