@@ -3,6 +3,7 @@
 
 use std::fs::File;
 use std::io::{self, IsTerminal, Read, Seek, SeekFrom};
+use std::sync::mpsc::{self, Receiver, RecvTimeoutError};
 use std::time::{Duration, Instant};
 
 use fencelab_suites::{RunProgress, Suite};
@@ -22,6 +23,24 @@ const BAR_STEPS: u64 = 1000;
 
 /// With this layout, 100 columns leave 59 for the message, which is cut at its end.
 const BAR_TEMPLATE: &str = "{prefix:<12} [{bar:20}] {percent:>3}% {wide_msg}";
+
+/// Does work whose length is not known, and meanwhile prints lines that say for how long, and what it is `doing`.
+pub(crate) fn with_elapsed_time<T>(name: &str, doing: &str, work: impl FnOnce() -> T) -> T {
+    let print = |elapsed| eprintln!("{name} for {}: {doing}", format_duration(elapsed));
+    std::thread::scope(|scope| {
+        let (_working, ended) = mpsc::channel();
+        scope.spawn(move || repeat_until(&ended, LINE_INTERVAL, print));
+        work()
+    })
+}
+
+/// Calls `tick` with the elapsed time after each interval, until the sender is dropped.
+fn repeat_until(ended: &Receiver<()>, interval: Duration, mut tick: impl FnMut(Duration)) {
+    let start = Instant::now();
+    while ended.recv_timeout(interval) == Err(RecvTimeoutError::Timeout) {
+        tick(start.elapsed());
+    }
+}
 
 /// A part of a run that counts its own progress from 0.
 #[derive(Clone, Copy, Eq, PartialEq)]
@@ -330,5 +349,18 @@ mod tests {
         };
         assert_eq!([words(0.25, None), words(0.25, Some(7))], [", about 30 s left", ", 7 s left"]);
         assert_eq!([words(0.98, None), words(1.0, Some(0))], ["", ""]);
+    }
+
+    #[test]
+    fn lines_are_repeated_until_the_work_ends() {
+        let (working, ended) = mpsc::channel();
+        let (mut working, mut lines) = (Some(working), 0);
+
+        repeat_until(&ended, Duration::ZERO, |_| {
+            lines += 1;
+            working.take_if(|_| lines == 3);
+        });
+
+        assert_eq!(lines, 3);
     }
 }

@@ -7,6 +7,7 @@ use std::path::{Path, PathBuf};
 
 use anyhow::anyhow;
 use clap::Args;
+use fencelab_devices::ConsoleCarrier;
 use fencelab_devices::spec::PLUG_LIMIT;
 use fencelab_learn::{self as learn, LearnError, LearnOptions, NamedTranscript};
 use fencelab_suites::draft_choice::{ChosenDraft, DraftKind, learn_with_agent};
@@ -15,6 +16,9 @@ use self::report::{report, report_proved, report_refuted};
 use crate::exit::{ExitKind, OrExit, VerbError};
 use crate::input;
 use crate::network::NetworkArgs;
+use crate::progress::with_elapsed_time;
+use crate::scratch::ScratchFolder;
+use crate::signals;
 use crate::terminal::print_notice;
 
 const EXAMPLES: &str = "\
@@ -58,6 +62,9 @@ pub(crate) struct LearnArgs {
     /// With --agent, also show the differences that mislead no agent, such as those of an uptime.
     #[arg(long, requires = "agent")]
     verbose: bool,
+    /// End together with the parent process, which has this id.
+    #[arg(long, hide = true, value_name = "PID")]
+    parent: Option<u32>,
     #[command(flatten)]
     network: NetworkArgs,
 }
@@ -81,6 +88,9 @@ fn plug_range(text: &str) -> Result<PlugNames, String> {
 }
 
 pub(crate) fn run(args: LearnArgs) -> Result<ExitKind, VerbError> {
+    if let Some(parent) = args.parent {
+        signals::end_with_parent(parent)?;
+    }
     if !args.force && learn::holds_device(&args.output) {
         let folder = args.output.display();
         let words =
@@ -102,7 +112,13 @@ pub(crate) fn run(args: LearnArgs) -> Result<ExitKind, VerbError> {
 
     args.network.apply();
     let chosen = match &args.agent {
-        Some(agent) => learn_with_agent(&find_agent(agent)?, &named, &options),
+        Some(agent) => {
+            let agent = find_agent(agent)?;
+            let _scratch = ScratchFolder::start();
+            with_elapsed_time("learning", describe_trials(&named), || {
+                learn_with_agent(&agent, &named, &options)
+            })
+        }
         None => {
             learn::learn(&named, &options).map(|learned| ChosenDraft { learned, kind: DraftKind::Unproved })
         }
@@ -120,6 +136,13 @@ pub(crate) fn run(args: LearnArgs) -> Result<ExitKind, VerbError> {
         DraftKind::Refuted(flaw) => report_refuted(&args.output, &learned, &flaw, is_brief),
         DraftKind::Template | DraftKind::Table => report_proved(&args.output, &learned, &kind, is_brief),
     }
+}
+
+fn describe_trials(named: &[NamedTranscript]) -> &'static str {
+    if named.iter().any(|named| named.transcript.header.link.protocol == ConsoleCarrier::Serial.name()) {
+        return "the agent is tried on drafts, in real time because the device is on a serial line";
+    }
+    "the agent is tried on drafts"
 }
 
 fn find_agent(path: &Path) -> Result<PathBuf, VerbError> {

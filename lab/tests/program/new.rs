@@ -214,6 +214,25 @@ fn the_plug_is_restored_after_a_signal_to_the_whole_group() {
 }
 
 #[test]
+fn the_learner_ends_with_the_command() {
+    let site = Site::new();
+    site.run(AGREED).assert_success();
+
+    // The learner waits for the end of a recording, and `cat` for the end of the learner.
+    let script = format!(
+        "mkfifo output my/web/endless.jsonl
+         \"$0\" new --device 127.0.0.1:{} {AGREED} -- ./fence_web {USUAL} >output 2>&1 &
+         exec 3<output 4>my/web/endless.jsonl
+         kill -KILL $!
+         cat <&3",
+        site.port
+    );
+    let run = site.fixture.run_command(&mut site.fixture.shell(&script));
+
+    run.assert_success().assert_prints("Learning the draft:");
+}
+
+#[test]
 fn a_second_signal_ends_a_hanging_agent_and_the_plug_is_restored() {
     let site = Site::new();
 

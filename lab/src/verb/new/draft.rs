@@ -37,6 +37,7 @@ pub(super) fn learn(args: &NewArgs, agent: &RealAgent, folder: &mut DraftFolder)
     eprintln!("\nLearning the draft:");
     let mut learn = Command::new(std::env::current_exe().or_exit(ExitKind::System)?);
     learn.args(["learn", "--force", "-o"]).arg(&folder.path).args(folder.recordings()?);
+    learn.arg("--parent").arg(std::process::id().to_string());
     // A table would take a request for another plug for a part of `off`.
     if folder.notes.surplus.is_empty() {
         learn.arg("--agent").arg(&agent.program).envs(args.test.variables()).env(WARNED_VARIABLE, "1");
