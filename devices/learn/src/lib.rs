@@ -29,6 +29,7 @@ mod http;
 mod ipmi;
 mod knowledge;
 mod note;
+mod only_plug;
 mod redfish;
 mod rehearsal;
 mod renaming;
@@ -56,6 +57,7 @@ pub use difference::AnswerDifference;
 pub use error::LearnError;
 pub use note::{Certainty, LearnNote};
 pub use renaming::{PlugNames, RENAMED_VARIANT};
+pub use ribcl::ribcl_carrier;
 pub use story::EvidenceLine;
 pub use table::{RecordedTable, StatePlace};
 

@@ -20,7 +20,7 @@ use crate::error::LearnError;
 use crate::follow::DelayBounds;
 use crate::http::exchange::{HttpRecording, ParsedExchange};
 use crate::note::{Certainty, LearnNote};
-use crate::timing;
+use crate::{only_plug, timing};
 use fencelab_devices::HttpFace;
 use fencelab_devices::RedfishFace;
 use fencelab_devices::RedfishResources;
@@ -93,9 +93,12 @@ pub(crate) fn learn(
     let draft = DraftResources::new(&exchanges.filter(|exchange| exchange.is_redfish()).collect::<Vec<_>>());
     let mut notes = draft.notes();
     let count = draft.recorded_count();
-    let Some(resources) = RedfishResources::new(draft.resources) else {
+    let Some(mut resources) = RedfishResources::new(draft.resources) else {
         return Err(LearnError::NoSystem);
     };
+    if let Some(name) = only_plug::marked_name(transcripts) {
+        resources.name_only_system(&name);
+    }
     if transcripts.iter().any(|named| named.transcript.header.link.protocol == "http") {
         let text =
             "the service was recorded without TLS, and the draft speaks TLS, as Redfish requires for a login";

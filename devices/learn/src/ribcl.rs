@@ -1,4 +1,4 @@
-//! Learns an iLO that takes RIBCL directly inside TLS: its identity, its further queries, and its delays.
+//! Learns an iLO that takes RIBCL, directly inside TLS or in `POST /ribcl`: its identity, its further queries, and its delays.
 //!
 //! RIBCL says which tag switches and which reports, so marks are not needed here. The proof is that of `verify`.
 
@@ -8,6 +8,7 @@ use std::path::Path;
 use std::sync::Arc;
 
 use fencelab_devices::{ConsoleCarrier, DeviceSpec, Power, PowerCommand, duration};
+use fencelab_transcript::Transcript;
 
 use crate::description::{self, quoted};
 use crate::device::{EvidenceCheck, LearnOptions, LearnedDevice, NamedTranscript};
@@ -15,18 +16,36 @@ use crate::difference::AnswerDifference;
 use crate::error::LearnError;
 use crate::follow::DelayBounds;
 use crate::note::{Certainty, LearnNote};
+use crate::only_plug;
 use crate::story::{EvidenceLine, FIRST_EVENT_LINE};
 use crate::timing;
 use crate::trial::Trial;
 use crate::verify::DifferenceWeight;
 use crate::verify::ribcl::{FIRMWARE, IloClient, IloRecording, STATUS, compare, endpoint, find};
 
-/// Returns whether the recordings are streams in which an iLO reports its power.
+const HTTPS: &str = "https";
+
+/// Returns the protocol that has carried the RIBCL of a recording inside TLS, as a header names it.
+///
+/// The recorder treats both alike, so only the answers show it. A replay depends on the right name.
+#[must_use]
+pub fn ribcl_carrier(transcript: &Transcript) -> Option<&'static str> {
+    let bare = ConsoleCarrier::Tls.name();
+    if ![bare, HTTPS].contains(&transcript.header.link.protocol.as_str()) {
+        return None;
+    }
+    IloRecording::read(transcript).is_http().map(|is_http| if is_http { HTTPS } else { bare })
+}
+
+/// Returns whether the recordings are streams in which an iLO reports its power or answers a power command.
 pub(crate) fn is_spoken_in(transcripts: &[NamedTranscript]) -> bool {
-    transcripts
-        .iter()
-        .all(|named| ConsoleCarrier::from_protocol(&named.transcript.header.link.protocol).is_some())
-        && transcripts.iter().any(|named| !IloRecording::read(&named.transcript).readings().is_empty())
+    let mut protocols = transcripts.iter().map(|named| &named.transcript.header.link.protocol);
+    protocols.all(|protocol| protocol == HTTPS || ConsoleCarrier::from_protocol(protocol).is_some())
+        && transcripts.iter().any(|named| is_about_power(&IloRecording::read(&named.transcript)))
+}
+
+fn is_about_power(recording: &IloRecording) -> bool {
+    !recording.readings().is_empty() || !recording.orders.is_empty() && recording.is_http().is_some()
 }
 
 pub(crate) fn is_described_by(spec: &DeviceSpec) -> bool {
@@ -45,7 +64,7 @@ pub(crate) fn learn(
     let plain = draft.spec()?;
     draft.hold_toggles = changes
         .iter()
-        .any(|change| change.to == Power::On && change.command(&plain) == Some(PowerCommand::Off));
+        .any(|change| change.to == Power::On && draft.command(change, &plain) == Some(PowerCommand::Off));
 
     let spec = draft.spec()?;
     for (command, what) in [
@@ -53,7 +72,8 @@ pub(crate) fn learn(
         (PowerCommand::On, "switching on"),
         (PowerCommand::SoftOff, "a soft shutdown"),
     ] {
-        let own: Vec<_> = changes.iter().filter(|change| change.command(&spec) == Some(command)).collect();
+        let own: Vec<_> =
+            changes.iter().filter(|change| draft.command(change, &spec) == Some(command)).collect();
         let Some(first) = own.first() else { continue };
         let mut delay = DelayBounds::default();
         for (elapsed, place, power) in own.iter().flat_map(|change| &change.readings) {
@@ -70,8 +90,8 @@ pub(crate) fn learn(
     for power in [Power::Off, Power::On] {
         if changes.iter().all(|change| change.to != power) {
             let text = format!(
-                "no power {power} was recorded; the draft does what the manual of RIBCL says. Record an {power} \
-                 with a status before and after it"
+                "no recording shows the server going {power}; the draft does what the manual of RIBCL says. Record \
+                 an {power} with a status before and after it"
             );
             notes.push(LearnNote::new(Certainty::Unknown, "orders", text));
         }
@@ -120,15 +140,6 @@ struct IloChange {
     readings: Vec<(std::time::Duration, EvidenceLine, Power)>,
 }
 
-impl IloChange {
-    /// Returns the command for which a device takes the order.
-    fn command(&self, spec: &Arc<DeviceSpec>) -> Option<PowerCommand> {
-        let client = IloClient { spec, index: endpoint(spec)?, is_http: false };
-        let (_, device) = client.ask(self.to.opposite(), &self.order);
-        device.orders().first().map(|order| order.command)
-    }
-}
-
 /// The description of an iLO, as far as it is known.
 struct IloDraft<'a> {
     transcripts: &'a [NamedTranscript],
@@ -154,6 +165,23 @@ impl<'a> IloDraft<'a> {
             draft.options.firmware = Some(version);
         }
         draft
+    }
+
+    fn is_http(&self) -> bool {
+        self.recordings.iter().find_map(IloRecording::is_http) == Some(true)
+    }
+
+    /// Returns the command for which a device takes the order of a change.
+    fn command(&self, change: &IloChange, spec: &Arc<DeviceSpec>) -> Option<PowerCommand> {
+        let client = IloClient { spec, index: endpoint(spec)?, is_http: self.is_http() };
+        let (_, device) = client.ask(change.to.opposite(), &change.order);
+        device.orders().first().map(|order| order.command)
+    }
+
+    /// Returns the name of the server on the page `/xmldata`, from which clients learn the generation of an iLO.
+    fn product(&self) -> Option<String> {
+        let documents = String::from_utf8_lossy(&self.documents);
+        Some(documents.split_once("<SPN>")?.1.split_once("</SPN>")?.0.to_owned())
     }
 
     fn attribute(&self, tag: &str, name: &str) -> Option<String> {
@@ -194,11 +222,19 @@ impl<'a> IloDraft<'a> {
 
     fn text(&self, lists_evidence: bool) -> String {
         let mut text = description::head(self.transcripts);
-        description::device(&mut text, self.transcripts, &self.options, lists_evidence, Some("fence_ilo"));
+        let agent = (!self.is_http()).then_some("fence_ilo");
+        description::device(&mut text, self.transcripts, &self.options, lists_evidence, agent);
         let first = self.recordings.iter().flat_map(IloRecording::readings).next();
         let power = first.map_or(Power::On, |reading| reading.power);
-        let _ = writeln!(text, "\n[plant]\nplugs = [{{ name = \"system\", power = \"{power}\" }}]");
+        let plug = quoted(&only_plug::name(self.transcripts));
+        let _ = writeln!(text, "\n[plant]\nplugs = [{{ name = {plug}, power = \"{power}\" }}]");
         let _ = writeln!(text, "delay = {{ {} }}\n\n[face.ribcl]", self.delays.join(", "));
+        if self.is_http() {
+            text += "http = true\n";
+        }
+        if let Some(product) = self.product() {
+            let _ = writeln!(text, "product = {}", quoted(&product));
+        }
 
         for (key, tag, name) in [
             ("version", "RIBCL", "VERSION"),

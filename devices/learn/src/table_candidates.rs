@@ -13,7 +13,7 @@ impl RecordedTable {
     /// Returns the tables that the recordings allow, the simplest first. A console has several, because its prompts
     /// may or may not tell its menus apart.
     ///
-    /// There is none for IPMI and RIBCL, whose specifications name all commands.
+    /// There is none for IPMI and for RIBCL outside HTTP, whose specifications name all commands.
     #[must_use]
     pub fn candidates(transcripts: &[NamedTranscript]) -> Vec<Self> {
         let Some(plug) = switched_plug(transcripts) else { return Vec::new() };
@@ -26,7 +26,7 @@ impl RecordedTable {
         let name = plug.as_deref().unwrap_or(ONLY_PLUG);
         let speaks =
             |names: &[&str]| used.iter().all(|it| names.contains(&&*it.transcript.header.link.protocol));
-        let dialogues = if ribcl::is_spoken_in(&used) {
+        let dialogues = if ribcl::is_spoken_in(&used) && !speaks(&["https"]) {
             Vec::new()
         } else if speaks(&["http", "https", "redfish"]) {
             vec![http::table::read(&used, name)]

@@ -11,8 +11,9 @@ use crate::escape::escape_controls;
 use crate::follow::DelayBounds;
 use crate::ipmi::access::BmcAccess;
 use crate::ipmi::power;
-use crate::ipmi::power::{PLUG, PowerHistory};
+use crate::ipmi::power::PowerHistory;
 use crate::ipmi::rules::DraftRule;
+use crate::only_plug;
 use crate::timing;
 use fencelab_base::hex;
 use fencelab_devices::Power;
@@ -89,7 +90,7 @@ pub(super) fn write(
     // These agents support any BMC. The recordings may be of another tool.
     let default_agent = if found.access.v15 { "fence_ipmilan" } else { "fence_ipmilanplus" };
     description::device(&mut text, transcripts, &options, names_files, Some(default_agent));
-    plant(&mut text, found);
+    plant(&mut text, found, &only_plug::name(transcripts));
     text.push_str("\n[face.ipmi]\n");
     access(&mut text, found.access);
     if names_files {
@@ -107,9 +108,9 @@ pub(super) fn write(
     text
 }
 
-fn plant(text: &mut String, found: &BmcModel<'_>) {
+fn plant(text: &mut String, found: &BmcModel<'_>, plug: &str) {
     let start = found.history.starts.iter().flatten().next().copied().unwrap_or(Power::On);
-    let _ = writeln!(text, "\n[plant]\nplugs = [{{ name = \"{PLUG}\", power = \"{start}\" }}]");
+    let _ = writeln!(text, "\n[plant]\nplugs = [{{ name = {}, power = \"{start}\" }}]", quoted(plug));
     let delays = found.delays.entries();
     for DelayEntry { comment, .. } in &delays {
         let _ = writeln!(text, "# {}.", escape_controls(comment));

@@ -27,6 +27,8 @@ const ORDERS: [&str; 6] = [
     "WARM_BOOT_SERVER",
     "RESET_SERVER",
 ];
+/// The start of an answer of HTTP.
+const HTTP: &[u8] = b"HTTP/";
 /// The most orders of one recording that are repeated.
 const ORDERS_MAX: usize = 64;
 /// A time by which every answer has come, and every order has been carried out.
@@ -45,10 +47,8 @@ pub(crate) fn compare(
 ) -> Result<Option<Comparison>, LearnError> {
     let Some(index) = endpoint(spec) else { return Ok(None) };
     let recording = IloRecording::read(&named.transcript);
-    let answered =
-        recording.sessions.values().find_map(|session| Some((session, find(&session.documents(), "RIBCL")?)));
-    let Some((first, root)) = answered else { return Ok(None) };
-    let client = IloClient { spec, index, is_http: first.answer.starts_with(b"HTTP/") };
+    let Some((first, root)) = recording.first_answer() else { return Ok(None) };
+    let client = IloClient { spec, index, is_http: first.is_http() };
     let line = Some(first.line);
     let mut comparison = Comparison::default();
     let carrier = |is_http| if is_http { "in HTTP" } else { "directly inside TLS" };
@@ -178,9 +178,15 @@ struct IloSession {
     unread: Vec<u8>,
     queries: BTreeSet<String>,
     has_order: bool,
-    answer: Vec<u8>,
-    /// For each piece of the answer: the offset of its end, its line and its time.
-    pieces: Vec<(usize, usize, Duration)>,
+    answer: Vec<AnswerPiece>,
+}
+
+/// Bytes that the iLO has sent, with the line and the time at which they were complete.
+#[derive(Clone)]
+struct AnswerPiece {
+    bytes: Vec<u8>,
+    line: usize,
+    at: Duration,
 }
 
 /// A power that the iLO has reported.
@@ -218,8 +224,7 @@ impl IloRecording {
                 _ => continue,
             };
             if *from == Side::Device {
-                session.answer.extend(bytes);
-                session.pieces.push((session.answer.len(), line, event.at));
+                session.answer.push(AnswerPiece { bytes, line, at: event.at });
                 continue;
             }
             session.unread.extend(bytes);
@@ -239,6 +244,16 @@ impl IloRecording {
         recording
     }
 
+    /// Returns the first session that was answered in RIBCL, and the root of that answer.
+    fn first_answer(&self) -> Option<(&IloSession, ParsedTag)> {
+        self.sessions.values().find_map(|session| Some((session, find(&session.documents(), "RIBCL")?)))
+    }
+
+    /// Returns whether RIBCL was answered inside HTTP, or `None` if it was not answered at all.
+    pub(crate) fn is_http(&self) -> Option<bool> {
+        self.first_answer().map(|(session, _)| session.is_http())
+    }
+
     pub(crate) fn documents(&self) -> impl Iterator<Item = u8> {
         self.sessions.values().flat_map(IloSession::documents)
     }
@@ -247,16 +262,17 @@ impl IloRecording {
         self.sessions.values().flat_map(|session| &session.queries).map(String::as_str)
     }
 
-    /// Returns the powers that were reported outside HTTP, in their order.
+    /// Returns the powers that were reported, in their order.
     pub(crate) fn readings(&self) -> Vec<IloReading> {
         let mut readings = Vec::new();
-        for session in self.sessions.values().filter(|session| !session.answer.starts_with(b"HTTP/")) {
+        for session in self.sessions.values() {
+            let contents = session.contents();
             let mut offset = 0;
-            for parsed in tags(&session.answer) {
+            for parsed in tags(&joined(&contents)) {
                 offset += parsed.size;
                 if parsed.tag.name == "GET_HOST_POWER"
                     && let Some(power) = parsed.tag.get("HOST_POWER").and_then(power)
-                    && let Some(&(_, line, at)) = session.pieces.iter().find(|(end, ..)| *end >= offset)
+                    && let Some(&AnswerPiece { line, at, .. }) = piece_up_to(&contents, offset)
                 {
                     readings.push(IloReading { line, at, power });
                 }
@@ -273,13 +289,46 @@ impl IloRecording {
 }
 
 impl IloSession {
+    fn is_http(&self) -> bool {
+        self.answer.iter().flat_map(|piece| &piece.bytes).take(HTTP.len()).eq(HTTP)
+    }
+
+    /// Returns the answer without the heads and the chunks of HTTP, which may end inside a tag.
+    fn contents(&self) -> Vec<AnswerPiece> {
+        let Some(last) = self.answer.last().filter(|_| self.is_http()) else { return self.answer.clone() };
+        let mut parser = ResponseParser::default();
+        let mut contents = Vec::new();
+        for piece in &self.answer {
+            parser.feed(&piece.bytes);
+            while let Ok(Some(response)) = parser.take("POST") {
+                contents.push(AnswerPiece { bytes: response.body, ..*piece });
+            }
+        }
+        contents
+            .extend(parser.take_last().map(|(response, _)| AnswerPiece { bytes: response.body, ..*last }));
+        if contents.is_empty() { self.answer.clone() } else { contents }
+    }
+
     fn documents(&self) -> Vec<u8> {
-        without_http(&self.answer)
+        joined(&self.contents())
     }
 
     fn power_words(&self) -> Vec<String> {
         power_words(&self.documents())
     }
+}
+
+fn joined(pieces: &[AnswerPiece]) -> Vec<u8> {
+    pieces.iter().flat_map(|piece| &piece.bytes).copied().collect()
+}
+
+/// Returns the piece with which this number of bytes is complete.
+fn piece_up_to(pieces: &[AnswerPiece], count: usize) -> Option<&AnswerPiece> {
+    let mut end = 0;
+    pieces.iter().find(|piece| {
+        end += piece.bytes.len();
+        end >= count
+    })
 }
 
 /// A client of the emulated iLO, in virtual time.
@@ -314,20 +363,10 @@ impl IloClient<'_> {
             }
         }
         device.advance(SETTLED);
-        let answer: Vec<u8> =
-            device.take_output(SETTLED).into_iter().flat_map(|output| output.bytes).collect();
-        (without_http(&answer), device)
+        let bytes = device.take_output(SETTLED).into_iter().flat_map(|output| output.bytes).collect();
+        let answer = vec![AnswerPiece { bytes, line: FIRST_EVENT_LINE, at: SETTLED }];
+        (IloSession { answer, ..IloSession::default() }.documents(), device)
     }
-}
-
-fn without_http(answer: &[u8]) -> Vec<u8> {
-    if !answer.starts_with(b"HTTP/") {
-        return answer.to_vec();
-    }
-    let mut parser = ResponseParser::default();
-    parser.feed(answer);
-    let response = parser.take("POST").ok().flatten().or_else(|| Some(parser.take_last()?.0));
-    response.map_or_else(|| answer.to_vec(), |response| response.body)
 }
 
 /// A tag with its text, and the number of bytes from the end of the tag before it.

@@ -151,3 +151,21 @@ proptest! {
         }
     }
 }
+
+#[test]
+fn the_only_system_of_redfish_is_named_as_in_the_marks() {
+    let content = r#"{"ResetType": "ForceOff"}"#;
+    let reset = format!(
+        "POST /redfish/v1/Systems/1/Actions/ComputerSystem.Reset HTTP/1.1\nHost: bmc\n\
+         Content-Type: application/json\nContent-Length: {}\n\n{content}",
+        content.len()
+    );
+    let turns = [String::new(), reset, "HTTP/1.1 204 No Content\n\n".to_owned()];
+    let mut off = crate::learn_console::recording("off", Some("node1"), Some(0), &turns);
+    off.transcript.header.link = fencelab_transcript::LinkInfo::new("redfish", "tls", 443);
+
+    let draft = crate::learn_console::learned(&[off]);
+
+    assert_eq!(draft.proof.differences, [], "{}", draft.toml);
+    assert_eq!(draft.spec.plant.plugs[0].0, "node1");
+}

@@ -163,3 +163,15 @@ fn a_recording_without_a_command_teaches_nothing() {
     let error = learn(&[record(&mut bench)], &LearnOptions::default()).unwrap_err();
     assert_eq!(error, LearnError::NoCommands { file: "bmc.jsonl".to_owned() });
 }
+
+#[test]
+fn the_machine_is_named_as_in_the_marks() {
+    let mut recordings = corpus("openipmi/ipmi_sim");
+    for event in recordings.iter_mut().flat_map(|named| &mut named.transcript.events) {
+        if let EventKind::Mark(mark) = &mut event.kind {
+            mark.plug = Some("node\"1".to_owned());
+        }
+    }
+
+    assert_eq!(learned(&recordings).spec.plant.plugs[0].0, "node\"1");
+}

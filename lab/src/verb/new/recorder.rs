@@ -152,7 +152,7 @@ impl<'a> Recorder<'a> {
             Err(error) => (String::new(), error.to_string()),
         };
 
-        let transcript = Transcript::load(&file).ok();
+        let transcript = Transcript::load(&file).ok().map(with_true_protocol);
         // There is no file if the device did not answer.
         let _ = std::fs::remove_file(&file);
         let is_unsent = std::fs::remove_file(unsent_marker(&file)).is_ok();
@@ -249,4 +249,12 @@ impl<'a> Recorder<'a> {
         let last = &lines[lines.len().saturating_sub(QUOTED_LINES)..];
         last.iter().flat_map(|line| ["\n  | ", line]).collect()
     }
+}
+
+/// Corrects the protocol of an iLO, whose generations take RIBCL with or without HTTP on the same port.
+fn with_true_protocol(mut transcript: Transcript) -> Transcript {
+    if let Some(protocol) = fencelab_learn::ribcl_carrier(&transcript) {
+        protocol.clone_into(&mut transcript.header.link.protocol);
+    }
+    transcript
 }

@@ -1,6 +1,6 @@
 //! What the folder of a draft says about the other plugs of the real device.
 
-use fencelab_devices::DeviceSpec;
+use fencelab_devices::{ConsoleFace, DeviceSpec};
 use fencelab_transcript::{EventKind, Transcript};
 use serde::Deserialize;
 
@@ -8,9 +8,6 @@ use crate::model::case::Action;
 
 /// The file with the notes of `fencelab new`.
 const NOTES: &str = ".new.json";
-
-/// The protocols that serve one machine at each address.
-const BMC_PROTOCOLS: [&str; 2] = ["ipmi", "ribcl"];
 
 #[derive(Deserialize)]
 #[serde(rename_all = "kebab-case")]
@@ -21,7 +18,7 @@ struct Notes {
 /// Returns the plug that `fencelab new` has chosen for a comparison with the switched one.
 pub(crate) fn second_plug(spec: &DeviceSpec) -> Option<String> {
     let notes: Notes = serde_json::from_slice(&spec.folder.read(NOTES).ok()?).ok()?;
-    notes.second_plug.filter(|_| spec.is_draft())
+    notes.second_plug.filter(|_| spec.is_draft() && !serves_one_machine(spec))
 }
 
 /// Returns the plug of a draft that has only one, although its device may have more.
@@ -40,7 +37,13 @@ pub(crate) fn of_draft(spec: &DeviceSpec) -> Option<&str> {
 fn is_bmc(spec: &DeviceSpec) -> bool {
     let protocol = spec.faces.first().map_or("", |face| face.protocol());
     // A service of Redfish may have several systems, but most have one.
-    BMC_PROTOCOLS.contains(&protocol) || protocol == "redfish" && second_plug(spec).is_none()
+    serves_one_machine(spec) || protocol == "redfish" && second_plug(spec).is_none()
+}
+
+/// Returns whether the protocol is IPMI or RIBCL. Like a console, an endpoint of RIBCL is named after its carrier.
+fn serves_one_machine(spec: &DeviceSpec) -> bool {
+    let Some(face) = spec.faces.first() else { return false };
+    face.protocol() == "ipmi" || face.protocol() == "tls" && face.downcast_ref::<ConsoleFace>().is_none()
 }
 
 fn lists_one_machine(recording: &Transcript) -> bool {

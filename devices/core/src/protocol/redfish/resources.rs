@@ -50,6 +50,13 @@ impl RedfishResources {
         (!plugs.is_empty()).then_some(Self { tree, plugs })
     }
 
+    /// Gives the plug another name than its id, if it is a system and the only one.
+    pub fn name_only_system(&mut self, name: &str) {
+        if let [RecordedPlug { name: own, kind: PlugKind::System, .. }] = self.plugs.as_mut_slice() {
+            name.clone_into(own);
+        }
+    }
+
     /// Returns the number of resources.
     #[must_use]
     pub fn count(&self) -> usize {
