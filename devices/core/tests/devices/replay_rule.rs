@@ -289,3 +289,24 @@ fn a_pace_stretches_a_described_device() {
 
     assert_eq!(slow, 3 * usual);
 }
+
+#[test]
+fn each_document_of_ribcl_is_replayed_by_itself() {
+    let (script, document) = ("<RIBCL>\r\n", "<?xml version=\"1.0\"?>\r\n<RIBCL></RIBCL>\n");
+    let header = TranscriptHeader::new(DeviceIdentity::new("Acme", "iLO"), LinkInfo::new("tls", "tls", 443));
+    let events = vec![
+        TranscriptEvent::open(ms(0), 1, Map::new()),
+        TranscriptEvent::say_text(ms(0), 1, Side::Agent, script.to_owned()),
+        TranscriptEvent::say_text(ms(1), 1, Side::Device, document.repeat(2)),
+    ];
+    let spec = DeviceSpec::from_transcript(Transcript { header, events }).unwrap();
+    let mut device = Device::new(spec, &Credentials::default(), 1);
+    let peer = SocketAddr::from(([192, 0, 2, 1], 40_000));
+
+    device.connect(ms(0), 0, peer, None);
+    device.handle(ms(0), 0, peer, script.as_bytes());
+    device.advance(ms(1000));
+
+    let pieces = Vec::from_iter(device.take_output(ms(1000)).into_iter().map(|output| output.bytes));
+    assert_eq!(pieces, [document.as_bytes(); 2]);
+}

@@ -70,6 +70,12 @@ pub struct RecordedOutput {
     pub delay: Duration,
 }
 
+/// Returns where a further document of XML begins.
+fn second_document(bytes: &[u8]) -> Option<usize> {
+    const DECLARATION: &[u8] = b"<?xml";
+    bytes.windows(DECLARATION.len()).skip(1).position(|start| start == DECLARATION).map(|at| at + 1)
+}
+
 /// A key that the client pressed, with its time and its line in the transcript.
 #[derive(Clone, Copy, Debug)]
 pub struct RecordedKeystroke {
@@ -133,6 +139,9 @@ impl ConsoleScript {
         let mut script = Self { keys, keeps_pauses: true, ..Self::default() }.read(transcript);
         super::overtaking::untangle(&mut script.sessions);
         script.sessions.iter_mut().for_each(ConsoleRecording::add_missing_prompt);
+        if is_ribcl {
+            script.sessions.iter_mut().for_each(ConsoleRecording::split_documents);
+        }
         script
     }
 
@@ -254,6 +263,17 @@ impl ConsoleRecording {
         for (at, bytes) in parts {
             let delay = at.saturating_sub(self.last_received);
             self.outputs.push(RecordedOutput { after: self.strokes.len(), bytes: bytes.to_vec(), delay });
+        }
+    }
+
+    /// Makes each document of RIBCL an output of its own. A transcript joins them, but some clients take each record of
+    /// TLS for one.
+    fn split_documents(&mut self) {
+        for RecordedOutput { after, mut bytes, delay } in std::mem::take(&mut self.outputs) {
+            while let Some(end) = second_document(&bytes) {
+                self.outputs.push(RecordedOutput { after, bytes: bytes.drain(..end).collect(), delay });
+            }
+            self.outputs.push(RecordedOutput { after, bytes, delay });
         }
     }
 
