@@ -30,6 +30,7 @@ mod http;
 mod ipmi;
 mod knowledge;
 mod note;
+mod only_plug;
 mod redfish;
 mod rehearsal;
 mod renaming;
@@ -58,6 +59,7 @@ pub use error::LearnError;
 pub use evidence::EvidenceFit;
 pub use note::{Certainty, LearnNote};
 pub use renaming::{PlugNames, RENAMED_VARIANT};
+pub use ribcl::ribcl_carrier;
 pub use story::EvidenceLine;
 pub use table::{RecordedTable, StatePlace};
 

@@ -177,3 +177,15 @@ fn a_draft_that_accepts_a_command_which_its_evidence_refuses_does_not_serve() {
     let wrong = learned.proof.differences.iter().filter(|difference| difference.power);
     assert_eq!(Vec::from_iter(wrong.map(|it| it.place.to_string())), ["script-fails.jsonl:48"]);
 }
+
+#[test]
+fn the_machine_is_named_as_in_the_marks() {
+    let mut recordings = corpus("openipmi/ipmi_sim");
+    for event in recordings.iter_mut().flat_map(|named| &mut named.transcript.events) {
+        if let EventKind::Mark(mark) = &mut event.kind {
+            mark.plug = Some("node\"1".to_owned());
+        }
+    }
+
+    assert_eq!(learned(&recordings).spec.plant.plugs[0].0, "node\"1");
+}

@@ -100,10 +100,7 @@ pub fn dialogues(
 /// Returns the plug of a recording that was made for this comparison.
 pub(super) fn second_plug_of(recording: &Transcript) -> Option<String> {
     recording.header.extra.get(TRIAL).filter(|trial| *trial == SECOND_PLUG)?;
-    recording.events.iter().find_map(|event| match &event.kind {
-        EventKind::Mark(mark) => mark.plug.clone(),
-        _ => None,
-    })
+    recording.actions().first()?.plug().map(str::to_owned)
 }
 
 fn second_plug(name: &str, recorded: impl Iterator<Item = RecordedAction>) -> SecondPlug {
