@@ -5,11 +5,10 @@ A device runs as a process of its own, on real sockets, as long as the ``with`` 
     import subprocess
     import fencelab
 
-    with fencelab.emulate("apc/rpdu-cli") as pdu:
-        login = [f"ip={pdu.address}", f"ipport={pdu.port}", f"username={pdu.user}", f"password={pdu.password}"]
-        options = "\\n".join([*login, "plug=3", "action=off"])
-        subprocess.run(["./fence_mine"], input=options, encoding="utf-8", check=True)
-        assert pdu.plugs["3"] == "off"
+    with fencelab.emulate("supermicro/x11") as bmc:
+        login = ["-H", bmc.address, "-p", str(bmc.port), "-U", bmc.user, "-P", bmc.password]
+        subprocess.run(["ipmitool", "-I", "lanplus", *login, "chassis", "power", "off"], check=True)
+        bmc.wait_for("system", "off")
 
 ``plugs`` is the true state: what the plugs really do, whatever the device reports to its clients. With
 pytest, the fixture ``fencelab_emulate`` does the same without a ``with`` block.

@@ -5,6 +5,8 @@ import os
 import subprocess
 import sys
 import tempfile
+import time
+import warnings
 from dataclasses import dataclass  # novermin
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
@@ -13,6 +15,7 @@ from urllib.parse import quote
 from . import _keeper, _program
 from ._control import Control
 from ._errors import FencelabError
+from ._snapshots import Faults, Plugs
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping
@@ -24,6 +27,8 @@ if sys.version_info >= (3, 8):
     Power = Literal["on", "off"]  # novermin
 else:
     Power = str
+
+_POLL_SECONDS = 0.02
 
 
 @dataclass(frozen=True)
@@ -39,50 +44,79 @@ class Endpoint:
 class Device:
     """An emulated device. It runs until :meth:`close`, or until its ``with`` block or Python ends."""
 
-    name: str = ""
-    """The device's name, such as ``apc/rpdu``."""
-    user: str
-    """The user that the device accepts."""
-    password: str
-    """Its password; also the community of SNMP 1 and 2c, and both passphrases of SNMP 3."""
-    endpoints: "dict[str, Endpoint]"
-    """Its protocols by name: ``ipmi``, ``snmp``, ``telnet``, ``ssh``, ``serial``, ``rfc2217``."""
+    # With these, a misspelt `device.fault = …` raises.
+    __slots__ = (
+        "__weakref__",
+        "_control",
+        "_differences_read",
+        "_folder",
+        "_log",
+        "_login",
+        "_process",
+        "endpoints",
+        "name",
+    )
 
-    def __init__(self, arguments: "list[str]") -> None:
+    name: str
+    """The device's name, such as ``apc/rpdu``."""
+    endpoints: "dict[str, Endpoint]"
+    """Its protocols by name: ``ipmi``, ``redfish``, ``snmp``, ``telnet``, ``ssh``, ``serial``, ``rfc2217``."""
+
+    def __init__(self, arguments: "list[str]", variables: "Mapping[str, str] | None" = None) -> None:
+        self.name = ""
+        self.endpoints = {}
+        self._differences_read = 0
+        self._folder = tempfile.TemporaryDirectory(prefix="fencelab-")
         # The log goes to a file, because a pipe that nobody reads would fill up and block the program.
         self._log = tempfile.TemporaryFile()  # noqa: SIM115, closed with the device
         command = [sys.executable, "-I", "-S", _keeper.__file__, _program.find(), "emulate"]
+        environment = {**os.environ, **(variables or {})}
         # In a session of its own the device survives Ctrl-C, so the test's last steps can still use it.
         self._process = subprocess.Popen(
-            [*command, "--control=127.0.0.1:0", *arguments],
+            [*command, "--control=127.0.0.1:0", f"--ca={self.ca_file}", *arguments],
             stdin=subprocess.PIPE,
             stdout=subprocess.PIPE,
             stderr=self._log,
+            env=environment,
             start_new_session=True,
         )
-        self.endpoints = {}
         try:
-            self._read_ready_line()
+            self._read_ready_line(environment)
         except BaseException:
-            self.close()
+            self._stop()
             raise
 
-    def _read_ready_line(self) -> None:
+    def _read_ready_line(self, environment: "Mapping[str, str]") -> None:
         assert self._process.stdout is not None
         line = self._process.stdout.readline()
         if not line:
             raise FencelabError(self._end().strip())
         ready = json.loads(line)
         self.name = ready["device"]
-        self.user = ready["user"]
         # If the user has set a password, the line names its variable instead of showing it.
-        self.password = ready["password"] if "password" in ready else os.environ[ready["password-env"]]
+        password = ready["password"] if "password" in ready else environment[ready["password-env"]]
+        self._login = (str(ready["user"]), str(password))
         self._control = Control(ready["control"], ready["number"])
         faces = self._control.request("GET")["faces"]
         self.endpoints = {
             face["face"]: Endpoint(face["face"], face.get("address"), face.get("port"), face.get("path"))
             for face in faces
         }
+
+    @property
+    def user(self) -> str:
+        """The user that the device accepts."""
+        return self._login[0]
+
+    @property
+    def password(self) -> str:
+        """Its password; also the community of SNMP 1 and 2c, and both passphrases of SNMP 3."""
+        return self._login[1]
+
+    @property
+    def ca_file(self) -> str:
+        """The path of the certificate with which a client of HTTPS can check that of the device."""
+        return str(Path(self._folder.name) / "ca.pem")
 
     @property
     def address(self) -> str:
@@ -103,8 +137,30 @@ class Device:
 
     @property
     def plugs(self) -> "dict[str, Power]":
-        """The true state of each plug, at this moment."""
-        return {plug["plug"]: plug["power"] for plug in self._control.request("GET", "/plugs")}
+        """The true state of each plug, at this moment. It is a copy, and changing it raises."""
+        return Plugs((plug["plug"], plug["power"]) for plug in self._control.request("GET", "/plugs"))
+
+    def wait_for(self, plug: "str | int", power: Power, timeout: float = 30) -> None:
+        """Return when a plug has this power.
+
+        :raises FencelabError: when it still has the other one after ``timeout`` seconds
+        """
+        plug = str(plug)
+        if power not in ("on", "off") or plug not in self.plugs:
+            message = f"cannot wait for plug {plug} to be {power!r}; the plugs of {self.name} are {self.plugs}"
+            raise FencelabError(message)
+        deadline = time.monotonic() + timeout
+        while self.plugs[plug] != power:
+            _pause(deadline, f"plug {plug} of {self.name} is not {power} after {timeout} s")
+
+    def settle(self, timeout: float = 60) -> None:
+        """Return when the device has carried out all power commands that it is going to.
+
+        :raises FencelabError: when a change is still pending after ``timeout`` seconds
+        """
+        deadline = time.monotonic() + timeout
+        while self._control.request("GET")["next-change"] is not None:
+            _pause(deadline, f"{self.name} is still switching after {timeout} s")
 
     def set_plug(self, plug: "str | int", power: Power) -> None:
         """Switch a plug at once, as if somebody pulled or connected the cable."""
@@ -112,12 +168,24 @@ class Device:
 
     @property
     def faults(self) -> "list[str]":
-        """The faults that the device has now. Assign a list to replace them; an empty one removes all."""
-        return list(self._control.request("GET", "/faults"))
+        """The faults that the device has now. Change the list or assign another; an empty one removes all."""
+        return Faults(self._control.request("GET", "/faults"), self._set_faults)
 
     @faults.setter
     def faults(self, faults: "Iterable[str]") -> None:
-        self._control.request("PUT", "/faults", [faults] if isinstance(faults, str) else list(faults))
+        self._set_faults([faults] if isinstance(faults, str) else list(faults))
+
+    def _set_faults(self, faults: "list[str]") -> None:
+        self._control.request("PUT", "/faults", faults)
+
+    def differences(self) -> "list[str]":
+        """Return where clients have left the transcript. :meth:`close` raises for those that were not read here."""
+        differences = self._control.request("GET")["differences"]
+        if differences is None:
+            message = f"{self.name} is no transcript, so nothing can differ from it"
+            raise FencelabError(message)
+        self._differences_read = len(differences)
+        return list(differences)
 
     def timeline(self) -> "dict[str, Any]":
         """Return every change of power since the start with its cause, as docs/devices/control.md describes it."""
@@ -128,7 +196,23 @@ class Device:
         return list(self._control.request("GET", "/requests")["requests"])
 
     def close(self) -> None:
-        """End the device. Nothing happens if it has ended before."""
+        """End the device, and warn of faults that never acted. Nothing happens if it has ended before.
+
+        :raises FencelabError: when it serves a transcript, and a client has left that
+        """
+        if self._log.closed:
+            return
+        try:
+            state = self._control.request("GET")
+        finally:
+            self._stop()
+        differences = (state["differences"] or [])[self._differences_read :]
+        if differences:
+            raise FencelabError("the client differs from the transcript: " + "; ".join(differences))
+        for fault in state["idle-faults"]:
+            warnings.warn(f"the fault {fault} of {self.name} never acted", stacklevel=2)
+
+    def _stop(self) -> None:
         if not self._log.closed:
             sys.stderr.write(self._end())
 
@@ -136,6 +220,7 @@ class Device:
         """End the process, and return what it logged."""
         # This closes its input, which ends the device, and waits for that.
         self._process.communicate()
+        self._folder.cleanup()
         with self._log as log:
             log.seek(0)
             return log.read().decode(errors="replace")
@@ -149,10 +234,20 @@ class Device:
         error: "BaseException | None",
         traceback: "TracebackType | None",
     ) -> None:
-        self.close()
+        if error is None:
+            self.close()
+        else:
+            self._stop()
 
     def __repr__(self) -> str:
         return f"<fencelab.Device {self.name}: {', '.join(self.endpoints)}>"
+
+
+def _pause(deadline: float, failure: str) -> None:
+    """Wait until the next look at a device, or raise if the time is over."""
+    if time.monotonic() >= deadline:
+        raise FencelabError(failure)
+    time.sleep(_POLL_SECONDS)
 
 
 def emulate(
@@ -160,17 +255,31 @@ def emulate(
     *,
     plugs: "Mapping[str, Power] | None" = None,
     faults: "Iterable[str]" = (),
+    delays: bool = True,
+    user: "str | None" = None,
+    password: "str | None" = None,
     corpus: "str | os.PathLike[str] | None" = None,
 ) -> Device:
     """Start an emulated device on a free port of 127.0.0.1, and return it when it is ready.
 
-    :param device: a name that ``fencelab list`` shows, such as ``"apc/rpdu"``, or a folder with a device.toml
+    :param device: a name that ``fencelab list`` shows, such as ``"apc/rpdu"``, a device's folder, or a transcript
     :param plugs: the power of plugs at the start; all others are on, or as the device's folder says
     :param faults: what goes wrong, such as ``["drop@from-device,status,first=2"]``; ``fencelab list`` has all
+    :param delays: whether the device takes as long as the real one; if not, it answers and switches at once
+    :param user: the user that the device accepts, in place of ``lab``
+    :param password: its password, in place of ``fencelab``
     :param corpus: a folder with devices of your own
     :raises FencelabError: when there is no such device, plug or fault
     """
+    if "" in (user, password):
+        message = "the user and the password of an emulated device cannot be empty"
+        raise FencelabError(message)
+    # Other users of the machine could read a password in the arguments.
+    login = {"FENCELAB_USER": user, "FENCELAB_PASSWORD": password}
+    variables = {name: value for name, value in login.items() if value is not None}
+
     arguments = [] if corpus is None else [f"--corpus={Path(corpus)}"]
+    arguments += [] if delays else ["--no-delays"]
     arguments += [f"--plug={plug}={power}" for plug, power in (plugs or {}).items()]
     arguments += [f"--fault={fault}" for fault in ([faults] if isinstance(faults, str) else faults)]
-    return Device([*arguments, "--", os.fspath(device)])
+    return Device([*arguments, "--", os.fspath(device)], variables)

@@ -2,4 +2,4 @@
 
 
 class FencelabError(Exception):
-    """An error in starting a device, or a request that its control interface refused. The text says why."""
+    """A device cannot start, has refused a request, or has not done what a test waits for. The text says why."""

@@ -14,6 +14,6 @@ def find() -> str:
         return str(own)
     found = shutil.which("fencelab")
     if found is None:
-        message = f"the program fencelab is neither {own} nor in PATH; `pip install fencelab` installs both"
+        message = f"the program fencelab is neither {own} nor in PATH; the wheel of fencelab installs both"
         raise FencelabError(message)
     return found

@@ -1,5 +1,6 @@
 """Real clients against emulated devices. The program is the one in PATH, or beside the installed module."""
 
+import copy
 import os
 import select
 import signal
@@ -53,14 +54,95 @@ def test_a_fault_makes_the_device_lie(fencelab_emulate):
     assert "on" in ipmitool(bmc, "chassis", "power", "status")
 
 
-@pytest.mark.parametrize("page", ["docs/start/install.md", "python/README.md"])
-def test_the_first_example_of_the_manual_works(tmp_path, page):
+@pytest.mark.parametrize(
+    ("page", "number"), [("docs/start/install.md", 1), ("python/README.md", 1), ("python/README.md", 2)]
+)
+def test_the_examples_of_the_manual_work(tmp_path, page, number):
     text = (Path(__file__).parents[2] / page).read_text()
     example = tmp_path / "test_example.py"
-    example.write_text(text.split("```python\n")[1].split("```")[0])
+    example.write_text(text.split("```python\n")[number].split("```")[0])
     (tmp_path / "fence_mine").symlink_to(Path(__file__).parents[2] / "docs/examples/fence_mine")
     runner = ["-m", "pytest", "-q"] if "def test" in example.read_text() else []
     subprocess.run([sys.executable, *runner, example], check=True, cwd=tmp_path)
+
+
+def test_faults_that_are_changed_in_place_reach_the_device(fencelab_emulate):
+    bmc = fencelab_emulate("dell/idrac9")
+    bmc.faults.append("others-state@status")
+    assert "off" in ipmitool(bmc, "chassis", "power", "status")
+    bmc.faults += ["not-done@off"]
+    del bmc.faults[0]
+    copy.copy(bmc.faults).clear()
+    assert bmc.faults == ["not-done@off"]
+    with pytest.raises(fencelab.FencelabError, match="sabotage"):
+        bmc.faults.extend(["sabotage"])
+    bmc.faults.clear()
+    assert bmc.faults == []
+
+
+def test_a_change_that_would_have_no_effect_raises(fencelab_emulate):
+    pdu = fencelab_emulate("apc/rpdu")
+    with pytest.raises(TypeError, match="set_plug"):
+        pdu.plugs["3"] = "off"
+    with pytest.raises(TypeError, match="set_plug"):
+        pdu.plugs.update({"3": "off"})
+    for name in ["fault", "plugs", "user", "password"]:
+        with pytest.raises(AttributeError):
+            setattr(pdu, name, "other")
+
+
+def test_settling_waits_for_a_late_command(fencelab_emulate):
+    bmc = fencelab_emulate("supermicro/x11", faults=["done-late(1s)@off"], delays=False)
+    ipmitool(bmc, "chassis", "power", "off")
+    bmc.settle()
+    [change] = bmc.timeline()["changes"]
+    [command] = [request for request in bmc.requests() if request["number"] == change["request"]]
+    assert change["at"] - command["at"] == pytest.approx(1, abs=0.001)
+
+
+def test_waiting_in_vain_raises(fencelab_emulate):
+    pdu = fencelab_emulate("apc/rpdu")
+    with pytest.raises(fencelab.FencelabError, match="plug 3 of apc/rpdu is not off"):
+        pdu.wait_for(3, "off", timeout=0)
+    with pytest.raises(fencelab.FencelabError, match="cannot wait for plug 99"):
+        pdu.wait_for(99, "off")
+
+
+def test_a_fault_that_never_acted_is_named():
+    with pytest.warns(UserWarning, match="not-done@off"), fencelab.emulate("dell/idrac9", faults=["not-done@off"]):
+        pass
+
+
+def test_the_login_is_the_given_one(fencelab_emulate):
+    bmc = fencelab_emulate("dell/idrac9", user="root", password="walnut77")
+    assert (bmc.user, bmc.password) == ("root", "walnut77")
+    assert "on" in ipmitool(bmc, "chassis", "power", "status")
+
+
+@pytest.fixture
+def recorded_off(tmp_path):
+    path = tmp_path / "off.jsonl"
+    with fencelab.emulate("dell/idrac9") as bmc:
+        record = ["-m", "fencelab", "record", "--link=ipmi", f"--device={bmc.address}:{bmc.port}", f"--output={path}"]
+        client = ["ipmitool", "-I", "lanplus", "-H", "{host}", "-p", "{port}", "-U", bmc.user, "-P", bmc.password]
+        environment = {**os.environ, "FENCELAB_BMC_PASSWORD": bmc.password}
+        subprocess.run([sys.executable, *record, "--", *client, "chassis", "power", "off"], check=True, env=environment)
+    return path
+
+
+def test_a_transcript_follows_the_recorded_command(recorded_off):
+    with fencelab.emulate(recorded_off) as bmc:
+        assert bmc.plugs == {"system": "on"}
+        ipmitool(bmc, "chassis", "power", "off")
+        bmc.wait_for("system", "off")
+
+
+def test_a_transcript_raises_for_another_command(recorded_off):
+    bmc = fencelab.emulate(recorded_off)
+    with pytest.raises(subprocess.CalledProcessError):
+        ipmitool(bmc, "chassis", "power", "cycle")
+    with pytest.raises(fencelab.FencelabError, match="differs from the transcript"):
+        bmc.close()
 
 
 def test_a_console_has_an_endpoint_for_each_protocol(fencelab_emulate):

@@ -25,9 +25,17 @@ pub(super) fn device(number: usize, emulated: &EmulatedDevice) -> Value {
             "faces": faces,
             "plugs": plugs(device, now),
             "faults": faults(device),
+            "idle-faults": Vec::from_iter(device.idle_faults().map(ToString::to_string)),
+            "next-change": device.plant().next_change().map(seconds),
+            "differences": differences(device),
             "sessions": device.sessions(),
         })
     })
+}
+
+/// Returns where clients have left the transcript, or `None` if the device is none.
+fn differences(device: &Device) -> Option<Vec<String>> {
+    Some(device.replay_outcome()?.divergences.iter().map(ToString::to_string).collect())
 }
 
 pub(super) fn plugs(device: &Device, now: Duration) -> Value {

@@ -5,7 +5,7 @@ mod sandboxed;
 use std::collections::BTreeMap;
 use std::io::IsTerminal;
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::str::FromStr;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -14,6 +14,7 @@ use std::time::Duration;
 use clap::Args;
 use fencelab_devices::fault::{Fault, FaultError, FaultKind};
 use fencelab_devices::spec::{DeviceLabels, FaceTransport};
+use fencelab_devices::time::Pace;
 use fencelab_devices::{Device, DeviceSpec, Power, SiteVariation};
 use fencelab_hardware::machine::Machine;
 use fencelab_recorder::ListenLocation;
@@ -26,6 +27,7 @@ use crate::corpus::CorpusArgs;
 use crate::credentials;
 use crate::emulation_recorder::EmulationRecorder;
 use crate::exit::{ExitKind, OrExit, VerbError};
+use crate::input;
 use crate::output;
 use crate::protocol::{SharePort, shared_face, stand_ins};
 use crate::ready::{example_command, ready_line};
@@ -48,7 +50,7 @@ Examples:
   fencelab emulate generic/bmc --port 6230 --power system=libvirt:node1"
 )]
 pub(crate) struct EmulateArgs {
-    /// The devices: vendor/model, as `fencelab list` shows them, or a folder with a device.toml.
+    /// The devices: vendor/model, as `fencelab list` shows them, a folder with a device.toml, or a transcript (*.jsonl).
     #[arg(required = true, value_name = "DEVICE")]
     devices: Vec<String>,
     #[command(flatten)]
@@ -77,6 +79,9 @@ pub(crate) struct EmulateArgs {
     /// The power of a plug at the start.
     #[arg(long, value_name = "PLUG=on|off")]
     plug: Vec<PlugPower>,
+    /// Answer and switch at once, without the delays of the device. Those of faults stay.
+    #[arg(long)]
+    no_delays: bool,
     /// Let plugs power a real machine: libvirt:DOMAIN, docker:NAME, podman:NAME, run:COMMAND, or a command with {on|off} in it.
     ///
     /// PLUG@N is a plug of device N, counted from 0. A machine with several feeds has several plugs: 3,11=MACHINE. May be repeated.
@@ -204,15 +209,35 @@ fn check_states(args: &EmulateArgs, specs: &[Arc<DeviceSpec>]) -> Result<(), Ver
     Ok(())
 }
 
+/// Returns the description of the device or the transcript with this name.
+fn load_spec(args: &EmulateArgs, name: &str) -> Result<Arc<DeviceSpec>, VerbError> {
+    let path = Path::new(name);
+    if path.is_file() && path.extension().is_some_and(|extension| extension == "jsonl") {
+        if args.shape.is_some()
+            || !args.plug.is_empty()
+            || !args.serial.is_empty()
+            || !args.command.is_empty()
+        {
+            let words = format!(
+                "{name} is served as it was recorded, without --shape, --plug, --serial or a command; \
+                 `fencelab replay {name} -- COMMAND` runs a command against it"
+            );
+            return Err(VerbError::new(ExitKind::Usage, words));
+        }
+        return DeviceSpec::from_transcript(input::transcript(path)?).or_exit(ExitKind::Input);
+    }
+
+    let mut spec = args.corpus.device(name)?;
+    if let Some(shape) = &args.shape {
+        spec = DeviceSpec::load_shaped(&spec.folder, shape).or_exit(ExitKind::Input)?;
+    }
+    Ok(if args.no_delays { spec.at_pace(Pace::INSTANT) } else { spec })
+}
+
 /// Returns the description of each device, with its serial number and the names of the machines at its outlets.
 fn labelled_specs(args: &EmulateArgs, machines: &mut [Machine]) -> Result<Vec<Arc<DeviceSpec>>, VerbError> {
     let copies = |spec| std::iter::repeat_n(spec, args.count as usize);
-    let mut described = args.corpus.devices(&args.devices)?;
-    if let Some(shape) = &args.shape {
-        for spec in &mut described {
-            *spec = DeviceSpec::load_shaped(&spec.folder, shape).or_exit(ExitKind::Input)?;
-        }
-    }
+    let described = args.devices.iter().map(|name| load_spec(args, name)).collect::<Result<Vec<_>, _>>()?;
     let mut specs: Vec<_> = described.into_iter().flat_map(copies).collect();
     if args.serial.len() > specs.len() {
         return Err(VerbError::new(
@@ -378,8 +403,11 @@ fn cannot_listen(name: &str, bind: SocketAddr, error: &std::io::Error) -> VerbEr
     VerbError::new(ExitKind::Network, format!("{name}: cannot listen on {bind}: {error}{hint}"))
 }
 
-/// Applies `--plug` and `--fault` to a device.
+/// Applies `--plug`, `--fault` and the times of a transcript to a device.
 fn prepare(device: &mut Device, args: &EmulateArgs) -> Result<(), VerbError> {
+    if device.replay_outcome().is_some() {
+        device.keep_recorded_timing(!args.no_delays);
+    }
     for wanted in &args.plug {
         if !device.plant_mut().set(Duration::ZERO, &wanted.plug, wanted.power) {
             let known: Vec<&str> = device.plant().plugs().iter().map(fencelab_devices::Plug::name).collect();

@@ -186,6 +186,8 @@ fn device_row(device: &DeviceSummary) -> [String; 5] {
 /// Describes a single device in detail.
 fn details(device: &DeviceSummary) -> String {
     let mut rows = vec![("model   ", model(device)), ("plugs   ", device.plugs.join(", "))];
+    let [off, on] = [device.delays.off, device.delays.on].map(fencelab_devices::duration::format);
+    rows.push(("delays  ", format!("a plug goes off {off} and on {on} after the command")));
     if let Some(note) = &device.note {
         rows.push(("note    ", note.clone()));
     }

@@ -3,6 +3,7 @@
 use crate::error::Error;
 use crate::folder::DeviceFolder;
 use crate::load::{read, read_text};
+use crate::plant::PlugDelays;
 use crate::spec::place::SpecSource;
 use crate::spec::{DeviceProvenance, SandboxSpec, lower};
 use crate::variant::DeviceVariant;
@@ -29,6 +30,8 @@ pub struct DeviceSummary {
     pub sandbox: Option<SandboxSpec>,
     /// The names of the plugs.
     pub plugs: Vec<String>,
+    /// How long the plugs take to follow a command.
+    pub delays: PlugDelays,
     /// The protocols of the endpoints, as [`FaceSpec::protocol`](crate::spec::FaceSpec::protocol) names them.
     pub protocols: Vec<&'static str>,
     /// Its own variants, and then those that fit its protocols.
@@ -49,10 +52,11 @@ impl DeviceSummary {
         for written in &raw.faces {
             protocols.extend(written.protocols(&place)?);
         }
-        let plugs = lower::plant(&raw.plant, &place)?.plugs;
+        let plant = lower::plant(&raw.plant, &place)?;
         let provenance = lower::provenance(&raw, &place)?;
         Ok(Self {
-            plugs: plugs.into_iter().map(|(name, _)| name).collect(),
+            plugs: plant.plugs.into_iter().map(|(name, _)| name).collect(),
+            delays: plant.timing,
             protocols,
             sandbox: raw.sandbox.map(|sandbox| sandbox.to_spec()),
             variants: raw.variants,
