@@ -7,6 +7,7 @@
 
 pub mod agent;
 pub mod console;
+pub mod cost;
 pub mod interconnect;
 pub mod load;
 pub mod peer;

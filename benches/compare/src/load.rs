@@ -21,6 +21,8 @@ pub struct IpmiLoadClient {
     socket: UdpSocket,
     config: Config,
     seed: u64,
+    /// The number of requests that were sent, with the steps of logins.
+    pub requests: u64,
     /// The number of requests that had to be repeated.
     pub repeated: u64,
 }
@@ -34,7 +36,13 @@ impl IpmiLoadClient {
         let socket = UdpSocket::bind((Ipv4Addr::LOCALHOST, 0)).context("failed to open a socket")?;
         socket.connect(bmc).with_context(|| format!("failed to aim at {bmc}"))?;
         socket.set_read_timeout(Some(RETRY_TIMEOUT)).context("failed to set a timeout")?;
-        Ok(Self { socket, config: Config::new(user, password, interface), seed: seed | 1, repeated: 0 })
+        Ok(Self {
+            socket,
+            config: Config::new(user, password, interface),
+            seed: seed | 1,
+            requests: 0,
+            repeated: 0,
+        })
     }
 
     /// Logs in.
@@ -137,6 +145,7 @@ impl OpenIpmiSession<'_> {
         // The inner loop receives. It breaks when `datagram` holds something to send: a repetition, or the next step.
         loop {
             caller.socket.send(&datagram).context("failed to send")?;
+            caller.requests += 1;
             loop {
                 let length = match caller.socket.recv(&mut buffer) {
                     Ok(length) => length,
@@ -168,6 +177,8 @@ impl OpenIpmiSession<'_> {
 pub struct SessionRate {
     /// The total number of sessions.
     pub sessions: u64,
+    /// The total number of requests, with the steps of logins.
+    pub requests: u64,
     /// The duration of the measurement.
     pub time: Duration,
     /// The number of sessions whose status did not show the ordered state. With one client, it must be 0.
@@ -213,6 +224,7 @@ pub fn run(
     let mut total = SessionRate { time: start.elapsed(), ..SessionRate::default() };
     for rate in rates {
         total.sessions += rate.sessions;
+        total.requests += rate.requests;
         total.unchanged += rate.unchanged;
         total.repeated += rate.repeated;
     }
@@ -235,6 +247,7 @@ fn run_sessions(
         rate.unchanged += u64::from(change && reports_on != wants_on);
         wants_on = !wants_on;
     }
+    rate.requests = client.requests;
     rate.repeated = client.repeated;
     Ok(rate)
 }

@@ -127,11 +127,17 @@ pub fn answered_rate(agent: SocketAddr, community: &str, object: &Oid, time: Dur
     Ok(done as f64 / begun.elapsed().as_secs_f64())
 }
 
-/// Returns the GETs per second of `clients` parallel clients, each with one request at a time.
+/// Returns the number of GETs of `clients` parallel clients, each with one request at a time, and their rate per second.
 ///
 /// # Errors
 /// The agent is silent or refuses.
-pub fn gets(agent: SocketAddr, community: &str, object: &Oid, clients: usize, time: Duration) -> Result<f64> {
+pub fn gets(
+    agent: SocketAddr,
+    community: &str,
+    object: &Oid,
+    clients: usize,
+    time: Duration,
+) -> Result<(u64, f64)> {
     let begun = Instant::now();
     let deadline = begun + time;
     let done = thread::scope(|scope| {
@@ -150,5 +156,5 @@ pub fn gets(agent: SocketAddr, community: &str, object: &Oid, clients: usize, ti
         });
         joined.sum::<Result<u64>>()
     })?;
-    Ok(done as f64 / begun.elapsed().as_secs_f64())
+    Ok((done, done as f64 / begun.elapsed().as_secs_f64()))
 }

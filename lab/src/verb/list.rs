@@ -21,7 +21,8 @@ use crate::text_table::TextTable;
 #[command(after_help = "Examples:
   fencelab list                 # everything
   fencelab list faults          # one part: devices, agents or faults
-  fencelab list agents          # which agents can be tested here and on which clock, and what the others lack
+  fencelab list agents          # which agents can be tested here, and what the others lack
+  fencelab list agents ipmi     # also runs these agents once, to show their clock
   fencelab list apc             # what has to do with APC
   fencelab list devices ssh     # the devices that speak SSH
   fencelab list dell/idrac6     # one device, with its plugs and sources
@@ -65,8 +66,11 @@ pub(crate) fn run(args: ListArgs) -> Result<ExitKind, VerbError> {
         return Err(VerbError::new(ExitKind::Input, words));
     }
     let mut agents: Vec<AgentRow> = names.into_iter().map(|name| AgentRow::new(name, &all)).collect();
-    // This starts every agent, so it is done only if the agents were asked for.
-    let shows_clocks = filter.part == Some(ListSection::Agents);
+    if filter.part == Some(ListSection::Agents) {
+        agents.iter_mut().for_each(AgentRow::ask_for_modules);
+    }
+    // This runs each agent, which is too slow for a table of all. Programs rely on the field in the JSON.
+    let shows_clocks = filter.part == Some(ListSection::Agents) && (args.json || !filter.words.is_empty());
     if shows_clocks {
         agents::find_clocks(&mut agents, &args.corpus)?;
     }

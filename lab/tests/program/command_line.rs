@@ -1,5 +1,6 @@
 //! What the command line refuses, and with which exit code.
 
+use crate::fixture::Fixture;
 use crate::process::{all_output, fencelab, run, succeed};
 
 /// Runs with these words in a folder that holds only a Cargo.toml, and returns the exit code and the output.
@@ -66,6 +67,20 @@ fn the_corpus_is_listed_with_its_provenance() {
     let text = succeed(list.args(["list", "ILO", "ssh"]).env("COLUMNS", "80"));
     assert!(text.contains("hpe/ilo-smash") && !text.contains("hpe/ilo4 ") && !text.contains("apc"), "{text}");
     assert!(text.lines().all(|line| line.chars().count() <= 80), "{text}");
+}
+
+#[test]
+fn only_agents_that_are_named_are_run_for_their_clock() {
+    let fixture = Fixture::new();
+    let mark = fixture.path_text("started");
+    fixture.write_program("bin/fence_ipmilan", &format!("#!/bin/sh\n: >{mark}\n"));
+    let path = format!("{}:/usr/bin:/bin", fixture.path_text("bin"));
+
+    fixture.run_command(fixture.command("list agents").env("PATH", &path)).assert_success();
+    assert!(!fixture.path("started").exists());
+
+    fixture.run_command(fixture.command("list agents ipmilan").env("PATH", &path)).assert_prints("clock");
+    assert!(fixture.path("started").exists());
 }
 
 #[test]

@@ -14,7 +14,6 @@ fn every_device_is_recorded_verified_made_again_contributed_and_switched() {
     crate::agreement::assert_tools_agree(|_| true);
 }
 
-/// `list agents` tries each installed agent.
 #[test]
 fn one_part_of_the_list_can_be_asked_for() {
     let parts = [("devices", "known from"), ("agents", "on this machine"), ("faults", "what goes wrong")];

@@ -69,6 +69,12 @@ impl IpmiSim {
     /// The address of the bridged node, which exists only if a script keeps the power state.
     pub const NODE: &'static str = "0x82";
 
+    /// Returns the process id, for measuring its processor time.
+    #[must_use]
+    pub fn process(&self) -> u32 {
+        self.child.id()
+    }
+
     /// Starts it with the power on, and waits until it answers.
     ///
     /// # Panics

@@ -1,5 +1,5 @@
-//! Compares SNMP GETs per second with net-snmp's snmpd and snmpsim, and measures how a slow device affects
-//! others in its process.
+//! Compares SNMP GETs per second, and the processor time of each, with net-snmp's snmpd and snmpsim. It also
+//! measures how a slow device affects others in its process.
 
 use std::net::SocketAddr;
 use std::path::PathBuf;
@@ -9,6 +9,7 @@ use std::time::Duration;
 
 use anyhow::Result;
 use clap::Parser;
+use fencelab_benches::cost::{RequestCost, processor_time};
 use fencelab_benches::snmp::{self, SnmpLoadClient};
 use fencelab_benches::table::ResultTable;
 use fencelab_benches::{PASSWORD, median, peer};
@@ -36,8 +37,10 @@ struct GetsArgs {
 struct MeasuredServer {
     name: &'static str,
     address: SocketAddr,
+    process: u32,
     /// The GETs per second of each round, for each number of clients.
     rates: [Vec<f64>; 2],
+    costs: [RequestCost; 2],
 }
 
 const CLIENTS: [usize; 2] = [1, 16];
@@ -57,26 +60,38 @@ fn main() -> Result<()> {
     let devices = [(PASSWORD.to_owned(), table.as_str()), ("slow".to_owned(), slow_record.as_str())];
     let snmpsim = Snmpsim::start(&options.snmpsim, devices, &snmp::get(PASSWORD, &object, 1));
 
-    rates(&options, time, &object, [snmpsim.address, snmpd.address, quick])?;
+    let servers =
+        [(snmpsim.address, snmpsim.process()), (snmpd.address, snmpd.process()), (quick, ours.id())];
+    rates(&options, time, &object, servers)?;
     neighbours(&options, time, &object, (quick, slow), snmpsim.address)
 }
 
-fn rates(options: &GetsArgs, time: Duration, object: &Oid, addresses: [SocketAddr; 3]) -> Result<()> {
-    let [snmpsim, snmpd, ours] = addresses;
-    let server = |name, address| MeasuredServer { name, address, rates: [Vec::new(), Vec::new()] };
+fn rates(options: &GetsArgs, time: Duration, object: &Oid, servers: [(SocketAddr, u32); 3]) -> Result<()> {
+    let [snmpsim, snmpd, ours] = servers;
+    let server = |name, (address, process)| MeasuredServer {
+        name,
+        address,
+        process,
+        rates: Default::default(),
+        costs: Default::default(),
+    };
     let mut servers =
         [server("snmpsim", snmpsim), server("net-snmp's snmpd", snmpd), server("fencelab", ours)];
     for round in 1..=options.rounds {
         for server in &mut servers {
-            for (clients, rates) in CLIENTS.into_iter().zip(&mut server.rates) {
-                let rate = snmp::gets(server.address, PASSWORD, object, clients, time)?;
+            for (index, clients) in CLIENTS.into_iter().enumerate() {
+                let before = processor_time(server.process)?;
+                let (requests, rate) = snmp::gets(server.address, PASSWORD, object, clients, time)?;
+                server.costs[index].add(processor_time(server.process)?.saturating_sub(before), requests);
                 eprintln!("round {round}: {}, {clients} clients: {rate:.0}/s", server.name);
-                rates.push(rate);
+                server.rates[index].push(rate);
             }
         }
     }
-    let mut table =
-        ResultTable::new("gets", ["agent", "clients", "GETs/s", "to snmpsim", "to snmpd", "target"]);
+    let mut table = ResultTable::new(
+        "gets",
+        ["agent", "clients", "GETs/s", "to snmpsim", "to snmpd", "target", "processor µs/GET", "aim"],
+    );
     let [snmpsim, snmpd, _] = &servers;
     for server in &servers {
         for (index, clients) in CLIENTS.into_iter().enumerate() {
@@ -87,6 +102,12 @@ fn rates(options: &GetsArgs, time: Duration, object: &Oid, addresses: [SocketAdd
             } else {
                 String::new()
             };
+            let cost = server.costs[index].microseconds();
+            let aim = if server.name == "fencelab" {
+                ResultTable::aim("≤ snmpd", cost <= snmpd.costs[index].microseconds())
+            } else {
+                String::new()
+            };
             table.row([
                 server.name.into(),
                 clients.to_string(),
@@ -94,6 +115,8 @@ fn rates(options: &GetsArgs, time: Duration, object: &Oid, addresses: [SocketAdd
                 format!("{to_snmpsim:.1} ×"),
                 format!("{to_snmpd:.2} ×"),
                 target,
+                format!("{cost:.1}"),
+                aim,
             ]);
         }
     }

@@ -1,10 +1,12 @@
-//! Compares complete lanplus sessions per second with `ipmi_sim`. Each session changes the power state.
+//! Compares complete lanplus sessions per second, and the processor time of each request, with `ipmi_sim`.
+//! Each session changes the power state.
 
 use std::net::SocketAddr;
 use std::time::Duration;
 
 use anyhow::Result;
 use clap::Parser;
+use fencelab_benches::cost::{RequestCost, processor_time};
 use fencelab_benches::load::{self, SessionRate};
 use fencelab_benches::peer;
 use fencelab_benches::table::ResultTable;
@@ -30,12 +32,14 @@ struct SessionsArgs {
 struct MeasuredServer {
     name: &'static str,
     address: SocketAddr,
+    process: u32,
     login: (&'static str, &'static str),
     suite: u8,
     /// Whether the power is changed; ipmi_sim without a script refuses that (CCh), and is asked for its status instead.
     change: bool,
     /// The sessions per second of each round, for each number of clients.
     rates: [Vec<f64>; 2],
+    costs: [RequestCost; 2],
 }
 
 const CLIENTS: [u64; 2] = [1, 8];
@@ -47,33 +51,54 @@ fn main() -> Result<()> {
     let script = start(PowerSource::Script);
     let fixed = start(PowerSource::Fixed);
     let ours = peer::emulate(1)?;
-    let server = |name, address, login, suite, change| MeasuredServer {
+    let server = |name, (address, process), login, suite, change| MeasuredServer {
         name,
         address,
+        process,
         login,
         suite,
         change,
         rates: [Vec::new(), Vec::new()],
+        costs: Default::default(),
     };
     let mut servers = [
-        server("ipmi_sim, power by script", script.address, IpmiSim::LOGIN, 3, true),
-        server("ipmi_sim, no script: status only", fixed.address, IpmiSim::LOGIN, 3, false),
-        server("fencelab", ours.address(), (USER, PASSWORD), 3, true),
-        server("fencelab", ours.address(), (USER, PASSWORD), 17, true),
+        server("ipmi_sim, power by script", (script.address, script.process()), IpmiSim::LOGIN, 3, true),
+        server(
+            "ipmi_sim, no script: status only",
+            (fixed.address, fixed.process()),
+            IpmiSim::LOGIN,
+            3,
+            false,
+        ),
+        server("fencelab", (ours.address(), ours.id()), (USER, PASSWORD), 3, true),
+        server("fencelab", (ours.address(), ours.id()), (USER, PASSWORD), 17, true),
     ];
     for round in 1..=options.rounds {
         for server in &mut servers {
-            for (clients, rates) in CLIENTS.into_iter().zip(&mut server.rates) {
+            for (index, clients) in CLIENTS.into_iter().enumerate() {
                 let interface = Interface::LanPlus { cipher: Some(server.suite) };
+                let before = processor_time(server.process)?;
                 let rate = load::run(server.address, server.login, interface, server.change, clients, time)?;
+                server.costs[index]
+                    .add(processor_time(server.process)?.saturating_sub(before), rate.requests);
                 report(round, server.name, server.suite, clients, &rate);
-                rates.push(rate.per_second());
+                server.rates[index].push(rate.per_second());
             }
         }
     }
     let mut table = ResultTable::new(
         "sessions",
-        ["BMC", "suite", "clients", "sessions/s", "to the script", "to no script", "target"],
+        [
+            "BMC",
+            "suite",
+            "clients",
+            "sessions/s",
+            "to the script",
+            "to no script",
+            "target",
+            "processor µs/request",
+            "aim",
+        ],
     );
     let [script, fixed, ..] = &servers;
     for server in &servers {
@@ -82,6 +107,12 @@ fn main() -> Result<()> {
             let to_fixed = ratio(server, fixed, index);
             let target = if server.name == "fencelab" {
                 table.target("≥ 10 × script, ≥ 1 × no script", to_script >= 10.0 && to_fixed >= 1.0)
+            } else {
+                String::new()
+            };
+            let cost = server.costs[index].microseconds();
+            let aim = if server.name == "fencelab" {
+                ResultTable::aim("≤ no script", cost <= fixed.costs[index].microseconds())
             } else {
                 String::new()
             };
@@ -94,6 +125,8 @@ fn main() -> Result<()> {
                 format!("{to_script:.1} ×"),
                 format!("{to_fixed:.1} ×"),
                 target,
+                format!("{cost:.1}"),
+                aim,
             ]);
         }
     }

@@ -76,6 +76,7 @@ fn main() -> Result<()> {
     });
     let rate = |emulator: &EmulatorProcess| {
         snmp::gets(emulator.address(), PASSWORD, &object, 16, Duration::from_millis(100))
+            .map(|(_, rate)| rate)
     };
     let loss = 100.0 - 100.0 * median((0..101).map(|_| Ok(rate(&on)? / rate(&off)?)).collect::<Result<_>>()?);
     let target = table.target("< 5 %", loss < 5.0);

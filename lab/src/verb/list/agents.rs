@@ -27,8 +27,6 @@ pub(super) fn names(devices: &[DeviceSummary]) -> BTreeSet<String> {
 
 /// Plays one healthy case of each agent that can be tested, and notes its clock.
 pub(super) fn find_clocks(agents: &mut [AgentRow], corpus: &CorpusArgs) -> Result<(), VerbError> {
-    agents.iter_mut().for_each(AgentRow::ask_for_modules);
-
     let is_testable = |agent: &&mut AgentRow| agent.program.is_some() && agent.obstacle().is_none();
     let testable = Vec::from_iter(agents.iter_mut().filter(is_testable));
     let mut plan = Plan::new(Vec::new());
@@ -92,7 +90,7 @@ impl AgentRow {
     }
 
     /// Starts an agent that seems to lack a module, in a sandbox. It may know a further folder.
-    fn ask_for_modules(&mut self) {
+    pub(super) fn ask_for_modules(&mut self) {
         let Some(program) = &self.program else { return };
         if self.missing.iter().any(|need| need.python.is_some())
             && library::confined_metadata(program).is_some()
