@@ -12,7 +12,9 @@ macro_rules! eprintln {
 }
 
 mod address;
+mod authority;
 mod cli;
+mod client_command;
 mod compare;
 mod control;
 mod corpus;

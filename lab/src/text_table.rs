@@ -8,6 +8,9 @@ const GAP: usize = 3;
 /// The width of the left and the right border with their padding.
 const BORDERS: usize = 4;
 
+/// The width of a list in a pipe.
+const PIPE_WIDTH: u16 = 160;
+
 /// A table of plain text. The caller makes text from outside harmless first.
 ///
 /// A cell breaks at its line ends and, if necessary, at ordinary spaces. U+00A0 keeps two words together.
@@ -18,7 +21,6 @@ pub(crate) struct TextTable {
     /// The indexes of the columns that may be left out, the least important first.
     droppable: Vec<usize>,
     right_aligned: Vec<usize>,
-    padding_limit: usize,
 }
 
 /// The index and the width of a column that is printed.
@@ -35,7 +37,6 @@ impl TextTable {
             rows: Vec::new(),
             droppable: Vec::new(),
             right_aligned: Vec::new(),
-            padding_limit: usize::MAX,
         }
     }
 
@@ -47,13 +48,6 @@ impl TextTable {
     /// Names the columns that are aligned to the right.
     pub(crate) fn align_right(self, titles: &[&str]) -> Self {
         Self { right_aligned: self.indexes(titles), ..self }
-    }
-
-    /// Limits the width of each column in a pipe, so that one long cell does not widen all rows.
-    ///
-    /// A longer cell stays whole, and pushes the rest of its row to the right.
-    pub(crate) fn pad_at_most(self, padding_limit: usize) -> Self {
-        Self { padding_limit, ..self }
     }
 
     /// Adds a row. Cells that are missing at its end are empty.
@@ -78,11 +72,24 @@ impl TextTable {
     ///
     /// If the columns that must stay do not fit, the table is wider than `width`.
     pub(crate) fn render(&self, width: Option<u16>) -> String {
+        self.render_with(width, false)
+    }
+
+    /// Draws a table whose rows are named by their first cells. In a pipe it wraps too, so that one long cell does not
+    /// widen all rows. Each line then has the name of its row, for grep.
+    pub(crate) fn render_list(self, width: Option<u16>) -> String {
+        if width.is_some() {
+            return self.render(width);
+        }
+        self.may_drop(&[]).render_with(Some(PIPE_WIDTH), true)
+    }
+
+    fn render_with(&self, width: Option<u16>, repeats_names: bool) -> String {
         let (columns, dropped) = self.arrange(width);
         let rule = |left: char, line: &str, right: char| {
             format!("{left}{}{right}\n", line.repeat(table_width(&columns) - 2))
         };
-        let draw = |row: &[String]| self.draw(row, &columns, width.is_some());
+        let draw = |row: &[String]| self.draw(row, &columns, repeats_names);
         let mut text = rule('┌', "─", '┐') + &draw(&self.titles) + &rule('╞', "═", '╡');
         text.extend(self.rows.iter().map(|row| draw(row)));
         text += &rule('└', "─", '┘');
@@ -109,11 +116,8 @@ impl TextTable {
 
     /// Returns the columns that are printed, and the titles of the others.
     fn arrange(&self, width: Option<u16>) -> (Vec<ColumnLayout>, Vec<&str>) {
-        let mut unwrapped = self.measure(&['\n']);
-        let Some(width) = width.map(usize::from) else {
-            unwrapped.iter_mut().for_each(|column| column.width = column.width.min(self.padding_limit));
-            return (unwrapped, Vec::new());
-        };
+        let unwrapped = self.measure(&['\n']);
+        let Some(width) = width.map(usize::from) else { return (unwrapped, Vec::new()) };
         let mut columns = self.measure(&[' ', '\n']);
         let mut dropped = Vec::new();
         for &index in &self.droppable {
@@ -132,21 +136,15 @@ impl TextTable {
     }
 
     /// Draws the lines of one row.
-    fn draw(&self, row: &[String], columns: &[ColumnLayout], wraps: bool) -> String {
-        let cells: Vec<Vec<String>> = columns
-            .iter()
-            .map(|column| wrap(&row[column.index], if wraps { column.width } else { usize::MAX }))
-            .collect();
+    fn draw(&self, row: &[String], columns: &[ColumnLayout], repeats_name: bool) -> String {
+        let cells = Vec::from_iter(columns.iter().map(|column| wrap(&row[column.index], column.width)));
         let mut text = String::new();
         for line in 0..cells.iter().map(Vec::len).max().unwrap_or(0) {
-            // What a cell takes beyond its column is taken from the padding of the next ones.
-            let mut excess = 0;
             let mut parts = Vec::new();
             for (column, cell) in columns.iter().zip(&cells) {
-                let words = cell.get(line).map_or("", String::as_str);
-                let used = excess + display_width(words);
-                let padding = " ".repeat(column.width.saturating_sub(used));
-                excess = used.saturating_sub(column.width);
+                let name = cell.first().filter(|_| repeats_name && column.index == 0);
+                let words = cell.get(line).or(name).map_or("", String::as_str);
+                let padding = " ".repeat(column.width.saturating_sub(display_width(words)));
                 let is_right = self.right_aligned.contains(&column.index);
                 parts.push(if is_right { padding + words } else { format!("{words}{padding}") });
             }
@@ -228,10 +226,13 @@ mod tests {
     }
 
     #[test]
-    fn in_a_pipe_a_long_cell_stays_on_its_line_and_widens_no_other() {
-        let text = devices().pad_at_most(9).render(None);
-        assert!(text.contains("│ acme/pdu   電源        fence_one, fence_two   7 │\n"), "{text}");
-        assert!(text.contains("│ acme/bmc   Baseboard   none        12 │\n"), "{text}");
+    fn in_a_pipe_a_list_wraps_and_each_line_names_its_row() {
+        let mut table = devices();
+        table.add_row(["acme/rack", "Rack", &"fence_many, ".repeat(20), "1"]);
+        let text = table.render_list(None);
+        assert!(text.lines().all(|line| display_width(line) == usize::from(PIPE_WIDTH)), "{text}");
+        let lines = Vec::from_iter(text.lines().filter(|line| line.contains("fence_many")));
+        assert!(lines.len() > 1 && lines.iter().all(|line| line.starts_with("│ acme/rack ")), "{text}");
     }
 
     #[test]

@@ -5,19 +5,30 @@ use maud::html;
 use super::figures::{ANSWER_TIME, BenchFigure, FIGURES, FigureKind};
 use super::file::{BenchRow, RunSeries, TimingFile};
 use super::summary;
+use super::verdict::SpeedVerdict;
 use crate::terminal::{self, harmless};
 use crate::text_table::TextTable;
 
 pub(crate) fn for_terminal(timings: &TimingFile) -> String {
+    notes_and_tables(timings, &Vec::from_iter(&timings.rows))
+}
+
+/// Like [`for_terminal`], without the figures of the rows that are the same as before.
+pub(crate) fn changes_for_terminal(timings: &TimingFile) -> String {
+    let changed = timings.rows.iter().filter(|row| row.verdict() != Some(SpeedVerdict::Same));
+    notes_and_tables(timings, &Vec::from_iter(changed))
+}
+
+fn notes_and_tables(timings: &TimingFile, rows: &[&BenchRow]) -> String {
     let notes: String = summary::note_lines(timings).iter().map(|line| harmless(line) + "\n").collect();
-    if measured_figures(&timings.rows).is_empty() {
+    if measured_figures(rows).is_empty() {
         return notes;
     }
-    format!("{notes}\n{}{}\n", tables(&timings.rows, terminal::width()), summary::legend(timings))
+    format!("{notes}\n{}{}\n", tables(rows, terminal::width()), summary::legend(timings))
 }
 
 pub(crate) fn for_page(timings: &TimingFile) -> String {
-    let figures = measured_figures(&timings.rows);
+    let figures = measured_figures(&Vec::from_iter(&timings.rows));
     let markup = html! {
         h2 { "Speed" }
         ul { @for line in summary::note_lines(timings) { li { (line) } } }
@@ -38,14 +49,14 @@ pub(crate) fn for_page(timings: &TimingFile) -> String {
     markup.into_string()
 }
 
-fn measured_figures(rows: &[BenchRow]) -> Vec<&'static BenchFigure> {
+fn measured_figures(rows: &[&BenchRow]) -> Vec<&'static BenchFigure> {
     let series = Vec::from_iter(rows.iter().flat_map(|row| [&row.series].into_iter().chain(&row.against)));
     FIGURES.iter().filter(|figure| series.iter().any(|series| series.range(figure).is_some())).collect()
 }
 
 /// Draws one table with a column for each figure. If that is too wide, each row gets a table with a line
 /// for each figure, so that no figure is lost.
-fn tables(rows: &[BenchRow], width: Option<u16>) -> String {
+fn tables(rows: &[&BenchRow], width: Option<u16>) -> String {
     let figures = measured_figures(rows);
     let names = Vec::from_iter(figures.iter().map(|figure| figure.name));
     let mut table = TextTable::new(["action", "agent"].into_iter().chain(names.clone())).align_right(&names);
@@ -67,7 +78,7 @@ fn heading(row: &BenchRow) -> String {
 }
 
 fn transposed(row: &BenchRow) -> TextTable {
-    let figures = measured_figures(std::slice::from_ref(row));
+    let figures = measured_figures(&[row]);
     let columns = labelled_values(row, &figures);
     let labels: Vec<&str> = columns.iter().map(|(label, _)| label.as_str()).collect();
     let mut table = TextTable::new([heading(row).as_str()].into_iter().chain(labels.iter().copied()))
@@ -127,7 +138,7 @@ mod tests {
             ..BenchRow::default()
         });
         for width in [Some(80), Some(120), None] {
-            let text = tables(&rows, width);
+            let text = tables(&rows.each_ref(), width);
             for word in
                 ["dell/idrac9", "builtin:fence_idrac", "unanswered", "processor", "2.50", "1.000-1.000"]
             {

@@ -1,5 +1,7 @@
 //! `fencelab emulate DEVICE...`: serves emulated devices on sockets and pseudo-terminals.
 
+mod client;
+mod ending;
 mod sandboxed;
 
 use std::collections::BTreeMap;
@@ -16,9 +18,11 @@ use fencelab_devices::fault::{Fault, FaultError, FaultKind};
 use fencelab_devices::spec::{DeviceLabels, FaceTransport};
 use fencelab_devices::time::Pace;
 use fencelab_devices::{Device, DeviceSpec, Power, SiteVariation};
+use fencelab_exec::sandbox::RecordingSandbox;
+use fencelab_exec::testability::refuse_confined;
 use fencelab_hardware::machine::Machine;
 use fencelab_recorder::ListenLocation;
-use fencelab_serve::{BoundEndpoint, DeviceHandle, PtyEndpoint, SharedSocket};
+use fencelab_serve::{BoundEndpoint, DeviceHandle, EndpointSecurity, PtyEndpoint, SharedSocket};
 use serde_json::Value;
 
 use crate::address;
@@ -40,18 +44,19 @@ const POLL_INTERVAL: Duration = Duration::from_millis(20);
 #[derive(Args, Debug)]
 #[command(
     after_help = "Each endpoint that is ready gets one line of JSON on standard output, with its address, port and login. \
-Emulated devices run until Ctrl-C.
+Emulated devices run until Ctrl-C, or until the command ends.
 
 Examples:
   fencelab emulate dell/idrac9 --port 6230           a BMC on port 6230 of this machine
   fencelab emulate apc/rpdu --control 8080           a PDU; port 8080 serves what its outlets really do
   fencelab emulate my/pdu --plug 3=off               a device that `fencelab learn` made, with one outlet off
   fencelab emulate hpe/ilo4 --fault 'not-done@off'   a BMC that acknowledges `off` and does nothing
-  fencelab emulate generic/bmc --port 6230 --power system=libvirt:node1"
+  fencelab emulate generic/bmc --port 6230 --power system=libvirt:node1
+  fencelab emulate hpe/ilo4 -- ipmitool -I lanplus -H {host} -p {port} -U lab -P fencelab chassis power off"
 )]
 pub(crate) struct EmulateArgs {
     /// The devices: vendor/model, as `fencelab list` shows them, a folder with a device.toml, or a transcript (*.jsonl).
-    #[arg(required = true, value_name = "DEVICE")]
+    #[arg(required_unless_present = "client", value_name = "DEVICE")]
     devices: Vec<String>,
     #[command(flatten)]
     corpus: CorpusArgs,
@@ -118,7 +123,6 @@ pub(crate) struct EmulateArgs {
     /// {host}, {port}, {user} and the other placeholders of [sandbox] in its arguments are replaced. It starts in an empty home, where
     /// the file `options` has the options of the device. All words after --run belong to the command.
     #[allow(rustdoc::broken_intra_doc_links, reason = "the help names a table of device.toml")]
-    // It cannot follow `--`, as the commands of `record` and `replay` do: there, scripts and the Python module name devices.
     #[arg(
         long = "run",
         num_args = 1..,
@@ -127,6 +131,38 @@ pub(crate) struct EmulateArgs {
         conflicts_with_all = ["count", "listen", "expose", "port", "own_address", "share_port", "power", "nodes", "control"]
     )]
     command: Vec<String>,
+    /// The command to run against the device. {host}, {port}, {user} and {password} in its arguments are replaced; for a further
+    /// protocol, {ssh-port} and the like; on a serial line, {path}. The exit code is 1 if it fails.
+    ///
+    /// A command without {port} or --port runs in a network of its own, in which the device has its standard ports on 127.0.0.1.
+    #[arg(last = true, value_name = "COMMAND")]
+    client: Vec<String>,
+}
+
+impl EmulateArgs {
+    /// Takes the words after `--` for devices if none stands before it, or if each of them names one.
+    fn claim_devices(&mut self) -> Result<(), VerbError> {
+        if self.client.is_empty() {
+            return Ok(());
+        }
+        let corpus = self.corpus.all()?;
+        if self.devices.is_empty() || self.client.iter().all(|word| corpus.folder(word).is_ok()) {
+            self.devices.append(&mut self.client);
+        }
+        Ok(())
+    }
+
+    fn has_command(&self) -> bool {
+        !self.command.is_empty() || !self.client.is_empty()
+    }
+
+    /// Returns whether an option places the device on this machine, where a sandbox could not reach it.
+    fn leaves_sandbox(&self) -> bool {
+        self.port != 0
+            || self.listen != Ipv4Addr::LOCALHOST
+            || self.share_port.is_some()
+            || self.control.is_some()
+    }
 }
 
 /// The value of `--plug`: `PLUG=on` or `PLUG=off`.
@@ -157,7 +193,8 @@ pub(crate) fn parse_faults(text: &str) -> Result<FaultList, FaultError> {
     Fault::parse_all(text).map(FaultList)
 }
 
-pub(crate) fn run(args: EmulateArgs) -> Result<ExitKind, VerbError> {
+pub(crate) fn run(mut args: EmulateArgs) -> Result<ExitKind, VerbError> {
+    args.claim_devices()?;
     address::check_listen_address(args.listen, args.expose)?;
     if let Some(control) = &args.control {
         address::check_listen_address(control.socket.ip(), args.expose)?;
@@ -176,15 +213,8 @@ pub(crate) fn run(args: EmulateArgs) -> Result<ExitKind, VerbError> {
     machines.extend(args.power.iter().cloned());
     let specs = labelled_specs(&args, &mut machines)?;
     check_states(&args, &specs)?;
-    if !args.command.is_empty() {
-        let [spec] = specs.as_slice() else {
-            return Err(VerbError::new(
-                ExitKind::Usage,
-                "a command runs against one device; name one DEVICE",
-            ));
-        };
-        let _scratch = crate::scratch::ScratchFolder::start();
-        return runtime()?.block_on(sandboxed::run(&args, spec));
+    if args.has_command() {
+        return run_command(&args, &specs, machines);
     }
     if let Some(spec) = specs.iter().find(|spec| spec.sandbox.is_some() && std::io::stderr().is_terminal()) {
         eprintln!(
@@ -194,6 +224,31 @@ pub(crate) fn run(args: EmulateArgs) -> Result<ExitKind, VerbError> {
     }
     raise_file_limit();
     runtime()?.block_on(serve(&args, &specs, machines))
+}
+
+/// Serves one device for as long as a command runs.
+fn run_command(
+    args: &EmulateArgs,
+    specs: &[Arc<DeviceSpec>],
+    machines: Vec<Machine>,
+) -> Result<ExitKind, VerbError> {
+    let [spec] = specs else {
+        return Err(VerbError::new(ExitKind::Usage, "a command runs against one device; name one DEVICE"));
+    };
+    if !args.command.is_empty() {
+        return sandboxed::run(args, &args.command, spec, ExitKind::Success);
+    }
+    if spec.sandbox.is_none() && refuse_confined(&args.client).is_ok() {
+        return runtime()?.block_on(serve(args, specs, machines));
+    }
+    if args.leaves_sandbox() || !machines.is_empty() {
+        let words = format!(
+            "this command runs against {} only in a sandbox; leave out --port, --listen, --control and machines",
+            spec.id
+        );
+        return Err(VerbError::new(ExitKind::Usage, words));
+    }
+    sandboxed::run(args, &args.client, spec, ExitKind::Findings)
 }
 
 /// Refuses a fault `state` that none of the devices can have, because it would silently do nothing.
@@ -213,11 +268,7 @@ fn check_states(args: &EmulateArgs, specs: &[Arc<DeviceSpec>]) -> Result<(), Ver
 fn load_spec(args: &EmulateArgs, name: &str) -> Result<Arc<DeviceSpec>, VerbError> {
     let path = Path::new(name);
     if path.is_file() && path.extension().is_some_and(|extension| extension == "jsonl") {
-        if args.shape.is_some()
-            || !args.plug.is_empty()
-            || !args.serial.is_empty()
-            || !args.command.is_empty()
-        {
+        if args.shape.is_some() || !args.plug.is_empty() || !args.serial.is_empty() || args.has_command() {
             let words = format!(
                 "{name} is served as it was recorded, without --shape, --plug, --serial or a command; \
                  `fencelab replay {name} -- COMMAND` runs a command against it"
@@ -261,7 +312,8 @@ async fn serve(
     machines: Vec<Machine>,
 ) -> Result<ExitKind, VerbError> {
     let mut signals = ShutdownSignals::catch()?;
-    let (sockets, emulated) = start(args, specs)?;
+    let sandbox = client::isolate(args)?;
+    let (sockets, emulated) = start(args, specs, sandbox.as_ref())?;
     let handles: Vec<DeviceHandle> = emulated.iter().map(|device| device.shared.clone()).collect();
     let machines = machines.into_iter().map(|machine| machine.start(&handles)).collect::<Result<_, _>>()?;
     let state = Arc::new(ControlState { devices: emulated, machines, lab: None });
@@ -276,33 +328,55 @@ async fn serve(
         Some(bind) => Some(control::serve(bind.clone(), Arc::clone(&state)).await?),
         None => None,
     };
-    output::to_stdout(ready(emulated, control, args.share_port, &sockets).as_bytes())?;
-    if std::io::stderr().is_terminal() {
-        eprint!("{}", examples(emulated, control, args.share_port, &sockets));
-    }
+    let announcement = ready(emulated, control, args.share_port, &sockets);
     // Only faults send anything to a neighbour, and only the control interface brings faults later.
     let may_affect_neighbours = emulated.len() > 1 && (control.is_some() || !args.fault.is_empty());
-    if recorder.is_none() && !may_affect_neighbours {
-        signals.wait().await;
+    let upkeep = keep_up(recorder.as_mut(), may_affect_neighbours.then_some(emulated.as_slice()));
+
+    let ended = if let Some(device) = emulated.first().filter(|_| args.has_command()) {
+        // Standard output belongs to the command.
+        eprintln!("{}", announcement.trim_end());
+        let tools = sockets.stand_ins.values().next().map(PathBuf::as_path);
+        let status = tokio::select! {
+            status = client::run(&args.client, device, sandbox.as_ref(), tools, &mut signals) => status,
+            error = upkeep => Err(error),
+        };
+        sockets.served.iter().for_each(BoundEndpoint::catch_up);
+        device.shared.with(ending::print_plugs);
+        status.and_then(|status| ending::exit(status, ExitKind::Findings))
     } else {
-        let mut poll = tokio::time::interval(POLL_INTERVAL);
-        loop {
-            tokio::select! {
-                () = signals.wait() => break,
-                _ = poll.tick() => {
-                    if let Some(recorder) = &mut recorder {
-                        recorder.write()?;
-                    }
-                    pass_to_neighbours(emulated);
-                }
-            }
+        output::to_stdout(announcement.as_bytes())?;
+        if std::io::stderr().is_terminal() {
+            eprint!("{}", examples(emulated, control, args.share_port, &sockets));
         }
-    }
+        tokio::select! {
+            () = signals.wait() => Ok(ExitKind::Success),
+            error = upkeep => Err(error),
+        }
+    };
     drop(sockets);
     if let Some(recorder) = &mut recorder {
         recorder.finish()?;
     }
-    Ok(ExitKind::Success)
+    ended
+}
+
+/// Writes the recording, and passes commands between neighbours. It ends only with an error.
+async fn keep_up(
+    mut recorder: Option<&mut EmulationRecorder>,
+    neighbours: Option<&[EmulatedDevice]>,
+) -> VerbError {
+    if recorder.is_none() && neighbours.is_none() {
+        return std::future::pending().await;
+    }
+    let mut poll = tokio::time::interval(POLL_INTERVAL);
+    loop {
+        poll.tick().await;
+        if let Some(Err(error)) = recorder.as_mut().map(|recorder| recorder.write()) {
+            return error;
+        }
+        pass_to_neighbours(neighbours.unwrap_or_default());
+    }
 }
 
 /// The sockets and pseudo-terminals of all devices. They serve until this is dropped.
@@ -326,6 +400,7 @@ impl OpenEndpoints {
 fn start(
     args: &EmulateArgs,
     specs: &[Arc<DeviceSpec>],
+    sandbox: Option<&RecordingSandbox>,
 ) -> Result<(OpenEndpoints, Vec<EmulatedDevice>), VerbError> {
     let login = credentials::lab();
     let mut devices = Vec::new();
@@ -371,7 +446,10 @@ fn start(
                 }
                 (_, FaceTransport::Udp | FaceTransport::Tcp | FaceTransport::Tls | FaceTransport::Ssh) => {
                     let bind = bind_address(args, number, sockets.len() - at_other_addresses)?;
-                    let socket = BoundEndpoint::share(&handle, face, bind);
+                    let socket = match sandbox {
+                        Some(sandbox) => listen_inside(sandbox, &handle, face, face_spec.default_port()),
+                        None => BoundEndpoint::share(&handle, face, bind),
+                    };
                     let socket = socket.map_err(|error| cannot_listen(&spec.id, bind, &error))?;
                     let address = socket.address;
                     sockets.served.push(socket);
@@ -387,6 +465,20 @@ fn start(
         emulated.push(EmulatedDevice { id: spec.id.clone(), shared: handle, faces, faulty });
     }
     Ok((sockets, emulated))
+}
+
+/// Serves an endpoint in the network of the command: at its standard port, unless an earlier endpoint has that.
+fn listen_inside(
+    sandbox: &RecordingSandbox,
+    device: &DeviceHandle,
+    face: usize,
+    port: u16,
+) -> std::io::Result<BoundEndpoint> {
+    let listen = |port| {
+        let address = SocketAddr::from((Ipv4Addr::LOCALHOST, port));
+        BoundEndpoint::share_in(sandbox.network(), device, face, address, &EndpointSecurity::default())
+    };
+    listen(port).or_else(|_| listen(0))
 }
 
 fn no_terminal(name: &str, error: &std::io::Error) -> VerbError {

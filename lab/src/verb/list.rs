@@ -88,7 +88,7 @@ pub(crate) fn run(args: ListArgs) -> Result<ExitKind, VerbError> {
 
     let mut parts = Vec::new();
     if !devices.is_empty() {
-        parts.push(device_table(&devices).render(width()));
+        parts.push(device_table(&devices).render_list(width()));
     }
     // A whole id, such as `apc/rpdu`, also matches longer ones.
     let is_named = |device: &&&DeviceSummary| filter.words.contains(&device.id);
@@ -96,10 +96,10 @@ pub(crate) fn run(args: ListArgs) -> Result<ExitKind, VerbError> {
         parts.push(details(device) + "\n");
     }
     if !agent_table.is_empty() {
-        parts.push(agent_table.render(width()));
+        parts.push(agent_table.render_list(width()));
     }
     if !fault_table.is_empty() {
-        parts.push(format!("{}{SCOPES}\n", fault_table.render(width())));
+        parts.push(format!("{}{SCOPES}\n", fault_table.render_list(width())));
     }
     output::to_stdout(parts.join("\n").as_bytes())?;
     Ok(ExitKind::Success)
@@ -139,9 +139,11 @@ impl RowFilter {
 }
 
 fn device_table(devices: &[&DeviceSummary]) -> TextTable {
-    let mut table = TextTable::new(["device", "model", "speaks", "fence agents", "known from"])
-        .may_drop(&["model", "speaks", "known from"])
-        .pad_at_most(28);
+    let mut table = TextTable::new(["device", "model", "speaks", "fence agents", "known from"]).may_drop(&[
+        "model",
+        "speaks",
+        "known from",
+    ]);
     devices.iter().for_each(|device| table.add_row(device_row(device).map(|text| harmless(&text))));
     table
 }

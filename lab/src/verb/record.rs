@@ -1,6 +1,5 @@
 //! `fencelab record`: records the traffic between a client and a real device, or reads all that the device has.
 
-mod authority;
 mod call;
 mod capture_tool;
 mod cluster;
@@ -26,6 +25,7 @@ use serde_json::{Map, Value, json};
 use surroundings::Surroundings;
 
 use crate::address;
+use crate::authority;
 use crate::exit::{ExitKind, OrExit, VerbError};
 use crate::identity::{IdentityArgs, author_name};
 use crate::output;

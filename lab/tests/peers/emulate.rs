@@ -267,3 +267,15 @@ fn a_serial_line_has_a_path_and_a_port_server_a_port() {
     terminal.exp_string("Username: ").unwrap();
     assert_eq!(serving.end(Signal::SIGTERM), Some(0));
 }
+
+#[test]
+fn a_command_without_a_port_finds_the_device_at_its_standard_one() {
+    let fixture = crate::fixture::Fixture::new();
+    let client = "ipmitool -I lanplus -H 127.0.0.1 -U {user} -P {password} chassis power off";
+
+    let late = fixture.run(&format!("emulate hpe/ilo4 --fault done-late(600s)@off -- {client}"));
+    late.assert_success().assert_prints("true state: system=on\npending: system=off in ");
+
+    let at_once = fixture.run(&format!("emulate hpe/ilo4 --no-delays -- {client}"));
+    at_once.assert_success().assert_prints("true state: system=off\n");
+}

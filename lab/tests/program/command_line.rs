@@ -84,19 +84,20 @@ fn only_agents_that_are_named_are_run_for_their_clock() {
 }
 
 #[test]
-fn the_list_keeps_names_whole_in_a_terminal_and_rows_whole_in_a_pipe() {
+fn the_list_keeps_names_whole_and_in_a_pipe_its_shape_and_all_columns() {
     let narrow = succeed(fencelab().args(["list", "devices"]).env("COLUMNS", "80"));
     assert!(narrow.lines().all(|line| line.chars().count() <= 80), "{narrow}");
     let piped = succeed(fencelab().args(["list", "devices"]).env_remove("COLUMNS"));
-    assert!(piped.lines().next().unwrap().chars().count() <= 160, "{piped}");
+    assert!(piped.lines().all(|line| line.chars().count() == 160), "{piped}");
     let list: serde_json::Value =
         serde_json::from_str(&succeed(fencelab().args(["list", "--json"]))).unwrap();
     for device in list["devices"].as_array().unwrap() {
         let id = format!("│ {} ", device["id"].as_str().unwrap());
         assert!(narrow.contains(&id), "{id} is missing: {narrow}");
-        let row = piped.lines().find(|line| line.starts_with(&id)).unwrap();
-        for name in device["agents"].as_array().unwrap().iter().chain([&device["model"]]) {
-            assert!(row.contains(name.as_str().unwrap()), "{name} is missing: {row}");
+        let row = String::from_iter(piped.lines().filter(|line| line.starts_with(&id)));
+        let names = device["agents"].as_array().unwrap().iter().chain([&device["model"]]);
+        for word in names.flat_map(|name| name.as_str().unwrap().split(' ')) {
+            assert!(row.contains(word), "{word} is missing: {row}");
         }
     }
 }

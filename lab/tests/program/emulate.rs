@@ -2,6 +2,7 @@
 
 use nix::sys::signal::Signal;
 
+use crate::fixture::{Exit, Fixture};
 use crate::process::{ServingProgram, ask, fencelab};
 
 #[test]
@@ -57,4 +58,20 @@ fn the_ports_count_up_at_the_address_of_each_device() {
 
     let ports = [(); 4].map(|()| serving.ready()["port"].as_u64().unwrap());
     assert_eq!(ports, [20230, 20231, 20230, 20231]);
+}
+
+#[test]
+fn a_command_runs_in_the_working_folder_and_decides_the_exit_code() {
+    let fixture = Fixture::new();
+    fixture.write_program("client", "#!/bin/bash\nexec 3<>/dev/tcp/$1/$2 && head -c 4 <&3 && exit $3\n");
+
+    fixture
+        .run("emulate apc/rpdu-cli -- ./client {host} {ssh-port} 0")
+        .assert_success()
+        .assert_prints("SSH-");
+    fixture
+        .run("emulate apc/rpdu-cli -- ./client {host} {port} 2")
+        .assert_exit(Exit::Findings)
+        .assert_prints("command: 2");
+    fixture.run("emulate apc/rpdu-cli -- ./missing {port}").assert_exit(Exit::Command);
 }

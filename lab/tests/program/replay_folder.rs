@@ -186,10 +186,15 @@ fn a_header_starts_only_a_fence_agent() {
 fn a_slower_agent_fails_against_an_earlier_report() {
     let fixture = with_folder();
     fixture.run("replay tapes --json speed.json").assert_success();
-    fixture.run("replay tapes --baseline speed.json").assert_success().assert_prints("Speed: THE SAME");
+    let unchanged = fixture.run("replay tapes --baseline speed.json");
+    unchanged.assert_success().assert_prints("Speed: THE SAME").assert_never_prints("│");
     fixture.write_program("fence_strip", &format!("{AGENT}sleep 0.3\n"));
 
-    fixture.run("replay tapes --baseline speed.json").assert_exit(Exit::Findings).assert_prints("said: ");
+    fixture
+        .run("replay tapes --baseline speed.json")
+        .assert_exit(Exit::Findings)
+        .assert_prints("said: ")
+        .assert_prints("│");
 }
 
 #[test]

@@ -149,6 +149,9 @@ fn in_archive(path: PathBuf, archive: &CorpusArchive) -> DeviceFolder {
     DeviceFolder { id, path, place: FolderStorage::Archive(archive.clone()), by_path: false, corpus: None }
 }
 
+/// The number of devices that an error lists.
+const LISTED_MAX: usize = 12;
+
 /// Suggests devices for an unknown name: those whose id contains it, or else those with a similar vendor,
 /// model or id.
 fn suggest_devices(word: &str, ids: &[&str]) -> Option<String> {
@@ -166,6 +169,7 @@ fn suggest_devices(word: &str, ids: &[&str]) -> Option<String> {
     }
     match close.as_slice() {
         [] if ids.is_empty() => None,
+        [] if ids.len() > LISTED_MAX => Some("`fencelab list devices` shows all of them".to_owned()),
         [] => Some(format!("available: {}", ids.join(", "))),
         [one] => Some(format!("did you mean `{one}`?")),
         several => Some(format!("did you mean one of these? {}", several.join(", "))),
@@ -222,5 +226,6 @@ mod tests {
             assert_eq!(suggest_devices(word, &ids).as_deref(), Some(answer), "{word}");
         }
         assert_eq!(suggest_devices("apc", &[]), None);
+        assert!(suggest_devices("toaster", &ids.repeat(3)).unwrap().contains("`fencelab list devices`"));
     }
 }

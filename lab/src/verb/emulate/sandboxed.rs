@@ -15,26 +15,42 @@ use fencelab_exec::testability::{named_programs, sandbox_of_program};
 use fencelab_serve::{BoundEndpoint, DeviceHandle, EndpointSecurity, stand_in};
 use fencelab_suites::model::account::Account;
 
-use super::EmulateArgs;
+use super::{EmulateArgs, ending};
 use crate::credentials;
 use crate::emulation_recorder::EmulationRecorder;
 use crate::exit::{ExitKind, OrExit, VerbError};
 use crate::protocol::stand_ins;
-use crate::signals::ShutdownSignals;
-use crate::terminal::harmless;
+use crate::scratch::ScratchFolder;
+use crate::signals::{ShutdownSignals, runtime};
 
 /// The only variables that the command inherits.
 const INHERITED: [&str; 3] = ["LD_LIBRARY_PATH", "PYTHONPATH", "TERM"];
 /// The file in the home that holds the options of the device, as an agent reads them from standard input.
 const OPTIONS_FILE: &str = "options";
 
-pub(super) async fn run(args: &EmulateArgs, spec: &Arc<DeviceSpec>) -> Result<ExitKind, VerbError> {
+/// Runs the command in `words`. Returns `on_failure` if it fails.
+pub(super) fn run(
+    args: &EmulateArgs,
+    words: &[String],
+    spec: &Arc<DeviceSpec>,
+    on_failure: ExitKind,
+) -> Result<ExitKind, VerbError> {
+    let _scratch = ScratchFolder::start();
+    runtime()?.block_on(serve(args, words, spec, on_failure))
+}
+
+async fn serve(
+    args: &EmulateArgs,
+    words: &[String],
+    spec: &Arc<DeviceSpec>,
+    on_failure: ExitKind,
+) -> Result<ExitKind, VerbError> {
     let mut signals = ShutdownSignals::catch()?;
     let env = INHERITED
         .iter()
         .filter_map(|name| Some(((*name).to_owned(), credentials::variable(name)?)))
         .collect();
-    let programs = named_programs(&args.command);
+    let programs = named_programs(words);
     let programs: Vec<&Path> = programs.iter().map(PathBuf::as_path).collect();
     let of_programs = || programs.iter().copied().find_map(sandbox_of_program);
     let table = spec.sandbox.clone().or_else(of_programs).unwrap_or_default();
@@ -61,7 +77,7 @@ pub(super) async fn run(args: &EmulateArgs, spec: &Arc<DeviceSpec>) -> Result<Ex
     };
 
     let home = tempfile::tempdir().or_exit(ExitKind::System)?;
-    let command = prepare_command(&args.command, spec, &sandbox, first, home.path(), env);
+    let command = prepare_command(words, spec, &sandbox, first, home.path(), env);
     let mut command = tokio::process::Command::from(
         command.context("cannot prepare the sandbox").or_exit(ExitKind::System)?,
     );
@@ -72,28 +88,8 @@ pub(super) async fn run(args: &EmulateArgs, spec: &Arc<DeviceSpec>) -> Result<Ex
     if let Some(recorder) = &mut recorder {
         recorder.finish()?;
     }
-    // The last state alone would not show whether a reboot has happened.
-    let changes = first.with(|device, _| {
-        let changes = device.plant().timeline().iter();
-        Vec::from_iter(changes.map(|change| format!("{}={} at {:.1?}", change.plug, change.power, change.at)))
-    });
-    if !changes.is_empty() {
-        eprintln!("changes: {}", harmless(&changes.join(", ")));
-    }
-    let plugs = first.with(|device, _| {
-        Vec::from_iter(device.plant().plugs().iter().map(|plug| format!("{}={}", plug.name(), plug.power())))
-    });
-    eprintln!("true state: {}", harmless(&plugs.join(" ")));
-    match status.code() {
-        None => Err(VerbError::new(ExitKind::Command, "the command was ended by a signal")),
-        Some(code) if code == i32::from(sandbox::NOT_STARTED_CODE) => {
-            Err(VerbError::new(ExitKind::Command, "the command could not be started"))
-        }
-        Some(code) => {
-            eprintln!("exit code of the command: {code}");
-            Ok(ExitKind::Success)
-        }
-    }
+    first.with(ending::print_plugs);
+    ending::exit(status, on_failure)
 }
 
 /// Returns the options of the device. If it needs a login and does not say how an agent gets that, the usual options are added.

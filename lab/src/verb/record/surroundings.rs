@@ -14,7 +14,8 @@ use fencelab_recorder::run::RecordedCommand;
 use fencelab_recorder::{DeviceLink, ListenLocation};
 use fencelab_transcript::Map;
 
-use super::{RecordArgs, authority};
+use super::RecordArgs;
+use crate::authority;
 use crate::exit::{ExitKind, VerbError};
 use crate::network::avoid_proxies;
 use crate::protocol::LinkName;

@@ -5,12 +5,11 @@ use std::net::SocketAddr;
 use std::path::Path;
 use std::time::{Duration, Instant};
 
-use anyhow::{Context, anyhow};
+use anyhow::anyhow;
 use fencelab_devices::replay::{DivergenceKind, ReplayOutcome};
 use fencelab_devices::spec::FaceTransport;
 use fencelab_devices::time::Pace;
 use fencelab_devices::{Device, DeviceSpec};
-use fencelab_exec::home::{HOME_VARIABLE, HomeLibrary, PRELOAD_VARIABLE};
 use fencelab_recorder::ListenLocation;
 use fencelab_recorder::import::console::LOG_GAP;
 use fencelab_recorder::run::exit_code;
@@ -19,13 +18,13 @@ use fencelab_transcript::{ActionMark, EventKind, Transcript};
 
 use super::ReplayArgs;
 use super::login::{self, LoginEnd};
+use crate::client_command;
 use crate::credentials;
 use crate::exit::{ExitKind, OrExit, VerbError};
 use crate::input;
 use crate::output;
 use crate::protocol::stand_ins;
 use crate::ready::ready_line;
-use crate::scratch;
 use crate::signals::{ShutdownSignals, runtime};
 use crate::terminal::harmless;
 
@@ -180,40 +179,8 @@ async fn command(
     if let Some(folder) = folder {
         words = stand_ins::substitute(&words, folder);
     }
-    let Some((program, args)) = words.split_first() else {
-        return Err(VerbError::new(ExitKind::Usage, "no command is given after `--`"));
-    };
-    let mut command = tokio::process::Command::new(program);
-    if let Some(address) = place.address() {
-        crate::network::avoid_proxies(command.as_std_mut(), address.ip(), true);
-    }
-    hide_ssh_settings(&mut command)
-        .context("cannot make a home for the command")
-        .or_exit(ExitKind::System)?;
-    let mut child = command
-        .args(args)
-        .envs(folder.map(|folder| ("PATH", stand_ins::search_path(folder))))
-        .kill_on_drop(true)
-        .spawn()
-        .map_err(|error| anyhow!("cannot run {program}: {error}"))
-        .or_exit(ExitKind::Command)?;
-    tokio::select! {
-        status = child.wait() => status.map_err(|error| anyhow!("cannot wait for {program}: {error}")).or_exit(ExitKind::Command),
-        () = signals.wait() => Err(VerbError::new(ExitKind::Command, format!("{program} was interrupted"))),
-    }
-}
-
-/// Keeps a command from the user's settings, keys and agent of ssh. `HOME` stays, because the command is the
-/// user's own, and may need it to start.
-fn hide_ssh_settings(command: &mut tokio::process::Command) -> std::io::Result<()> {
-    command.env_remove("SSH_AUTH_SOCK");
-
-    let home = scratch::program_folder_until_exit()?;
-    if let Some(library) = HomeLibrary::install(&home)? {
-        let others = credentials::variable(PRELOAD_VARIABLE);
-        command.env(PRELOAD_VARIABLE, library.preload_after(others.as_deref())).env(HOME_VARIABLE, home);
-    }
-    Ok(())
+    let command = client_command::prepare(&words, None, place.address(), folder)?;
+    client_command::run(command, &words, signals).await
 }
 
 /// The result of a command that ran against the replay.

@@ -116,7 +116,7 @@ impl<'a> FolderSpeed<'a> {
         if self.args.is_given() {
             section.answer = summary::answer(timings);
             section.exit = exit;
-            section.text = table::for_terminal(timings);
+            section.text = table::changes_for_terminal(timings);
             section.html = table::for_page(timings);
             section.junit = Some(export::junit(timings));
         }

@@ -1,4 +1,4 @@
-//! Lets a client trust the recorder's certificate, which is new in each run.
+//! Lets a client trust the certificate of the recorder or of an emulated device, which is new in each run.
 
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -10,7 +10,7 @@ use crate::exit::VerbError;
 use crate::{output, scratch};
 
 /// Writes the file of `--ca`. That of an earlier run is replaced without `--force`.
-pub(super) fn write(path: &Path, force: bool) -> Result<(), VerbError> {
+pub(crate) fn write(path: &Path, force: bool) -> Result<(), VerbError> {
     let is_ours = path.is_file() && fs::read_to_string(path).is_ok_and(|text| is_own_certificate(&text));
     output::write_authority(path, force || is_ours)
 }
@@ -26,7 +26,7 @@ fn is_own_certificate(text: &str) -> bool {
 }
 
 /// Adds the lab's authority to those that a command trusts. A password script may need the others.
-pub(super) fn trust(command: &mut Command) -> io::Result<()> {
+pub(crate) fn trust(command: &mut Command) -> io::Result<()> {
     let folder = scratch::folder_until_exit()?;
     let certificate = fencelab_serve::authority_certificate()?;
     for name in CA_VARIABLES {

@@ -1,0 +1,71 @@
+//! Runs the user's command against a replay or an emulated device, in the user's folder and environment.
+
+use std::net::SocketAddr;
+use std::path::Path;
+use std::process::{Command, ExitStatus};
+
+use anyhow::{Context, anyhow};
+use fencelab_exec::home::{HOME_VARIABLE, HomeLibrary, PRELOAD_VARIABLE};
+use fencelab_exec::sandbox::RecordingSandbox;
+
+use crate::exit::{ExitKind, OrExit, VerbError};
+use crate::protocol::stand_ins;
+use crate::signals::ShutdownSignals;
+use crate::{credentials, network, scratch};
+
+/// Returns the command for these words. `server` is the address that it is to reach, and `tools` the folder of
+/// its stand-ins.
+pub(crate) fn prepare(
+    words: &[String],
+    sandbox: Option<&RecordingSandbox>,
+    server: Option<SocketAddr>,
+    tools: Option<&Path>,
+) -> Result<Command, VerbError> {
+    let Some((program, args)) = words.split_first() else {
+        return Err(VerbError::new(ExitKind::Usage, "no command is given after `--`"));
+    };
+    let mut command = match sandbox {
+        Some(sandbox) => sandbox.command(Path::new(program)),
+        None => Command::new(program),
+    };
+    command.args(args).envs(tools.map(|folder| ("PATH", stand_ins::search_path(folder))));
+    if let Some(server) = server {
+        network::avoid_proxies(&mut command, server.ip(), true);
+    }
+    hide_ssh_settings(&mut command)
+        .context("cannot make a home for the command")
+        .or_exit(ExitKind::System)?;
+    Ok(command)
+}
+
+/// Runs the command that was prepared for `words`, until it ends or a signal comes.
+pub(crate) async fn run(
+    command: Command,
+    words: &[String],
+    signals: &mut ShutdownSignals,
+) -> Result<ExitStatus, VerbError> {
+    // Its arguments may hold secrets.
+    let program = words.first().map_or("the command", String::as_str);
+    let mut child = tokio::process::Command::from(command)
+        .kill_on_drop(true)
+        .spawn()
+        .map_err(|error| anyhow!("cannot run {program}: {error}"))
+        .or_exit(ExitKind::Command)?;
+    tokio::select! {
+        status = child.wait() => status.map_err(|error| anyhow!("cannot wait for {program}: {error}")).or_exit(ExitKind::Command),
+        () = signals.wait() => Err(VerbError::new(ExitKind::Command, format!("{program} was interrupted"))),
+    }
+}
+
+/// Keeps a command from the user's settings, keys and agent of ssh. `HOME` stays, because the command is the
+/// user's own, and may need it to start.
+fn hide_ssh_settings(command: &mut Command) -> std::io::Result<()> {
+    command.env_remove("SSH_AUTH_SOCK");
+
+    let home = scratch::program_folder_until_exit()?;
+    if let Some(library) = HomeLibrary::install(&home)? {
+        let others = credentials::variable(PRELOAD_VARIABLE);
+        command.env(PRELOAD_VARIABLE, library.preload_after(others.as_deref())).env(HOME_VARIABLE, home);
+    }
+    Ok(())
+}
