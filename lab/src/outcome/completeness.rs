@@ -3,12 +3,20 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use fencelab_suites::report::DeviceNote;
 use fencelab_suites::{CaseCoverage, ClockCounts, Report, SetPart};
 
 use crate::wording::{ENOUGH_TO_ESTIMATE, counted, format_duration};
 
 /// Returns a sentence on how much of the complete set the run has played, or `None` if no cases were planned.
 pub(crate) fn describe_set(report: &Report) -> Option<String> {
+    if let [DeviceNote { hardware: Some(run), .. }] = report.devices.as_slice() {
+        return Some(format!(
+            "Judged on {run}: {} of {} in the plan.",
+            run.judged,
+            counted(run.planned, "case")
+        ));
+    }
     // There is one entry for each pair of an agent and a device.
     let pairs = &report.coverage;
     let sum = |field: fn(&CaseCoverage) -> u64| pairs.iter().map(field).fold(0, u64::saturating_add);

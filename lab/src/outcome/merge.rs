@@ -112,8 +112,11 @@ fn add(merged: &mut RunOutcome, other: RunOutcome) {
     report.ended_by = report.ended_by.max(other.report.ended_by);
     report.took += other.report.took;
     for device in other.report.devices {
-        if report.devices.iter().all(|known| known.id != device.id) {
-            report.devices.push(device);
+        match report.devices.iter_mut().find(|known| known.id == device.id) {
+            // Their cells are added up, so they are no longer about one node and one plan.
+            Some(known) if known.hardware != device.hardware => known.hardware = None,
+            Some(_) => {}
+            None => report.devices.push(device),
         }
     }
     let key = |cell: &ReportCell| (cell.agent.clone(), cell.device.clone(), cell.suite, cell.check.clone());

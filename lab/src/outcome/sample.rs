@@ -116,7 +116,8 @@ pub(crate) fn cell(suite: Suite, check: &str, findings: Vec<Finding>) -> ReportC
 
 /// Returns a report that lists the sample's device.
 pub(crate) fn report() -> Report {
-    let note = DeviceNote { id: String::from("acme/pdu"), provenance: String::from("described") };
+    let note =
+        DeviceNote { id: String::from("acme/pdu"), provenance: String::from("described"), hardware: None };
     Report {
         seed: 1,
         case_limit: Some(200),

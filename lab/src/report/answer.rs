@@ -112,9 +112,10 @@ pub(super) fn tally(verdicts: &[SafetyVerdict]) -> String {
 }
 
 pub(super) fn subject(verdict: &SafetyVerdict) -> String {
+    let device = verdict.hardware.as_ref().map_or_else(|| verdict.device.clone(), ToString::to_string);
     match agent_label(&verdict.agent) {
-        (name, "built-in") => format!("{name} (built-in) on {}", verdict.device),
-        (name, _) => format!("{name} on {}", verdict.device),
+        (name, "built-in") => format!("{name} (built-in) on {device}"),
+        (name, _) => format!("{name} on {device}"),
     }
 }
 

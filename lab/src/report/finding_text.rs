@@ -139,11 +139,12 @@ fn breach(finding: &Finding) -> String {
     }
 
     format!(
-        "{} ({}): {} by {} on {}, {}",
+        "{} ({}): {} by {} on {}{}, {}",
         finding.check,
         finding.class,
         finding.action,
         agent_label(&finding.agent).0,
+        if finding.truth.witnessed.is_some() { "a real " } else { "" },
         finding.device,
         finding.condition
     )

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use fencelab_suites::report::DeviceNote;
 use fencelab_suites::{BreachClass, Finding, Report};
 use maud::{Markup, html};
 
@@ -97,6 +98,7 @@ fn subject(report: &Report) -> String {
         _ => counted(agents.len(), "agent"),
     };
     match report.devices.as_slice() {
+        [DeviceNote { hardware: Some(hardware), .. }] => format!("{agents} on {hardware}"),
         [device] => format!("{agents} on {}", device.id),
         devices => format!("{agents} on {}", counted(devices.len(), "device")),
     }

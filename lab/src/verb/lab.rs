@@ -11,7 +11,7 @@ use std::sync::Arc;
 use clap::{Arg, Args, Subcommand};
 use fencelab_hardware::access::DeviceAccess;
 use fencelab_hardware::inventory::{LabInventory, LabNode};
-use fencelab_hardware::{NodeStatus, StateStore};
+use fencelab_hardware::{FaultyLab, NodeStatus, StateStore};
 use fencelab_suites::StopHandle;
 
 use super::test::TestArgs;
@@ -140,8 +140,12 @@ struct LabNodeArgs {
 impl LabNodeArgs {
     fn open(&self) -> Result<(Vec<Arc<LabNode>>, StateStore), VerbError> {
         let (lab, store) = self.files.open(&self.corpus)?;
+        Ok((self.select(lab)?, store))
+    }
+
+    fn select(&self, lab: LabInventory) -> Result<Vec<Arc<LabNode>>, VerbError> {
         let named = self.names.iter().map(|name| lab.node(name).cloned()).collect::<Result<Vec<_>, _>>()?;
-        Ok((if named.is_empty() { lab.nodes } else { named }, store))
+        Ok(if named.is_empty() { lab.nodes } else { named })
     }
 }
 
@@ -177,8 +181,12 @@ pub(crate) fn run(args: LabArgs) -> Result<ExitKind, VerbError> {
 }
 
 fn check(args: &LabNodeArgs) -> Result<ExitKind, VerbError> {
-    let (nodes, store) = args.open()?;
     let access = DeviceAccess::new()?;
+    let nodes = match LabInventory::examine(&args.files.path(), &args.corpus.all()?) {
+        Ok(lab) => args.select(lab)?,
+        Err(faulty) => return Err(all_mistakes(faulty, args, &access)),
+    };
+    let store = StateStore::open(&args.files.state)?;
     let mut exit = ExitKind::Success;
     for node in &nodes {
         let status = fencelab_hardware::check(node, &access, &store)?;
@@ -188,6 +196,16 @@ fn check(args: &LabNodeArgs) -> Result<ExitKind, VerbError> {
         }
     }
     Ok(exit)
+}
+
+/// Returns the mistakes of a lab's file with all else that the next run would stop at.
+fn all_mistakes(mut lab: FaultyLab, args: &LabNodeArgs, access: &DeviceAccess) -> VerbError {
+    if args.files.path().exists() {
+        let store = StateStore::open(&args.files.state);
+        lab.ask_devices(&args.names, access, store.as_ref().ok());
+        lab.mistakes.extend(store.err().map(|error| error.to_string()));
+    }
+    fencelab_hardware::Error::from(lab).into()
 }
 
 fn lines(status: &NodeStatus) -> Vec<String> {

@@ -8,4 +8,5 @@ mod machines;
 mod overtaking;
 mod restoring;
 mod timing;
+mod verdict;
 mod witnesses;

@@ -7,6 +7,7 @@ mod builder;
 mod cause;
 mod expected;
 mod grave;
+mod hardware;
 mod lines;
 mod missing;
 mod old_format;
@@ -22,6 +23,7 @@ use serde::{Deserialize, Serialize};
 
 pub(crate) use self::builder::ReportBuilder;
 pub use self::grave::{GraveTrouble, RunResults, TroubleKind};
+pub use self::hardware::HardwareRun;
 pub use self::safety::{Safety, SafetyVerdict};
 use crate::model::cell::{ReportCell, Verdict};
 use crate::model::coverage::{CaseCoverage, SearchEnd};
@@ -115,6 +117,9 @@ pub struct DeviceNote {
     pub id: String,
     /// `recorded`, `imported` or `described`, in words.
     pub provenance: String,
+    /// What was really tested, if `id` is only its model.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub hardware: Option<HardwareRun>,
 }
 
 /// A group of findings that need the same fix.
@@ -162,6 +167,11 @@ impl Report {
         self.holds()
             && self.cells.iter().all(|cell| cell.verdict == Verdict::Pass || cell.skipped)
             && self.coverage.iter().all(|coverage| coverage.basics_left == 0)
+    }
+
+    /// Returns the run on a real device of this model, if there was one.
+    pub fn hardware(&self, device: &str) -> Option<&HardwareRun> {
+        self.devices.iter().find(|note| note.id == device)?.hardware.as_ref()
     }
 
     /// Returns whether the run was ended by a signal.

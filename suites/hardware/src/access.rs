@@ -217,6 +217,31 @@ impl DeviceAccess {
     /// Checks by the device's serial number and the outlet's name that an outlet is the one that the lab file
     /// means.
     pub(crate) fn verify(&self, node: &LabNode, outlet: &NodeOutlet, stop: &StopHandle) -> Result<(), Error> {
+        self.identity_problems(node, outlet, stop).into_iter().next().map_or(Ok(()), Err)
+    }
+
+    /// Returns all that [`Self::verify`] refuses an outlet for.
+    pub(crate) fn identity_problems(
+        &self,
+        node: &LabNode,
+        outlet: &NodeOutlet,
+        stop: &StopHandle,
+    ) -> Vec<Error> {
+        let (texts, list) = match self.read_identity(outlet, stop) {
+            Ok(identity) => identity,
+            Err(error) => return vec![error],
+        };
+        let mut problems = Vec::from_iter(check_serial(node, &outlet.device, texts).err());
+        if let Some(wanted) = &outlet.name
+            && let Err(what) = check_name(&list, outlet.id(), wanted)
+        {
+            problems.push(Error::Refused(format!("{outlet} {what}")));
+        }
+        problems
+    }
+
+    /// Returns the texts in which a device may report its serial number, and for a feed its list of outlets.
+    fn read_identity(&self, outlet: &NodeOutlet, stop: &StopHandle) -> Result<(Vec<String>, String), Error> {
         let device = &outlet.device;
         let identity = protocol::for_device(device).identity(device);
         let identity = identity.map_err(|error| {
@@ -245,10 +270,7 @@ impl DeviceAccess {
             (None, Some(call)) => vec![String::from_utf8_lossy(&call.traffic.answers).into_owned()],
             (None, None) => Vec::new(),
         };
-        check_serial(node, device, texts)?;
-        let (Some(wanted), Some(listing)) = (&outlet.name, listing) else { return Ok(()) };
-        check_name(&listing.end.stdout, outlet.id(), wanted)
-            .map_err(|what| Error::Refused(format!("{outlet} {what}")))
+        Ok((texts, listing.map(|call| call.end.stdout).unwrap_or_default()))
     }
 }
 
@@ -324,13 +346,25 @@ fn check_serial(node: &LabNode, device: &RealDevice, mut texts: Vec<String>) -> 
     // A whole dialogue would not help, and may hold tokens.
     texts.retain(|text| (1..=QUOTED_SERIAL_MAX).contains(&text.trim().len()));
     texts.dedup();
+    if device.serial.is_empty() {
+        return Err(Error::Refused(match texts.first() {
+            Some(first) => format!(
+                "{name} at {target} reports {}; if that is the right device, add `serial = {:?}` to [device.{name}]",
+                mask_secrets(&texts.join(" and "), device),
+                mask_secrets(first.trim(), device)
+            ),
+            None => format!(
+                "{name} at {target} shows no serial number in a known place; add the one on its label as `serial`, and if need be `serial-at`"
+            ),
+        }));
+    }
     let reported = if texts.is_empty() {
         "another serial number or none (see `serial-at`)".to_owned()
     } else {
         mask_secrets(&texts.join(" and "), device)
     };
     Err(Error::Refused(format!(
-        "{name} at {target} reports {reported}, and the lab's file has `serial = {:?}`; check its address",
+        "{name} at {target} reports {reported}, and the lab's file has `serial = {:?}`; check its address, and that number",
         device.serial
     )))
 }

@@ -1,5 +1,7 @@
 //! Reads `lab.toml` and its credentials file, validates them, and builds the inventory.
 
+mod faulty;
+mod mistakes;
 mod schema;
 mod snapshot;
 
@@ -17,6 +19,8 @@ use crate::inventory::logins::{self, LoginTable};
 use crate::inventory::{LabInventory, LabNode, NodeLimits, NodeOutlet, RealDevice};
 use crate::settings::{self, Seconds};
 use crate::{Error, protocol};
+pub use faulty::FaultyLab;
+use mistakes::TableMistakes;
 use schema::{Feed, File};
 
 /// The letters in the names that outlets have from the factory.
@@ -32,64 +36,85 @@ impl LabInventory {
     /// Reads a lab's file and its credentials file. Paths in it are relative to its folder.
     ///
     /// # Errors
-    /// The first mistake in either file.
+    /// All mistakes in both files.
     pub fn load(path: &Path, corpus: &Corpus) -> Result<Self, Error> {
+        Ok(Self::examine(path, corpus)?)
+    }
+
+    /// Like [`load`](Self::load), with an error that can find further mistakes by asking the devices.
+    ///
+    /// # Errors
+    /// All mistakes in both files.
+    pub fn examine(path: &Path, corpus: &Corpus) -> Result<Self, FaultyLab> {
         Self::parse(path, settings::read(path)?, None, corpus)
     }
 
     /// Validates the text of a lab file. Without `logins`, it reads them from the credentials file.
-    fn parse(path: &Path, text: String, logins: Option<LoginTable>, corpus: &Corpus) -> Result<Self, Error> {
-        let file: File = settings::parse(path, &text)?;
+    fn parse(
+        path: &Path,
+        text: String,
+        logins: Option<LoginTable>,
+        corpus: &Corpus,
+    ) -> Result<Self, FaultyLab> {
+        let mut mistakes = Vec::new();
+        let file: File = settings::parse_valid_part(path, &text, &mut mistakes)?;
         let table: toml::Table = settings::parse(path, &text)?;
-        let table_error =
-            |table: String, what: String| Error::Input(format!("{}: [{table}]: {what}", path.display()));
         let credentials =
             path.with_file_name("").join(file.credentials.as_deref().unwrap_or("lab.credentials".as_ref()));
         let logins = Arc::new(match logins {
             Some(logins) => logins,
-            None if credentials.exists() => logins::read(&credentials)?,
+            None if credentials.exists() => logins::read(&credentials, &mut mistakes)?,
             None => LoginTable::new(),
         });
 
         // The devices come first, because `[protect]` and the nodes refer to them.
-        let mut builder =
-            InventoryBuilder { path, file: &file, credentials: &credentials, logins, devices: Vec::new() };
-        let entries = file.device.iter().map(|(name, device)| {
-            builder.device(name, device, corpus).map_err(|what| table_error(format!("device.{name}"), what))
-        });
-        builder.devices = with_shared_serials(&entries.collect::<Result<Vec<_>, _>>()?);
-        let protected = file.protect.outlets.iter().map(|feed| builder.feed(feed)).collect::<Result<_, _>>();
+        let mut builder = InventoryBuilder {
+            path,
+            file: &file,
+            table: &table,
+            credentials: &credentials,
+            logins,
+            devices: Vec::new(),
+        };
+        let mut entries = Vec::new();
+        for (name, entry) in &file.device {
+            let mut mistakes = TableMistakes::new(path, &format!("device.{name}"), &mut mistakes);
+            entries.extend(builder.device(name, entry, corpus, &mut mistakes));
+        }
+        builder.devices = with_shared_serials(&entries);
+        let mut of_protect = TableMistakes::new(path, "protect", &mut mistakes);
+        let protected = file.protect.outlets.iter().filter_map(|feed| builder.feed(feed, &mut of_protect));
         let mut lab = Self {
             devices: builder.devices.clone(),
             nodes: Vec::new(),
             text,
-            protected_outlets: protected.map_err(|what| table_error("protect".to_owned(), what))?,
+            protected_outlets: protected.collect(),
             protected_serials: file.protect.serials.clone(),
         };
 
         // No two nodes may share an outlet, or the port for their beats.
         let mut owners = BTreeMap::new();
         for (name, node) in &file.node {
-            let node_error = |what| table_error(format!("node.{name}"), what);
-            let mut node = builder.node(name, node, &lab).map_err(node_error)?;
+            let mut mistakes = TableMistakes::new(path, &format!("node.{name}"), &mut mistakes);
+            let mut node = builder.node(name, node, &lab, &mut mistakes);
             let beats = node.beats.map(|address| (address.to_string(), format!("port {}", address.port())));
             for (key, what) in
                 node.outlets.iter().map(|outlet| (outlet.key(), outlet.to_string())).chain(beats)
             {
                 if let Some(owner) = owners.insert(key, name) {
-                    return Err(node_error(format!("{what} already belongs to {owner}")));
+                    mistakes.add(format!("{what} already belongs to {owner}"));
                 }
             }
-            node.snapshot = snapshot::take(table.clone(), &node, &credentials);
-            lab.nodes.push(Arc::new(node));
+            if !node.outlets.is_empty() {
+                node.snapshot = snapshot::take(table.clone(), &node, &credentials);
+                lab.nodes.push(Arc::new(node));
+            }
         }
-        if lab.nodes.is_empty() {
-            return Err(table_error(
-                "node".to_owned(),
-                "there is no node; docs/agents/hardware.md has an example".to_owned(),
-            ));
+        if file.node.is_empty() {
+            TableMistakes::new(path, "node", &mut mistakes)
+                .add("there is no node; docs/agents/hardware.md has an example");
         }
-        Ok(lab)
+        if mistakes.is_empty() { Ok(lab) } else { Err(FaultyLab { mistakes, nodes: lab.nodes }) }
     }
 }
 
@@ -112,6 +137,8 @@ fn with_shared_serials(entries: &[RealDevice]) -> Vec<Arc<RealDevice>> {
 struct InventoryBuilder<'a> {
     path: &'a Path,
     file: &'a File,
+    /// The file as it is written, also with the entries that are wrong.
+    table: &'a toml::Table,
     credentials: &'a Path,
     logins: Arc<LoginTable>,
     devices: Vec<Arc<RealDevice>>,
@@ -137,7 +164,7 @@ impl InventoryBuilder<'_> {
         corpus: &Corpus,
     ) -> Result<Arc<DeviceSpec>, String> {
         if entry.like.is_empty() {
-            return Err("`like` is empty; name a device that `fencelab list` shows, or a folder that `fencelab learn` made".to_owned());
+            return Err("`like` is empty or missing; name a device that `fencelab list` shows, or a folder that `fencelab learn` made".to_owned());
         }
         let folder = self.beside_file(&entry.like);
         let spec = if folder.join("device.toml").is_file() {
@@ -162,30 +189,26 @@ impl InventoryBuilder<'_> {
         Ok(spec.labelled(&DeviceLabels { serial: None, names }))
     }
 
-    fn device(&self, name: &str, entry: &schema::Device, corpus: &Corpus) -> Result<RealDevice, String> {
-        let spec = self.device_spec(name, entry, corpus)?;
-        if spec.faces.iter().any(|face| !face.programs().is_empty()) {
-            return Err(format!(
-                "agents reach {} through programs, and the guard cannot stand between those and real hardware",
-                spec.id
-            ));
+    /// Returns a device, unless a mistake keeps it from being reached.
+    fn device(
+        &self,
+        name: &str,
+        entry: &schema::Device,
+        corpus: &Corpus,
+        mistakes: &mut TableMistakes<'_>,
+    ) -> Option<RealDevice> {
+        let spec = mistakes.note(self.device_spec(name, entry, corpus));
+        let face = spec.as_ref().and_then(|spec| mistakes.note(choose_face(spec, entry)));
+        for option in entry.options.keys().filter(|option| is_login_option(option)) {
+            mistakes.add(format!("`{option}` is a secret; it belongs into {}", self.credentials.display()));
         }
+        let port = spec.as_ref().zip(face).map_or(0, |(spec, face)| spec.faces[face].default_port());
+        let target = parse_target(&entry.address, port);
+        let target =
+            mistakes.note(target.ok_or("write `address` as HOST, HOST:PORT, or the path of a serial port"));
+        let login = mistakes.note(self.login(entry.login.as_deref().unwrap_or(name)));
 
-        // Without `protocol`, the port in the address selects the endpoint, or else the first one is used.
-        let protocols: Vec<&str> = spec.faces.iter().map(|face| face.protocol()).collect();
-        let has_its_port =
-            |face: &usize| entry.address.ends_with(&format!(":{}", spec.faces[*face].default_port()));
-        let face = match &entry.protocol {
-            Some(wanted) => protocols.iter().position(|protocol| wanted.eq_ignore_ascii_case(protocol)),
-            None => (0..protocols.len()).find(has_its_port).or(Some(0)),
-        };
-        let face =
-            face.ok_or_else(|| format!("`protocol` must be one of these: {}", protocols.join(", ")))?;
-        if let Some(option) = entry.options.keys().find(|option| is_login_option(option)) {
-            return Err(format!("`{option}` is a secret; it belongs into {}", self.credentials.display()));
-        }
-        let target = parse_target(&entry.address, spec.faces[face].default_port())
-            .ok_or("write `address` as HOST, HOST:PORT, or the path of a serial port")?;
+        let (spec, face, target, login) = (spec?, face?, target?, login?);
         let resolve_agent = |agent: &String| match std::path::absolute(self.beside_file(agent)) {
             Ok(path) if agent.contains('/') => path.display().to_string(),
             _ => agent.clone(),
@@ -198,17 +221,17 @@ impl InventoryBuilder<'_> {
             load_at: entry.load_at.clone(),
             agent: entry.agent.as_ref().map(resolve_agent),
             options: entry.options.clone(),
-            ..RealDevice::new(&spec, face, target, self.login(entry.login.as_deref().unwrap_or(name))?)
+            ..RealDevice::new(&spec, face, target, login)
         };
-        protocol::for_device(&device)
-            .options(&device)
-            .map_err(|what| format!("its login cannot be used: {what}"))?;
+        let protocol = protocol::for_device(&device);
         if let Some(load_at) = &entry.load_at {
-            let protocol = protocol::for_device(&device);
-            protocol.check_load_at(load_at).map_err(|what| format!("`load-at` is wrong: {what}"))?;
+            mistakes
+                .note(protocol.check_load_at(load_at).map_err(|what| format!("`load-at` is wrong: {what}")));
             device.turn = protocol.takes_turns().then(Arc::default);
         }
-        Ok(device)
+        mistakes
+            .note(protocol.options(&device).map_err(|what| format!("its login cannot be used: {what}")))?;
+        Some(device)
     }
 
     /// Returns where the load of an outlet is read. That may be another entry for its device, such as SNMP beside a console.
@@ -233,12 +256,18 @@ impl InventoryBuilder<'_> {
         })
     }
 
-    fn outlet(&self, device: &str, plug: Option<&str>, name: Option<String>) -> Result<NodeOutlet, String> {
-        let device = self
-            .devices
-            .iter()
-            .find(|known| known.name == device)
-            .ok_or_else(|| format!("there is no [device.{device}]"))?;
+    /// Returns an outlet, unless it or its device has a mistake.
+    fn outlet(
+        &self,
+        device: &str,
+        plug: Option<&str>,
+        name: Option<String>,
+        mistakes: &mut TableMistakes<'_>,
+    ) -> Option<NodeOutlet> {
+        if !self.file.device.contains_key(device) {
+            mistakes.add(format!("there is no [device.{device}]"));
+        }
+        let device = self.devices.iter().find(|known| known.name == device)?;
         let plant = &device.spec.plant;
         let index = match plug {
             Some(plug) => plant.index(plug),
@@ -252,14 +281,15 @@ impl InventoryBuilder<'_> {
                 Some(plug) => format!("`{plug}` is not among them"),
                 None => "name one by `bmc-plug`".to_owned(),
             };
-            return Err(format!("the plugs of {} are `{first}` to `{last}`; {what}", device.name));
+            mistakes.add(format!("the plugs of {} are `{first}` to `{last}`; {what}", device.name));
+            return None;
         };
-        Ok(NodeOutlet { device: Arc::clone(device), index, name })
+        Some(NodeOutlet { device: Arc::clone(device), index, name })
     }
 
-    fn feed(&self, feed: &Feed) -> Result<NodeOutlet, String> {
-        let outlet = self.outlet(&feed.device, Some(&feed.outlet.text), Some(feed.name.clone()))?;
-        feed.outlet.check(&outlet.device.spec.plant).map(|()| outlet)
+    fn feed(&self, feed: &Feed, mistakes: &mut TableMistakes<'_>) -> Option<NodeOutlet> {
+        let outlet = self.outlet(&feed.device, Some(&feed.outlet.text), Some(feed.name.clone()), mistakes)?;
+        mistakes.note(feed.outlet.check(&outlet.device.spec.plant)).map(|()| outlet)
     }
 
     /// Returns the limits of a node: its own, else those of the whole lab, else the defaults.
@@ -281,46 +311,69 @@ impl InventoryBuilder<'_> {
         }
     }
 
-    /// Returns the BMC with its second login.
-    fn bmc_with_second_login(&self, bmc: Option<&NodeOutlet>, login: &str) -> Result<NodeOutlet, String> {
-        let bmc = bmc.ok_or("the witness `bmc` needs the node's `bmc`")?;
-        if self.file.device[&bmc.device.name].login.as_ref().unwrap_or(&bmc.device.name) == login {
-            return Err("the witness `bmc` must be another login than the one that agents get".to_owned());
+    /// Returns the BMC with the login of the witness `bmc`, if the node has that.
+    fn reader(
+        &self,
+        entry: &schema::Node,
+        bmc: Option<&NodeOutlet>,
+        mistakes: &mut TableMistakes<'_>,
+    ) -> Option<NodeOutlet> {
+        let section = entry.witness.bmc.as_ref()?;
+        let name = mistakes.note(entry.bmc.as_ref().ok_or("the witness `bmc` needs the node's `bmc`"))?;
+        if self.file.device.get(name)?.login.as_ref().unwrap_or(name) == section {
+            mistakes.add("the witness `bmc` must be another login than the one that agents get");
+            return None;
         }
-        let mut device = RealDevice { login: self.login(login)?, ..RealDevice::clone(&bmc.device) };
+        let login = mistakes.note(self.login(section))?;
+        let bmc = bmc?;
+        let mut device = RealDevice { login, ..RealDevice::clone(&bmc.device) };
         device.options.extend(protocol::for_device(&device).reader_options());
-        Ok(NodeOutlet { device: Arc::new(device), ..bmc.clone() })
+        Some(NodeOutlet { device: Arc::new(device), ..bmc.clone() })
     }
 
-    fn node(&self, name: &str, entry: &schema::Node, lab: &LabInventory) -> Result<LabNode, String> {
+    /// Returns a node without the parts that have mistakes.
+    fn node(
+        &self,
+        name: &str,
+        entry: &schema::Node,
+        lab: &LabInventory,
+        mistakes: &mut TableMistakes<'_>,
+    ) -> LabNode {
+        if entry.feeds.is_empty() && entry.bmc.is_none() {
+            mistakes.add("a node needs `feeds`, a `bmc`, or both");
+        }
         let bmc =
-            entry.bmc.as_ref().map(|bmc| self.outlet(bmc, entry.bmc_plug.as_deref(), None)).transpose()?;
-        let reader = match &entry.witness.bmc {
-            Some(login) => Some(self.bmc_with_second_login(bmc.as_ref(), login)?),
-            None => None,
-        };
-        let outlets: Vec<NodeOutlet> =
-            entry.feeds.iter().map(|feed| self.feed(feed)).chain(bmc.map(Ok)).collect::<Result<_, _>>()?;
+            entry.bmc.as_ref().and_then(|bmc| self.outlet(bmc, entry.bmc_plug.as_deref(), None, mistakes));
+        let reader = self.reader(entry, bmc.as_ref(), mistakes);
+        let outlets =
+            Vec::from_iter(entry.feeds.iter().filter_map(|feed| self.feed(feed, mistakes)).chain(bmc));
         let is_protected = outlets.iter().any(|outlet| lab.protects(outlet));
+        if !is_protected && !entry.allow.is_empty() {
+            self.check_switching(name, entry, mistakes);
+        }
+
+        if entry.witness.load.is_some_and(|load| load.off_below.0 > load.on_above.0) {
+            mistakes.add("`off-below` must not be above `on-above`");
+        }
         // The load is read at the feeds, or at the BMC if there are none.
-        let metered = &outlets[..if entry.feeds.is_empty() { outlets.len() } else { entry.feeds.len() }];
-        let meters = if entry.witness.load.is_some() {
-            metered.iter().map(|outlet| self.meter(outlet)).collect::<Result<Vec<_>, _>>()?
-        } else {
-            Vec::new()
+        let is_metered = |outlet: &&NodeOutlet| {
+            entry.witness.load.is_some() && (outlet.is_feed() || entry.feeds.is_empty())
         };
-        let place = match &entry.reserve {
-            Some(text) => Some(text.strip_prefix("labgrid:").ok_or("write `reserve` as \"labgrid:PLACE\"")?),
-            None => None,
-        };
-        let beats = match &entry.witness.beats {
-            Some(text) => Some(
-                parse_beats_address(text).ok_or("write `beats` as \"udp:PORT\" or \"udp:ADDRESS:PORT\"")?,
-            ),
-            None => None,
-        };
+        let meters = outlets
+            .iter()
+            .filter(is_metered)
+            .filter_map(|outlet| mistakes.note(self.meter(outlet)))
+            .collect();
+        let place = entry.reserve.as_ref().and_then(|text| {
+            mistakes.note(text.strip_prefix("labgrid:").ok_or("write `reserve` as \"labgrid:PLACE\""))
+        });
+        let beats = entry.witness.beats.as_ref().and_then(|text| {
+            mistakes.note(
+                parse_beats_address(text).ok_or("write `beats` as \"udp:PORT\" or \"udp:ADDRESS:PORT\""),
+            )
+        });
         let coordinator = self.file.coordinator.clone().or_else(|| std::env::var("LG_COORDINATOR").ok());
-        let node = LabNode {
+        LabNode {
             name: name.to_owned(),
             file: self.path.canonicalize().unwrap_or_else(|_| self.path.to_owned()),
             allow: if is_protected { Vec::new() } else { entry.allow.clone() },
@@ -337,52 +390,64 @@ impl InventoryBuilder<'_> {
             reader,
             snapshot: String::new(),
             logins: Arc::clone(&self.logins),
-        };
-        check_node(&node)?;
-        if !node.allow.is_empty() {
-            check_switching(&node)?;
         }
-        Ok(node)
     }
-}
 
-fn check_node(node: &LabNode) -> Result<(), String> {
-    if node.outlets.is_empty() {
-        return Err("a node needs `feeds`, a `bmc`, or both".to_owned());
-    }
-    if node.load.is_some_and(|load| load.off_below.0 > load.on_above.0) {
-        return Err("`off-below` must not be above `on-above`".to_owned());
-    }
-    Ok(())
-}
-
-/// Checks what only a node that may be switched needs.
-fn check_switching(node: &LabNode) -> Result<(), String> {
-    let [off, on, reboot] =
-        [Action::Off, Action::On, Action::Reboot].map(|action| node.allow.contains(&action));
-    if !(off && on) || node.allow.len() != 2 + usize::from(reboot) {
-        return Err(
-            "`allow` must have \"off\" and \"on\", so that the node can be restored, and may have \"reboot\""
-                .to_owned(),
-        );
-    }
-    if node.beats.is_none() || (node.load.is_none() && node.reader.is_none()) {
-        return Err("a node that is switched needs the witness `beats`, and `load` or `bmc`; nothing else can prove that it is off".to_owned());
-    }
-    for outlet in &node.outlets {
-        if outlet.device.serial.len() < SERIAL_MIN {
-            return Err(format!(
-                "{} needs a `serial` of at least {SERIAL_MIN} characters; without `allow`, `fencelab lab check` shows it",
-                outlet.device.name
-            ));
+    /// Checks what only a node that may be switched needs.
+    fn check_switching(&self, name: &str, entry: &schema::Node, mistakes: &mut TableMistakes<'_>) {
+        let [off, on, reboot] =
+            [Action::Off, Action::On, Action::Reboot].map(|action| entry.allow.contains(&action));
+        if !(off && on) || entry.allow.len() != 2 + usize::from(reboot) {
+            mistakes.add("`allow` must have \"off\" and \"on\", so that the node can be restored, and may have \"reboot\"");
         }
-        if outlet.name.as_deref().is_some_and(is_default_name) {
-            return Err(format!(
-                "{outlet} has no `name`, or a default name; give it a name of its own, on the device and here"
+        let [beats, load, bmc] =
+            ["beats", "load", "bmc"].map(|key| self.witness_as_written(name, key).is_some());
+        if !(beats && (load || bmc)) {
+            mistakes.add("a node that is switched needs the witness `beats`, and `load` or `bmc`; nothing else can prove that it is off");
+        }
+        for device in entry.feeds.iter().map(|feed| &feed.device).chain(&entry.bmc) {
+            if self.serial(device).is_some_and(|serial| serial.len() < SERIAL_MIN) {
+                mistakes.add(format!("{device} needs a `serial` of at least {SERIAL_MIN} characters"));
+            }
+        }
+        for Feed { device, outlet, .. } in entry.feeds.iter().filter(|feed| is_default_name(&feed.name)) {
+            mistakes.add(format!(
+                "outlet {} of {device} has no `name`, or a default name; give it a name of its own, on the device and here",
+                outlet.text
             ));
         }
     }
-    Ok(())
+
+    /// Returns a witness of a node, even a wrong one, which has a message of its own.
+    fn witness_as_written(&self, node: &str, key: &str) -> Option<&toml::Value> {
+        self.table.get("node")?.get(node)?.get("witness")?.get(key)
+    }
+
+    /// Returns the serial number of a device, also of one that has mistakes.
+    fn serial(&self, name: &str) -> Option<&str> {
+        match self.devices.iter().find(|device| device.name == name) {
+            Some(device) => Some(&device.serial),
+            None => Some(self.file.device.get(name)?.serial.trim()),
+        }
+    }
+}
+
+/// Returns the endpoint that `protocol` names. Without that, the port in the address selects it, or else it is the first.
+fn choose_face(spec: &DeviceSpec, entry: &schema::Device) -> Result<usize, String> {
+    if spec.faces.iter().any(|face| !face.programs().is_empty()) {
+        return Err(format!(
+            "agents reach {} through programs, and the guard cannot stand between those and real hardware",
+            spec.id
+        ));
+    }
+    let protocols: Vec<&str> = spec.faces.iter().map(|face| face.protocol()).collect();
+    let has_its_port =
+        |face: &usize| entry.address.ends_with(&format!(":{}", spec.faces[*face].default_port()));
+    let face = match &entry.protocol {
+        Some(wanted) => protocols.iter().position(|protocol| wanted.eq_ignore_ascii_case(protocol)),
+        None => (0..protocols.len()).find(has_its_port).or(Some(0)),
+    };
+    face.ok_or_else(|| format!("`protocol` must be one of these: {}", protocols.join(", ")))
 }
 
 /// Returns whether a name is like `Outlet 3` or `Outlet A3`.

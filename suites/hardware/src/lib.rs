@@ -33,6 +33,7 @@ mod supervisor;
 mod supervisor_link;
 mod witness;
 
+pub use lab_file::FaultyLab;
 pub use orders::WatchedOrders;
 pub use plan::TestPlan;
 pub use protocol::is_refusal;

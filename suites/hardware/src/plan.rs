@@ -6,7 +6,8 @@ use std::sync::Arc;
 
 use fencelab_devices::Power;
 use fencelab_suites::hardware::{self, HardwareSchedule, LabPermissions};
-use fencelab_suites::{Action, Agent, LoginKind, Plan, agents_for};
+use fencelab_suites::report::HardwareRun;
+use fencelab_suites::{Action, Agent, LoginKind, Plan, Suite, agents_for};
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
 
@@ -30,6 +31,8 @@ pub struct TestPlan {
     pub(crate) outlets: Vec<usize>,
     pub(crate) agent: String,
     pub(crate) schedule: HardwareSchedule,
+    /// Whether options have left out cases that the lab allows.
+    is_narrowed: bool,
     /// The digest of the files that the plan depends on.
     sources: Sha256,
 }
@@ -63,6 +66,9 @@ impl TestPlan {
                 node.name
             )));
         }
+        let has_suites =
+            [Suite::Conformance, Suite::Properties].iter().all(|suite| plan.suites.contains(suite));
+        let is_narrowed = plan.is_narrowed() || plan.faults.is_some() || !has_suites;
         let (first, agent) = choose_outlet_and_agent(node, via, plan)?;
         let device = &node.outlets[first].device;
         let subject =
@@ -157,7 +163,26 @@ impl TestPlan {
         if let Agent::External(path) = &subject.agent {
             sources.update(std::fs::read(path).unwrap_or_default());
         }
-        Ok(Self { node: Arc::clone(node), outlets, agent: subject.agent.to_string(), schedule, sources })
+        Ok(Self {
+            node: Arc::clone(node),
+            outlets,
+            agent: subject.agent.to_string(),
+            schedule,
+            is_narrowed,
+            sources,
+        })
+    }
+
+    /// Returns what the report says was tested.
+    pub(crate) fn subject(&self) -> HardwareRun {
+        let device = &self.node.outlets[self.outlets[0]].device;
+        HardwareRun {
+            node: self.node.name.clone(),
+            device: device.name.clone(),
+            serial: device.serial.clone(),
+            narrowed: self.is_narrowed,
+            ..HardwareRun::default()
+        }
     }
 
     fn digest(&self) -> String {
@@ -218,7 +243,10 @@ impl TestPlan {
         let mut power = Power::On;
         let mut cycles = 0;
         let mut runs = 0;
-        for case in self.schedule.runs() {
+        let numbered = (1..).zip(self.schedule.cases()).flat_map(|(number, (case, second))| {
+            [Some((format!("{number}"), case.clone())), second.map(|case| ("and".to_owned(), case))]
+        });
+        for (label, case) in numbered.flatten() {
             if case.power != power && !node.allow.is_empty() {
                 let _ = writeln!(text, "       the lab switches the node {}", case.power);
                 cycles += usize::from(case.power == Power::Off);
@@ -228,7 +256,7 @@ impl TestPlan {
             }
             power = hardware::final_power(&case);
             runs += 1;
-            let _ = writeln!(text, "  {runs:3}  {}", hardware::describe_case(&case));
+            let _ = writeln!(text, "  {label:>3}  {}", hardware::describe_case(&case));
         }
         if node.allow.is_empty() {
             return Ok(text + "Nothing is switched.\n");

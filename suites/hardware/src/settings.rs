@@ -1,5 +1,6 @@
 //! Reads the TOML files that people write, and the kinds of values in them.
 
+use std::ops::Range;
 use std::path::Path;
 
 use fencelab_base::encoding;
@@ -8,6 +9,7 @@ use fencelab_base::position::TextPosition;
 use fencelab_devices::spec::PlantSpec;
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
+use toml::de::{DeTable, DeValue, Deserializer};
 
 use crate::Error;
 
@@ -21,10 +23,59 @@ pub(crate) fn read(path: &Path) -> Result<String, Error> {
 
 /// Reads TOML. An error does not quote its line, where somebody may have put a password.
 pub(crate) fn parse<T: DeserializeOwned>(path: &Path, text: &str) -> Result<T, Error> {
-    toml::from_str(text).map_err(|error| {
-        let position = TextPosition::from_span(text, error.span());
-        Error::Input(format!("{}:{position}: {}", path.display(), error.message().trim()))
-    })
+    toml::from_str(text).map_err(|error| Error::Input(describe(path, text, &error)))
+}
+
+/// Like [`parse`], but leaves out each entry that is wrong, and adds its error to `mistakes`.
+pub(crate) fn parse_valid_part<T: DeserializeOwned>(
+    path: &Path,
+    text: &str,
+    mistakes: &mut Vec<String>,
+) -> Result<T, Error> {
+    let mut table = DeTable::parse(text).map_err(|error| Error::Input(describe(path, text, &error)))?;
+    let mut consequences = Vec::new();
+    loop {
+        let error = match T::deserialize(Deserializer::from(table.clone())) {
+            Ok(value) => return Ok(value),
+            Err(error) => error,
+        };
+        if !consequences.iter().any(|message| message == error.message()) {
+            mistakes.push(describe(path, text, &error));
+        }
+        let Some(key) = error.span().and_then(|span| remove_entry(table.get_mut(), &span)) else {
+            return Err(Error::Input(mistakes.join("\n")));
+        };
+        consequences.push(format!("missing field `{key}`"));
+    }
+}
+
+fn describe(path: &Path, text: &str, error: &toml::de::Error) -> String {
+    format!("{}:{}: {}", path.display(), TextPosition::from_span(text, error.span()), error.message().trim())
+}
+
+/// Removes the innermost entry whose key or value has this span, and returns its key.
+fn remove_entry(table: &mut DeTable<'_>, span: &Range<usize>) -> Option<String> {
+    if let Some(key) = table.iter_mut().find_map(|(_, value)| remove_inside(value.get_mut(), span)) {
+        return Some(key);
+    }
+    let (key, _) = table.iter().find(|(key, value)| key.span() == *span || value.span() == *span)?;
+    let key = key.clone();
+    table.remove(&key);
+    Some(key.into_inner().into_owned())
+}
+
+fn remove_inside(value: &mut DeValue<'_>, span: &Range<usize>) -> Option<String> {
+    let items = match value {
+        DeValue::Table(table) => return remove_entry(table, span),
+        DeValue::Array(items) => items,
+        _ => return None,
+    };
+    if let Some(key) = items.iter_mut().find_map(|item| remove_inside(item.get_mut(), span)) {
+        return Some(key);
+    }
+    items.iter().find(|item| item.span() == *span)?;
+    *items = items.iter().filter(|item| item.span() != *span).cloned().collect();
+    Some(String::new())
 }
 
 /// A duration such as `10s`.

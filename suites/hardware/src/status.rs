@@ -169,11 +169,12 @@ impl NodeStatus {
         let mut states = Vec::new();
         for (outlet, plug) in node.outlets.iter().zip(&mut status.plugs) {
             if outlet.is_feed() || node.is_fed(&states) {
-                let verified = if verifies { access.verify(node, outlet, stop) } else { Ok(()) };
-                match verified.and_then(|()| access.status(outlet, stop)) {
-                    Ok(power) => plug.power = Some(power),
-                    Err(error) => status.problems.push(error.to_string()),
+                let mut problems =
+                    if verifies { access.identity_problems(node, outlet, stop) } else { Vec::new() };
+                if problems.is_empty() {
+                    plug.power = access.status(outlet, stop).map_err(|error| problems.push(error)).ok();
                 }
+                status.problems.extend(problems.iter().map(Error::to_string));
             }
             states.push(plug.power);
         }

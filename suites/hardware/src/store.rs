@@ -38,7 +38,7 @@ impl StateStore {
         if let Err(error) = std::fs::create_dir_all(folder).and_then(|()| tempfile::tempfile_in(folder)) {
             let folder = folder.display();
             return Err(Error::System(format!(
-                "cannot use {folder} for locks and journals: {error}; make it for all users of the lab: sudo install -d -m 2775 -g GROUP {folder}"
+                "cannot use {folder} for locks and journals: {error}; make it for all users of the lab: sudo install -d -m 2775 -g GROUP {folder}; if you are its only user, name another by --state DIR or FENCELAB_STATE"
             )));
         }
         Ok(Self(folder.to_owned()))

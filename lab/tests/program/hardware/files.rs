@@ -56,3 +56,32 @@ fn mistakes_in_the_file_are_named() {
         rack.expect("lab check", 3, words);
     }
 }
+
+#[test]
+fn one_check_names_all_mistakes_and_what_the_device_reports() {
+    let rack = TestRack::new();
+    rack.edit("lab.toml", "cycles-per-hour", "cycles");
+    rack.edit("lab.toml", "\"60W\"", "\"60\"");
+    rack.edit("lab.toml", "\"on\", ", "\"onn\", ");
+    rack.edit("lab.toml", "serial = \"PDU-0001\"", "");
+    rack.edit("lab.toml", "node1-b", "node2-b");
+    rack.edit("lab.toml", "generic/bmc", "generic/bnc");
+
+    let text =
+        rack.expect("lab check --state lab.toml/state", 3, "add `serial = \"PDU-0001\"` to [device.pdu]");
+
+    for words in [
+        "`cycles`",
+        "write a load",
+        "onn",
+        "needs a `serial`",
+        "is called \"node1-b\"",
+        "generic/bnc",
+        "--state",
+    ] {
+        assert!(text.contains(words), "{words} is missing:\n{text}");
+    }
+    for words in ["missing field", "nothing else can prove", "check its address"] {
+        assert!(!text.contains(words), "{words} is no mistake:\n{text}");
+    }
+}

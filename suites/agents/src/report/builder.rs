@@ -98,6 +98,7 @@ impl<'a> ReportBuilder<'a> {
         let device_note = |spec: &Arc<DeviceSpec>| DeviceNote {
             id: spec.id.clone(),
             provenance: spec.provenance.with_sources(),
+            hardware: None,
         };
         let mut libraries: Vec<_> =
             self.pairs.iter().filter_map(|pair| pair.subject.loaded_library()).collect();

@@ -10,7 +10,7 @@ use crate::model::finding::Finding;
 use crate::model::harm::Harm;
 use crate::model::property::Property;
 use crate::model::source_report::ConditionBasis;
-use crate::report::Report;
+use crate::report::{HardwareRun, Report};
 
 /// The number of conditions that the sentence of a verdict names.
 const NAMED_CONDITIONS: usize = 2;
@@ -49,6 +49,9 @@ pub struct SafetyVerdict {
     pub agent: String,
     /// `vendor/model`.
     pub device: String,
+    /// What was really tested, if `device` is only its model.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub hardware: Option<HardwareRun>,
     /// The answer.
     pub safety: Safety,
     /// The reason, in one sentence.
@@ -94,6 +97,8 @@ impl Report {
             sentence +=
                 " Other values than the state, such as a load in watts, stayed as they were recorded.";
         }
+        let hardware = self.hardware(device).cloned();
+        sentence.extend(hardware.iter().filter(|_| safety == Safety::Safe).map(HardwareRun::describe_scope));
         let left_out =
             Vec::from_iter(coverage.iter().flat_map(|it| &it.left_out).map(|part| part.describe()));
         if !left_out.is_empty() {
@@ -104,6 +109,7 @@ impl Report {
         SafetyVerdict {
             agent: agent.to_owned(),
             device: device.to_owned(),
+            hardware,
             safety,
             sentence,
             harm,
@@ -121,10 +127,15 @@ impl Report {
         let cell_of = |property: Property| cells.iter().find(|cell| cell.check == property.name());
         let has_fenced =
             cell_of(Property::NoFalseOff).is_some_and(|cell| !matches!(cell.verdict, Verdict::NotRun(_)));
+        let hardware = cells.first().and_then(|cell| self.hardware(&cell.device));
 
-        if cell_of(Property::SameBehaviour).is_some() {
+        if let Some(gap) = hardware.and_then(HardwareRun::gap) {
+            Some(gap)
+        } else if cell_of(Property::SameBehaviour).is_some() {
             Some("the run has judged only the differences from the earlier version")
-        } else if !self.fixed_set || !coverage.is_some_and(|it| it.is_complete() && !it.narrowed) {
+        } else if hardware.is_none()
+            && (!self.fixed_set || !coverage.is_some_and(|it| it.is_complete() && !it.narrowed))
+        {
             Some("the run has not played the complete set of cases")
         } else if coverage.is_some_and(|it| it.shared > 0 && self.is_unsafe_anywhere(&it.agent)) {
             Some("some cases were played only on other devices, and it is unsafe on one of those")

@@ -27,7 +27,7 @@ use crate::model::protocol;
 use crate::model::suite::Suite;
 use crate::model::untested::{UntestedPart, UntestedReason};
 use crate::model::verdict::CheckResult;
-use crate::report::{Report, ReportBuilder};
+use crate::report::{HardwareRun, Report, ReportBuilder};
 use crate::runner::conformance::{self, ConformanceTask};
 use crate::search::evidence::{self, BreachRate, FindingFacts};
 use crate::search::pair::{TestExtent, TestPair};
@@ -205,24 +205,27 @@ impl HardwareSchedule {
         self.steps.retain(|(_, task)| task.case.power == power);
     }
 
-    /// Returns every run of the agent.
-    pub fn runs(&self) -> impl Iterator<Item = Case> {
-        let runs = |(_, task): &(Suite, ConformanceTask)| {
-            [
-                Some(task.case.clone()),
-                (task.needs == RequiredRuns::AlsoWithArguments).then(|| task.case.with_arguments()),
-            ]
-        };
-        self.steps.iter().flat_map(runs).flatten()
+    /// Returns each case, and its second run with the options as arguments if it has one.
+    pub fn cases(&self) -> impl Iterator<Item = (&Case, Option<Case>)> {
+        self.steps.iter().map(|(_, task)| {
+            (&task.case, (task.needs == RequiredRuns::AlsoWithArguments).then(|| task.case.with_arguments()))
+        })
     }
 
-    /// Plays the cases one after another.
+    /// Returns every run of the agent.
+    pub fn runs(&self) -> impl Iterator<Item = Case> {
+        self.cases().flat_map(|(case, second)| [Some(case.clone()), second]).flatten()
+    }
+
+    /// Plays the cases one after another. `subject` names the hardware, and gets the numbers of the cases.
     pub fn run(
         &self,
         plan: &Plan,
         hardware: &dyn HardwareTarget,
+        mut subject: HardwareRun,
         progress: &mut dyn FnMut(&RunProgress),
     ) -> Report {
+        subject.planned = self.steps.len();
         let executor = HardwareExecutor::new(hardware, &self.pair.spec, &self.pair.subject);
         let mut work = ReportBuilder::new(plan);
         let mut results = conformance::ConformanceResults::new(&self.pair);
@@ -250,9 +253,15 @@ impl HardwareSchedule {
                     let results = check::judge_named(&played, &task.case, &self.pair.subject.metadata);
                     work.trials.push(evidence::fault_run(&task.case, &played, &self.pair.subject, results));
                 }
+                if !self.pair.subject.agent.is_builtin() {
+                    results.coverage.count_clock(&played.clock);
+                }
                 self.record_fault_case(plan, &task.case, &played, &mut results);
             }
-            let Some(unjudged) = executor.take_skip_reason() else { continue };
+            let Some(unjudged) = executor.take_skip_reason() else {
+                subject.judged += 1;
+                continue;
+            };
             let (SkipReason::Case(why) | SkipReason::Rest(why)) = &unjudged;
             work.troubles.push(self.trouble(format!("{} is not judged: {why}", describe_case(&task.case))));
             if matches!(unjudged, SkipReason::Rest(_)) {
@@ -267,7 +276,12 @@ impl HardwareSchedule {
         work.cells = results.cells;
         work.coverage.push(results.coverage);
         work.pairs.push(self.pair.clone());
-        work.build()
+        let mut report = work.build();
+        for note in &mut report.devices {
+            note.provenance = format!("hardware: {}, {}", subject.device, subject.serial);
+            note.hardware = Some(subject.clone());
+        }
+        report
     }
 
     fn trouble(&self, message: String) -> UntestedPart {

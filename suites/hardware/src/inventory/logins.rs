@@ -10,8 +10,8 @@ use crate::{Error, settings};
 /// The logins by the names of their sections.
 pub(crate) type LoginTable = BTreeMap<String, DeviceLogin>;
 
-/// Reads the logins. Errors never quote the file.
-pub(crate) fn read(path: &Path) -> Result<LoginTable, Error> {
+/// Reads the logins, and adds each wrong line to `mistakes`. Errors never quote the file.
+pub(crate) fn read(path: &Path, mistakes: &mut Vec<String>) -> Result<LoginTable, Error> {
     let keys = [&DeviceLogin::OTHER_KEYS[..], &DeviceLogin::SECRET_KEYS].concat();
     let mut logins = LoginTable::new();
     let mut section = None;
@@ -27,11 +27,12 @@ pub(crate) fn read(path: &Path) -> Result<LoginTable, Error> {
         let (Some(login), Some((key, value))) =
             (&mut section, pair.filter(|(key, _)| keys.contains(&key.as_str())))
         else {
-            return Err(Error::Input(format!(
+            mistakes.push(format!(
                 "{}:{line_number}:1: write [NAME], and below it lines KEY = VALUE; the keys are {}",
                 path.display(),
                 keys.join(", ")
-            )));
+            ));
+            continue;
         };
         if unquoted(value) == value && value.contains(" #") {
             let place = path.display();

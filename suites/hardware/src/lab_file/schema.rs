@@ -48,7 +48,9 @@ pub(super) struct Protect {
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields, rename_all = "kebab-case")]
 pub(super) struct Device {
+    #[serde(default)]
     pub(super) like: String,
+    #[serde(default)]
     pub(super) address: String,
     #[serde(default)]
     pub(super) serial: String,

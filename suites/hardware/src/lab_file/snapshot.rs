@@ -54,7 +54,7 @@ impl LabNode {
         corpus: &Corpus,
     ) -> Result<Self, Error> {
         let lab = LabInventory::parse(path, text.to_owned(), logins, corpus)
-            .map_err(|error| Error::Input(format!("the journal's copy of {error}")))?;
+            .map_err(|lab| Error::Input(format!("the journal's copy of {}", Error::from(lab))))?;
         Ok(Self::clone(&lab.nodes[0]))
     }
 }

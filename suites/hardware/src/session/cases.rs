@@ -58,8 +58,11 @@ impl NodeSession<'_> {
                 .map(|outlet| Some(if outlet.is_feed() && has_bmc { Power::On } else { power }))
                 .collect(),
         };
-        let mut report =
-            test.schedule.run(plan, &NodeCaseRunner { session: self, test, stop }, &mut |state| {
+        let report = test.schedule.run(
+            plan,
+            &NodeCaseRunner { session: self, test, stop },
+            test.subject(),
+            &mut |state| {
                 lock(&self.status).doing = Some(format!(
                     "{} suite of {}, {:.0} % done: {}",
                     state.suite,
@@ -68,12 +71,8 @@ impl NodeSession<'_> {
                     state.doing
                 ));
                 progress(state);
-            });
-        let device = &node.outlets[test.outlets[0]].device;
-        report
-            .devices
-            .iter_mut()
-            .for_each(|note| note.provenance = format!("hardware: {}, {}", device.name, device.serial));
+            },
+        );
         Ok(report)
     }
 
