@@ -59,6 +59,11 @@ impl RecordedCommand {
         self.command.iter().chain(options).any(|text| text.contains(placeholder))
     }
 
+    /// Returns the words of the command, or those of its script if it is a shell with `-c`.
+    pub fn words(&self) -> Vec<&str> {
+        intent::words(&self.command)
+    }
+
     /// Returns the command's action and plug.
     pub fn intent(&self) -> &CommandIntent {
         &self.intent

@@ -4,11 +4,13 @@ mod call;
 mod capture_tool;
 mod cluster;
 mod command;
+mod login;
 mod outcome;
 pub(crate) mod plugin;
 mod programs;
 mod real_device;
 mod surroundings;
+mod usual_command;
 
 use std::net::{Ipv4Addr, SocketAddr};
 use std::path::{Path, PathBuf};
@@ -36,6 +38,10 @@ use crate::signals::{ShutdownSignals, runtime};
 /// The examples below the options in `--help`.
 const EXAMPLES: &str = "\
 Examples:
+  Record the command that you already use:
+    fencelab record --link ipmi --device 10.0.0.5 -o off.jsonl -- \\
+      ipmitool -I lanplus -H 10.0.0.5 -U admin -f password.txt chassis power off
+
   Record a fence agent that switches a BMC off ({host} and {port} are filled in):
     fencelab record --link ipmi --device 10.0.0.5 --credentials bmc.txt -o off.jsonl -- \\
       fence_ipmilan --ip={host} --ipport={port} --username=admin --password-script=./pw --lanplus --action=off
@@ -102,7 +108,7 @@ pub(crate) struct RecordArgs {
     ///
     /// Without the file, the logins come from the environment: FENCELAB_BMC_USER, FENCELAB_BMC_PASSWORD and FENCELAB_BMC_KG;
     /// FENCELAB_SNMP_COMMUNITY, FENCELAB_SNMP_USER, _PASSWORD, _AUTH, _PRIVACY and _PRIVACY_PASSWORD;
-    /// FENCELAB_CONSOLE_USER, _PASSWORD, _IDENTITY and _PROMPT.
+    /// FENCELAB_CONSOLE_USER, _PASSWORD, _IDENTITY and _PROMPT. Without those, they come from the command.
     ///
     /// The recorder uses them to decrypt what it records, to keep them out of the transcript, and for --walk and --crawl. The client
     /// still logs in by itself.
@@ -125,7 +131,7 @@ pub(crate) struct RecordArgs {
     /// The command to record. {host} and {port} in its arguments are replaced by the address of the recorder; on a serial
     /// line, {path} by its terminal; with --link command, {stand-ins} by the folder of the wrappers.
     ///
-    /// A command without {port} runs in a network of its own, in which the name and the port of --device lead to the recorder.
+    /// A command without {port} runs in a network of its own, in which the address, the name and the port of --device lead to the recorder.
     ///
     /// If the command fails, the recording is saved with a warning, and the exit code is still 0.
     ///
@@ -150,13 +156,21 @@ const ACTIONS: [&str; 11] = [
 ];
 
 impl RecordArgs {
+    /// Returns whether the command is the user's own. `new` prepares its calls and their logins by itself.
+    fn has_usual_command(&self) -> bool {
+        self.unsent_marker.is_none()
+    }
+
     fn mark_unsent(&self) {
         // Without the file, the command only counts as outstanding.
         let _ = self.unsent_marker.as_ref().map(std::fs::File::create);
     }
 }
 
-pub(crate) fn run(args: RecordArgs) -> Result<ExitKind, VerbError> {
+pub(crate) fn run(mut args: RecordArgs) -> Result<ExitKind, VerbError> {
+    if args.has_usual_command() {
+        args.command = usual_command::adapt(&args);
+    }
     address::check_listen_address(args.listen.ip(), args.expose)?;
     // On the other links, such an agent gets a sandbox.
     if matches!(args.link, LinkName::Command | LinkName::Serial | LinkName::Cluster(_)) {
@@ -191,15 +205,19 @@ fn record_through_proxy(args: &RecordArgs, path: &Path) -> Result<ExitKind, Verb
         authority::write(ca, args.force)?;
     }
     let (device, link) = RecordedDevice::from_args(args)?;
+    let given = CommandIntent { action: args.action.clone(), plug: args.plug.clone() };
+    let command =
+        (!args.command.is_empty()).then(|| plugin::read_command(&args.command).with_intent(given.clone()));
+    let call = command.as_ref().and_then(|command| call::PendingCall::new(args, command, link.secrets()));
+    let link = match &command {
+        Some(command) if args.has_usual_command() => login::complete(args.link, link, command),
+        _ => link,
+    };
     if !link.knows_credentials()
         && let Some(hint) = args.link.facts().without_login
     {
         eprintln!("fencelab: {hint}");
     }
-    let given = CommandIntent { action: args.action.clone(), plug: args.plug.clone() };
-    let command =
-        (!args.command.is_empty()).then(|| plugin::read_command(&args.command).with_intent(given.clone()));
-    let call = command.as_ref().and_then(|command| call::PendingCall::new(args, command, link.secrets()));
     let surroundings = match (&command, &device) {
         (Some(command), RecordedDevice::At(address)) => Surroundings::new(args, command, address)?,
         _ => Surroundings::usual(args),

@@ -187,3 +187,48 @@ fn a_console_is_recorded_and_no_password_is_in_its_file() {
         fencelab().arg("lint").arg(&file).env("FENCELAB_BMC_PASSWORD", "s3cr3t-Zebra").output().unwrap();
     assert!(lint.status.success(), "{}", all_output(&lint));
 }
+
+/// Records a client in a network of the test's own, in which an emulated device has the address 192.0.2.5.
+fn record_by_address(device: &str, link: &str, client: &str) -> (crate::fixture::Fixture, String) {
+    const PASSWORD: &str = "Walnut77x";
+    let fixture = crate::fixture::Fixture::new();
+    fixture.write_program(
+        "scene",
+        &format!(
+            "#!/bin/sh -e\nPATH=$PATH:/usr/sbin\nip link set lo up\nip address add 192.0.2.5/32 dev lo\n\
+             FENCELAB_PASSWORD={PASSWORD} \"$1\" emulate {device} --listen 192.0.2.5 --expose -- \
+             env -u FENCELAB_PASSWORD \"$1\" record --link {link} --device 192.0.2.5 -o out.jsonl -- {}\n",
+            client.replace("PASSWORD", PASSWORD)
+        ),
+    );
+
+    let run = fixture.run_command(&mut fixture.shell("unshare -rn ./scene \"$0\""));
+
+    run.assert_success().assert_never_prints(PASSWORD).assert_never_prints("could not be read");
+    let transcript = fixture.read("out.jsonl");
+    assert!(!transcript.contains(PASSWORD), "{transcript}");
+    let shown = fixture.run("show out.jsonl").text();
+    (fixture, shown)
+}
+
+#[test]
+fn ipmitool_is_recorded_by_the_address_and_the_login_in_its_command() {
+    let client = "ipmitool -I lanplus -C3 -H 192.0.2.5 -U lab -P PASSWORD chassis power off";
+    let (_, shown) = record_by_address("dell/idrac9 --port 623", "ipmi", client);
+    assert!(shown.contains("Chassis Control"), "{shown}");
+}
+
+#[test]
+fn snmp_v3_is_recorded_by_the_address_and_the_login_in_its_command() {
+    let client =
+        "snmpget -v3 -l authPriv -u lab -a SHA -A PASSWORD -x AES -X PASSWORD 192.0.2.5 1.3.6.1.2.1.1.1.0";
+    let (_, shown) = record_by_address("apc/rpdu --port 161", "snmp", client);
+    assert!(shown.contains("APC"), "{shown}");
+}
+
+#[test]
+fn an_agent_that_was_recorded_by_its_address_can_be_replayed() {
+    let client = "fence_ipmilan --ip=192.0.2.5 --lanplus --username=lab --password=PASSWORD --action=status";
+    let (fixture, _) = record_by_address("dell/idrac9 --port 623", "ipmi", client);
+    fixture.run("replay out.jsonl --junit out.xml").assert_success();
+}

@@ -21,7 +21,7 @@ pub(super) fn isolate(args: &EmulateArgs) -> Result<Option<RecordingSandbox>, Ve
     if args.client.is_empty() || knows_place || args.leaves_sandbox() {
         return Ok(None);
     }
-    RecordingSandbox::start(&named_programs(&args.client), None).map(Some).map_err(|error| {
+    RecordingSandbox::start(&named_programs(&args.client), None, None).map(Some).map_err(|error| {
         let words =
             format!("write {{host}} and {{port}} in the command, or give --port; without them, {error}");
         VerbError::new(ExitKind::System, words)

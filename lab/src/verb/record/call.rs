@@ -1,5 +1,6 @@
 //! Keeps the call of the recorded agent in the header of its transcript, without secrets.
 
+use std::net::{IpAddr, SocketAddr};
 use std::path::{Path, PathBuf};
 
 use fencelab_exec::plugin::{ACTIONS, NODE_PARAMETERS, rewrite_call};
@@ -32,6 +33,9 @@ impl PendingCall {
         let mut template = mark_intent(&args.command, command.input(), command.intent())?;
         if args.listen.port() != 0 {
             template.mark_address(&args.listen.ip().to_string(), Some(args.listen.port()));
+        }
+        if let Some(address) = literal_address(&args.device).filter(|_| args.has_usual_command()) {
+            template.mark_address(&address.to_string(), None);
         }
         if args.link == LinkName::Command
             && let Some(host) = command.agent_option('a', &["ip", "ipaddr"])
@@ -92,6 +96,11 @@ impl PendingCall {
         transcript.save(path)?;
         Ok(std::fs::set_permissions(path, permissions)?)
     }
+}
+
+/// Returns the address of a device that is not given by a name. No test could lead an agent to itself by that.
+fn literal_address(device: &str) -> Option<IpAddr> {
+    device.parse().ok().or_else(|| Some(device.parse::<SocketAddr>().ok()?.ip()))
 }
 
 /// Reads a command, and puts placeholders in place of its action and its plug.

@@ -61,7 +61,7 @@ impl EmptyRecording<'_> {
         };
         if self.is_isolated {
             return format!(
-                "{reason}, or give --device the host name that it uses. Nothing has reached the device"
+                "{reason}, or give --device the host and the port that it uses. Nothing has reached the device"
             );
         }
         if self.has_placeholders && place.address().is_some() {

@@ -1,7 +1,7 @@
 //! Leads a recorded command to the recorder: by placeholders, or by a network that has nothing else.
 
 use std::io;
-use std::net::{Ipv4Addr, SocketAddr};
+use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::process::Command;
 
 use fencelab_exec::isolation;
@@ -25,6 +25,8 @@ use crate::terminal::print_notice;
 #[derive(Default)]
 pub(super) struct Surroundings {
     sandbox: Option<RecordingSandbox>,
+    /// The address of the device, if it leads to the recorder in the sandbox.
+    device_address: Option<IpAddr>,
     /// Whether the command is an agent that fencelab starts by itself, and so gets the network of agents.
     is_agent: bool,
     /// Whether the command itself names the recorder as its proxy.
@@ -58,7 +60,13 @@ impl Surroundings {
             return Ok(Self { is_tls, names_proxy, link_fields, ..Self::usual(args) });
         }
 
-        let sandbox = match RecordingSandbox::start(&named_programs(&args.command), device.name.as_deref()) {
+        // The name of the device leads to 127.0.0.1, and so does `{host}`.
+        let needs_localhost = device.name.is_some() || command.has_placeholder("{host}");
+        let keeps_localhost = |address: &IpAddr| address.is_ipv4() && !address.is_loopback();
+        let device_address = Some(device.socket.ip())
+            .filter(|address| args.has_usual_command() && (!needs_localhost || keeps_localhost(address)));
+        let programs = named_programs(&args.command);
+        let sandbox = match RecordingSandbox::start(&programs, device.name.as_deref(), device_address) {
             Ok(sandbox) => Some(sandbox),
             Err(error) if is_confined => {
                 let words = format!(
@@ -76,7 +84,15 @@ impl Surroundings {
 
         let link_fields = fixed_address(device, names_proxy || !command.has_placeholder("{host}"));
         let is_proxied = matches!(args.link, LinkName::Http | LinkName::Https | LinkName::Redfish);
-        Ok(Self { sandbox, is_proxied, is_tls, names_proxy, link_fields, ..Self::usual(args) })
+        Ok(Self {
+            sandbox,
+            device_address,
+            is_proxied,
+            is_tls,
+            names_proxy,
+            link_fields,
+            ..Self::usual(args)
+        })
     }
 
     /// Returns whether the command can reach nothing but the recorder.
@@ -95,7 +111,7 @@ impl Surroundings {
         let (network, address) = match &self.sandbox {
             Some(sandbox) => {
                 let port = if listen.port() == 0 { device_port } else { listen.port() };
-                (sandbox.network().clone(), SocketAddr::from((Ipv4Addr::LOCALHOST, port)))
+                (sandbox.network().clone(), SocketAddr::new(self.address_in_sandbox(), port))
             }
             None if self.is_isolated() => (isolation::network()?, listen),
             None => return Ok(None),
@@ -104,6 +120,17 @@ impl Surroundings {
             LinkKind::Datagrams(_) => ProxySocket::Datagrams(network.bind_datagrams(address)?),
             LinkKind::Streams(_) => ProxySocket::Streams(network.listen(address)?),
         }))
+    }
+
+    /// Returns where the recorder listens in the sandbox, which has no other addresses than loopback and the device's.
+    fn address_in_sandbox(&self) -> IpAddr {
+        match self.device_address {
+            None => Ipv4Addr::LOCALHOST.into(),
+            // From a socket for all addresses, the answer to 127.0.0.2 would come from 127.0.0.1.
+            Some(address) if address.is_loopback() => address,
+            Some(IpAddr::V4(_)) => Ipv4Addr::UNSPECIFIED.into(),
+            Some(IpAddr::V6(_)) => Ipv6Addr::UNSPECIFIED.into(),
+        }
     }
 
     /// Returns the command that starts this program in these surroundings.

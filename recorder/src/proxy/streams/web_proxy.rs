@@ -78,7 +78,8 @@ impl<'a> WebRoute<'a> {
         let device = device.with_addresses(self.device_addresses());
 
         // In a sandbox, the device's own name and port lead to the recorder, so links can keep them.
-        let has_device_port = self.local.ip().is_loopback() && self.local.port() == self.device.socket.port();
+        let is_inside = self.local.ip().is_loopback() || self.local.ip() == self.device.socket.ip();
+        let has_device_port = is_inside && self.local.port() == self.device.socket.port();
         let recorder = if self.is_proxied || has_device_port {
             device.clone().with_addresses([self.local.ip()])
         } else {

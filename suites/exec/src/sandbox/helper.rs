@@ -16,7 +16,9 @@ use nix::sched::{CloneFlags, setns, unshare};
 
 use super::{SandboxError, mounts};
 use crate::isolation::helper as network;
-use crate::namespaces::{OWN_PROCESS, become_program, become_root_of_new_namespace, start_loopback, step};
+use crate::namespaces::{
+    OWN_PROCESS, add_loopback_address, become_program, become_root_of_new_namespace, start_loopback, step,
+};
 use crate::sandbox_entry::{
     ENTER, ENTER_FOR_FORKS, HELPER, NOT_STARTED_CODE, NOT_STARTED_WORDS, own_program, use_helper,
 };
@@ -25,6 +27,9 @@ use crate::sandbox_entry::{
 const KEEP: &str = "keep-sandbox";
 /// The line that a keeper prints when programs can join it. Any other line says what has failed.
 pub(super) const READY: &str = "ready";
+
+/// The file in a keeper's folder with a further address for its loopback interface.
+pub(super) const ADDRESS_FILE: &str = "address";
 
 /// Does a job for a sandbox or for the [network of agents](crate::isolation) if this process was started for one, and
 /// returns its exit code. Both work only in a program whose `main` calls this first.
@@ -75,6 +80,10 @@ fn keep(user_namespace: Option<&Path>) -> io::Result<()> {
     }
     step("new network and mount namespaces", unshare(CloneFlags::CLONE_NEWNET | CloneFlags::CLONE_NEWNS))?;
     step("starting the loopback interface", start_loopback())?;
+    if let Some(address) = fs::read_to_string(ADDRESS_FILE).ok().and_then(|text| text.parse().ok()) {
+        // Without the address a client reaches nothing, which is safer than having no sandbox.
+        let _ = add_loopback_address(address);
+    }
     // Some agents ping their device, and have no raw sockets here. A container may have /proc/sys read-only.
     let _ = fs::write("/proc/sys/net/ipv4/ping_group_range", "0 0");
     mounts::mount_all()?;

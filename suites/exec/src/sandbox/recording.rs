@@ -2,12 +2,14 @@
 //! The user's files stay visible, because the command has to log in to the real device.
 
 use std::collections::BTreeMap;
+use std::net::IpAddr;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use fencelab_devices::spec::SandboxSpec;
 use fencelab_serve::Network;
 
+use super::helper::ADDRESS_FILE;
 use super::{MountPlan, Sandbox, SandboxError, SandboxLayout};
 use crate::sandbox_entry;
 
@@ -16,15 +18,25 @@ use crate::sandbox_entry;
 pub struct RecordingSandbox(Sandbox);
 
 impl RecordingSandbox {
-    /// Makes the namespaces for a command that starts these programs.
+    /// Makes the namespaces for a command that starts these programs. `device_address` becomes a local address there.
     ///
     /// # Errors
     /// This machine cannot make them.
-    pub fn start(programs: &[PathBuf], device_name: Option<&str>) -> Result<Self, SandboxError> {
+    pub fn start(
+        programs: &[PathBuf],
+        device_name: Option<&str>,
+        device_address: Option<IpAddr>,
+    ) -> Result<Self, SandboxError> {
         let programs: Vec<&Path> = programs.iter().map(PathBuf::as_path).collect();
         let layout = SandboxLayout::new(&programs, &BTreeMap::new(), &SandboxSpec::default());
         let hosts = device_name.map(|name| format!("127.0.0.1 {name}\n")).unwrap_or_default();
-        Sandbox::start_with(|folder| MountPlan::create_uncovered(folder, &layout, &hosts)).map(Self)
+        let plan = |folder: &Path| {
+            if let Some(address) = device_address {
+                std::fs::write(folder.join(ADDRESS_FILE), address.to_string())?;
+            }
+            MountPlan::create_uncovered(folder, &layout, &hosts)
+        };
+        Sandbox::start_with(plan).map(Self)
     }
 
     /// Returns the network in which the recorder has to listen.
