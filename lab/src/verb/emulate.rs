@@ -1,11 +1,13 @@
 //! `fencelab emulate DEVICE...`: serves emulated devices on sockets and pseudo-terminals.
 
+mod client;
+mod ending;
 mod sandboxed;
 
 use std::collections::BTreeMap;
 use std::io::IsTerminal;
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::str::FromStr;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -14,10 +16,13 @@ use std::time::Duration;
 use clap::Args;
 use fencelab_devices::fault::{Fault, FaultError, FaultKind};
 use fencelab_devices::spec::{DeviceLabels, FaceTransport};
+use fencelab_devices::time::Pace;
 use fencelab_devices::{Device, DeviceSpec, Power, SiteVariation};
+use fencelab_exec::sandbox::RecordingSandbox;
+use fencelab_exec::testability::refuse_confined;
 use fencelab_hardware::machine::Machine;
 use fencelab_recorder::ListenLocation;
-use fencelab_serve::{BoundEndpoint, DeviceHandle, PtyEndpoint, SharedSocket};
+use fencelab_serve::{BoundEndpoint, DeviceHandle, EndpointSecurity, PtyEndpoint, SharedSocket};
 use serde_json::Value;
 
 use crate::address;
@@ -26,6 +31,7 @@ use crate::corpus::CorpusArgs;
 use crate::credentials;
 use crate::emulation_recorder::EmulationRecorder;
 use crate::exit::{ExitKind, OrExit, VerbError};
+use crate::input;
 use crate::output;
 use crate::protocol::{SharePort, shared_face, stand_ins};
 use crate::ready::{example_command, ready_line};
@@ -38,18 +44,19 @@ const POLL_INTERVAL: Duration = Duration::from_millis(20);
 #[derive(Args, Debug)]
 #[command(
     after_help = "Each endpoint that is ready gets one line of JSON on standard output, with its address, port and login. \
-Emulated devices run until Ctrl-C.
+Emulated devices run until Ctrl-C, or until the command ends.
 
 Examples:
   fencelab emulate dell/idrac9 --port 6230           a BMC on port 6230 of this machine
   fencelab emulate apc/rpdu --control 8080           a PDU; port 8080 serves what its outlets really do
   fencelab emulate my/pdu --plug 3=off               a device that `fencelab learn` made, with one outlet off
   fencelab emulate hpe/ilo4 --fault 'not-done@off'   a BMC that acknowledges `off` and does nothing
-  fencelab emulate generic/bmc --port 6230 --power system=libvirt:node1"
+  fencelab emulate generic/bmc --port 6230 --power system=libvirt:node1
+  fencelab emulate hpe/ilo4 -- ipmitool -I lanplus -H {host} -p {port} -U lab -P fencelab chassis power off"
 )]
 pub(crate) struct EmulateArgs {
-    /// The devices: vendor/model, as `fencelab list` shows them, or a folder with a device.toml.
-    #[arg(required = true, value_name = "DEVICE")]
+    /// The devices: vendor/model, as `fencelab list` shows them, a folder with a device.toml, or a transcript (*.jsonl).
+    #[arg(required_unless_present = "client", value_name = "DEVICE")]
     devices: Vec<String>,
     #[command(flatten)]
     corpus: CorpusArgs,
@@ -77,6 +84,9 @@ pub(crate) struct EmulateArgs {
     /// The power of a plug at the start.
     #[arg(long, value_name = "PLUG=on|off")]
     plug: Vec<PlugPower>,
+    /// Answer and switch at once, without the delays of the device. Those of faults stay.
+    #[arg(long)]
+    no_delays: bool,
     /// Let plugs power a real machine: libvirt:DOMAIN, docker:NAME, podman:NAME, run:COMMAND, or a command with {on|off} in it.
     ///
     /// PLUG@N is a plug of device N, counted from 0. A machine with several feeds has several plugs: 3,11=MACHINE. May be repeated.
@@ -113,7 +123,6 @@ pub(crate) struct EmulateArgs {
     /// {host}, {port}, {user} and the other placeholders of [sandbox] in its arguments are replaced. It starts in an empty home, where
     /// the file `options` has the options of the device. All words after --run belong to the command.
     #[allow(rustdoc::broken_intra_doc_links, reason = "the help names a table of device.toml")]
-    // It cannot follow `--`, as the commands of `record` and `replay` do: there, scripts and the Python module name devices.
     #[arg(
         long = "run",
         num_args = 1..,
@@ -122,6 +131,38 @@ pub(crate) struct EmulateArgs {
         conflicts_with_all = ["count", "listen", "expose", "port", "own_address", "share_port", "power", "nodes", "control"]
     )]
     command: Vec<String>,
+    /// The command to run against the device. {host}, {port}, {user} and {password} in its arguments are replaced; for a further
+    /// protocol, {ssh-port} and the like; on a serial line, {path}. The exit code is 1 if it fails.
+    ///
+    /// A command without {port} or --port runs in a network of its own, in which the device has its standard ports on 127.0.0.1.
+    #[arg(last = true, value_name = "COMMAND")]
+    client: Vec<String>,
+}
+
+impl EmulateArgs {
+    /// Takes the words after `--` for devices if none stands before it, or if each of them names one.
+    fn claim_devices(&mut self) -> Result<(), VerbError> {
+        if self.client.is_empty() {
+            return Ok(());
+        }
+        let corpus = self.corpus.all()?;
+        if self.devices.is_empty() || self.client.iter().all(|word| corpus.folder(word).is_ok()) {
+            self.devices.append(&mut self.client);
+        }
+        Ok(())
+    }
+
+    fn has_command(&self) -> bool {
+        !self.command.is_empty() || !self.client.is_empty()
+    }
+
+    /// Returns whether an option places the device on this machine, where a sandbox could not reach it.
+    fn leaves_sandbox(&self) -> bool {
+        self.port != 0
+            || self.listen != Ipv4Addr::LOCALHOST
+            || self.share_port.is_some()
+            || self.control.is_some()
+    }
 }
 
 /// The value of `--plug`: `PLUG=on` or `PLUG=off`.
@@ -152,7 +193,8 @@ pub(crate) fn parse_faults(text: &str) -> Result<FaultList, FaultError> {
     Fault::parse_all(text).map(FaultList)
 }
 
-pub(crate) fn run(args: EmulateArgs) -> Result<ExitKind, VerbError> {
+pub(crate) fn run(mut args: EmulateArgs) -> Result<ExitKind, VerbError> {
+    args.claim_devices()?;
     address::check_listen_address(args.listen, args.expose)?;
     if let Some(control) = &args.control {
         address::check_listen_address(control.socket.ip(), args.expose)?;
@@ -171,15 +213,8 @@ pub(crate) fn run(args: EmulateArgs) -> Result<ExitKind, VerbError> {
     machines.extend(args.power.iter().cloned());
     let specs = labelled_specs(&args, &mut machines)?;
     check_states(&args, &specs)?;
-    if !args.command.is_empty() {
-        let [spec] = specs.as_slice() else {
-            return Err(VerbError::new(
-                ExitKind::Usage,
-                "a command runs against one device; name one DEVICE",
-            ));
-        };
-        let _scratch = crate::scratch::ScratchFolder::start();
-        return runtime()?.block_on(sandboxed::run(&args, spec));
+    if args.has_command() {
+        return run_command(&args, &specs, machines);
     }
     if let Some(spec) = specs.iter().find(|spec| spec.sandbox.is_some() && std::io::stderr().is_terminal()) {
         eprintln!(
@@ -189,6 +224,31 @@ pub(crate) fn run(args: EmulateArgs) -> Result<ExitKind, VerbError> {
     }
     raise_file_limit();
     runtime()?.block_on(serve(&args, &specs, machines))
+}
+
+/// Serves one device for as long as a command runs.
+fn run_command(
+    args: &EmulateArgs,
+    specs: &[Arc<DeviceSpec>],
+    machines: Vec<Machine>,
+) -> Result<ExitKind, VerbError> {
+    let [spec] = specs else {
+        return Err(VerbError::new(ExitKind::Usage, "a command runs against one device; name one DEVICE"));
+    };
+    if !args.command.is_empty() {
+        return sandboxed::run(args, &args.command, spec, ExitKind::Success);
+    }
+    if spec.sandbox.is_none() && refuse_confined(&args.client).is_ok() {
+        return runtime()?.block_on(serve(args, specs, machines));
+    }
+    if args.leaves_sandbox() || !machines.is_empty() {
+        let words = format!(
+            "this command runs against {} only in a sandbox; leave out --port, --listen, --control and machines",
+            spec.id
+        );
+        return Err(VerbError::new(ExitKind::Usage, words));
+    }
+    sandboxed::run(args, &args.client, spec, ExitKind::Findings)
 }
 
 /// Refuses a fault `state` that none of the devices can have, because it would silently do nothing.
@@ -204,15 +264,31 @@ fn check_states(args: &EmulateArgs, specs: &[Arc<DeviceSpec>]) -> Result<(), Ver
     Ok(())
 }
 
+/// Returns the description of the device or the transcript with this name.
+fn load_spec(args: &EmulateArgs, name: &str) -> Result<Arc<DeviceSpec>, VerbError> {
+    let path = Path::new(name);
+    if path.is_file() && path.extension().is_some_and(|extension| extension == "jsonl") {
+        if args.shape.is_some() || !args.plug.is_empty() || !args.serial.is_empty() || args.has_command() {
+            let words = format!(
+                "{name} is served as it was recorded, without --shape, --plug, --serial or a command; \
+                 `fencelab replay {name} -- COMMAND` runs a command against it"
+            );
+            return Err(VerbError::new(ExitKind::Usage, words));
+        }
+        return DeviceSpec::from_transcript(input::transcript(path)?).or_exit(ExitKind::Input);
+    }
+
+    let mut spec = args.corpus.device(name)?;
+    if let Some(shape) = &args.shape {
+        spec = DeviceSpec::load_shaped(&spec.folder, shape).or_exit(ExitKind::Input)?;
+    }
+    Ok(if args.no_delays { spec.at_pace(Pace::INSTANT) } else { spec })
+}
+
 /// Returns the description of each device, with its serial number and the names of the machines at its outlets.
 fn labelled_specs(args: &EmulateArgs, machines: &mut [Machine]) -> Result<Vec<Arc<DeviceSpec>>, VerbError> {
     let copies = |spec| std::iter::repeat_n(spec, args.count as usize);
-    let mut described = args.corpus.devices(&args.devices)?;
-    if let Some(shape) = &args.shape {
-        for spec in &mut described {
-            *spec = DeviceSpec::load_shaped(&spec.folder, shape).or_exit(ExitKind::Input)?;
-        }
-    }
+    let described = args.devices.iter().map(|name| load_spec(args, name)).collect::<Result<Vec<_>, _>>()?;
     let mut specs: Vec<_> = described.into_iter().flat_map(copies).collect();
     if args.serial.len() > specs.len() {
         return Err(VerbError::new(
@@ -236,7 +312,8 @@ async fn serve(
     machines: Vec<Machine>,
 ) -> Result<ExitKind, VerbError> {
     let mut signals = ShutdownSignals::catch()?;
-    let (sockets, emulated) = start(args, specs)?;
+    let sandbox = client::isolate(args)?;
+    let (sockets, emulated) = start(args, specs, sandbox.as_ref())?;
     let handles: Vec<DeviceHandle> = emulated.iter().map(|device| device.shared.clone()).collect();
     let machines = machines.into_iter().map(|machine| machine.start(&handles)).collect::<Result<_, _>>()?;
     let state = Arc::new(ControlState { devices: emulated, machines, lab: None });
@@ -251,33 +328,55 @@ async fn serve(
         Some(bind) => Some(control::serve(bind.clone(), Arc::clone(&state)).await?),
         None => None,
     };
-    output::to_stdout(ready(emulated, control, args.share_port, &sockets).as_bytes())?;
-    if std::io::stderr().is_terminal() {
-        eprint!("{}", examples(emulated, control, args.share_port, &sockets));
-    }
+    let announcement = ready(emulated, control, args.share_port, &sockets);
     // Only faults send anything to a neighbour, and only the control interface brings faults later.
     let may_affect_neighbours = emulated.len() > 1 && (control.is_some() || !args.fault.is_empty());
-    if recorder.is_none() && !may_affect_neighbours {
-        signals.wait().await;
+    let upkeep = keep_up(recorder.as_mut(), may_affect_neighbours.then_some(emulated.as_slice()));
+
+    let ended = if let Some(device) = emulated.first().filter(|_| args.has_command()) {
+        // Standard output belongs to the command.
+        eprintln!("{}", announcement.trim_end());
+        let tools = sockets.stand_ins.values().next().map(PathBuf::as_path);
+        let status = tokio::select! {
+            status = client::run(&args.client, device, sandbox.as_ref(), tools, &mut signals) => status,
+            error = upkeep => Err(error),
+        };
+        sockets.served.iter().for_each(BoundEndpoint::catch_up);
+        device.shared.with(ending::print_plugs);
+        status.and_then(|status| ending::exit(status, ExitKind::Findings))
     } else {
-        let mut poll = tokio::time::interval(POLL_INTERVAL);
-        loop {
-            tokio::select! {
-                () = signals.wait() => break,
-                _ = poll.tick() => {
-                    if let Some(recorder) = &mut recorder {
-                        recorder.write()?;
-                    }
-                    pass_to_neighbours(emulated);
-                }
-            }
+        output::to_stdout(announcement.as_bytes())?;
+        if std::io::stderr().is_terminal() {
+            eprint!("{}", examples(emulated, control, args.share_port, &sockets));
         }
-    }
+        tokio::select! {
+            () = signals.wait() => Ok(ExitKind::Success),
+            error = upkeep => Err(error),
+        }
+    };
     drop(sockets);
     if let Some(recorder) = &mut recorder {
         recorder.finish()?;
     }
-    Ok(ExitKind::Success)
+    ended
+}
+
+/// Writes the recording, and passes commands between neighbours. It ends only with an error.
+async fn keep_up(
+    mut recorder: Option<&mut EmulationRecorder>,
+    neighbours: Option<&[EmulatedDevice]>,
+) -> VerbError {
+    if recorder.is_none() && neighbours.is_none() {
+        return std::future::pending().await;
+    }
+    let mut poll = tokio::time::interval(POLL_INTERVAL);
+    loop {
+        poll.tick().await;
+        if let Some(Err(error)) = recorder.as_mut().map(|recorder| recorder.write()) {
+            return error;
+        }
+        pass_to_neighbours(neighbours.unwrap_or_default());
+    }
 }
 
 /// The sockets and pseudo-terminals of all devices. They serve until this is dropped.
@@ -301,6 +400,7 @@ impl OpenEndpoints {
 fn start(
     args: &EmulateArgs,
     specs: &[Arc<DeviceSpec>],
+    sandbox: Option<&RecordingSandbox>,
 ) -> Result<(OpenEndpoints, Vec<EmulatedDevice>), VerbError> {
     let login = credentials::lab();
     let mut devices = Vec::new();
@@ -346,7 +446,10 @@ fn start(
                 }
                 (_, FaceTransport::Udp | FaceTransport::Tcp | FaceTransport::Tls | FaceTransport::Ssh) => {
                     let bind = bind_address(args, number, sockets.len() - at_other_addresses)?;
-                    let socket = BoundEndpoint::share(&handle, face, bind);
+                    let socket = match sandbox {
+                        Some(sandbox) => listen_inside(sandbox, &handle, face, face_spec.default_port()),
+                        None => BoundEndpoint::share(&handle, face, bind),
+                    };
                     let socket = socket.map_err(|error| cannot_listen(&spec.id, bind, &error))?;
                     let address = socket.address;
                     sockets.served.push(socket);
@@ -364,6 +467,20 @@ fn start(
     Ok((sockets, emulated))
 }
 
+/// Serves an endpoint in the network of the command: at its standard port, unless an earlier endpoint has that.
+fn listen_inside(
+    sandbox: &RecordingSandbox,
+    device: &DeviceHandle,
+    face: usize,
+    port: u16,
+) -> std::io::Result<BoundEndpoint> {
+    let listen = |port| {
+        let address = SocketAddr::from((Ipv4Addr::LOCALHOST, port));
+        BoundEndpoint::share_in(sandbox.network(), device, face, address, &EndpointSecurity::default())
+    };
+    listen(port).or_else(|_| listen(0))
+}
+
 fn no_terminal(name: &str, error: &std::io::Error) -> VerbError {
     VerbError::new(ExitKind::System, format!("{name}: cannot make a pseudo-terminal: {error}"))
 }
@@ -378,8 +495,11 @@ fn cannot_listen(name: &str, bind: SocketAddr, error: &std::io::Error) -> VerbEr
     VerbError::new(ExitKind::Network, format!("{name}: cannot listen on {bind}: {error}{hint}"))
 }
 
-/// Applies `--plug` and `--fault` to a device.
+/// Applies `--plug`, `--fault` and the times of a transcript to a device.
 fn prepare(device: &mut Device, args: &EmulateArgs) -> Result<(), VerbError> {
+    if device.replay_outcome().is_some() {
+        device.keep_recorded_timing(!args.no_delays);
+    }
     for wanted in &args.plug {
         if !device.plant_mut().set(Duration::ZERO, &wanted.plug, wanted.power) {
             let known: Vec<&str> = device.plant().plugs().iter().map(fencelab_devices::Plug::name).collect();

@@ -21,7 +21,8 @@ use crate::text_table::TextTable;
 #[command(after_help = "Examples:
   fencelab list                 # everything
   fencelab list faults          # one part: devices, agents or faults
-  fencelab list agents          # which agents can be tested here and on which clock, and what the others lack
+  fencelab list agents          # which agents can be tested here, and what the others lack
+  fencelab list agents ipmi     # also runs these agents once, to show their clock
   fencelab list apc             # what has to do with APC
   fencelab list devices ssh     # the devices that speak SSH
   fencelab list dell/idrac6     # one device, with its plugs and sources
@@ -65,8 +66,11 @@ pub(crate) fn run(args: ListArgs) -> Result<ExitKind, VerbError> {
         return Err(VerbError::new(ExitKind::Input, words));
     }
     let mut agents: Vec<AgentRow> = names.into_iter().map(|name| AgentRow::new(name, &all)).collect();
-    // This starts every agent, so it is done only if the agents were asked for.
-    let shows_clocks = filter.part == Some(ListSection::Agents);
+    if filter.part == Some(ListSection::Agents) {
+        agents.iter_mut().for_each(AgentRow::ask_for_modules);
+    }
+    // This runs each agent, which is too slow for a table of all. Programs rely on the field in the JSON.
+    let shows_clocks = filter.part == Some(ListSection::Agents) && (args.json || !filter.words.is_empty());
     if shows_clocks {
         agents::find_clocks(&mut agents, &args.corpus)?;
     }
@@ -84,7 +88,7 @@ pub(crate) fn run(args: ListArgs) -> Result<ExitKind, VerbError> {
 
     let mut parts = Vec::new();
     if !devices.is_empty() {
-        parts.push(device_table(&devices).render(width()));
+        parts.push(device_table(&devices).render_list(width()));
     }
     // A whole id, such as `apc/rpdu`, also matches longer ones.
     let is_named = |device: &&&DeviceSummary| filter.words.contains(&device.id);
@@ -92,10 +96,10 @@ pub(crate) fn run(args: ListArgs) -> Result<ExitKind, VerbError> {
         parts.push(details(device) + "\n");
     }
     if !agent_table.is_empty() {
-        parts.push(agent_table.render(width()));
+        parts.push(agent_table.render_list(width()));
     }
     if !fault_table.is_empty() {
-        parts.push(format!("{}{SCOPES}\n", fault_table.render(width())));
+        parts.push(format!("{}{SCOPES}\n", fault_table.render_list(width())));
     }
     output::to_stdout(parts.join("\n").as_bytes())?;
     Ok(ExitKind::Success)
@@ -135,9 +139,11 @@ impl RowFilter {
 }
 
 fn device_table(devices: &[&DeviceSummary]) -> TextTable {
-    let mut table = TextTable::new(["device", "model", "speaks", "fence agents", "known from"])
-        .may_drop(&["model", "speaks", "known from"])
-        .pad_at_most(28);
+    let mut table = TextTable::new(["device", "model", "speaks", "fence agents", "known from"]).may_drop(&[
+        "model",
+        "speaks",
+        "known from",
+    ]);
     devices.iter().for_each(|device| table.add_row(device_row(device).map(|text| harmless(&text))));
     table
 }
@@ -186,6 +192,8 @@ fn device_row(device: &DeviceSummary) -> [String; 5] {
 /// Describes a single device in detail.
 fn details(device: &DeviceSummary) -> String {
     let mut rows = vec![("model   ", model(device)), ("plugs   ", device.plugs.join(", "))];
+    let [off, on] = [device.delays.off, device.delays.on].map(fencelab_devices::duration::format);
+    rows.push(("delays  ", format!("a plug goes off {off} and on {on} after the command")));
     if let Some(note) = &device.note {
         rows.push(("note    ", note.clone()));
     }

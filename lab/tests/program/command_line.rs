@@ -1,5 +1,6 @@
 //! What the command line refuses, and with which exit code.
 
+use crate::fixture::Fixture;
 use crate::process::{all_output, fencelab, run, succeed};
 
 /// Runs with these words in a folder that holds only a Cargo.toml, and returns the exit code and the output.
@@ -69,19 +70,34 @@ fn the_corpus_is_listed_with_its_provenance() {
 }
 
 #[test]
-fn the_list_keeps_names_whole_in_a_terminal_and_rows_whole_in_a_pipe() {
+fn only_agents_that_are_named_are_run_for_their_clock() {
+    let fixture = Fixture::new();
+    let mark = fixture.path_text("started");
+    fixture.write_program("bin/fence_ipmilan", &format!("#!/bin/sh\n: >{mark}\n"));
+    let path = format!("{}:/usr/bin:/bin", fixture.path_text("bin"));
+
+    fixture.run_command(fixture.command("list agents").env("PATH", &path)).assert_success();
+    assert!(!fixture.path("started").exists());
+
+    fixture.run_command(fixture.command("list agents ipmilan").env("PATH", &path)).assert_prints("clock");
+    assert!(fixture.path("started").exists());
+}
+
+#[test]
+fn the_list_keeps_names_whole_and_in_a_pipe_its_shape_and_all_columns() {
     let narrow = succeed(fencelab().args(["list", "devices"]).env("COLUMNS", "80"));
     assert!(narrow.lines().all(|line| line.chars().count() <= 80), "{narrow}");
     let piped = succeed(fencelab().args(["list", "devices"]).env_remove("COLUMNS"));
-    assert!(piped.lines().next().unwrap().chars().count() <= 160, "{piped}");
+    assert!(piped.lines().all(|line| line.chars().count() == 160), "{piped}");
     let list: serde_json::Value =
         serde_json::from_str(&succeed(fencelab().args(["list", "--json"]))).unwrap();
     for device in list["devices"].as_array().unwrap() {
         let id = format!("│ {} ", device["id"].as_str().unwrap());
         assert!(narrow.contains(&id), "{id} is missing: {narrow}");
-        let row = piped.lines().find(|line| line.starts_with(&id)).unwrap();
-        for name in device["agents"].as_array().unwrap().iter().chain([&device["model"]]) {
-            assert!(row.contains(name.as_str().unwrap()), "{name} is missing: {row}");
+        let row = String::from_iter(piped.lines().filter(|line| line.starts_with(&id)));
+        let names = device["agents"].as_array().unwrap().iter().chain([&device["model"]]);
+        for word in names.flat_map(|name| name.as_str().unwrap().split(' ')) {
+            assert!(row.contains(word), "{word} is missing: {row}");
         }
     }
 }
