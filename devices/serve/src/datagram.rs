@@ -1,13 +1,11 @@
 //! Serves an endpoint on a UDP socket.
 //!
 //! One task waits for the socket or for the device's next wake-up, whichever is first. The device is locked only while a
-//! datagram is handled. In a dialogue with one client the task stays awake between datagrams, see `POLL_TIME`.
+//! datagram is handled.
 
 use std::io;
 use std::net::{SocketAddr, UdpSocket};
-use std::sync::atomic::{AtomicUsize, Ordering};
-use std::sync::{Arc, Mutex, OnceLock};
-use std::time::{Duration, Instant};
+use std::sync::{Arc, Mutex};
 
 use fencelab_base::pty::register_fd;
 use fencelab_base::sync::lock;
@@ -27,17 +25,6 @@ const DATAGRAMS_PER_TURN: usize = 32;
 
 /// More datagrams than a socket holds by default. A client that goes on sending cannot keep `catch_up` busy for longer.
 const WAITING_MAX: usize = 1024;
-
-/// How long a task polls for the next datagram of a dialogue before it goes to sleep. A client on the same
-/// machine answers within this time, and waking a task takes longer than all the other work together. Only an
-/// endpoint that was addressed twice in a row polls, so busy endpoints do not wait for each other.
-const POLL_TIME: Duration = Duration::from_micros(200);
-
-/// The number of the endpoint in this process that received the last datagram.
-static LAST_ADDRESSED: AtomicUsize = AtomicUsize::new(0);
-
-/// The number that the next endpoint gets. 0 stands for none.
-static NEXT_FACE: AtomicUsize = AtomicUsize::new(1);
 
 /// The UDP socket of an endpoint, with the devices behind it.
 #[derive(Debug)]
@@ -64,10 +51,7 @@ impl UdpEndpoint {
     }
 
     pub(super) async fn run(self: Arc<Self>) {
-        let number = NEXT_FACE.fetch_add(1, Ordering::Relaxed);
         let first_device = self.router.first();
-        // In virtual time, other cases have a use for the processor.
-        let poll_for = if first_device.clock.is_virtual() { Duration::ZERO } else { poll_time() };
         loop {
             // Register for changes before reading the wake-up time, so that no change in between is missed.
             let changed = first_device.changed.notified();
@@ -86,8 +70,7 @@ impl UdpEndpoint {
             };
             match readable {
                 Some(mut ready) => {
-                    let in_dialogue = LAST_ADDRESSED.swap(number, Ordering::Relaxed) == number;
-                    if self.answer(DATAGRAMS_PER_TURN, if in_dialogue { poll_for } else { Duration::ZERO }) {
+                    if self.answer(DATAGRAMS_PER_TURN) {
                         ready.clear_ready();
                     }
                 }
@@ -104,29 +87,22 @@ impl UdpEndpoint {
 
     /// Handles the datagrams that wait in the socket, on the caller's thread.
     pub(super) fn catch_up(&self) {
-        self.answer(WAITING_MAX, Duration::ZERO);
+        self.answer(WAITING_MAX);
     }
 
-    /// Hands up to `remaining` datagrams to the device, sending each answer before it reads the next datagram. It
-    /// keeps polling for `poll_for` after the last one. Returns whether the socket was found empty.
+    /// Hands up to `remaining` datagrams to the device, sending each answer before it reads the next datagram.
+    /// Returns whether the socket was found empty.
     ///
     /// The buffer lives here and not in the task, so that ten thousand tasks fit into memory.
-    fn answer(&self, mut remaining: usize, poll_for: Duration) -> bool {
+    fn answer(&self, mut remaining: usize) -> bool {
         let _reading = lock(&self.reading);
         let socket = self.socket.get_ref();
         let face = self.face;
         let mut buffer = [0; DATAGRAM_LIMIT];
-        let mut last_datagram_at = Instant::now();
         while remaining > 0 {
             let (length, peer) = match socket.recv_from(&mut buffer) {
                 Ok(received) => received,
-                Err(error) if error.kind() == io::ErrorKind::WouldBlock => {
-                    if last_datagram_at.elapsed() >= poll_for {
-                        return true;
-                    }
-                    std::hint::spin_loop();
-                    continue;
-                }
+                Err(error) if error.kind() == io::ErrorKind::WouldBlock => return true,
                 // Errors of a datagram socket are about earlier output (port unreachable): the next read may succeed.
                 Err(_) => {
                     remaining -= 1;
@@ -137,21 +113,9 @@ impl UdpEndpoint {
             let datagram = buffer.get(..length).unwrap_or_default();
             let device = self.router.device(face, datagram);
             send(socket, device.react(face, peer, ClientAction::Send(datagram.into())).due);
-            last_datagram_at = Instant::now();
         }
         false
     }
-}
-
-/// Returns [`POLL_TIME`], or zero on a single processor, which the client needs more. It is also zero if
-/// this whole process follows a virtual clock, which stands still while a thread polls.
-fn poll_time() -> Duration {
-    static ALLOWED: OnceLock<Duration> = OnceLock::new();
-    *ALLOWED.get_or_init(|| {
-        let single = std::thread::available_parallelism().map_or(1, usize::from) < 2;
-        let is_virtual = std::env::var_os(fencelab_clock::CLOCK_VARIABLE).is_some();
-        if single || is_virtual { Duration::ZERO } else { POLL_TIME }
-    })
 }
 
 /// Sends datagrams. One that the kernel does not take is lost, as on any network.
