@@ -99,6 +99,11 @@ impl CallTemplate {
         Self::deserialize(header.extra.get(FIELD)?).ok()
     }
 
+    /// Returns whether a transcript has a call without any secret, so that its agent must know the login by itself.
+    pub fn lacks_password(header: &TranscriptHeader) -> bool {
+        Self::from_header(header).is_some_and(|call| !call.holds_password())
+    }
+
     /// Stores it in a header.
     pub fn write_to(&self, header: &mut TranscriptHeader) {
         header.extra.insert(FIELD.to_owned(), serde_json::to_value(self).unwrap_or_default());
@@ -112,6 +117,11 @@ impl CallTemplate {
     /// Returns whether a value holds this placeholder, such as `{port}`.
     pub fn holds(&self, placeholder: &str) -> bool {
         self.options.iter().any(|option| option.value.contains(placeholder))
+    }
+
+    /// Returns whether it has any of the placeholders for the password.
+    pub fn holds_password(&self) -> bool {
+        self.holds("{password") || self.holds("{raw-password")
     }
 
     /// Returns whether the agent gets any option as an argument.

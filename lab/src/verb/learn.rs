@@ -10,6 +10,7 @@ use clap::Args;
 use fencelab_devices::ConsoleCarrier;
 use fencelab_devices::spec::PLUG_LIMIT;
 use fencelab_learn::{self as learn, LearnError, LearnOptions, NamedTranscript};
+use fencelab_suites::AgentVariables;
 use fencelab_suites::draft_choice::{ChosenDraft, DraftKind, learn_with_agent};
 
 use self::report::{report, report_proved, report_refuted};
@@ -62,6 +63,9 @@ pub(crate) struct LearnArgs {
     /// With --agent, also show the differences that mislead no agent, such as those of an uptime.
     #[arg(long, requires = "agent")]
     verbose: bool,
+    /// Pass this variable on to the agent, like `PYTHONPATH`.
+    #[arg(long, hide = true, value_name = "NAME")]
+    keep_variable: Vec<String>,
     /// End together with the parent process, which has this id.
     #[arg(long, hide = true, value_name = "PID")]
     parent: Option<u32>,
@@ -116,7 +120,7 @@ pub(crate) fn run(args: LearnArgs) -> Result<ExitKind, VerbError> {
             let agent = find_agent(agent)?;
             let _scratch = ScratchFolder::start();
             with_elapsed_time("learning", describe_trials(&named), || {
-                learn_with_agent(&agent, &named, &options)
+                learn_with_agent(&agent, agent_variables(&args.keep_variable), &named, &options)
             })
         }
         None => {
@@ -149,6 +153,16 @@ fn check_amended(mut chosen: ChosenDraft, named: &[NamedTranscript]) -> Result<C
         chosen.kind = DraftKind::Unproved;
     }
     Ok(chosen)
+}
+
+fn agent_variables(names: &[String]) -> AgentVariables {
+    let mut variables = AgentVariables::default();
+    for name in names.iter().map(String::as_str).chain(["PYTHONPATH"]) {
+        if let Ok(value) = std::env::var(name) {
+            variables.set_hidden(name, &value);
+        }
+    }
+    variables
 }
 
 fn describe_trials(named: &[NamedTranscript]) -> &'static str {

@@ -33,6 +33,9 @@ use crate::scratch::ScratchFolder;
 use crate::signals;
 use crate::terminal::{self, TermPainter};
 
+/// The default of `--findings`.
+pub(super) const FINDINGS_FOLDER: &str = "fencelab-findings";
+
 /// Runs a plan and publishes its outcome. The exit code says whether it passes.
 pub(crate) fn play(
     verb: &'static str,

@@ -114,6 +114,8 @@ pub struct Counterpart {
     pub is_command: bool,
     /// Whether it only reads, and leads to no other menu.
     pub only_reads: bool,
+    /// Whether it may choose a plug for later requests: it leads to another menu, or is not a part of a read.
+    pub may_select: bool,
 }
 
 impl ReplayOutcome {

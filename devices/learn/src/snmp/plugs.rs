@@ -129,7 +129,7 @@ fn table_rows(
         notes.push(LearnNote::new(Certainty::Unknown, "plugs", text));
         return BTreeSet::new();
     };
-    let text = format!("there are {} plugs, the rows of {}", rows.numbers.len(), rows.column);
+    let text = format!("the draft has {} plugs, the recorded rows of {}", rows.numbers.len(), rows.column);
     notes.push(LearnNote::new(status.certainty, "plugs", text));
     rows.numbers
 }

@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::sync::Arc;
 
+use fencelab_transcript::call::CallTemplate;
 use fencelab_transcript::{EventKind, MessageBody, Side, Transcript, TranscriptEvent};
 use fencelab_wire::snmp::{Oid, Pdu, PduKind, Value, body};
 
@@ -30,6 +31,8 @@ pub(crate) struct SnmpLogins {
     /// The name, authentication protocol and privacy protocol of each user.
     pub(crate) users: BTreeSet<(String, Option<String>, Option<String>)>,
     pub(crate) contexts: BTreeSet<String>,
+    /// Whether the agent was called without a community.
+    pub(crate) is_built_in: bool,
 }
 
 /// The parsed SNMP transcripts.
@@ -74,6 +77,7 @@ pub(crate) fn read(transcripts: &[NamedTranscript]) -> Result<SnmpEvidence, Lear
         let name: Arc<str> = Arc::from(named.name.as_str());
         let recording = SnmpParser::new(&mut read, &name, &named.transcript).read(&named.transcript)?;
         read.story.push(recording);
+        read.access.is_built_in |= CallTemplate::lacks_password(&named.transcript.header);
     }
     Ok(read)
 }

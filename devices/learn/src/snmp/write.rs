@@ -319,7 +319,16 @@ pub(super) fn access(access: &SnmpLogins) -> String {
     }
     // A community that never wrote anything may be read-only. Its name is masked in the recording.
     let read_only_count = access.communities.values().filter(|wrote| !**wrote).count();
-    if access.communities.len() > 1 && read_only_count > 0 {
+    let has_reader = access.communities.len() > 1 && read_only_count > 0;
+    if access.is_built_in && !access.communities.is_empty() {
+        let public = if has_reader { "read" } else { "write" };
+        text.push_str("# The agent was given no community, so the draft also takes the two usual ones.\n");
+        let _ = writeln!(
+            text,
+            "communities = [{{ name = \"lab\" }}, {{ name = \"private\", access = \"write\" }}, \
+             {{ name = \"public\", access = \"{public}\" }}]"
+        );
+    } else if has_reader {
         text.push_str(
             "# Of several communities one was only read with; it is taken for a reading one: likely.\n",
         );

@@ -3,6 +3,7 @@
 use std::net::IpAddr;
 use std::path::{Path, PathBuf};
 
+use fencelab_devices::Power;
 use fencelab_exec::programs::find_program;
 use fencelab_exec::{isolation, plugin};
 use fencelab_suites::model::metadata::AgentMetadata;
@@ -103,6 +104,20 @@ impl RealAgent {
             return false;
         }
         self.metadata.as_ref().map_or(&USUAL_ACTIONS[..], |metadata| &metadata.actions).contains(&action)
+    }
+
+    pub(super) fn has_off_and_on(&self) -> bool {
+        self.has(Action::Off) && self.has(Action::On)
+    }
+
+    /// Returns the action that gives a plug this state.
+    pub(super) fn order_for(&self, power: Power) -> Action {
+        match (power, self.has_off_and_on()) {
+            (Power::On, true) => Action::On,
+            (Power::Off, true) => Action::Off,
+            (Power::On, false) => Action::Enable,
+            (Power::Off, false) => Action::Disable,
+        }
     }
 
     /// Returns the first of these options that the metadata lists.

@@ -1,5 +1,6 @@
 //! Runs `learn` and `test` on the folder. Neither contacts the real device.
 
+use std::collections::BTreeSet;
 use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
@@ -41,6 +42,7 @@ pub(super) fn learn(args: &NewArgs, agent: &RealAgent, folder: &mut DraftFolder)
     // A table would take a request for another plug for a part of `off`.
     if folder.notes.surplus.is_empty() {
         learn.arg("--agent").arg(&agent.program).envs(args.test.variables()).env(WARNED_VARIABLE, "1");
+        learn.args(args.test.variables().iter().map(|(name, _)| format!("--keep-variable={name}")));
         learn.args(args.test.words.iter().filter(|word| *word == HOST_NETWORK || *word == "--verbose"));
     }
     let status = learn.stdin(Stdio::null()).status().or_exit(ExitKind::System)?;
@@ -61,6 +63,12 @@ pub(super) fn learn(args: &NewArgs, agent: &RealAgent, folder: &mut DraftFolder)
         eprintln!(
             "The agent reads no state, so its `off` may have switched nothing, or ANOTHER PLUG. Check all \
              plugs, and its requests with `fencelab show`."
+        );
+    }
+    if !agent.call.holds_password() {
+        eprintln!(
+            "The call has no password. If the agent has a password or a community built in, let it take that \
+             from an option, and add --force: a draft does not know the real one."
         );
     }
     let words = format!(
@@ -87,11 +95,20 @@ pub(super) fn become_test(args: &NewArgs, agent: &RealAgent, folder: &DraftFolde
         words.push("--env=PYTHONPATH".to_owned());
     }
 
-    let shown = Vec::from_iter(words.iter().map(|word| shell_quote(word))).join(" ");
+    // The value of a variable may be a secret.
+    let mut names =
+        BTreeSet::from_iter(args.test.variables().into_iter().map(|(name, _)| format!("--env={name}")));
+    names.retain(|word| !words.contains(word));
+    let shown = Vec::from_iter(words.iter().chain(&names).map(|word| shell_quote(word))).join(" ");
     eprintln!("\nTo test again, or in CI:  fencelab {shown}");
     eprintln!(
-        "To share the device:      fencelab contribute {}/*.jsonl\n",
+        "To share the device:      fencelab contribute {}/*.jsonl",
         shell_quote(&as_path(&folder.path))
+    );
+    eprintln!(
+        "The recordings and the draft are in {}. The test saves its findings in {}.\n",
+        folder.path.display(),
+        args.test.findings_folder()
     );
 
     let error = match std::env::current_exe() {

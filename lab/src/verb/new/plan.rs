@@ -2,7 +2,7 @@
 
 use fencelab_base::fnv;
 use fencelab_devices::Power;
-use fencelab_suites::Action;
+use fencelab_suites::{Action, plug_trial};
 
 use super::agent::RealAgent;
 use super::args::{NewArgs, parse_plug};
@@ -92,8 +92,12 @@ pub(super) struct RecordingPlan {
 
 impl RecordingPlan {
     pub(super) fn new(args: &NewArgs, agent: &RealAgent, folder: &DraftFolder) -> Result<Self, VerbError> {
-        if !agent.has(Action::Off) || !agent.has(Action::On) {
-            let words = format!("{} lacks `off` or `on`, so a plug could not be switched back", agent.name());
+        if !agent.has_off_and_on() && !disables_as_off(agent) {
+            let words = format!(
+                "{} lacks `off` or `on`, so a plug could not be switched back. If it has both, add them to its \
+                 metadata. Otherwise restore the plug by hand, and record each call with `fencelab record`",
+                agent.name()
+            );
             return Err(VerbError::new(ExitKind::Refused, words));
         }
         if args.wrong_login && !can_log_in_wrongly(agent) {
@@ -119,7 +123,7 @@ impl RecordingPlan {
             return Err(VerbError::new(ExitKind::Refused, words));
         }
 
-        plan.rounds.extend(disables_as_off(agent).then_some(Round::Disable));
+        plan.rounds.extend((agent.has_off_and_on() && disables_as_off(agent)).then_some(Round::Disable));
         if agent.has(Action::Reboot) {
             let methods = agent.methods();
             plan.rounds.extend(methods.is_empty().then_some(Round::Reboot(None)));
@@ -216,6 +220,7 @@ impl RecordingPlan {
         if let [plug] = self.plugs.as_slice()
             && plug != ONLY_PLUG
             && agent.has(Action::Status)
+            && plug_trial::is_harmless()
             && self.rounds.contains(&Round::Switch(plug.clone()))
         {
             eprintln!("  ask for the status of a second plug, which is never switched");

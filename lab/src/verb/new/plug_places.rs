@@ -38,9 +38,17 @@ impl PlugPlaces {
         }
     }
 
-    /// Returns whether a request would be another for another plug.
-    pub(super) fn are_in(&self, request: &SentRequest) -> bool {
-        self.0.iter().any(|it| it.request_length == request.words.len() && it.stands_in(request))
+    /// Returns whether a request depends on the plug, and spells it as some other requests do.
+    pub(super) fn name_same_plug(&self, request: &SentRequest, others: &[SentRequest]) -> bool {
+        let known = BTreeSet::from_iter(others.iter().flat_map(|other| self.words_in(other)));
+        let words = self.words_in(request);
+        !words.is_empty() && words.is_subset(&known)
+    }
+
+    fn words_in(&self, request: &SentRequest) -> BTreeSet<&str> {
+        let places =
+            self.0.iter().filter(|it| it.request_length == request.words.len() && it.stands_in(request));
+        places.map(|it| it.word.as_str()).collect()
     }
 }
 
@@ -48,18 +56,27 @@ impl PlugPlaces {
 #[derive(Debug)]
 pub(super) struct PlugCommands {
     pub(super) requests: Vec<SentRequest>,
-    /// The words of the plug's name.
-    name: Vec<String>,
+    /// Each command that is the only one of its action. The plug has followed it, so it is not for another.
+    sole: Vec<SentRequest>,
+    /// The words of the plug's name, and of each id that the device has for it.
+    names: Vec<Vec<String>>,
     places: Vec<PlugWord>,
 }
 
 impl PlugCommands {
-    pub(super) fn new(plug: &str, [off, on]: [Vec<SentRequest>; 2], places: &PlugPlaces) -> Self {
+    pub(super) fn new(
+        plug: &str,
+        ids: &[String],
+        [off, on]: [Vec<SentRequest>; 2],
+        places: &PlugPlaces,
+    ) -> Self {
         // A word that also depends on the direction is a code, and another value of it may be a cycle.
         let is_in_both =
             |word: &&PlugWord| [&off, &on].iter().all(|all| all.iter().any(|it| word.stands_in(it)));
         let places = places.0.iter().filter(is_in_both).cloned().collect();
-        Self { requests: [off, on].concat(), name: words(plug), places }
+        let sole = [&off, &on].into_iter().filter(|all| all.len() == 1).flatten().cloned().collect();
+        let names = ids.iter().map(|id| vec![id.clone()]).chain([words(plug)]).collect();
+        Self { requests: [off, on].concat(), sole, names, places }
     }
 
     /// Returns one of the commands, and a request that is the same for another plug.
@@ -74,19 +91,23 @@ impl PlugCommands {
         if own.words.len() != other.words.len() {
             return false;
         }
-
-        let shown = self.places.iter().filter(|it| it.stands_in(own)).map(|it| it.position..it.position + 1);
-        if shown.clone().any(|place| differs_only_at(own, other, place)) {
-            return true;
+        if !self.places.is_empty() {
+            let mut shown = self.places.iter().filter(|it| it.stands_in(own));
+            return shown.any(|it| differs_only_at(own, other, it.position..it.position + 1));
         }
 
-        // The agent may refuse any second plug, so its name counts too, if the other request lacks it altogether.
-        let name = &self.name;
-        let windows = own.words.windows(name.len().max(1)).enumerate();
-        let mut named =
-            windows.filter(|(_, window)| window == name).map(|(start, _)| start..start + name.len());
-        named.any(|place| lacks(other, &own.words[place.clone()]) && differs_only_at(own, other, place))
+        // No second plug has shown a place, so a name counts if the other request lacks it altogether.
+        let is_opposite =
+            [own, other].iter().all(|request| self.sole.iter().any(|it| it.words == request.words));
+        !is_opposite && self.names.iter().any(|name| replaces_name(own, other, name))
     }
+}
+
+fn replaces_name(own: &SentRequest, other: &SentRequest, name: &[String]) -> bool {
+    let windows = own.words.windows(name.len().max(1)).enumerate();
+    let mut places =
+        windows.filter(|(_, window)| *window == name).map(|(start, _)| start..start + name.len());
+    lacks(other, name) && places.any(|place| differs_only_at(own, other, place))
 }
 
 /// Returns whether two requests differ at a place. Elsewhere only a counter may differ, if the plug is gone.
@@ -110,12 +131,17 @@ mod tests {
 
     /// `second` is what `off` sends for a second plug. It is empty if the agent refuses that.
     fn other_plug(plug: &str, [read, off, on, second]: [&str; 4]) -> Option<String> {
-        let (status, off, on) = (status(read), call(off), call(on));
+        let (mut status, off, on) = (status(read), call(off), call(on));
+        status.note_made_up(&call(&read.replace("/vms/17", "/vms")));
         let mut places = PlugPlaces::default();
         places.compare(&off, &call(second));
 
-        let commands =
-            PlugCommands::new(plug, [status.commands(&off, &on), status.commands(&on, &off)], &places);
+        let commands = PlugCommands::new(
+            plug,
+            status.ids(),
+            [status.commands(&off, &on), status.commands(&on, &off)],
+            &places,
+        );
         let sent = [status.further(&off), status.further(&on)].concat();
         commands.find_other_plug(&sent).map(|[_, other]| other.quote().replace("\n  > ", ""))
     }
@@ -127,6 +153,7 @@ mod tests {
             ("3", "show 3", "off all;off 3", "on all;on 3", "off all"),
             ("3", "show 3", "off 4;off 3", "off 4;on 3", "off 4"),
             ("3", "GET /?p3", "GET /set?p3=0;GET /set?p4=0", "GET /set?p3=1", "GET /set?p4=0"),
+            ("web", "GET /vms/17", "stop 17;stop 18", "start 17;start 18", "stop 18"),
             ("web-a", "state web-a", "id 1 stop web-a;id 2 stop db-a", "id 1 start web-a", "id 2 stop db-a"),
         ] {
             assert_eq!(other_plug(plug, [read, off, on, ""]).as_deref(), Some(other));
@@ -157,6 +184,23 @@ mod tests {
         ] {
             assert_eq!(other_plug("3", calls), None, "{calls:?}");
         }
+    }
+
+    #[test]
+    fn a_value_with_the_number_of_the_plug_is_no_other_plug() {
+        for second in ["set 1 0", ""] {
+            assert_eq!(other_plug("1", ["get 0", "set 0 0", "set 0 1", second]), None);
+        }
+        assert_eq!(other_plug("1", ["use 1;get", "use 1;set 0", "use 1;set 1", "use 2;set 0"]), None);
+    }
+
+    #[test]
+    fn a_further_request_is_explained_only_by_the_same_plug() {
+        let (off, on) = (call("warn 3;cut 4;off 3"), call("on 3"));
+        let mut places = PlugPlaces::default();
+        places.compare(&off, &call("warn 4;cut 5;off 4"));
+
+        assert_eq!([0, 1, 2].map(|index| places.name_same_plug(&off[index], &on)), [true, false, true]);
     }
 
     #[test]

@@ -96,6 +96,8 @@ pub(super) struct StatusRequests {
     /// The words of each request. One that differs between two equal calls is `None`.
     patterns: Vec<Vec<Option<String>>>,
     shapes: BTreeSet<String>,
+    /// The numbers that it sends for the spare plug, and not for a made-up one.
+    ids: Vec<String>,
 }
 
 impl StatusRequests {
@@ -109,7 +111,18 @@ impl StatusRequests {
             patterns.push(pairs.map(|(word, other)| (word == other).then(|| word.clone())).collect());
         }
         let shapes = first.iter().chain(second).map(|request| request.shape.clone()).collect();
-        Self { patterns, shapes }
+        Self { patterns, shapes, ids: Vec::new() }
+    }
+
+    /// Learns from the `status` of a made-up plug which words name the spare one.
+    pub(super) fn note_made_up(&mut self, requests: &[SentRequest]) {
+        let own = self.patterns.iter().flatten().flatten().filter(|word| has_digit(word));
+        let ids = own.filter(|word| requests.iter().all(|request| !request.words.contains(word)));
+        self.ids = ids.cloned().collect();
+    }
+
+    pub(super) fn ids(&self) -> &[String] {
+        &self.ids
     }
 
     /// Returns whether these are the same requests, although they were meant for this other plug.

@@ -103,7 +103,7 @@ fn find_route(
     let mut quotation = String::new();
     let mut has_answer = false;
     // The order for the state that the plug has already changes nothing.
-    for action in status.into_iter().chain(plan.state.map(order_for)) {
+    for action in status.into_iter().chain(plan.state.map(|power| recorder.agent.order_for(power))) {
         // An agent that ignores a guessed port must not send an order to its usual port on this machine.
         for route in routes.iter().filter(|route| action == Action::Status || !route.is_guess) {
             check_interrupt(recorder)?;
@@ -201,13 +201,6 @@ fn unseen_wait(settle: Duration) -> Duration {
     if settle > USUAL_SETTLE { settle } else { settle.min(UNSEEN_CHANGE) }
 }
 
-fn order_for(power: Power) -> Action {
-    match power {
-        Power::On => Action::On,
-        Power::Off => Action::Off,
-    }
-}
-
 struct Session<'a> {
     recorder: &'a Recorder<'a>,
     plan: &'a RecordingPlan,
@@ -246,7 +239,7 @@ impl Session<'_> {
         match wanted {
             Power::On if self.is_disabling => Action::Enable,
             Power::Off if self.is_disabling => Action::Disable,
-            _ => order_for(wanted),
+            _ => self.recorder.agent.order_for(wanted),
         }
     }
 

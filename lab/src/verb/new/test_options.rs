@@ -6,6 +6,7 @@ use clap::parser::ValueSource;
 use clap::{Arg, ArgMatches, Args, Command, FromArgMatches};
 use fencelab_suites::AgentVariables;
 
+use crate::verb::suite_run::FINDINGS_FOLDER;
 use crate::verb::test::TestArgs;
 
 const PASSED_ON: &str = "action budget cases color env expected fail-on findings first host-network html jobs \
@@ -21,6 +22,11 @@ impl TestOptions {
     /// Returns whether the agent keeps the network of this machine, also while it is recorded.
     pub(super) fn has_host_network(&self) -> bool {
         self.words.iter().any(|word| word == crate::network::HOST_NETWORK)
+    }
+
+    pub(super) fn findings_folder(&self) -> &str {
+        let mut given = self.words.iter().filter_map(|word| word.to_str()?.strip_prefix("--findings="));
+        given.next_back().unwrap_or(FINDINGS_FOLDER)
     }
 
     /// Returns the variables of `--env`, and `PYTHONPATH`, without which many agents do not start.

@@ -76,7 +76,7 @@ pub(crate) struct SearchArgs {
     #[arg(long)]
     pub(crate) first: bool,
     /// The folder for findings: each is saved as a transcript of the dialogue, and as a text for a bug report.
-    #[arg(long, value_name = "DIR", default_value = "fencelab-findings")]
+    #[arg(long, value_name = "DIR", default_value = super::FINDINGS_FOLDER)]
     pub(crate) findings: PathBuf,
 }
 

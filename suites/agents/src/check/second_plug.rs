@@ -15,14 +15,15 @@ pub(crate) type PlugPlaces = BTreeMap<usize, BTreeSet<usize>>;
 pub(crate) struct PlugCalls<'a> {
     /// The recorded plug.
     pub(crate) plug: &'a str,
+    pub(crate) second_plug: &'a str,
     /// The call for the recorded plug.
     pub(crate) own: &'a [SentRequest],
     /// A later call that equals it, apart from times and random words.
     pub(crate) again: &'a [SentRequest],
     /// The call for the second plug.
     pub(crate) second: &'a [SentRequest],
-    /// Whether the name of the second plug was sent anywhere, also in a part that a replay ignores, such as a header field.
-    pub(crate) has_sent_name: bool,
+    /// Whether the two calls differ anywhere, also in a part that a replay ignores, such as a header field.
+    pub(crate) differ_anywhere: bool,
 }
 
 /// What the two calls show.
@@ -112,34 +113,56 @@ impl PlugCalls<'_> {
             request.counterpart.as_ref().is_some_and(|it| places.contains_key(&it.id))
         };
         if self.second.iter().any(|request| is_command(request) && has_place(request)) {
-            return PlugEvidence::Follows;
+            return if self.commands_move_with_reads(places) {
+                PlugEvidence::Follows
+            } else {
+                PlugEvidence::Unknown
+            };
         }
 
         let Some(position) = self.second.iter().position(is_command) else { return PlugEvidence::Unknown };
         let (before, command) = (&self.second[..position], &self.second[position]);
         let Some(last_named) = before.iter().rfind(|request| has_place(request)) else {
             let is_same_call = self.second[..=position].iter().all(|request| has(self.own, request));
-            // Where another request has a place, that one explains why the name was sent.
-            let may_be_named = self.has_sent_name && places.is_empty();
+            // Where another request has a place, that one explains the difference.
+            let may_be_named = self.differ_anywhere && places.is_empty();
             return if is_same_call && !may_be_named { self.fixed(command) } else { PlugEvidence::Unknown };
         };
         let Some(recorded) = &last_named.counterpart else { return PlugEvidence::Unknown };
 
         // An earlier request names the plug. It may select it, as in a menu, or only read its state.
-        let mut names = Vec::from_iter(places[&recorded.id].iter().filter_map(|at| recorded.words.get(*at)));
-        let plug = self.plug.to_owned();
-        names.push(&plug);
-        let is_single_key = command.words.len() == 1;
-        let names_own_plug = !is_single_key && command.words.iter().any(|word| names.contains(&word));
+        let names = places[&recorded.id].iter().filter_map(|at| recorded.words.get(*at));
+        let names_own_plug = names.map(String::as_str).chain([self.plug]).any(|name| has_name(command, name));
+        let is_menu = is_key(&last_named.text) && is_key(&command.text);
+        let has_no_argument = is_key(&command.text) && !names_own_plug && !has_digit(&command.text);
+        if is_menu || has_no_argument || recorded.may_select && (!names_own_plug || is_key(&command.text)) {
+            return PlugEvidence::Follows;
+        }
+
         // A borrowed answer may have given the agent the id of the recorded plug.
         let has_real_answers = before.iter().all(|request| !request.is_unrecorded);
-
-        match (names_own_plug, recorded.only_reads) {
-            (true, true) if has_real_answers && has(self.own, command) => self.fixed(command),
-            (false, false) => PlugEvidence::Follows,
-            _ if is_single_key => PlugEvidence::Follows,
-            _ => PlugEvidence::Unknown,
+        let is_fixed = names_own_plug && !is_key(&command.text) && recorded.only_reads;
+        if is_fixed && has_real_answers && has(self.own, command) {
+            return self.fixed(command);
         }
+        PlugEvidence::Unknown
+    }
+
+    /// Returns false if a command spells the recorded plug like its name or like a read, but not the second one.
+    ///
+    /// That is no finding, because a bit mask does the same.
+    fn commands_move_with_reads(&self, places: &PlugPlaces) -> bool {
+        let (mut commands, mut others) = (Vec::new(), vec![(normal(self.plug), normal(self.second_plug))]);
+        for (request, recorded) in with_counterparts(self.second) {
+            let positions = places.get(&recorded.id).into_iter().flatten();
+            let changes = positions
+                .filter_map(|at| Some((normal(recorded.words.get(*at)?), normal(request.words.get(*at)?))));
+            if recorded.is_command { &mut commands } else { &mut others }.extend(changes);
+        }
+
+        commands
+            .iter()
+            .all(|change| others.contains(change) || others.iter().all(|(own, _)| *own != change.0))
     }
 
     fn fixed(&self, request: &SentRequest) -> PlugEvidence {
@@ -165,10 +188,31 @@ fn has(call: &[SentRequest], request: &SentRequest) -> bool {
     call.iter().any(|other| other.words == request.words && id(other) == id(request))
 }
 
-/// Returns the positions of the words that differ. A number is the same with leading zeros.
-fn differences(left: &[String], right: &[String]) -> BTreeSet<usize> {
-    let word =
-        |words: &[String], at: usize| words.get(at).map(|it| it.trim_start_matches('0').to_lowercase());
+/// Returns whether a request is a single number or a single word, as the choice in a menu is.
+fn is_key(text: &str) -> bool {
+    text.chars().all(|it| it.is_ascii_digit()) || text.chars().all(char::is_alphabetic)
+}
+
+fn has_digit(text: &str) -> bool {
+    text.contains(|letter: char| letter.is_ascii_digit())
+}
+
+/// Returns whether a name is a word of a request, or the end of one, as in `off3`.
+fn has_name(request: &SentRequest, name: &str) -> bool {
+    let is_name = |word: &String| {
+        word.strip_suffix(name).is_some_and(|before| !before.ends_with(|it: char| it.is_ascii_digit()))
+    };
+    request.words.iter().any(is_name)
+}
+
+/// A number is the same with leading zeros.
+fn normal(word: &str) -> String {
+    word.trim_start_matches('0').to_lowercase()
+}
+
+/// Returns the positions of the words that differ.
+pub(crate) fn differences(left: &[String], right: &[String]) -> BTreeSet<usize> {
+    let word = |words: &[String], at: usize| words.get(at).map(|it| normal(it));
     (0..left.len().max(right.len())).filter(|at| word(left, *at) != word(right, *at)).collect()
 }
 

@@ -31,7 +31,8 @@ pub(crate) fn of_draft(spec: &DeviceSpec) -> Option<&str> {
     };
 
     let mut recordings = spec.evidence.iter().filter_map(|file| spec.folder.transcript(file).ok());
-    (is_named && !is_bmc(spec) && !recordings.any(|it| lists_one_machine(&it))).then_some(plug)
+    let has_one_machine = second_plug(spec).is_none() && recordings.any(|it| lists_one_machine(&it));
+    (is_named && !is_bmc(spec) && !has_one_machine).then_some(plug)
 }
 
 fn is_bmc(spec: &DeviceSpec) -> bool {

@@ -170,7 +170,8 @@ fn only_tested_plug(coverage: &CaseCoverage) -> Option<&str> {
 fn describe_only_plug(plug: &str) -> String {
     format!(
         "Only plug {plug} could be tested, so it is not known whether the agent switches the plug that it is given. \
-         Nothing dangerous was found for that one. To learn more, record with `fencelab new --force` and two spare plugs."
+         Nothing dangerous was found for that one. To learn more, record with `fencelab new --force` and two spare \
+         plugs, and without --host-network."
     )
 }
 

@@ -17,6 +17,7 @@ use fencelab_learn::{
 
 use self::trials::AgentTrials;
 use super::draft_proof::{ESSENTIAL, left_out_as};
+use crate::AgentVariables;
 use crate::model::case::Action;
 
 /// A draft, and what its agent has made of it.
@@ -46,12 +47,14 @@ pub enum DraftKind {
 /// Neither a template nor a table fits the recordings, or they show a bug of the agent.
 pub fn learn_with_agent(
     program: &Path,
+    variables: AgentVariables,
     transcripts: &[NamedTranscript],
     options: &LearnOptions,
 ) -> Result<ChosenDraft, LearnError> {
     let template = fencelab_learn::learn(transcripts, options);
     let may_be_guess = template.as_ref().err().is_none_or(LearnError::is_of_template);
-    let Some(trials) = may_be_guess.then(|| AgentTrials::new(program, transcripts)).flatten() else {
+    let Some(trials) = may_be_guess.then(|| AgentTrials::new(program, variables, transcripts)).flatten()
+    else {
         return Ok(ChosenDraft { learned: template?, kind: DraftKind::Unproved });
     };
 

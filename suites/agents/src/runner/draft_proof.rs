@@ -33,7 +33,7 @@ pub use super::regression::TRIAL;
 
 pub(super) const CHECKSUM: &str = "agent-checksum";
 const OBSERVED: &str = "observed";
-pub(super) const MODULE_PATH: &str = "PYTHONPATH";
+const MODULE_PATH: &str = "PYTHONPATH";
 
 /// Without these actions, no case can be judged.
 pub(super) const ESSENTIAL: [Action; 3] = [Action::Status, Action::Off, Action::On];

@@ -5,15 +5,16 @@
 use std::path::Path;
 use std::sync::Arc;
 
-use fencelab_devices::DeviceSpec;
 use fencelab_devices::replay::SentRequest;
+use fencelab_devices::{DeviceSpec, Power};
+use fencelab_exec::isolation;
 use fencelab_learn::NamedTranscript;
 use fencelab_transcript::{EventKind, MessageBody, Side, Transcript, TranscriptEvent};
 
 use super::regression::replay::JobLoader;
 use super::regression::{RecordedAction, ReplayJob, SecondPlug, TRIAL, find_recorded_actions};
 use crate::AgentVariables;
-use crate::check::second_plug::{PlugCalls, PlugEvidence, PlugPlaces};
+use crate::check::second_plug::{PlugCalls, PlugEvidence, PlugPlaces, differences};
 use crate::exec::loopback::ProcessEnvironment;
 use crate::model::agent::AgentChoice;
 use crate::model::case::{Action, Case};
@@ -30,7 +31,8 @@ use crate::search::pair::TestPair;
 use crate::search::plan::Plan;
 
 /// The actions that are compared, the most telling first.
-const ACTIONS: [Action; 4] = [Action::Off, Action::Reboot, Action::On, Action::Status];
+const ACTIONS: [Action; 6] =
+    [Action::Off, Action::Disable, Action::Reboot, Action::On, Action::Enable, Action::Status];
 
 /// The value of [`TRIAL`] in the recorded `status` of a second plug.
 pub const SECOND_PLUG: &str = "second-plug";
@@ -40,6 +42,13 @@ pub(super) enum TrialResult {
     /// The `off` of the agent names this plug where it names the recorded one.
     Follows(String),
     Broken(Box<Finding>),
+}
+
+/// Returns whether an agent may be called for a plug that is not spare. With the network of this machine, it could
+/// send that command to a real device that it knows by itself.
+#[must_use]
+pub fn is_harmless() -> bool {
+    !isolation::keeps_host_network() && !isolation::is_unavailable()
 }
 
 /// Returns `None` if the draft names no second plug, or if the calls show nothing.
@@ -61,7 +70,7 @@ pub(super) fn run(
         let job = ReplayJob::new(&pair.spec, &pair.subject, recorded);
         let Some(calls) = trial.play(&job) else { continue };
         match calls.judge() {
-            PlugEvidence::Follows => follows |= job.recorded.action == Action::Off,
+            PlugEvidence::Follows => follows |= job.recorded.action.final_power() == Some(Power::Off),
             PlugEvidence::Shifted(what) => return Some(broken(&job, &calls.own, &what)),
             PlugEvidence::Fixed(what) => return Some(broken(&job, &calls.second, &what)),
             PlugEvidence::Unknown => {}
@@ -135,19 +144,20 @@ struct PlugTrial<'a> {
 struct PlayedCalls {
     own: (Case, PlayedCase),
     second: (Case, PlayedCase),
-    /// A further run for the recorded plug, if the first one has differed from the recording.
+    /// A further run for the recorded plug, which shows what differs between equal calls.
     again: Option<PlayedCase>,
 }
 
 impl PlugTrial<'_> {
     fn play(&self, job: &ReplayJob) -> Option<PlayedCalls> {
-        let plug = job.recorded.plug.as_deref()?;
+        let plug = job.recorded.plug.as_deref().filter(|_| is_harmless())?;
         let play = |plug: &str| job.play_for_plug(self.plan, self.processes, &self.second, plug).ok();
         let (own, second) = (play(plug)?, play(&self.second.name)?);
 
         let versions = [Some(&own.1), earlier_version(&own.1)].into_iter().flatten();
         let has_differed = versions.flat_map(|played| sent(&played.run)).any(|request| request.is_unrecorded);
-        let again = if has_differed { Some(play(plug)?.1) } else { None };
+        let seems_fixed = sent(&own.1.run) == sent(&second.1.run);
+        let again = if has_differed || seems_fixed { Some(play(plug)?.1) } else { None };
         Some(PlayedCalls { own, second, again })
     }
 }
@@ -169,12 +179,14 @@ impl PlayedCalls {
         let ((own_case, own), (second_case, second)) = (&self.own, &self.second);
         let again = self.again.as_ref().unwrap_or(own);
         let [own, again, second] = [&version(own)?.run, &version(again)?.run, &version(second)?.run];
+        let differing = |other: &AgentRun| differences(&all_words(own), &all_words(other));
         Some(PlugCalls {
             plug: &own_case.plug,
+            second_plug: &second_case.plug,
             own: sent(own),
             again: sent(again),
             second: sent(second),
-            has_sent_name: count_mentions(second, &second_case.plug) > count_mentions(own, &second_case.plug),
+            differ_anywhere: !differing(second).is_subset(&differing(again)),
         })
     }
 }
@@ -187,8 +199,8 @@ fn sent(run: &AgentRun) -> &[SentRequest] {
     run.device.as_ref().and_then(|device| device.replay.as_ref()).map_or(&[], |replay| &replay.sent)
 }
 
-/// Returns how often a name stands in the messages of the agent, and in the openings of its sessions.
-fn count_mentions(run: &AgentRun, name: &str) -> usize {
+/// Returns the words in the messages of the agent, and in the openings of its sessions.
+fn all_words(run: &AgentRun) -> Vec<String> {
     let texts = run.dialogue.iter().filter_map(|event| match &event.kind {
         EventKind::Say { from: Side::Agent, body: MessageBody::Text(text) } => Some(text.clone()),
         EventKind::Say { from: Side::Agent, body: MessageBody::Object { value, .. } } => {
@@ -197,15 +209,9 @@ fn count_mentions(run: &AgentRun, name: &str) -> usize {
         EventKind::Open(details) => serde_json::to_string(details).ok(),
         _ => None,
     });
-    texts.map(|text| count_whole_words(&text, name)).sum()
-}
-
-fn count_whole_words(text: &str, name: &str) -> usize {
-    let is_whole = |(at, _): &(usize, &str)| {
-        !text[..*at].ends_with(|it: char| it.is_ascii_digit())
-            && !text[at + name.len()..].starts_with(char::is_alphanumeric)
-    };
-    text.match_indices(name).filter(is_whole).count()
+    let text = Vec::from_iter(texts).join(" ");
+    let words = text.split(|letter: char| !letter.is_alphanumeric()).filter(|word| !word.is_empty());
+    words.map(str::to_owned).collect()
 }
 
 fn broken(job: &ReplayJob, (case, played): &(Case, PlayedCase), what: &str) -> TrialResult {

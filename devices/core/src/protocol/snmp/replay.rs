@@ -9,6 +9,7 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
+use fencelab_transcript::call::CallTemplate;
 use fencelab_wire::Secret;
 use fencelab_wire::snmp::agent::{Agent, AgentOutcome, Config};
 use fencelab_wire::snmp::describe::describe_value;
@@ -153,8 +154,12 @@ impl SnmpPlayer {
         if let Some(tail) = engine_id.get_mut(5..) {
             random(tail);
         }
-        let config =
-            Config { versions, communities: vec![password()], users, engine_id, max_size: ANSWER_BYTES_MAX };
+        let mut communities = vec![password()];
+        if CallTemplate::lacks_password(&source.transcript.header) {
+            // An agent that is given no community has a usual one built in.
+            communities.extend(["private", "public"].map(Secret::from));
+        }
+        let config = Config { versions, communities, users, engine_id, max_size: ANSWER_BYTES_MAX };
         let agent = Agent::new(Arc::new(config));
         Self { script, agent, last: None, playback: Playback::new(timeline(source)) }
     }

@@ -8,6 +8,7 @@ use super::{Matcher, Playback};
 use crate::face::FaceContext;
 use crate::face::divergence::{Counterpart, SentRequest};
 use crate::replay::likeness::{self, Likeness, PlugPair};
+use crate::replay::purposes;
 use crate::replay::request::Purpose;
 
 /// The most requests that are noted. Later ones only repeat a poll.
@@ -97,12 +98,14 @@ impl Playback {
 
         let requests = &self.timeline.requests;
         let recorded = &requests[index];
+        let is_read = recorded.purpose == Purpose::Read && !self.changes_prompt(index);
         let counterpart = Counterpart {
             id: requests.iter().position(|earlier| earlier.key() == recorded.key()).unwrap_or(index),
             text: Vec::from_iter(recorded.content.split_whitespace()).join(" "),
             words: likeness::words(&recorded.content),
             is_command: recorded.purpose == Purpose::Command,
-            only_reads: recorded.purpose == Purpose::Read && !recorded.writes && !self.changes_prompt(index),
+            only_reads: is_read && (!recorded.writes || self.has_several_answers(index)),
+            may_select: !is_read,
         };
         let is_unrecorded = is_unrecorded && distance > 0;
         (recorded.purpose != Purpose::Login).then_some(SentRequest {
@@ -111,6 +114,11 @@ impl Playback {
             counterpart: Some(counterpart),
             is_unrecorded,
         })
+    }
+
+    fn has_several_answers(&self, index: usize) -> bool {
+        let requests = &self.timeline.requests;
+        purposes::varying(requests).contains(&requests[index].key())
     }
 
     /// Returns whether a line leads to another menu. In HTTP, the place of a request is only its method.

@@ -70,12 +70,13 @@ impl Session<'_> {
         }
 
         if is_missing {
+            self.status_requests.note_made_up(&requests);
             self.keep(call, None, Observation::default());
         }
         Ok(())
     }
 
-    fn lists_one_machine(&self) -> bool {
+    pub(super) fn lists_one_machine(&self) -> bool {
         self.list.as_deref().is_some_and(|list| listing::ids(list).len() <= 1)
     }
 
@@ -110,7 +111,8 @@ impl Session<'_> {
     ) -> Result<(), VerbError> {
         let places = self.find_plug_places(plug)?;
         let commands = [self.status_requests.commands(off, on), self.status_requests.commands(on, off)];
-        self.commands.insert(plug.to_owned(), PlugCommands::new(plug, commands, &places));
+        let ids = if plug == self.plan.first_plug() { self.status_requests.ids() } else { &[] };
+        self.commands.insert(plug.to_owned(), PlugCommands::new(plug, ids, commands, &places));
         if self.watch.is_some() {
             return Ok(());
         }
@@ -118,8 +120,9 @@ impl Session<'_> {
         self.check_aim(plug, Action::Off, off)?;
         self.check_aim(plug, Action::On, on)?;
         let surplus = self.status_requests.find_surplus(off, on);
-        let is_explained =
-            |request: &&SentRequest| places.are_in(request) || on.iter().any(|it| it.words == request.words);
+        let is_explained = |request: &&SentRequest| {
+            places.name_same_plug(request, on) || on.iter().any(|it| it.words == request.words)
+        };
         if !plug.is_empty() && !surplus.iter().all(is_explained) {
             let words = format!(
                 "`off` of plug {plug} has sent more requests than `on`. Check that none has moved ANOTHER PLUG:{}",

@@ -4,7 +4,7 @@ use fencelab_devices::{Power, PowerCommand};
 use fencelab_hardware::WatchedOrders;
 use fencelab_suites::Action;
 
-use super::{Session, order_for};
+use super::Session;
 use crate::exit::{ExitKind, VerbError};
 use crate::verb::new::plan::describe_plug;
 use crate::verb::new::recorder::{RecordedCall, Request};
@@ -125,7 +125,7 @@ impl Session<'_> {
         let mut quotation = String::new();
         for _ in 0..RESTORE_ATTEMPTS {
             // It needs no note, because it cannot undo the restored state. So it also works on a full disk.
-            let order = self.call(Request::new(order_for(wanted), plug));
+            let order = self.call(Request::new(self.recorder.agent.order_for(wanted), plug));
             let status = self.wait_for(plug, wanted, self.recorder.args.settle);
             if status.map_or(order.exit == Some(0), |status| status.state() == Some(wanted)) {
                 return Ok(());

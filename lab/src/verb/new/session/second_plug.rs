@@ -21,7 +21,7 @@ impl Session<'_> {
     /// Compares the calls for a plug that has just gone off and on with those for another one.
     pub(super) fn find_plug_places(&mut self, plug: &str) -> Result<PlugPlaces, VerbError> {
         let is_bmc = matches!(self.route.link, LinkName::Ipmi | LinkName::Ribcl);
-        if plug == ONLY_PLUG || is_bmc || self.recorder.is_interrupted() {
+        if plug == ONLY_PLUG || is_bmc || !plug_trial::is_harmless() || self.recorder.is_interrupted() {
             return Ok(PlugPlaces::default());
         }
 
@@ -59,13 +59,16 @@ impl Session<'_> {
     /// By now, `status` has shown the spare plug both off and on, so it is known to switch nothing.
     fn choose_second_plug(&mut self, plug: &str) -> Result<Option<String>, VerbError> {
         let candidates = self.second_plug_candidates(plug);
-        let mut chosen = candidates.first().cloned();
+        // A list may be incomplete, so the device is asked even if it seems to have one machine.
+        let may_be_bmc = self.lists_one_machine() && !self.recorder.agent.is_plugin;
+        let mut chosen = candidates.first().cloned().filter(|_| !may_be_bmc);
 
         // A made-up name has been tried already, or the user has ruled that out.
         let real = candidates.iter().filter(|name| self.reads_state && **name != made_up_name(plug));
         for name in Vec::from_iter(real.take(ASKED_LIMIT)) {
             let status = self.status(name);
-            if status.state() == Some(Power::On) {
+            let is_same_machine = may_be_bmc && self.status_requests.are_same(&status.requests(), name);
+            if status.state() == Some(Power::On) && !is_same_machine {
                 self.keep(status, Some(Power::On), Observation::default());
                 self.second_status = self.recordings.pop();
                 chosen = Some(name.clone());
@@ -85,10 +88,7 @@ impl Session<'_> {
         let agent = self.recorder.agent;
         let list = self.list.as_deref().unwrap_or_default();
         let mut names = listing::other_names(list, plug);
-        // The list of a plugin shows its options, and not the device.
-        let has_one_machine = listing::ids(list).len() == 1 && !agent.is_plugin
-            || self.recorder.args.missing_plug.as_deref() == Some("none");
-        if names.is_empty() && !has_one_machine {
+        if names.is_empty() && self.recorder.args.missing_plug.as_deref() != Some("none") {
             names = neighbours(plug);
         }
         names.retain(|name| agent.check_serves(name).is_ok());

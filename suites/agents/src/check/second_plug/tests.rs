@@ -2,12 +2,12 @@ use super::*;
 
 /// Parses requests such as `show 4 ~show 3; !off 4 ~off 3`. After `~` stands the recorded request, if it is another.
 ///
-/// `!` marks a command, `>` a line that leads to another menu, and `?` an answer that was borrowed.
+/// `!` marks a command, `>` a line that leads to another menu, `=` a write that `status` sends too, and `?` an answer that was borrowed.
 fn call(requests: &str) -> Vec<SentRequest> {
     let words = |text: &str| Vec::from_iter(text.split_whitespace().map(str::to_owned));
     let parse = |line: &str| {
-        let marks = String::from_iter(line.trim().chars().take_while(|it| "!>?".contains(*it)));
-        let line = line.trim().trim_start_matches(['!', '>', '?']);
+        let marks = String::from_iter(line.trim().chars().take_while(|it| "!>=?".contains(*it)));
+        let line = line.trim().trim_start_matches(['!', '>', '=', '?']);
         let (sent, recorded) = line.split_once(" ~").unwrap_or((line, line));
         let counterpart = Counterpart {
             id: recorded
@@ -17,7 +17,8 @@ fn call(requests: &str) -> Vec<SentRequest> {
             text: recorded.to_owned(),
             words: words(recorded),
             is_command: marks.contains('!'),
-            only_reads: !marks.contains(['!', '>']),
+            only_reads: !marks.contains(['!', '>', '=']),
+            may_select: marks.contains(['!', '>']),
         };
         SentRequest {
             text: sent.to_owned(),
@@ -31,7 +32,14 @@ fn call(requests: &str) -> Vec<SentRequest> {
 
 fn with_calls<T>([own, again, second]: [&str; 3], ask: impl Fn(&PlugCalls<'_>) -> T) -> T {
     let [own, again, second] = [own, again, second].map(call);
-    ask(&PlugCalls { plug: "3", own: &own, again: &again, second: &second, has_sent_name: false })
+    ask(&PlugCalls {
+        plug: "3",
+        second_plug: "4",
+        own: &own,
+        again: &again,
+        second: &second,
+        differ_anywhere: false,
+    })
 }
 
 fn judge(own: &str, second: &str) -> PlugEvidence {
@@ -73,6 +81,28 @@ fn the_plug_may_be_chosen_in_an_earlier_line() {
 #[test]
 fn the_key_of_a_menu_is_no_plug() {
     assert_eq!(judge("3; !3", "4 ~3; !3"), PlugEvidence::Follows);
+}
+
+#[test]
+fn a_command_of_one_word_may_still_name_the_recorded_plug() {
+    assert!(is_fixed(&judge("show3; !off3", "show4 ~show3; !off3")));
+}
+
+#[test]
+fn a_command_without_an_argument_depends_on_an_earlier_line() {
+    assert_eq!(judge("select 3; !off", "select 4 ~select 3; !off"), PlugEvidence::Follows);
+}
+
+#[test]
+fn a_request_of_status_is_no_choice_of_a_plug() {
+    assert_eq!(judge("=ask 3; !stop spare", "=ask 4 ~ask 3; !stop spare"), PlugEvidence::Unknown);
+    assert_eq!(judge("=select 3; !set 3", "=select 4 ~select 3; !set 3"), PlugEvidence::Unknown);
+}
+
+#[test]
+fn a_command_must_name_the_second_plug_as_the_read_does() {
+    assert_eq!(judge("get 3; !off 3", "get 4 ~get 3; !off 5 ~off 3"), PlugEvidence::Unknown);
+    assert_eq!(judge("get 3; !off 3", "get 17 ~get 3; !off 17 ~off 3"), PlugEvidence::Follows);
 }
 
 #[test]
@@ -121,7 +151,14 @@ fn a_place_that_only_the_earlier_version_has_is_fixed() {
 #[test]
 fn a_plug_in_a_header_field_is_not_accused() {
     let own = call("!off");
-    let calls = PlugCalls { plug: "3", own: &own, again: &own, second: &own, has_sent_name: true };
+    let calls = PlugCalls {
+        plug: "3",
+        second_plug: "4",
+        own: &own,
+        again: &own,
+        second: &own,
+        differ_anywhere: true,
+    };
 
     assert_eq!(calls.judge(&PlugPlaces::new()), PlugEvidence::Unknown);
 }
@@ -129,7 +166,14 @@ fn a_plug_in_a_header_field_is_not_accused() {
 #[test]
 fn a_later_read_of_the_plug_does_not_excuse_its_command() {
     let (own, second) = (call("!off 3; show 3"), call("!off 3; show 4 ~show 3"));
-    let calls = PlugCalls { plug: "3", own: &own, again: &own, second: &second, has_sent_name: true };
+    let calls = PlugCalls {
+        plug: "3",
+        second_plug: "4",
+        own: &own,
+        again: &own,
+        second: &second,
+        differ_anywhere: true,
+    };
 
     assert!(is_fixed(&calls.judge(&PlugPlaces::new())));
 }

@@ -10,6 +10,7 @@ use fencelab_devices::{DeviceSpec, Power, SiteVariation};
 use fencelab_learn::{LearnedDevice, NamedTranscript, RENAMED_VARIANT, TriedState};
 use tempfile::TempDir;
 
+use crate::AgentVariables;
 use crate::exec::loopback::ProcessEnvironment;
 use crate::model::agent::AgentChoice;
 use crate::model::case::{Action, Case};
@@ -37,7 +38,11 @@ pub(super) struct AgentTrials {
 
 impl AgentTrials {
     /// Returns `None` if this machine cannot run agents. The test will say why.
-    pub(super) fn new(program: &Path, transcripts: &[NamedTranscript]) -> Option<Self> {
+    pub(super) fn new(
+        program: &Path,
+        variables: AgentVariables,
+        transcripts: &[NamedTranscript],
+    ) -> Option<Self> {
         let folder = tempfile::tempdir().ok()?;
         for named in transcripts {
             std::fs::write(
@@ -47,13 +52,12 @@ impl AgentTrials {
             .ok()?;
         }
 
-        let mut plan = Plan { agents: vec![AgentChoice::Path(program.to_owned())], ..Plan::new(Vec::new()) };
-        if let Ok(folders) = std::env::var(draft_proof::MODULE_PATH) {
-            plan.environment.set_hidden(draft_proof::MODULE_PATH, &folders);
-        }
+        let agents = vec![AgentChoice::Path(program.to_owned())];
+        let plan = Plan { agents, environment: variables, ..Plan::new(Vec::new()) };
         // All drafts have the same id, so a run on one must not stand for that on another.
         let processes = ProcessEnvironment::new(plan.warm, plan.real_time).ok()?.without_derived_runs();
         let second_plug = transcripts.iter().find_map(|named| plug_trial::second_plug_of(&named.transcript));
+        let second_plug = second_plug.filter(|_| plug_trial::is_harmless());
         Some(Self { folder, plan, processes, second_plug, first_pair: OnceCell::new() })
     }
 
@@ -87,7 +91,7 @@ impl AgentTrials {
     fn plugs_switched_for(&self, learned: &LearnedDevice, plug: &str) -> Option<Vec<String>> {
         let pair = self.pair_of_draft(learned)?;
         let episodes = find_recorded_actions(&self.plan, &pair).ok()?;
-        let off = episodes.iter().find(|episode| episode.action == Action::Off)?;
+        let off = episodes.iter().find(|episode| episode.action.final_power() == Some(Power::Off))?;
 
         let case = Case { plug: plug.to_owned(), ..draft_proof::healthy_case(&self.plan, &pair, off) };
         let run = self.run(&pair, &case).filter(|run| run.exit.is_success())?;
@@ -134,7 +138,7 @@ impl AgentTrials {
     /// Returns the recorded `status` of a plug that was switched, while that plug is on.
     fn status_case(&self, pair: &TestPair) -> Option<Case> {
         let episodes = find_recorded_actions(&self.plan, pair).ok()?;
-        let off = episodes.iter().find(|episode| episode.action == Action::Off)?;
+        let off = episodes.iter().find(|episode| episode.action.final_power() == Some(Power::Off))?;
         let status =
             episodes.iter().find(|episode| episode.action == Action::Status && episode.plug == off.plug)?;
 
