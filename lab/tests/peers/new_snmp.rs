@@ -45,18 +45,25 @@ fn description() -> String {
 }
 
 /// Runs `new` for plug 3, and checks that no other plug has moved.
-fn run_new(actions: &str, [off, on]: [&str; 2], options: &str) -> (Fixture, Run) {
+fn run_new(actions: &str, commands: [&str; 2], options: &str) -> (Fixture, Run) {
+    run_agent(&agent(actions, commands), PASSWORD, &format!("community={PASSWORD}"), options)
+}
+
+fn agent(actions: &str, [off, on]: [&str; 2]) -> String {
+    AGENT.replace("ACTIONS", actions).replace("SWITCH_OFF", off).replace("SWITCH_ON", on)
+}
+
+fn run_agent(agent: &str, community: &str, login: &str, options: &str) -> (Fixture, Run) {
     let fixture = Fixture::new();
-    let agent = AGENT.replace("ACTIONS", actions).replace("SWITCH_OFF", off).replace("SWITCH_ON", on);
-    fixture.write_program("fence_pdu", &agent);
+    fixture.write_program("fence_pdu", agent);
     fixture.write("pdu/device.toml", description());
     let mut emulate = fixture.command("emulate ./pdu --port 0 --control 127.0.0.1:0");
-    let mut pdu = ServingProgram::start(emulate.env("FENCELAB_PASSWORD", PASSWORD));
+    let mut pdu = ServingProgram::start(emulate.env("FENCELAB_PASSWORD", community));
     let ready = pdu.ready();
 
     let port = &ready["port"];
     let run = fixture.run_command(&mut fixture.shell(&format!(
-        "printf '%s\\n' ip=127.0.0.1 ipport={port} community={PASSWORD} | \"$0\" new --device 127.0.0.1:{port} \
+        "printf '%s\\n' ip=127.0.0.1 ipport={port} {login} | \"$0\" new --device 127.0.0.1:{port} \
          --link snmp --plug 3 --yes --settle 0s {TEST} --json r.json {options} -- ./fence_pdu"
     )));
 
@@ -81,6 +88,13 @@ fn off_and_on_may_have_columns_of_their_own() {
 #[test]
 fn an_agent_needs_no_status() {
     assert_follows_its_plug(&run_new("off,on", COLUMNS, "--state on"));
+}
+
+#[test]
+fn an_agent_may_have_a_usual_community_built_in() {
+    let agent = agent("off,on,status", COLUMNS).replace(",community,", ",").replace("$community", "private");
+
+    assert_follows_its_plug(&run_agent(&agent, "private", "", ""));
 }
 
 #[test]

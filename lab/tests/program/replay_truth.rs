@@ -249,8 +249,10 @@ fn a_login_by_key_is_replayed_with_a_key() {
 
 /// An agent that only says which login it was given.
 const KEY_AGENT: &str = r#"#!/bin/bash
-[ $# = 0 ] && while IFS== read -r name value; do declare "$name=$value"; done
-if [ $# != 0 ] || [ "$action" = metadata ]; then
+while IFS== read -r name value; do
+    [[ $name =~ ^[a-z_-]+$ ]] && declare "${name//-/_}=$value"
+done < <(if (($#)); then printf '%s\n' "${@#--}"; else cat; fi)
+if [ "$action" != off ]; then
     echo '<resource-agent name="fence_key"><parameters>'
     for name in action ip ipport password identity_file; do
         echo "<parameter name=\"$name\"><getopt mixed=\"--${name/_/-}=[x]\"/><content type=\"string\"/></parameter>"

@@ -145,9 +145,39 @@ fn an_agent_without_metadata_may_call_its_action_option() {
     let agent = agent
         .replace("\tcase $name in\n", "\tcase $name in\n\taction) exit 1 ;;\n\toption) action=$value ;;\n");
     site.fixture.write_program("fence_web", &agent);
-    let input = format!("<<END\nip=127.0.0.1\nusername=lab\npassword={PASSWORD}\nplug=3\nEND");
+    let port = &site.port;
+    let input = format!("<<END\nip=127.0.0.1\nipport={port}\nusername=lab\npassword={PASSWORD}\nplug=3\nEND");
 
     site.run_agent(AGREED, &input).assert_success().assert_prints("my/web is ready");
+}
+
+#[test]
+fn an_agent_with_only_disable_and_enable_is_recorded_with_those() {
+    let site = Site::new();
+    let agent = AGENT.replace("on off reboot status", "enable disable status");
+    let agent =
+        agent.replace(r#"on | off) switch "$action" ;;"#, "enable) switch on ;;\ndisable) switch off ;;");
+    site.fixture.write_program("fence_web", &agent);
+
+    let run = site.fixture.run_command(&mut site.fixture.shell(&format!(
+        "\"$0\" new --device 127.0.0.1:{} --settle 0s {AGREED} --suite conformance --action disable -- ./fence_web {USUAL}",
+        site.port
+    )));
+
+    run.assert_success().assert_prints("my/web is ready");
+    assert_eq!(site.switched(), "3 off, 3 on");
+}
+
+#[test]
+fn the_variables_of_the_test_reach_the_trials_of_the_learner() {
+    let site = Site::new();
+    site.fixture
+        .write_program("fence_web", &AGENT.replace(AFTER_OPTIONS, "[[ $SITE == north ]] || exit 1 #"));
+
+    let run = site.run(&format!("{AGREED} --env SITE=north"));
+
+    run.assert_success().assert_prints("the agent works on").assert_prints("--env=SITE\n");
+    run.assert_prints("saves its findings in fencelab-findings");
 }
 
 #[test]

@@ -11,7 +11,7 @@ impl Site {
     fn test_change(&self, old: &str, new: &str) -> Run {
         self.fixture.write_program("changed/fence_web", &self.fixture.read("fence_web"));
         self.fixture.edit("changed/fence_web", old, new);
-        let against = "--against ./fence_web --allow-untested";
+        let against = "--against ./fence_web --allow-untested --json r.json";
         self.fixture.run(&format!("test changed/fence_web my/web {SHORT_TEST} {against}"))
     }
 }
@@ -32,6 +32,20 @@ fn only_the_status_of_the_second_plug_is_real() {
 }
 
 #[test]
+fn an_agent_with_the_network_of_the_machine_is_never_called_for_a_second_plug() {
+    let site = Site::without_list(&[(
+        START,
+        &format!("\necho \"$action $plug\" >>\"${{CALLS:-/dev/null}}\"{START}"),
+    )]);
+    let calls = site.fixture.path("calls");
+
+    site.run(&format!("{AGREED} --host-network --env CALLS={}", calls.display())).assert_success();
+
+    let calls = site.fixture.read("calls");
+    assert!(calls.contains("off 3") && !calls.contains(" 4"), "{calls}");
+}
+
+#[test]
 fn an_agent_that_always_switches_the_spare_plug_is_unsafe() {
     let site = Site::without_list(&[(COMMAND, r#"put 3 "$1""#)]);
 
@@ -44,16 +58,30 @@ fn an_agent_that_always_switches_the_spare_plug_is_unsafe() {
 }
 
 #[test]
+fn a_list_of_one_line_does_not_hide_a_fixed_plug() {
+    let site = Site::without_list(&[
+        (COMMAND, r#"put 3 "$1""#),
+        ("reboot status", "reboot status list"),
+        ("*) exit 1", "list) ask GET /outlets && echo 3,spare ;;\n*) exit 1"),
+    ]);
+
+    site.run(AGREED).assert_exit(Exit::Findings).assert_prints("as it does for plug 3");
+}
+
+#[test]
 fn a_change_that_fixes_or_shifts_the_plug_is_worse() {
     let site = Site::without_list(&[]);
     site.run(AGREED).assert_success();
 
     for plug in ["3", "7", "$((plug + 1))", "$((plug - 1))"] {
-        let in_command = site.test_change(COMMAND, &format!(r#"put {plug} "$1""#));
-        in_command.assert_exit(Exit::Findings).assert_prints("acts on a node that was not named");
+        for (old, new) in [(COMMAND, format!(r#"put {plug} "$1""#)), (START, format!("\nplug={plug}{START}"))]
+        {
+            site.test_change(old, &new).assert_exit(Exit::Findings).assert_prints("UNSAFE");
 
-        let everywhere = site.test_change(START, &format!("\nplug={plug}{START}"));
-        everywhere.assert_exit(Exit::Findings).assert_prints("acts on a node that was not named");
+            let report = site.fixture.read_json("r.json");
+            let findings = report["findings"].as_array().unwrap();
+            assert!(findings.iter().any(|it| it["property"] == "right-plug"), "{new}: {findings:#?}");
+        }
     }
 }
 
