@@ -95,7 +95,7 @@ fn a_whole_recording_is_learnt_with_certainty() {
     assert_note(&learned, Certainty::Certain, "status", "shows 1 for on and 2 for off");
     assert_note(&learned, Certainty::Certain, "orders", "switches a plug off");
     assert_note(&learned, Certainty::Certain, "delay", "switching off takes between");
-    assert_note(&learned, Certainty::Certain, "plugs", "there are 8 plugs");
+    assert_note(&learned, Certainty::Certain, "plugs", "the draft has 8 plugs");
     assert_note(&learned, Certainty::Unknown, "power", "4 plugs");
     let status = learned.notes.iter().find(|note| note.about == "status").unwrap();
     assert!(status.evidence.iter().all(|place| &*place.file == "all.jsonl" && place.line > 1));

@@ -70,12 +70,19 @@ fn a_mixture_has_the_text_for_off_while_the_plug_is_on() {
 }
 
 #[test]
-fn a_toggle_has_no_table_and_neither_has_a_command_that_no_status_confirms() {
+fn a_toggle_has_no_table() {
     let toggle = with_statuses(&["+", "wechsle 3", "-"], &["-", "wechsle 3", "+"]);
-    let unseen = [counting_console("off", 0, &["sperre 3"]), counting_console("on", 0, &["starte 4"])];
 
     assert!(RecordedTable::candidates(&toggle).is_empty());
-    assert!(RecordedTable::candidates(&unseen).is_empty());
+}
+
+#[test]
+fn an_agent_without_status_has_a_table_of_its_commands() {
+    let recordings = [counting_console("off", 0, &["sperre 3"]), counting_console("on", 0, &["starte 3"])];
+
+    let table = RecordedTable::candidates(&recordings).remove(0);
+
+    assert_eq!(orders(&draft(&table, &StatePlace::Unknown)), ["sperre 3: off", "starte 3: on"]);
 }
 
 #[test]

@@ -367,7 +367,8 @@ mod tests {
             let transcript = Transcript::parse("two.jsonl", text).unwrap();
             super::marked_actions("two.jsonl", &transcript, &*protocol::any_bmc(), &|_| first)[0].power
         };
-        let unmarked = TWO.replace(r#","before":{"system":"on"}"#, "");
+        let unmarked =
+            TWO.replace(r#","before":{"system":"on"}"#, "").replace(r#","after":{"system":"on"}"#, "");
         let off = unmarked.replacen(r#""exit":0"#, r#""exit":2"#, 1);
         assert_eq!((power(&unmarked, None), power(&off, None)), (Power::On, Power::Off));
         let order = unmarked.replacen("status", "on", 2);
