@@ -12,12 +12,11 @@ mod parts;
 pub(crate) mod player;
 mod plugs;
 mod proof;
-mod read;
-pub(crate) mod rows;
+pub(crate) mod read;
 mod status;
 mod table;
 mod timing;
-mod write;
+pub(crate) mod write;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;

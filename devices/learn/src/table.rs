@@ -7,6 +7,7 @@
 mod answers;
 mod commands;
 pub(crate) mod places;
+pub(crate) mod snmp_rows;
 pub(crate) mod volatile;
 mod write;
 
@@ -22,11 +23,11 @@ use fencelab_wire::snmp::walk;
 pub(crate) use self::answers::RowAnswers;
 pub(crate) use self::commands::find as find_commands;
 use self::places::AnswerPlace;
+use self::snmp_rows::SnmpRows;
 use crate::device::{EvidenceCheck, LearnOptions, LearnedDevice, NamedTranscript, RECORDED, StateWords};
 use crate::error::LearnError;
 use crate::follow::{DelayBounds, OrderEffect};
 use crate::note::{Certainty, LearnNote};
-use crate::snmp::rows::SnmpRows;
 use crate::story::{self, ActionGoal, AgentAction, EvidenceLine};
 use crate::{description, snmp, timing};
 

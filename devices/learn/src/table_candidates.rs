@@ -5,9 +5,9 @@ use fencelab_devices::protocol::console::replay as console_replay;
 
 use crate::device::NamedTranscript;
 use crate::story::{ActionGoal, AgentAction};
-use crate::table::{ONLY_PLUG, RecordedTable, acts_of};
+use crate::table::{ONLY_PLUG, RecordedTable, acts_of, snmp_rows};
 use crate::trial::Trial;
-use crate::{answer_times, command, console, http, ribcl, snmp, trial};
+use crate::{answer_times, command, console, http, ribcl, trial};
 
 impl RecordedTable {
     /// Returns the tables that the recordings allow, the simplest first. A console has several, because its prompts
@@ -31,7 +31,7 @@ impl RecordedTable {
         } else if speaks(&["http", "https", "redfish"]) {
             vec![http::table::read(&used, name)]
         } else if speaks(&["snmp"]) {
-            Vec::from_iter(snmp::rows::read(&used, &trial::without_trials(transcripts)))
+            Vec::from_iter(snmp_rows::read(&used, &trial::without_trials(transcripts)))
         } else if speaks(console_replay::NAMES) {
             console::table::read(&used, name)
         } else if speaks(&[fencelab_wire::command::NAME]) {

@@ -97,7 +97,7 @@ pub(crate) fn pdu(event: &TranscriptEvent) -> Result<Option<(Side, Pdu)>, String
 }
 
 /// Returns whether a description can hold this value.
-pub(super) fn is_plain(value: &Value) -> bool {
+pub(crate) fn is_plain(value: &Value) -> bool {
     let odd = matches!(value, Value::Null | Value::Opaque(_) | Value::Unknown(..));
     !odd && !value.is_exception()
 }

@@ -301,13 +301,13 @@ impl SnmpWriter<'_> {
 }
 
 /// Returns the first value of each recorded object. A described object gets its value from the emulation instead.
-pub(super) fn first_values(read: &SnmpEvidence) -> Vec<Binding> {
+pub(crate) fn first_values(read: &SnmpEvidence) -> Vec<Binding> {
     let objects = read.table.objects.iter();
     objects.map(|(object, seen)| Binding { object: object.clone(), value: seen.first.clone() }).collect()
 }
 
 /// Returns the keys of the face for its versions and logins.
-pub(super) fn access(access: &SnmpLogins) -> String {
+pub(crate) fn access(access: &SnmpLogins) -> String {
     let mut text = String::new();
     if !access.versions.is_empty() {
         let seen =
@@ -406,7 +406,7 @@ fn orders(text: &mut String, kind: &str, control: &ControlObject) {
 }
 
 /// Returns the name of a value's type in `device.toml`.
-pub(super) fn type_name(value: &Value) -> &'static str {
+pub(crate) fn type_name(value: &Value) -> &'static str {
     match value {
         Value::Integer(_) => "integer",
         Value::OctetString(bytes) => match std::str::from_utf8(bytes) {
@@ -434,7 +434,7 @@ fn fits(kind: &str, code: &str) -> bool {
     }
 }
 
-pub(super) fn literal(kind: &str, code: &str) -> String {
+pub(crate) fn literal(kind: &str, code: &str) -> String {
     match kind {
         "integer" | "counter" | "gauge" | "ticks" | "counter64" if code.parse::<i64>().is_ok() => {
             code.to_owned()

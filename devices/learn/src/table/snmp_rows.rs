@@ -8,16 +8,16 @@ use std::fmt::Write as _;
 use fencelab_transcript::{Side, TranscriptEvent};
 use fencelab_wire::snmp::{Binding, Oid, PduKind, Value};
 
-use super::read::{self, code};
-use super::write::{self, literal, type_name};
-use crate::description::quoted;
-use crate::device::{NamedTranscript, RECORDED};
-use crate::follow::OrderEffect;
-use crate::story::{EvidenceLine, FIRST_EVENT_LINE, by_action};
-use crate::table::{
+use super::{
     RowAnswers, RowRole, TableAnswer, TableCall, TableDialogue, TableExchange, TableForm, TableRequest,
     TableRow, acts_of,
 };
+use crate::description::quoted;
+use crate::device::{NamedTranscript, RECORDED};
+use crate::follow::OrderEffect;
+use crate::snmp::read::{self, code};
+use crate::snmp::write::{self, literal, type_name};
+use crate::story::{EvidenceLine, FIRST_EVENT_LINE, by_action};
 
 /// The parts of a table that only SNMP has.
 pub(crate) struct SnmpRows {
