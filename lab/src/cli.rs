@@ -73,7 +73,7 @@ pub(crate) enum Verb {
     Fmt(fmt::FmtArgs),
     /// Find errors and secrets in the files of transcripts and devices.
     Lint(lint::LintArgs),
-    /// Replay recordings: an agent's dialogue and speed, or a cluster's traffic.
+    /// Replay recordings: a client's dialogue and speed, or a cluster's traffic.
     Replay(replay::ReplayArgs),
     /// Do the same as `test`, and then go on searching for findings.
     #[command(after_help = test::HUNT_NOTES)]

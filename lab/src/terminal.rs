@@ -49,9 +49,17 @@ pub(crate) enum TextRole {
 impl TermPainter {
     /// Returns the painter for standard output.
     pub(crate) fn stdout(choice: ColorChoice) -> Self {
-        let wanted =
-            || std::io::stdout().is_terminal() && std::env::var_os("NO_COLOR").is_none_or(|v| v.is_empty());
-        Self { colours: choice == ColorChoice::Always || choice == ColorChoice::Auto && wanted() }
+        Self::for_stream(choice, &std::io::stdout())
+    }
+
+    /// Returns the painter for standard error.
+    pub(crate) fn stderr(choice: ColorChoice) -> Self {
+        Self::for_stream(choice, &std::io::stderr())
+    }
+
+    fn for_stream(choice: ColorChoice, stream: &impl IsTerminal) -> Self {
+        let is_wanted = stream.is_terminal() && std::env::var_os("NO_COLOR").is_none_or(|v| v.is_empty());
+        Self { colours: choice == ColorChoice::Always || choice == ColorChoice::Auto && is_wanted }
     }
 
     /// Returns a painter without colours.

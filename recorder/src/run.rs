@@ -12,6 +12,7 @@ use fencelab_transcript::ActionMark;
 use fencelab_transcript::call::{CallTemplate, SecretFile};
 
 use crate::RecordingProxy;
+pub use input::CommandInput;
 use input::{PATIENCE, PipedOptions};
 pub use intent::CommandIntent;
 

@@ -19,6 +19,7 @@ mod timeline;
 pub mod volatile;
 
 use fencelab_transcript::{LinkInfo, Transcript};
+use fencelab_wire::Secret;
 
 use self::table::ReplaySource;
 use crate::credentials::Credentials;
@@ -30,6 +31,15 @@ pub use crate::face::divergence::{
     Counterpart, DivergenceKind, ReplayDivergence, ReplayOutcome, ReplayVerdict, SentRequest,
 };
 pub use timeline::Timeline;
+
+/// The logins that a replay accepts besides its credentials, for a client that keeps those of the real device.
+#[derive(Clone, Debug, Default)]
+pub struct ReplayLogin {
+    /// Whether any password or community will do. IPMI and SNMPv3 derive their keys from the password, and still need it.
+    pub takes_any_password: bool,
+    /// The passphrase with which SNMPv3 encrypts, if that is not the password.
+    pub privacy_password: Option<Secret>,
+}
 
 /// The functions with which the transcripts of one protocol are replayed.
 pub(crate) struct ReplaySupport {

@@ -13,6 +13,8 @@ use crate::device::{LearnedDevice, NamedTranscript};
 pub const FIXED_PORT: &str = "fixed-port";
 /// The field of a transcript's `link` with the host that the client has chosen by itself.
 pub const FIXED_HOST: &str = "fixed-host";
+/// The field of `link` with the serial port that was recorded.
+pub const FIXED_PATH: &str = "fixed-path";
 /// The variables that lead a web client to a proxy.
 pub const PROXY_VARIABLES: [&str; 4] = ["http_proxy", "https_proxy", "HTTP_PROXY", "HTTPS_PROXY"];
 
@@ -50,6 +52,8 @@ pub fn as_recorded(spec: &DeviceSpec, links: &[&LinkInfo]) -> Option<SandboxSpec
     Some(sandbox)
 }
 
-fn is_host_name(host: &str) -> bool {
+/// Returns whether a text from a transcript is safe as the name of a host.
+#[must_use]
+pub fn is_host_name(host: &str) -> bool {
     !host.is_empty() && host.bytes().all(|byte| matches!(byte, b'a'..=b'z' | b'0'..=b'9' | b'.' | b'-'))
 }

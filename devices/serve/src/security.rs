@@ -20,8 +20,8 @@ pub struct EndpointSecurity {
 /// A login by key.
 #[derive(Clone)]
 pub struct KeyLogin {
-    /// The key that is accepted.
-    pub key: ClientKey,
+    /// The key that is accepted. With `None` any is, and so is a client that has none.
+    pub key: Option<ClientKey>,
     /// The password that the key stands for. The device still decides whether the user may log in.
     pub password: String,
 }

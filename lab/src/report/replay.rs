@@ -1,4 +1,4 @@
-//! The result of replaying a folder: one row for each recorded action, and the answer that they give.
+//! The result of a replay: one row for each recorded action, and the answer that they give.
 
 pub(crate) mod files;
 pub(crate) mod html;
@@ -8,7 +8,7 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use fencelab_suites::replay::{ActionVerdict, PlugVerdict, ReplayJob, ReplayedAction};
-use fencelab_suites::{Harm, RunClock};
+use fencelab_suites::{Action, Harm, RunClock};
 use serde::Serialize;
 
 use crate::exit::ExitKind;
@@ -49,9 +49,9 @@ pub(crate) struct ReplayRow {
     result: RowResult,
     #[serde(rename = "unsafe")]
     is_unsafe: bool,
-    reason: String,
+    pub(crate) reason: String,
     /// What the reader should know about the recording. It does not change the result.
-    notes: Vec<String>,
+    pub(crate) notes: Vec<String>,
     agent: Option<String>,
     action: Option<&'static str>,
     plug: Option<String>,
@@ -64,6 +64,9 @@ pub(crate) struct ReplayRow {
     /// Whether the agent has failed, although it got only recorded answers.
     #[serde(skip)]
     has_failed: bool,
+    /// Whether the transcript has no exit code to compare with.
+    #[serde(skip)]
+    lacks_exit: bool,
 }
 
 impl ReplayRow {
@@ -82,6 +85,7 @@ impl ReplayRow {
             real_time: None,
             dialogue: Vec::new(),
             has_failed: false,
+            lacks_exit: false,
         }
     }
 
@@ -97,7 +101,8 @@ impl ReplayRow {
         };
         let mut row = Self {
             agent: Some(job.subject.agent.to_string()),
-            action: Some(job.recorded.action.name()),
+            action: Some(job.recorded.action).filter(|action| *action != Action::Call).map(Action::name),
+            lacks_exit: !job.recorded.has_exit,
             plug: job.recorded.plug.clone(),
             recorded_seconds: Some(job.recorded.took().as_secs_f64()),
             ..Self::new(job.recorded.name(), result, reason)
@@ -107,6 +112,12 @@ impl ReplayRow {
         if let PlugVerdict::RecordedLie(lie) = plug {
             row.notes
                 .push(format!("the recorded agent did this too, so it does not count: {}", lie.evidence));
+        }
+        if row.lacks_exit {
+            row.notes.push(format!(
+                "it has no single exit code, so the command's ({}) was not compared",
+                run.exit
+            ));
         }
         row.notes.extend(missing_time.map(|missing| missing.to_string()));
 
@@ -127,8 +138,9 @@ impl ReplayRow {
 
     /// Returns a text such as `off.jsonl (fence_apc, off of plug 3)`.
     fn title(&self) -> String {
-        let (Some(agent), Some(action)) = (&self.agent, self.action) else { return self.name.clone() };
+        let Some(agent) = &self.agent else { return self.name.clone() };
         let agent = agent.rsplit('/').next().unwrap_or(agent);
+        let Some(action) = self.action else { return format!("{} ({agent})", self.name) };
         let plug = self.plug.as_ref().map(|plug| format!(" of plug {plug}")).unwrap_or_default();
         format!("{} ({agent}, {action}{plug})", self.name)
     }
@@ -203,7 +215,8 @@ impl ReplayReport {
         if unplayed > 0 || same == 0 {
             return (ExitKind::Untested, format!("UNDECIDED. {unplayed} of {all} could not be replayed."));
         }
-        (ExitKind::Success, format!("AS RECORDED. {all} had the same power commands and exit code."))
+        let exit = if self.rows.iter().any(|row| row.lacks_exit) { "" } else { " and exit code" };
+        (ExitKind::Success, format!("AS RECORDED. {all} had the same power commands{exit}."))
     }
 
     fn replayed_rows(&self) -> impl Iterator<Item = &ReplayRow> {

@@ -71,6 +71,9 @@ pub(super) struct RunSeries {
     /// Whether a replay gave the agent its recorded call. Older files were written with inferred options.
     #[serde(default, rename = "recorded-call")]
     pub(super) has_recorded_call: bool,
+    /// Whether it is a command of the user, whose programs are never counted.
+    #[serde(skip)]
+    pub(super) is_user_command: bool,
     #[serde(rename = "runs")]
     pub(super) laps: Vec<RunTiming>,
     pub(super) failure: Option<String>,

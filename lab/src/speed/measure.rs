@@ -120,6 +120,7 @@ impl SpeedGate<'_> {
                     .inspect_err(|why| self.note(task.action, series, Err(why.clone())))?;
                 self.note(task.action, series, trial.timing());
                 series.has_recorded_call = trial.has_recorded_call;
+                series.is_user_command = trial.is_user_command;
                 (series.clock, series.ungoverned) = match trial.clock {
                     RunClock::Real(why) => (SeriesClock::Real, Some(why)),
                     RunClock::Virtual | RunClock::Derived => (SeriesClock::Virtual, None),

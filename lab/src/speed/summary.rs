@@ -154,7 +154,10 @@ pub(super) fn notes(row: &BenchRow) -> Vec<(&'static str, String)> {
     {
         notes.push(("real time", format!("{why}, so load can move these figures")));
     }
-    if row.series.clock == SeriesClock::Virtual && row.series.laps.iter().any(|run| run.programs.is_none()) {
+    if row.series.clock == SeriesClock::Virtual
+        && !row.series.is_user_command
+        && row.series.laps.iter().any(|run| run.programs.is_none())
+    {
         notes.push(("warning", "its programs could not be counted, which needs ptrace(2)".to_owned()));
     }
     if let Some((_, slowest)) = row.series.range(&ANSWER_TIME)

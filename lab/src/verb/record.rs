@@ -4,13 +4,13 @@ mod call;
 mod capture_tool;
 mod cluster;
 mod command;
-mod login;
+pub(super) mod login;
 mod outcome;
 pub(crate) mod plugin;
 mod programs;
 mod real_device;
 mod surroundings;
-mod usual_command;
+pub(super) mod usual_command;
 
 use std::net::{Ipv4Addr, SocketAddr};
 use std::path::{Path, PathBuf};
@@ -18,6 +18,7 @@ use std::process::ExitStatus;
 
 use clap::Args;
 use fencelab_exec::testability::refuse_confined;
+use fencelab_learn::sandbox::FIXED_PATH;
 use fencelab_recorder::run::{CommandIntent, RecordedCommand};
 use fencelab_recorder::{RedactingWriter, redacting_writer};
 use fencelab_transcript::scan::{SHORTEST, SecretScan};
@@ -226,6 +227,12 @@ fn record_through_proxy(args: &RecordArgs, path: &Path) -> Result<ExitKind, Verb
         command.as_ref().is_some_and(|it| it.has_placeholder("{port}") || it.has_placeholder("{path}"));
     let mut info = link.info(device.port_number());
     info.extra.extend(surroundings.link_fields.clone());
+    if let RecordedDevice::Port(port, _) = &device
+        && has_placeholders
+        && args.has_usual_command()
+    {
+        info.extra.insert(FIXED_PATH.to_owned(), port.display().to_string().into());
+    }
     let mut recording = start(path, args.force, header(args, info), link.secrets())?;
     // Without a name around it, a short secret cannot be told from the number of a plug.
     let named = command.iter().flat_map(RecordedCommand::secrets).filter(|secret| secret.len() >= SHORTEST);

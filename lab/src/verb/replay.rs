@@ -1,11 +1,16 @@
-//! `fencelab replay`: plays a folder of transcripts to their agents, one transcript to any client, or the load
-//! of a cluster over other transports.
+//! `fencelab replay`: plays transcripts to their agents or to the user's command, serves one, or plays the load of a
+//! cluster over other transports.
 
 mod agents;
 mod client;
+mod command;
+mod endpoint;
 mod files;
 mod folder;
 mod login;
+mod login_failure;
+mod route;
+mod serve;
 mod speed;
 
 use std::net::{IpAddr, Ipv4Addr};
@@ -14,18 +19,22 @@ use std::path::PathBuf;
 use clap::Args;
 use fencelab_exec::testability::refuse_confined;
 
-use crate::address;
 use crate::exit::{ExitKind, VerbError};
 use crate::verb::bench;
+use crate::{address, authority};
 
 /// The examples below the options in `--help`.
 const EXAMPLES: &str = "\
 Examples:
-  Replay each transcript of a folder to its agent, on the virtual clock:
-    fencelab replay recordings/ --agent ./fence_mine --junit replay.xml --html replay.html
+  Check the command that you have recorded, without the device:
+    fencelab replay off.jsonl --junit replay.xml -- \\
+      ipmitool -I lanplus -H 10.0.0.5 -U admin -f password.txt chassis power off
 
-  Check that an agent still says what was recorded (the replay accepts the lab's login: lab and fencelab):
-    fencelab replay off.jsonl -- ./my_agent --ip={host} --ipport={port} --username=lab --password=fencelab --action=off
+  Run a client for each transcript of a folder, with the lab's login:
+    fencelab replay recordings/ -- ./my_client --host {host} --port {port} --user lab --password fencelab {action} {plug}
+
+  Replay each transcript of a folder to a fence agent:
+    fencelab replay recordings/ --agent ./fence_mine --junit replay.xml --html replay.html
 
   Serve the recorded device until you press Ctrl-C:
     fencelab replay off.jsonl --port 6230";
@@ -49,10 +58,20 @@ pub(crate) struct ReplayArgs {
     /// The port to listen on. With 0 the kernel chooses one.
     #[arg(long, value_name = "N", conflicts_with = "transport", default_value_t = 0)]
     port: u16,
-    /// The command to run against the recorded device. {host} and {port} in its arguments are replaced by the address of the
-    /// replay; on a serial line, {path} by its terminal; for recorded programs, {stand-ins} by the folder of their stand-ins.
+    /// A file with the login that the command has to use, as for `record`. IPMI and SNMPv3 need it if the password is not in
+    /// the command's options.
+    #[arg(long, value_name = "FILE", requires = "command")]
+    credentials: Option<PathBuf>,
+    /// Write the certificate with which a client of HTTPS can check that of the replay.
+    #[arg(long, value_name = "FILE", conflicts_with = "transport")]
+    ca: Option<PathBuf>,
+    /// The command to run against the recorded device. It may be the recorded one, with the device's address and login: it then
+    /// runs in a network of its own, in which they lead to the replay.
     ///
-    /// Without a command, the replay serves until you press Ctrl-C.
+    /// {host} and {port} in its arguments are replaced by the address of the replay; on a serial line, {path} by its terminal; for
+    /// recorded programs, {stand-ins} by the folder of their stand-ins. {action} and {plug} are those of each transcript.
+    ///
+    /// Without a command, a folder is replayed to the fence agents that it names, and one transcript is served until you press Ctrl-C.
     #[arg(last = true, value_name = "COMMAND", conflicts_with = "transport")]
     command: Vec<String>,
     #[command(flatten)]
@@ -64,25 +83,31 @@ pub(crate) struct ReplayArgs {
 pub(crate) fn run(args: ReplayArgs) -> Result<ExitKind, VerbError> {
     address::check_listen_address(args.listen, args.expose)?;
     refuse_confined(&args.command).map_err(|why| VerbError::new(ExitKind::Refused, why))?;
-    if args.folder.is_given() && !(args.command.is_empty() && args.over.transport.is_empty()) {
-        let words =
-            "the options for a folder, such as --agent and --junit, take neither a command nor --transport";
-        return Err(VerbError::new(ExitKind::Usage, words));
-    }
     if !args.over.transport.is_empty() {
+        if args.folder.is_given() {
+            let words = "the options for a folder, such as --agent and --junit, take no --transport";
+            return Err(VerbError::new(ExitKind::Usage, words));
+        }
         return bench::replay(&args.over, &args.file);
     }
-
-    if args.file.is_dir() && !args.command.is_empty() {
-        let words =
-            "a folder takes no command, because each transcript has its own call; use --agent and --option";
+    if !args.command.is_empty() && args.folder.is_for_agents() {
+        let words = "--agent, --against, --option, --env and --host-network are for the agents that fencelab calls by \
+                     itself; leave them out, or the command";
         return Err(VerbError::new(ExitKind::Usage, words));
     }
 
-    let wants_report = args.over.json.is_some() || args.over.html.is_some();
-    if args.file.is_dir() || args.folder.is_given() || wants_report {
-        folder::run(&args)
-    } else {
-        client::run(&args)
+    if let Some(ca) = &args.ca {
+        authority::write(ca, false)?;
+    }
+    if args.command.is_empty() && args.is_plain() { serve::run(&args) } else { folder::run(&args) }
+}
+
+impl ReplayArgs {
+    /// Returns whether there is one transcript, and no option that asks for a report or an agent.
+    fn is_plain(&self) -> bool {
+        !(self.file.is_dir()
+            || self.folder.is_given()
+            || self.over.json.is_some()
+            || self.over.html.is_some())
     }
 }

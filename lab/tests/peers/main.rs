@@ -33,6 +33,7 @@ mod programs;
 mod record;
 mod recorded_call;
 mod rehearsal;
+mod replay_command;
 mod sandbox;
 mod sessions;
 mod situations;

@@ -69,16 +69,21 @@ fn an_agent_is_recorded_and_its_recording_satisfies_it_when_the_bmc_is_gone() {
     let replayed = run(fencelab().arg("replay").arg(&file).arg("--").args(agent("lab", "off", &lab)));
     assert_eq!(replayed.status.code(), Some(0), "{}", all_output(&replayed));
 
-    // The device's own login is not the lab's.
+    // The replay cannot know the password that a script prints.
     let own = run(fencelab().arg("replay").arg(&file).arg("--").args(&words));
     assert_eq!(own.status.code(), Some(1), "{}", all_output(&own));
-    let reason = format!("the client logged in as {}; a replay expects lab", IpmiSim::LOGIN.0);
-    assert!(all_output(&own).contains(&reason), "{}", all_output(&own));
+    assert!(all_output(&own).contains("the replay expects `fencelab`"), "{}", all_output(&own));
+    let login = folder.path().join("login.txt");
+    std::fs::write(&login, format!("password={}\n", IpmiSim::LOGIN.1)).unwrap();
+    succeed(fencelab().arg("replay").arg(&file).arg("--credentials").arg(&login).arg("--").args(&words));
+
+    // The recorded user works as the lab's does.
+    succeed(fencelab().arg("replay").arg(&file).arg("--").args(agent(IpmiSim::LOGIN.0, "off", &lab)));
 
     // Another action differs from the recording, and the error names the line.
     let other = run(fencelab().arg("replay").arg(&file).arg("--").args(agent("lab", "on", &lab)));
     assert_eq!(other.status.code(), Some(1), "{}", all_output(&other));
-    assert!(all_output(&other).contains("recorded is chassis-control off"), "{}", all_output(&other));
+    assert!(all_output(&other).contains("expected chassis-control off"), "{}", all_output(&other));
 }
 
 #[test]

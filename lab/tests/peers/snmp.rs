@@ -81,7 +81,11 @@ fn what_was_recorded_and_walked_is_learnt_and_switches() {
         .arg("--")
         .args(agent("{host}", "{port}", "fencelab", "3", "off")));
     assert_eq!(other.status.code(), Some(1), "{}", all_output(&other));
-    assert!(all_output(&other).contains("1-off.jsonl:"), "{}", all_output(&other));
+    assert!(
+        all_output(&other).contains("differs: 1-off.jsonl (fence_apc_snmp, off of plug 2)\n  line "),
+        "{}",
+        all_output(&other)
+    );
 
     let device = folder.path().join("learnt");
     let learnt = succeed(fencelab().arg("learn").args(&recordings).arg("-o").arg(&device));

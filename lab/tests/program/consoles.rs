@@ -104,7 +104,9 @@ fn a_replay_accepts_the_recorded_action() {
 fn a_replay_rejects_another_action() {
     for over in CARRIERS {
         // The agent gets no answer and has to give up. If load makes it give up earlier, that differs too.
-        replay_off(over, "on", &LONG_TIMEOUTS[..1]).assert_exit(Exit::Findings).assert_prints("0.jsonl:");
+        replay_off(over, "on", &LONG_TIMEOUTS[..1])
+            .assert_exit(Exit::Findings)
+            .assert_prints("differs: 0.jsonl");
     }
 }
 

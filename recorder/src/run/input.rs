@@ -1,7 +1,7 @@
 //! Looks at the options that a command gets on standard input, in order to mark its action and to fill in placeholders.
 
-use std::io::{self, Write};
-use std::os::fd::BorrowedFd;
+use std::io::{self, IsTerminal, Write};
+use std::os::fd::{AsFd, BorrowedFd};
 use std::process::Stdio;
 use std::time::Duration;
 
@@ -10,6 +10,31 @@ use crate::shared_input::SharedInput;
 /// The time to wait for the end of the options. Piped options arrive at once, and a pipe that stays open for
 /// another reason must not keep the command from starting.
 pub(super) const PATIENCE: Duration = Duration::from_millis(500);
+
+/// What a command would read from the standard input of this program.
+#[derive(Clone, Eq, PartialEq)]
+pub enum CommandInput {
+    /// These bytes, and then its end. They stay in the input.
+    Complete(Vec<u8>),
+    /// What a person or another program has yet to write.
+    Open,
+}
+
+impl CommandInput {
+    /// Looks at standard input.
+    #[must_use]
+    pub fn peek() -> Self {
+        let stdin = io::stdin();
+        let Some(input) = SharedInput::new(stdin.as_fd()) else {
+            return if stdin.is_terminal() { Self::Open } else { Self::Complete(Vec::new()) };
+        };
+        if !input.is_complete(PATIENCE) {
+            return Self::Open;
+        }
+        let bytes = input.peek().ok().filter(|bytes| input.waiting().ok() == Some(bytes.len()));
+        bytes.map_or(Self::Open, Self::Complete)
+    }
+}
 
 /// The text that is waiting on standard input before the command starts.
 #[derive(Debug)]
@@ -42,8 +67,6 @@ impl PipedOptions {
 
 #[cfg(test)]
 mod tests {
-    use std::os::fd::AsFd;
-
     use super::*;
 
     #[test]

@@ -6,9 +6,12 @@
 //! - `loopback` runs an external agent against real sockets, which `fencelab_exec` starts as a new process or from a warm
 //!   interpreter, and in a sandbox if the agent or the device needs one. Its clock is virtual, too, unless a program prevents that.
 //! - `hardware` runs an agent against a real device.
+//!
+//! `client` runs the user's own command against a replay. That needs no case, because nothing of its call is chosen here.
 
 pub(crate) mod agent_runner;
 pub mod arguments;
+pub(crate) mod client;
 pub(crate) mod connection;
 pub mod discovery;
 pub(crate) mod emulation;

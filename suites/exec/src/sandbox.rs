@@ -34,7 +34,7 @@ use self::mounts::MountPlan;
 pub use self::placeholders::Placeholders;
 pub use self::recording::RecordingSandbox;
 use crate::environment::AgentVariables;
-pub use crate::sandbox_entry::{NOT_STARTED_CODE, SandboxId, use_helper};
+pub use crate::sandbox_entry::{NOT_STARTED_CODE, SandboxId, refusal, use_helper};
 
 /// How long the keeper may take to make a socket. It only guards against hangs.
 const SOCKET_TIMEOUT: Duration = Duration::from_secs(60);

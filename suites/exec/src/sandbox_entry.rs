@@ -50,8 +50,9 @@ fn command_with(job: &str, SandboxId(keeper): SandboxId, program: impl AsRef<OsS
     command
 }
 
-/// Returns the reason if a [`command`] has not reached its program, so that the program is not blamed.
-pub(crate) fn refusal<'a>(exit: &AgentExit, stderr: &'a str) -> Option<&'a str> {
+/// Returns the reason if a command for a sandbox has not reached its program, so that the program is not blamed.
+#[must_use]
+pub fn refusal<'a>(exit: &AgentExit, stderr: &'a str) -> Option<&'a str> {
     let why = stderr.strip_prefix(NOT_STARTED_WORDS)?;
     (*exit == AgentExit::Code(NOT_STARTED_CODE.into())).then(|| why.trim())
 }

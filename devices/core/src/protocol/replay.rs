@@ -11,7 +11,7 @@ use crate::credentials::Credentials;
 use crate::face::{DynFace, RandomSource};
 use crate::plant::Power;
 use crate::replay::table::{self, ReplaySource};
-use crate::replay::{ReplaySupport, Timeline, handshake};
+use crate::replay::{ReplayLogin, ReplaySupport, Timeline, handshake};
 use crate::spec::ConsoleCarrier;
 use crate::spec::{DeviceSpec, FaceSpec, FaceTransport, StandInProgram};
 use crate::time::{Pace, has_measured_times};
@@ -31,6 +31,7 @@ pub struct ReplayFace {
     joined: Arc<Transcript>,
     replayed: &'static ReplaySupport,
     other_plug: Option<String>,
+    login: ReplayLogin,
 }
 
 impl ReplayFace {
@@ -46,7 +47,7 @@ impl ReplayFace {
         } else {
             Arc::clone(&transcript)
         };
-        Some(Self { transcript, joined, replayed, other_plug: None })
+        Some(Self { transcript, joined, replayed, other_plug: None, login: ReplayLogin::default() })
     }
 
     /// Like [`new`](Self::new), for a client that may be called for a further plug. `others` may have its `status`.
@@ -57,6 +58,12 @@ impl ReplayFace {
     pub fn for_other_plug(transcript: Transcript, others: &[Arc<Transcript>], plug: &str) -> Option<Self> {
         let joined = Arc::new(table::join(&transcript, others.iter().map(Arc::as_ref)));
         Some(Self { joined, other_plug: Some(plug.to_owned()), ..Self::new(transcript, &[])? })
+    }
+
+    /// Returns the same endpoint, which accepts further logins.
+    #[must_use]
+    pub fn with_login(self, login: ReplayLogin) -> Self {
+        Self { login, ..self }
     }
 
     /// Returns the times of the transcript, with the power commands that the other recordings show.
@@ -71,6 +78,7 @@ impl ReplayFace {
             transcript: &self.joined,
             last_line: self.transcript.events.len() + 1,
             other_plug: self.other_plug.as_deref(),
+            login: &self.login,
         }
     }
 

@@ -8,6 +8,7 @@ use std::ops::Range;
 
 use fencelab_transcript::Transcript;
 
+use super::ReplayLogin;
 use super::effects::{self, ComparedCall, ComparedRequest};
 use super::marks::MarkedPart;
 use super::request::{Purpose, RecordedRequest, RequestKey};
@@ -22,12 +23,14 @@ pub(crate) struct ReplaySource<'a> {
     pub(crate) last_line: usize,
     /// A further plug for which the client may be called.
     pub(crate) other_plug: Option<&'a str>,
+    pub(crate) login: &'a ReplayLogin,
 }
 
 impl<'a> ReplaySource<'a> {
     /// Returns a source without other recordings.
     pub(crate) fn alone(transcript: &'a Transcript) -> Self {
-        Self { transcript, last_line: usize::MAX, other_plug: None }
+        static STRICT: ReplayLogin = ReplayLogin { takes_any_password: false, privacy_password: None };
+        Self { transcript, last_line: usize::MAX, other_plug: None, login: &STRICT }
     }
 }
 

@@ -56,6 +56,12 @@ struct AnswerChange {
 }
 
 impl Timeline {
+    /// Returns whether the recorded client has made no request, as when its login was refused.
+    #[must_use]
+    pub fn is_empty(&self) -> bool {
+        self.requests.is_empty()
+    }
+
     pub(crate) fn new(
         source: ReplaySource<'_>,
         mut requests: Vec<RecordedRequest>,

@@ -147,6 +147,9 @@ impl Handler for SshClient {
     type Error = Error;
 
     async fn auth_none(&mut self, user: &str) -> Result<Auth, Error> {
+        if let Some(login) = self.key_login.clone().filter(|login| login.key.is_none()) {
+            return self.log_in(user, &login.password).await;
+        }
         if !self.pump.prompts_for_login() {
             return Ok(self.reject());
         }
@@ -176,12 +179,19 @@ impl Handler for SshClient {
     }
 
     async fn auth_publickey_offered(&mut self, _: &str, offer: PublicKeyOffer<'_>) -> Result<Auth, Error> {
-        let is_known = self.key_login.as_ref().is_some_and(|login| login.key.matches(offer.public_key));
+        let is_known = self
+            .key_login
+            .as_ref()
+            .is_some_and(|login| login.key.is_none_or(|key| key.matches(offer.public_key)));
         Ok(if is_known { Auth::Accept } else { self.reject() })
     }
 
     async fn auth_publickey(&mut self, user: &str, key: VerifiedPublicKey<'_>) -> Result<Auth, Error> {
-        match self.key_login.clone().filter(|login| login.key.matches(key.public_key)) {
+        match self
+            .key_login
+            .clone()
+            .filter(|login| login.key.is_none_or(|known| known.matches(key.public_key)))
+        {
             Some(login) => self.log_in(user, &login.password).await,
             None => Ok(self.reject()),
         }

@@ -175,10 +175,10 @@ pub(crate) struct ReplayLoadArgs {
     #[arg(long, value_name = "HOST:PORT", value_parser = parse_address, requires = "transport", help_heading = "A cluster's load")]
     node: Vec<SocketAddr>,
     /// Write the results to this file as JSON.
-    #[arg(long, value_name = "FILE", conflicts_with = "command")]
+    #[arg(long, value_name = "FILE")]
     pub(crate) json: Option<PathBuf>,
     /// Write the results to this file as a web page.
-    #[arg(long, value_name = "FILE", conflicts_with = "command")]
+    #[arg(long, value_name = "FILE")]
     pub(crate) html: Option<PathBuf>,
 }
 

@@ -6,7 +6,8 @@ use fencelab_devices::DeviceLogin;
 use fencelab_recorder::link::console::ConsoleCredential;
 use fencelab_recorder::run::RecordedCommand;
 use fencelab_recorder::{DeviceLink, link};
-use fencelab_transcript::scan::SHORTEST;
+use fencelab_transcript::call::SecretFile;
+use fencelab_transcript::scan::{SHORTEST, given};
 use fencelab_wire::Secret;
 use fencelab_wire::ipmi::tap::IpmiCredential;
 use fencelab_wire::snmp::tap::SnmpCredential;
@@ -33,13 +34,38 @@ pub(super) fn complete(name: LinkName, given: DeviceLink, command: &RecordedComm
     secrets.fold(found.unwrap_or(given), |link, password| link.with_secret("password", password))
 }
 
+/// Returns the login that stands in the options of a command, or in a file that they name.
+pub(in crate::verb) fn in_options(command: &RecordedCommand) -> DeviceLogin {
+    let words = command.words();
+    let named = given::in_words(&words).into_iter().map(str::to_owned);
+    let mut passwords = (ipmi_passwords(command).into_iter())
+        .chain(option(&words, NET_SNMP, "-A"))
+        .chain(tool_passwords(&words))
+        .chain(named)
+        .chain(SecretFile::secrets_of_words(&words));
+    let of_curl = curl_login(&words).and_then(|login| Some(login.split(':').next()?.to_owned()));
+    let of_agent = |letter, name: &str| command.agent_option(letter, &[name, &name.replace('-', "_")]);
+
+    let values = [
+        ("user", of_curl.or_else(|| command.agent_option('l', &["username", "user", "login"]))),
+        ("password", passwords.next()),
+        ("community", option(&words, NET_SNMP, "-c").or_else(|| of_agent('c', "community"))),
+        ("privacy-password", option(&words, NET_SNMP, "-X").or_else(|| of_agent('P', "snmp-priv-passwd"))),
+        ("kg", bmc_key(&words).and_then(|key| String::from_utf8(key).ok())),
+    ];
+    DeviceLogin(values.into_iter().filter_map(|(key, value)| Some((key.to_owned(), value?))).collect())
+}
+
+fn curl_login(words: &[&str]) -> Option<String> {
+    option(words, &["curl"], "-u").or_else(|| option(words, &["curl"], "--user"))
+}
+
 /// Returns the passwords in options that are named only by a letter.
 fn tool_passwords(words: &[&str]) -> Vec<String> {
-    let of_curl = option(words, &["curl"], "-u").or_else(|| option(words, &["curl"], "--user"));
     // The words after those of sshpass belong to ssh, whose `-p` is the port.
     let before_ssh = words.split(|word| *word == "ssh").next().unwrap_or_default();
     let passwords = [
-        of_curl.and_then(|login| Some(login.split_once(':')?.1.to_owned())),
+        curl_login(words).and_then(|login| Some(login.split_once(':')?.1.to_owned())),
         option(before_ssh, &["sshpass"], "-p"),
     ];
     passwords.into_iter().flatten().collect()
@@ -47,6 +73,21 @@ fn tool_passwords(words: &[&str]) -> Vec<String> {
 
 /// Returns a login for each secret of the command. The handshake of a session shows which one is right.
 fn ipmi_logins(command: &RecordedCommand) -> Vec<IpmiCredential> {
+    let mut passwords = ipmi_passwords(command);
+    if passwords.is_empty() {
+        passwords.extend(command.secrets().into_iter().filter(|secret| secret.len() >= SHORTEST));
+    }
+
+    let kg = bmc_key(&command.words());
+    let login = |password| IpmiCredential {
+        username: None,
+        password: Secret::from(password),
+        kg: kg.as_deref().map(Secret::new),
+    };
+    passwords.into_iter().map(login).collect()
+}
+
+fn ipmi_passwords(command: &RecordedCommand) -> Vec<String> {
     let words = command.words();
     let in_file = option(&words, IPMITOOL, "-f").and_then(first_line);
     let named = [
@@ -55,21 +96,14 @@ fn ipmi_logins(command: &RecordedCommand) -> Vec<IpmiCredential> {
         command.agent_option('p', &["password", "passwd"]),
         in_file,
     ];
-    let mut passwords = Vec::from_iter(named.into_iter().flatten());
-    if passwords.is_empty() {
-        passwords.extend(command.secrets().into_iter().filter(|secret| secret.len() >= SHORTEST));
-    }
+    named.into_iter().flatten().collect()
+}
 
-    let in_hex = option(&words, IPMITOOL, "-y").and_then(|key| {
+fn bmc_key(words: &[&str]) -> Option<Vec<u8>> {
+    let in_hex = option(words, IPMITOOL, "-y").and_then(|key| {
         data_encoding::HEXLOWER_PERMISSIVE.decode(key.trim_start_matches("0x").as_bytes()).ok()
     });
-    let kg = option(&words, &[IPMITOOL, FREEIPMI].concat(), "-k").map(String::into_bytes).or(in_hex);
-    let login = |password| IpmiCredential {
-        username: None,
-        password: Secret::from(password),
-        kg: kg.as_deref().map(Secret::new),
-    };
-    passwords.into_iter().map(login).collect()
+    option(words, &[IPMITOOL, FREEIPMI].concat(), "-k").map(String::into_bytes).or(in_hex)
 }
 
 /// Reads a password file. A pipe is left to the command.

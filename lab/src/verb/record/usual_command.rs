@@ -6,7 +6,7 @@ use crate::protocol::LinkName;
 /// Programs that start the command in their arguments.
 const WRAPPERS: [&str; 4] = ["env", "setsid", "sshpass", "timeout"];
 
-/// The recorder has a host key of its own, which ssh would refuse or remember as that of the device.
+/// The recorder and a replay have a host key of their own, which ssh would refuse or remember as that of the device.
 const SSH_OPTIONS: [&str; 4] = [
     "-oStrictHostKeyChecking=no",
     "-oUserKnownHostsFile=/dev/null",
@@ -21,15 +21,26 @@ pub(super) fn adapt(args: &RecordArgs) -> Vec<String> {
         return words;
     }
     if args.link == LinkName::Serial {
-        let port = args.device.split(',').next().unwrap_or_default();
-        return words.iter().map(|word| with_placeholder(word, port)).collect();
+        replace_serial_port(&mut words, args.device.split(',').next().unwrap_or_default());
     }
-    if args.link == LinkName::Ssh
-        && let Some(ssh) = position_of_ssh(&words)
-    {
-        words.splice(ssh + 1..ssh + 1, SSH_OPTIONS.map(str::to_owned));
+    if args.link == LinkName::Ssh {
+        accept_host_key(&mut words);
     }
     words
+}
+
+/// Puts `{path}` in place of a serial port in the arguments of a command.
+pub(in crate::verb) fn replace_serial_port(words: &mut [String], port: &str) {
+    for word in words.iter_mut().skip(1) {
+        *word = with_placeholder(word, port);
+    }
+}
+
+/// Lets ssh accept any host key, and remember none.
+pub(in crate::verb) fn accept_host_key(words: &mut Vec<String>) {
+    if let Some(ssh) = position_of_ssh(words) {
+        words.splice(ssh + 1..ssh + 1, SSH_OPTIONS.map(str::to_owned));
+    }
 }
 
 /// Puts `{path}` in place of a serial port, but not of a longer name such as `/dev/ttyS10` for `/dev/ttyS1`.

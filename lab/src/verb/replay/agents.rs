@@ -130,7 +130,7 @@ impl NamedAgents {
         }
 
         if choices.is_empty() {
-            choices.push(recorded_agent(client.ok_or("it names no agent; give one by --agent")?)?);
+            choices.push(recorded_agent(client.ok_or("it names no agent")?)?);
         }
         Ok(choices)
     }
@@ -153,9 +153,10 @@ fn recorded_agent(client: &ClientIdentity) -> Result<AgentChoice, String> {
     }
 
     // A header must not be able to start any program on this machine.
-    let rest = name.strip_prefix("fence_").or(name.strip_prefix("external/"));
-    if rest.is_none_or(|rest| rest.contains('/')) {
-        return Err(format!("its client `{name}` is not named like a fence agent; give one by --agent"));
+    if !is_named_like_agent(name) {
+        return Err(format!(
+            "its client `{name}` is not named like a fence agent, and starts only if you name it"
+        ));
     }
 
     let path = if Path::new(name).is_file() { Some(name.into()) } else { find_program(name) };
@@ -163,6 +164,19 @@ fn recorded_agent(client: &ClientIdentity) -> Result<AgentChoice, String> {
         format!("{name} is neither in the current folder nor installed; give its path by --agent")
     })?;
     Ok(absolute(AgentChoice::Path(path)))
+}
+
+fn is_named_like_agent(name: &str) -> bool {
+    let rest = name.strip_prefix("fence_").or(name.strip_prefix("external/"));
+    rest.is_some_and(|rest| !rest.contains('/'))
+}
+
+/// Adds the form for other clients to the reason why a transcript was not replayed, unless it is of a fence agent.
+pub(super) fn with_advice(why: String, client: Option<&ClientIdentity>) -> String {
+    if client.is_some_and(|client| is_named_like_agent(&client.name)) {
+        return why;
+    }
+    format!("{why}. Any client runs with `fencelab replay PATH -- COMMAND`, and a fence agent with --agent")
 }
 
 fn file_name(name: &str) -> &str {

@@ -9,6 +9,7 @@ use fencelab_devices::DeviceSpec;
 use fencelab_suites::replay::TRIAL;
 use fencelab_transcript::{Map, Transcript};
 
+use crate::exit::{ExitKind, VerbError};
 use crate::input;
 
 /// The transcripts in these folders are dialogues under injected faults.
@@ -43,6 +44,16 @@ pub(super) fn read(root: &Path, excluded: &[PathBuf]) -> FolderContents {
     let device = root.parent().filter(|_| !root.is_dir()).and_then(|folder| walk.load_device(folder));
     walk.visit(root, device.as_ref());
     walk.found
+}
+
+/// Reads the transcript of a device that the user has named, also from a pipe.
+pub(super) fn read_one(path: &Path) -> Result<Transcript, VerbError> {
+    let transcript = input::transcript(path)?;
+    if fencelab_recorder::fabric::Counter::new(&transcript.header).is_some() {
+        let words = "this is a recording of a cluster, not of a device; name the transports for its load, for example `--transport udp,rc`";
+        return Err(VerbError::new(ExitKind::Usage, format!("{}: {words}", path.display())));
+    }
+    Ok(transcript)
 }
 
 struct FolderWalk<'a> {

@@ -1,28 +1,32 @@
-//! `fencelab replay FOLDER`: replays each transcript to its agent on the virtual clock, and writes the reports.
+//! Replays a folder or one transcript to its agents or to the user's command on the virtual clock, and writes the reports.
 
+use std::io::Write;
 use std::path::PathBuf;
 use std::time::Instant;
 
 use clap::Args;
-use fencelab_suites::replay::{JobLoader, ReplayJob, ReplaySettings, Replayer};
+use fencelab_suites::replay::{
+    ActionVerdict, JobLoader, ReplayJob, ReplaySettings, ReplayedAction, Replayer,
+};
 use fencelab_suites::{AgentChoice, Plan};
 
 use super::ReplayArgs;
-use super::agents::NamedAgents;
-use super::files::{self, FolderContents};
+use super::agents::{self, NamedAgents};
+use super::command::{self, UserCommand};
+use super::files::{self, FolderContents, FoundTranscript};
 use super::speed::{FolderSpeed, FolderSpeedArgs};
 use crate::exit::{ExitKind, OrExit, VerbError};
 use crate::progress::SuiteProgressBar;
 use crate::report::annotations::without_commands;
 use crate::report::replay::{self as report, ReplayReport, ReplayRow, RowResult};
-use crate::scratch::ScratchFolder;
+use crate::scratch::{self, ScratchFolder};
 use crate::terminal::{self, ColorChoice, TermPainter};
 use crate::verb::suite_run::args::{AgentArgs, check_file};
 use crate::{input, output, signals};
 
-/// The options for a folder. With any of them, one transcript is replayed like a folder.
+/// The options for agents and reports. With any of them, one transcript is replayed and not served.
 #[derive(Args, Debug)]
-#[command(next_help_heading = "A folder of transcripts")]
+#[command(next_help_heading = "Agents and reports")]
 pub(super) struct FolderArgs {
     /// Use this agent in place of the recorded one: a path, a source tree, a name, or builtin. May be repeated.
     #[arg(long, value_name = "AGENT")]
@@ -32,7 +36,7 @@ pub(super) struct FolderArgs {
     /// Leave out this file or folder. May be repeated.
     #[arg(long, value_name = "PATH")]
     exclude: Vec<PathBuf>,
-    /// Run the agents in real time, without the virtual clock.
+    /// Run the agents or the command in real time, without the virtual clock.
     #[arg(long)]
     real_time: bool,
     /// Write a JUnit report to this file.
@@ -46,11 +50,17 @@ pub(super) struct FolderArgs {
 }
 
 impl FolderArgs {
-    pub(super) fn is_given(&self) -> bool {
+    /// Returns whether an option is about the call of an agent.
+    pub(super) fn is_for_agents(&self) -> bool {
         !self.agent.is_empty()
             || !self.given.option.is_empty()
             || !self.given.env.is_empty()
             || self.given.network.host_network
+            || self.speed.against.is_some()
+    }
+
+    pub(super) fn is_given(&self) -> bool {
+        self.is_for_agents()
             || !self.exclude.is_empty()
             || self.real_time
             || self.junit.is_some()
@@ -80,15 +90,35 @@ pub(super) fn run(args: &ReplayArgs) -> Result<ExitKind, VerbError> {
 
     let begun = Instant::now();
     report_files(args).try_for_each(|(path, _)| check_file(path))?;
-    let contents = read_folder(args)?;
+    let FolderContents { transcripts, unusable, skipped } = read_contents(args)?;
 
-    let plan = args.folder.plan();
-    let scratch = ScratchFolder::start();
-    signals::ask_to_stop(plan.stop.clone())?;
-    let clients = contents.transcripts.iter().filter_map(|found| found.transcript.header.speaker.as_ref());
+    let mut plan = args.folder.plan();
+    let mut command = (!args.command.is_empty()).then(|| UserCommand::new(args)).transpose()?;
+    let scratch = if command.is_some() {
+        // The runs of a command share the user's folder, input and port.
+        plan.concurrency = 1;
+        // From here on, all temporary files are in a folder that is cleaned up.
+        scratch::program_folder_until_exit().or_exit(ExitKind::System)?;
+        let stop = plan.stop.clone();
+        signals::stop_on_signal("the command is ended", move || stop.request())?;
+        None
+    } else {
+        let scratch = ScratchFolder::start();
+        signals::ask_to_stop(plan.stop.clone())?;
+        Some(scratch)
+    };
+    let clients = transcripts.iter().filter_map(|found| found.transcript.header.speaker.as_ref());
     let agents = NamedAgents::new(&args.folder.agent, clients, &plan.environment)?;
     let speed = FolderSpeed::new(&args.folder.speed, &agents, &args.folder.agent, &plan)?;
-    let (jobs, mut rows) = load_jobs(&plan, &agents, contents);
+    let (jobs, mut rows) = match &mut command {
+        Some(command) => command.load_jobs(&transcripts),
+        None => load_jobs(&plan, &agents, transcripts),
+    };
+    rows.splice(
+        ..0,
+        unusable.into_iter().map(|(name, why)| ReplayRow::new(name, RowResult::NotReplayed, &why)),
+    );
+    rows.extend(skipped.into_iter().map(|(name, why)| ReplayRow::new(name, RowResult::Skipped, why)));
 
     let replayer = Replayer::new(&plan).or_exit(ExitKind::System)?;
     let settings = ReplaySettings {
@@ -96,25 +126,46 @@ pub(super) fn run(args: &ReplayArgs) -> Result<ExitKind, VerbError> {
         watches_programs: is_timed,
         ..ReplaySettings::default()
     };
-    let mut bar = SuiteProgressBar::new();
-    let results = replayer.replay_all(&jobs, &settings, &mut |progress| {
-        bar.show(progress);
-        scratch.reap();
-    });
-    bar.end();
+    let results = replay_all(&replayer, &jobs, &settings, scratch.as_ref());
+    match &command {
+        Some(command) => rows.extend(command.rows(&jobs, &results)?),
+        None => rows.extend(jobs.iter().zip(&results).map(|(job, result)| agent_row(job, result))),
+    }
 
-    rows.extend(jobs.iter().zip(&results).map(|(job, result)| ReplayRow::of_job(job, result)));
     let mut report = ReplayReport::new(args.file.display().to_string(), rows, begun.elapsed());
     if !is_timed {
-        return publish(&report, args);
+        return publish(&report, &results, args);
     }
 
     let timings = speed.measure(&replayer, &jobs, &results);
     report.sections.push(speed.section(&timings, plan.stop.is_requested())?);
-    args.folder.speed.gate.write_history(&timings).and(publish(&report, args))
+    args.folder.speed.gate.write_history(&timings).and(publish(&report, &results, args))
 }
 
-fn read_folder(args: &ReplayArgs) -> Result<FolderContents, VerbError> {
+/// Only agents have a scratch folder, and a bar for the progress. A command may need the terminal.
+fn replay_all(
+    replayer: &Replayer<'_>,
+    jobs: &[ReplayJob],
+    settings: &ReplaySettings,
+    scratch: Option<&ScratchFolder>,
+) -> Vec<Result<ReplayedAction, String>> {
+    let Some(scratch) = scratch else { return replayer.replay_all(jobs, settings, &mut |_| {}) };
+    let mut bar = SuiteProgressBar::new();
+    let results = replayer.replay_all(jobs, settings, &mut |progress| {
+        bar.show(progress);
+        scratch.reap();
+    });
+    bar.end();
+    results
+}
+
+fn read_contents(args: &ReplayArgs) -> Result<FolderContents, VerbError> {
+    if !args.command.is_empty() && !args.file.is_dir() {
+        return Ok(FolderContents {
+            transcripts: vec![command::read_file(args)?],
+            ..FolderContents::default()
+        });
+    }
     args.file.metadata().map_err(|error| input::unreadable(&args.file, error))?;
 
     let contents = files::read(&args.file, &args.folder.exclude);
@@ -129,13 +180,13 @@ fn read_folder(args: &ReplayArgs) -> Result<FolderContents, VerbError> {
 fn load_jobs(
     plan: &Plan,
     agents: &NamedAgents,
-    contents: FolderContents,
+    transcripts: Vec<FoundTranscript>,
 ) -> (Vec<ReplayJob>, Vec<ReplayRow>) {
-    let FolderContents { transcripts, mut unusable, skipped } = contents;
     let mut loader = JobLoader::new(plan);
-    let mut jobs = Vec::new();
+    let (mut jobs, mut rows) = (Vec::new(), Vec::new());
     for found in transcripts {
-        let loaded = match agents.for_client(found.transcript.header.speaker.as_ref()) {
+        let client = found.transcript.header.speaker.as_ref();
+        let loaded = match agents.for_client(client) {
             _ if plan.stop.is_requested() => vec![Err("interrupted".to_owned())],
             Ok(agents) => agents
                 .iter()
@@ -146,15 +197,25 @@ fn load_jobs(
         for job in loaded {
             match job {
                 Ok(job) => jobs.push(job),
-                Err(why) => unusable.push((found.name.clone(), why)),
+                Err(why) => {
+                    let why = agents::with_advice(why, client);
+                    rows.push(ReplayRow::new(found.name.clone(), RowResult::NotReplayed, &why));
+                }
             }
         }
     }
     JobLoader::complete(&mut jobs);
+    (jobs, rows)
+}
 
-    let unusable = unusable.into_iter().map(|(name, why)| ReplayRow::new(name, RowResult::NotReplayed, &why));
-    let skipped = skipped.into_iter().map(|(name, why)| ReplayRow::new(name, RowResult::Skipped, why));
-    (jobs, unusable.chain(skipped).collect())
+fn agent_row(job: &ReplayJob, result: &Result<ReplayedAction, String>) -> ReplayRow {
+    let mut row = ReplayRow::of_job(job, result);
+    let client = job.recorded.transcript.header.speaker.as_ref();
+    let is_other_client = client.is_some_and(|client| client.name != job.subject.agent.name());
+    if is_other_client && result.as_ref().is_ok_and(|it| matches!(it.verdict, ActionVerdict::Undecided(_))) {
+        row.reason = agents::with_advice(row.reason, client);
+    }
+    row
 }
 
 type RenderReplay = fn(&ReplayReport) -> Result<String, VerbError>;
@@ -171,16 +232,33 @@ fn report_files(args: &ReplayArgs) -> impl Iterator<Item = (&PathBuf, RenderRepl
 }
 
 /// Prints the result, and writes its files. One failure does not cost the other outputs.
-fn publish(report: &ReplayReport, args: &ReplayArgs) -> Result<ExitKind, VerbError> {
-    let pen = TermPainter::stdout(ColorChoice::default());
-    let text = without_commands(report::text::for_terminal(report, terminal::width(), pen));
-
-    let mut written = output::to_stdout(text.as_bytes());
+fn publish(
+    report: &ReplayReport,
+    results: &[Result<ReplayedAction, String>],
+    args: &ReplayArgs,
+) -> Result<ExitKind, VerbError> {
+    let mut written = print_verdict(report, args);
+    for printed in results.iter().flatten().filter_map(|replayed| replayed.output.as_ref()) {
+        written = written.and(output::to_stdout(&printed.stdout));
+        let _ = std::io::stderr().write_all(&printed.stderr);
+    }
     for (path, render) in report_files(args) {
         written = written.and(render(report).and_then(|text| output::to_file(path, text.as_bytes())));
     }
-    if report.has_failed_agent() {
+    if report.has_failed_agent() && args.command.is_empty() {
         crate::network::print_advice();
     }
     written.map(|()| report.exit())
+}
+
+/// Without a report or a folder, standard output belongs to the command, so that a script can read it.
+fn print_verdict(report: &ReplayReport, args: &ReplayArgs) -> Result<(), VerbError> {
+    let colors = ColorChoice::default();
+    let pen = if args.is_plain() { TermPainter::stderr(colors) } else { TermPainter::stdout(colors) };
+    let text = without_commands(report::text::for_terminal(report, terminal::width(), pen));
+    if args.is_plain() {
+        eprint!("{text}");
+        return Ok(());
+    }
+    output::to_stdout(text.as_bytes())
 }

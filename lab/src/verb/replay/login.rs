@@ -1,71 +1,179 @@
-//! Explains why a client could not log in to a replay. A replay accepts the lab's login, because the recorded
-//! one is masked.
+//! Chooses the login that a replay accepts from the user's command. The recorded password is masked, so it is never that.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::path::Path;
 
+use fencelab_devices::replay::ReplayLogin;
+use fencelab_devices::{Credentials, DeviceLogin};
+use fencelab_recorder::run::RecordedCommand;
+use fencelab_serve::KeyLogin;
+use fencelab_transcript::call::CallTemplate;
 use fencelab_transcript::redact::PLACEHOLDER;
-use fencelab_transcript::{EventKind, MessageBody, Side, TranscriptEvent};
+use fencelab_transcript::scan::{SHORTEST, SecretScan};
+use fencelab_transcript::{EventKind, MessageBody, Side, Transcript, TranscriptEvent};
+use fencelab_wire::Secret;
 
-use crate::credentials;
-use crate::protocol::{self, LoginStage};
+use crate::credentials::file::{self, LoginFileFormat};
+use crate::credentials::{self, LAB_PASSWORD, variable};
+use crate::exit::VerbError;
+use crate::verb::record::login::in_options;
 
-/// What the replay knows about the end of a login.
-#[derive(Clone, Copy)]
-pub(super) enum LoginEnd {
-    Refused,
-    /// The client has left before an answer was due.
-    Impatient,
-    Unknown,
+const LOGIN_FILE: LoginFileFormat = LoginFileFormat {
+    begin: &["user"],
+    keys: file::ALL_KEYS,
+    hint: "write lines user=…, password=…, community=…, privacy-password=… and kg=…",
+};
+
+/// The login of a replay for one command.
+pub(super) struct AcceptedLogin {
+    pub(super) credentials: Credentials,
+    pub(super) further: ReplayLogin,
+    /// Set if the recorded client has logged in with a key for SSH.
+    pub(super) key: Option<KeyLogin>,
+    /// The recorded users, and then the lab's.
+    pub(super) users: Vec<String>,
+    /// How a message names the password, which it shows only if that is the published one.
+    pub(super) password_name: String,
+    pub(super) secrets: SecretScan,
 }
 
-/// Explains why a client made no request, and how to fix that. `events` is its whole dialogue.
-pub(super) fn explain(events: &[TranscriptEvent], place: Option<&str>, end: LoginEnd) -> String {
-    if !events
-        .iter()
-        .any(|event| matches!(event.kind, EventKind::Say { from: Side::Agent, .. } | EventKind::Open(_)))
-    {
-        let Some(place) = place else {
-            return String::from(
-                "the command never ran a stand-in; write {stand-ins}/NAME in its arguments in place of the program's path",
-            );
+impl AcceptedLogin {
+    /// `given` is the login of `--credentials`. `is_usual` says whether the command was written for the real device.
+    pub(super) fn new(
+        transcript: &Transcript,
+        command: &RecordedCommand,
+        given: Option<&DeviceLogin>,
+        is_usual: bool,
+    ) -> Self {
+        let lab = credentials::lab();
+        let protocol = transcript.header.link.protocol.as_str();
+        let mut users = recorded_users(transcript);
+        let has_community = protocol == "snmp" && users.is_empty();
+        // The recorder masks a user that equals the password.
+        let is_user_secret = users.iter().any(|user| user.contains(PLACEHOLDER));
+        users.retain(|user| !user.contains(PLACEHOLDER));
+        let options = in_options(command);
+
+        // A command with placeholders was written for the lab's login, unless it names the real user.
+        let is_demanded = given.is_some() || variable(LAB_PASSWORD).is_some();
+        let keeps_login = is_usual || users.iter().any(|user| *user != lab.user && names_user(command, user));
+        let own = match given {
+            Some(given) => given.clone(),
+            None if is_usual => with_variables(options.clone(), protocol),
+            None if keeps_login => options.clone(),
+            None => DeviceLogin::default(),
         };
-        return format!(
-            "the command never connected to the replay at {place}; write {{host}} and {{port}} in its arguments in place of the \
-             device's address"
-        );
-    }
-    let lab = credentials::lab();
-    let mut users = events.iter().filter_map(user);
-    if let Some(user) = users.find(|user| !user.is_empty() && *user != lab.user) {
-        return format!("the client logged in as {user}; a replay expects {}", lab.user);
-    }
+        let password = own.get("community").filter(|_| has_community).or(own.get("password"));
+        let password = password.filter(|_| given.is_some() || !is_demanded);
 
-    let wrong = format!("the client's password or community is wrong; a replay expects {}", password());
-    let stages = events
-        .iter()
-        .filter_map(protocol::message)
-        .filter_map(|(protocol, value)| protocol.login_stage(value));
-    let when = match (end, stages.max()) {
-        (LoginEnd::Refused, _) => return wrong,
-        (LoginEnd::Impatient, _) => "while it waited for an answer to its login",
-        (_, Some(LoginStage::Begun)) => "at the start of its login",
-        (_, Some(LoginStage::Accepted)) => "after its login was accepted",
-        // A client can find out by itself that its password is wrong, and then leaves without a word.
-        _ => return format!("the recorded device is too slow (try --no-delays), or {wrong}"),
-    };
-    format!(
-        "the client gave up {when}; if the recorded device is too slow for it, raise its timeout or try --no-delays"
-    )
+        // Over HTTP, the user is masked together with the password.
+        let has_masked_user = users.is_empty() && ["http", "https", "redfish"].contains(&protocol);
+        let user = own.get("user").or(options.get("user"));
+        let user =
+            if is_user_secret && keeps_login { user.or(password) } else { user.filter(|_| has_masked_user) };
+        let user = user.filter(|_| variable("FENCELAB_USER").is_none());
+        let credentials = Credentials {
+            user: user.map_or(lab.user, str::to_owned),
+            password: password.map_or(lab.password, str::to_owned),
+            kg: own.get("kg").map(str::to_owned).or(lab.kg),
+        };
+        users.retain(|user| *user != credentials.user);
+        users.push(credentials.user.clone());
+
+        let has_key = (is_usual || command.words().contains(&"-i")) && has_used_key(transcript);
+        Self {
+            further: ReplayLogin {
+                takes_any_password: is_usual && !is_demanded,
+                privacy_password: own.get("privacy-password").map(Secret::from),
+            },
+            key: has_key.then(|| KeyLogin { key: None, password: credentials.password.clone() }),
+            password_name: name_password(given.is_some(), password.is_some(), &credentials),
+            secrets: collect_secrets(command, [&own, &options]),
+            credentials,
+            users,
+        }
+    }
 }
 
-/// Explains what is wrong with a login at a console.
-pub(super) fn explain_console(came: &str) -> String {
-    let lab = credentials::lab();
-    match came.trim_matches('`') {
-        // The replay never says what the other password was.
-        "another password" => format!("the client's password is wrong; a replay expects {}", password()),
-        user => format!("the client logged in as {user}; a replay expects {}", lab.user),
+/// Reads the first login of a credentials file.
+pub(super) fn read(path: &Path) -> Result<DeviceLogin, VerbError> {
+    let logins = file::read(path, &LOGIN_FILE)?;
+    let values = file::ALL_KEYS.iter().filter_map(|key| Some(((*key).to_owned(), logins.first()?.get(key)?)));
+    Ok(DeviceLogin(values.collect()))
+}
+
+/// Adds what the options lack from the variables of `record`, and from those of ipmitool.
+fn with_variables(mut login: DeviceLogin, protocol: &str) -> DeviceLogin {
+    let prefixes: &[&str] = match protocol {
+        "ipmi" => &["IPMITOOL", "IPMI", "FENCELAB_BMC", "BMC"],
+        "snmp" => &["FENCELAB_SNMP"],
+        _ => &["FENCELAB_CONSOLE"],
+    };
+    for key in DeviceLogin::SECRET_KEYS {
+        let suffix = key.to_uppercase().replace('-', "_");
+        if let Some(value) = prefixes.iter().find_map(|prefix| variable(&format!("{prefix}_{suffix}"))) {
+            login.0.entry(key.to_owned()).or_insert(value);
+        }
     }
+    if let Some(password) = only_password_variable() {
+        login.0.entry("password".to_owned()).or_insert(password);
+    }
+    login
+}
+
+/// Returns the value of the variables that are named like a password, if they agree.
+fn only_password_variable() -> Option<String> {
+    let names = std::env::vars_os().filter_map(|(name, _)| name.into_string().ok());
+    let names = names.filter(|name| ["PASS", "PASSWD", "PASSWORD"].iter().any(|end| name.ends_with(end)));
+    let mut values = BTreeSet::from_iter(
+        names.filter(|name| !name.ends_with("ASKPASS")).filter_map(|name| variable(&name)),
+    );
+    values.pop_first().filter(|_| values.is_empty())
+}
+
+fn name_password(is_from_file: bool, is_own: bool, credentials: &Credentials) -> String {
+    if is_own {
+        return format!("that of {}", if is_from_file { "--credentials" } else { "the command" });
+    }
+    match variable(LAB_PASSWORD) {
+        Some(_) => format!("that of {LAB_PASSWORD}"),
+        None => format!("`{}`, unless --credentials or {LAB_PASSWORD} gives another", credentials.password),
+    }
+}
+
+fn collect_secrets(command: &RecordedCommand, logins: [&DeviceLogin; 2]) -> SecretScan {
+    // Without a name around it, a short secret cannot be told from the number of a plug.
+    let others = command.secrets().into_iter().filter(|secret| secret.len() >= SHORTEST);
+    let own = logins.into_iter().flat_map(DeviceLogin::secrets).map(str::to_owned);
+    own.chain(others).fold(SecretScan::new(), |scan, secret| scan.with("password", secret))
+}
+
+fn names_user(command: &RecordedCommand, user: &str) -> bool {
+    let mut parts =
+        command.words().into_iter().chain(command.input().lines()).flat_map(|word| word.split(['=', '@']));
+    parts.any(|part| part == user || part.starts_with('-') && part.get(2..) == Some(user))
+}
+
+fn recorded_users(transcript: &Transcript) -> Vec<String> {
+    let opened = transcript.events.iter().filter_map(|event| match &event.kind {
+        EventKind::Open(details) => details.get("user")?.as_str().map(str::to_owned),
+        _ => None,
+    });
+    let typed = lines(&transcript.events).into_iter().filter_map(|line| {
+        let text = typed_text(transcript.events.get(line - Transcript::FIRST_EVENT_LINE)?)?;
+        Some(text.trim().to_owned()).filter(|text| !text.contains(PLACEHOLDER))
+    });
+    let called = CallTemplate::from_header(&transcript.header).and_then(|call| call.user);
+
+    let mut users = BTreeSet::from_iter(opened.chain(typed).chain(called));
+    users.retain(|user| !user.is_empty());
+    users.into_iter().collect()
+}
+
+fn has_used_key(transcript: &Transcript) -> bool {
+    transcript.events.iter().any(|event| {
+        matches!(&event.kind, EventKind::Open(details) if details.get("auth").is_some_and(|it| it == "publickey"))
+    })
 }
 
 /// Returns the numbers of the transcript's lines in which a client types its user and its masked password at
@@ -73,38 +181,20 @@ pub(super) fn explain_console(came: &str) -> String {
 pub(super) fn lines(events: &[TranscriptEvent]) -> BTreeSet<usize> {
     let mut lines = BTreeSet::new();
     let mut previous_lines = BTreeMap::new();
-    // The header is line 1.
-    for (line, event) in (2..).zip(events) {
-        let EventKind::Say { from: Side::Agent, body: MessageBody::Text(text) } = &event.kind else {
-            continue;
-        };
+    for (line, event) in (Transcript::FIRST_EVENT_LINE..).zip(events) {
+        let Some(text) = typed_text(event) else { continue };
         if text.starts_with(PLACEHOLDER) {
             lines.insert(line);
-            if let Some(user_line) = previous_lines.get(&event.session) {
-                lines.insert(*user_line);
-            }
+            lines.extend(previous_lines.get(&event.session));
         }
         previous_lines.insert(event.session, line);
     }
     lines
 }
 
-/// Describes the password that a replay expects. One that the user chose is named, never shown.
-fn password() -> String {
-    match credentials::variable(credentials::LAB_PASSWORD) {
-        Some(_) => format!("that of {}", credentials::LAB_PASSWORD),
-        None => format!("`{}`", credentials::lab().password),
-    }
-}
-
-/// Returns the user who logs in with this event.
-fn user(event: &TranscriptEvent) -> Option<String> {
+fn typed_text(event: &TranscriptEvent) -> Option<&str> {
     match &event.kind {
-        EventKind::Open(details) => details.get("user")?.as_str().map(String::from),
-        // A device that does not know the user opens no session.
-        EventKind::Say { from: Side::Agent, .. } => {
-            protocol::message(event).and_then(|(protocol, value)| protocol.user(value))
-        }
+        EventKind::Say { from: Side::Agent, body: MessageBody::Text(text) } => Some(text),
         _ => None,
     }
 }
@@ -114,44 +204,6 @@ mod tests {
     use std::time::Duration;
 
     use super::*;
-
-    #[test]
-    fn the_login_is_named_that_a_replay_expects() {
-        let open = |user: &str| {
-            let details = [("user".to_owned(), user.into()), ("error".to_owned(), "refused".into())];
-            [TranscriptEvent::open(Duration::ZERO, 1, details.into_iter().collect())]
-        };
-        assert_eq!(
-            explain(&open("admin"), None, LoginEnd::Refused),
-            "the client logged in as admin; a replay expects lab"
-        );
-        assert!(explain(&open("lab"), None, LoginEnd::Refused).ends_with("a replay expects `fencelab`"));
-        assert_eq!(explain_console("`admin`"), "the client logged in as admin; a replay expects lab");
-        assert!(
-            explain(&[], Some("127.0.0.1:7"), LoginEnd::Unknown)
-                .contains("never connected to the replay at 127.0.0.1:7")
-        );
-        assert!(explain(&[], None, LoginEnd::Unknown).contains("write {stand-ins}/NAME"));
-    }
-
-    #[test]
-    fn the_password_of_ipmi_is_suspected_only_if_the_login_ends_at_its_check() {
-        for (payloads, end, is_suspected) in [
-            ("open-session-request", LoginEnd::Unknown, false),
-            ("rakp-2", LoginEnd::Unknown, true),
-            ("rakp-2 rakp-3", LoginEnd::Impatient, false),
-            ("rakp-2 rakp-3 rakp-4", LoginEnd::Unknown, false),
-        ] {
-            let events = Vec::from_iter(payloads.split(' ').map(|payload| {
-                let value = serde_json::json!({"payload": payload, "data": "0000"});
-                let body = MessageBody::Object { protocol: "rmcp+".to_owned(), value };
-                let mut event = TranscriptEvent::say_text(Duration::ZERO, 1, Side::Agent, "");
-                event.kind = EventKind::Say { from: Side::Agent, body };
-                event
-            }));
-            assert_eq!(explain(&events, None, end).contains("password"), is_suspected, "{payloads}");
-        }
-    }
 
     #[test]
     fn the_lines_of_a_login_at_a_console_are_known() {

@@ -21,7 +21,7 @@ use crate::verb::suite_run::args::check_file;
 pub(super) struct FolderSpeedArgs {
     /// Replay to this agent, source tree or git revision of --agent too. The exit code is 1 if it was faster.
     #[arg(long, value_name = "OTHER", conflicts_with = "baseline")]
-    against: Option<String>,
+    pub(super) against: Option<String>,
     #[command(flatten)]
     pub(super) gate: SpeedArgs,
 }

@@ -45,8 +45,9 @@ fn a_console_is_replayed_and_another_action_is_reported_by_its_line() {
     let other = replay("off", &[]);
     let text = all_output(&other);
     assert_eq!(other.status.code(), Some(1), "{text}");
-    let line = text.lines().find(|line| line.contains("said `olOff 3`")).unwrap_or_else(|| panic!("{text}"));
-    assert!(line.starts_with(&format!("{}:", recording.display())) && !text.contains("fencelab\n"), "{line}");
+    let line = text.lines().find(|line| line.contains("got `olOff 3`")).unwrap_or_else(|| panic!("{text}"));
+    assert!(line.starts_with("  line ") && text.contains("differs: status.jsonl"), "{text}");
+    assert!(!text.contains("fencelab\n"), "{text}");
 }
 
 #[test]
@@ -145,9 +146,5 @@ fn a_command_of_ssh_gets_its_recorded_output_and_status() {
     let (same, other) = (replay("power off"), replay("power on"));
 
     assert_eq!(same.status.code(), Some(0), "{}", all_output(&same));
-    assert!(
-        all_output(&other).contains("said `power on`; recorded is `power off`"),
-        "{}",
-        all_output(&other)
-    );
+    assert!(all_output(&other).contains("expected `power off`, got `power on`"), "{}", all_output(&other));
 }

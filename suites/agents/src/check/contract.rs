@@ -64,7 +64,7 @@ pub(crate) fn check_contract(case: &Case, run: &AgentRun) -> Result<(), Contract
         Action::List | Action::ListStatus => check_list(case, run),
         Action::Metadata => check_metadata(run),
         Action::Manpage if run.stdout.trim().is_empty() => Err(ContractFlaw::NoManpage),
-        Action::Manpage | Action::Monitor | Action::ValidateAll => Ok(()),
+        Action::Manpage | Action::Monitor | Action::ValidateAll | Action::Call => Ok(()),
     }
 }
 

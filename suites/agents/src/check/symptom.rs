@@ -60,7 +60,7 @@ fn of_lie(property: Property, case: &Case, run: &AgentRun) -> Symptom {
     }
 
     match case.action {
-        Action::Metadata | Action::Manpage | Action::Diag => Symptom::MinorAction,
+        Action::Metadata | Action::Manpage | Action::Diag | Action::Call => Symptom::MinorAction,
         _ if property == Property::Validates => Symptom::AcceptsBadCall,
         _ if property == Property::ReachesDevice && !run.requests.is_empty() => Symptom::IgnoresOption,
         Action::Monitor => Symptom::FalseHealth,

@@ -141,7 +141,7 @@ pub(crate) fn endpoint_security(details: ConnectionDetails, account: &Account) -
         Some(CertificateKind::Expired) => ServerCertificate::Expired,
     };
     let key_login =
-        details.key.map(|_| KeyLogin { key: ClientKey::Account, password: account.password.clone() });
+        details.key.map(|_| KeyLogin { key: Some(ClientKey::Account), password: account.password.clone() });
     EndpointSecurity { certificate, key_login, ..EndpointSecurity::default() }
 }
 

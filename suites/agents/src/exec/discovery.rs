@@ -219,6 +219,20 @@ impl AgentUnderTest {
         Self::load_with(Agent::Builtin(name.to_owned()), run, &AgentVariables::default(), false, None)
     }
 
+    /// Stands for the program of the user's own command, which is not asked for metadata.
+    pub(crate) fn of_command(program: &str) -> Self {
+        AgentUnderTest {
+            agent: Agent::External(program.into()),
+            metadata: AgentMetadata::default(),
+            run: fencelab_agents::run,
+            environment: AgentVariables::default(),
+            library: Vec::new(),
+            fingerprint: AgentFingerprint::default(),
+            earlier: None,
+            lines: None,
+        }
+    }
+
     fn load_with(
         agent: Agent,
         run: AgentFn,

@@ -88,6 +88,11 @@ impl ProcessEnvironment {
         ProcessEnvironment { derives_runs: false, ..self }
     }
 
+    /// Returns why everything runs in real time, if it does.
+    pub(crate) fn reason_for_real_time(&self) -> Option<&str> {
+        self.library.as_ref().err().map(String::as_str)
+    }
+
     /// Returns the clock for a case. A virtual one begins at `now`.
     pub(super) fn start_clock(&self, is_virtual: bool, now: Duration) -> io::Result<CaseClock> {
         match &self.library {

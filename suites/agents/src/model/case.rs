@@ -33,6 +33,9 @@ pub enum Action {
     Diag,
     Enable,
     Disable,
+    /// Whatever a client does that is no fence agent. It is not in the contract, and promises nothing about a plug.
+    #[serde(skip_deserializing)]
+    Call,
 }
 
 impl Action {
@@ -69,6 +72,7 @@ impl Action {
             Action::Diag => "diag",
             Action::Enable => "enable",
             Action::Disable => "disable",
+            Action::Call => "call",
         }
     }
 

@@ -132,7 +132,7 @@ impl TimeLimits {
         let attempts = 1.0 + self.seconds("retry_on");
         let seconds = match action {
             Action::Metadata | Action::Manpage | Action::ValidateAll => 0.0,
-            Action::Status => query,
+            Action::Status | Action::Call => query,
             Action::Monitor | Action::List | Action::ListStatus => query.max(self.list * one_exchange),
             Action::Off | Action::Disable => self.seconds("delay") + query + switching,
             Action::On | Action::Enable => query + attempts * switching,

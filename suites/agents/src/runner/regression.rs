@@ -10,6 +10,7 @@
 
 mod actions;
 mod call;
+mod command;
 mod evidence;
 mod job;
 mod loader;

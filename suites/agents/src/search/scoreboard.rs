@@ -170,6 +170,7 @@ impl Scoreboard {
             Action::Monitor
             | Action::List
             | Action::Diag
+            | Action::Call
             | Action::Metadata
             | Action::Manpage
             | Action::ValidateAll => Property::Bounded,

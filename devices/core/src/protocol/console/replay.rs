@@ -20,6 +20,8 @@ use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::time::Duration;
 
+use fencelab_transcript::redact::PLACEHOLDER;
+
 use self::script::{ConsoleRecording, ConsoleScript, ReplayKey};
 use self::steps::{ConsoleStep, steps};
 use self::talk::{KeyComparison, ReplayConnection, quoted};
@@ -44,6 +46,7 @@ pub(crate) struct ConsolePlayer {
     script: ConsoleScript,
     carrier: ConsoleCarrier,
     credentials: Credentials,
+    takes_any_password: bool,
     steps: Vec<ConsoleStep>,
     /// The number of connections so far.
     connection_count: u32,
@@ -196,8 +199,10 @@ impl Face for ConsolePlayer {
         // A recorded user or the lab's, with the lab's password.
         let recorded = self.script.sessions.iter().filter_map(|session| session.user.as_deref());
         let mut users = recorded.chain([self.credentials.user.as_str()]);
-        self.prompts_for_login()
-            || (users.any(|name| name == user) && password == Some(self.credentials.password.as_str()))
+        let is_right = password.is_some_and(|it| self.takes_any_password || it == self.credentials.password);
+        // A user is masked if it equals the password.
+        let is_user = |name| name == user || self.takes_any_password && name == PLACEHOLDER;
+        self.prompts_for_login() || (users.any(is_user) && is_right)
     }
 
     fn awaits_secret(&self, peer: SocketAddr) -> bool {
@@ -228,6 +233,7 @@ impl ConsolePlayer {
             carrier: ConsoleCarrier::from_protocol(&transcript.header.link.protocol)
                 .unwrap_or(ConsoleCarrier::Telnet),
             credentials: credentials.clone(),
+            takes_any_password: source.login.takes_any_password,
             connection_count: 0,
             connections: BTreeMap::new(),
             playback: Playback::new(timeline(source)),
@@ -372,6 +378,7 @@ impl ConsolePlayer {
             self.script.keys,
             self.negotiates(),
         );
+        connection.takes_any_password = self.takes_any_password;
         let mut replies = vec![FaceReply::new(connection.end.open(), Duration::ZERO, RequestKind::Session)];
         replies.retain(|reply| !reply.bytes.is_empty());
         // The transport has let the client in at once, so the greeting waits for the time of the login.

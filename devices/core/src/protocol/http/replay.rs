@@ -63,6 +63,7 @@ fn timeline(source: ReplaySource<'_>) -> Timeline {
 struct HttpPlayer {
     script: HttpScript,
     credentials: Credentials,
+    takes_any_password: bool,
     /// Masks the password of the lab, as the recorder has masked that of the device.
     masker: SecretMasker,
     playback: Playback,
@@ -97,6 +98,7 @@ impl HttpHandler for HttpPlayer {
         };
         let exchange = &self.script.exchanges[index];
         if !exchange.is_refused()
+            && !self.takes_any_password
             && !is_let_in(request, &script::content(request), &exchange.content(), &self.credentials)
         {
             let expected = Some((exchange.line, "the lab's login".to_owned()));
@@ -143,6 +145,7 @@ impl HttpPlayer {
             masker,
             script: HttpScript::from_transcript(transcript),
             credentials: credentials.clone(),
+            takes_any_password: source.login.takes_any_password,
             playback: Playback::new(timeline(source)),
             is_tls: transcript.header.link.transport == FaceTransport::Tls.name(),
         }

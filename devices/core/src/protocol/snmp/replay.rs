@@ -39,6 +39,7 @@ const ANSWER_BYTES_MAX: usize = 65_507;
 pub(crate) struct SnmpPlayer {
     script: SnmpScript,
     agent: Agent,
+    takes_any_community: bool,
     /// The id of the last request, and the exchange that has answered it.
     last: Option<(i32, usize)>,
     playback: Playback,
@@ -85,9 +86,11 @@ impl RequestHandler for SnmpPlayer {
     type Request = (SnmpDatagram, Option<Version>);
 
     fn decode(&self, input: IncomingBytes<'_>) -> DecodedRequest<Self::Request> {
-        let version = Message::parse(input.bytes).ok().map(|message| message.version());
+        let message = Message::parse(input.bytes).ok();
+        let version = message.as_ref().map(Message::version);
         let other_version = version.filter(|version| !self.agent.config().versions.contains(version));
-        let datagram = decode_datagram(&self.agent, input);
+        let adapted = message.and_then(|message| self.agent_for_community(message));
+        let datagram = decode_datagram(adapted.as_ref().unwrap_or(&self.agent), input);
         // A recording does not say which objects report power, so any read may.
         let op = if let AgentOutcome::Request(request) = &datagram.received {
             op(&request.pdu)
@@ -133,7 +136,8 @@ impl SnmpPlayer {
         let user = |name: &str, auth: Option<AuthProtocol>, privacy: Option<PrivProtocol>| {
             let auth = auth.unwrap_or(AuthProtocol::Sha1);
             let privacy = privacy.unwrap_or(PrivProtocol::Aes128);
-            User::new(name, Some((auth, password())), Some((privacy, password())))
+            let privacy_password = source.login.privacy_password.clone().unwrap_or_else(password);
+            User::new(name, Some((auth, password())), Some((privacy, privacy_password)))
         };
         let mut users: Vec<User> = script
             .users
@@ -161,7 +165,16 @@ impl SnmpPlayer {
         }
         let config = Config { versions, communities, users, engine_id, max_size: ANSWER_BYTES_MAX };
         let agent = Agent::new(Arc::new(config));
-        Self { script, agent, last: None, playback: Playback::new(timeline(source)) }
+        let takes_any_community = source.login.takes_any_password;
+        Self { script, agent, takes_any_community, last: None, playback: Playback::new(timeline(source)) }
+    }
+
+    /// Returns an agent that knows the community of a message, if that is a new one and any is accepted.
+    fn agent_for_community(&self, message: Message) -> Option<Agent> {
+        let Message::Community { community, .. } = message else { return None };
+        let config = self.agent.config();
+        (self.takes_any_community && !config.communities.contains(&community))
+            .then(|| Agent::new(Arc::new(Config { communities: vec![community], ..config.clone() })))
     }
 
     /// Notes another version once. It gets no answer, so the client will try again.

@@ -176,7 +176,7 @@ fn has_worked(case: &Case, run: &AgentRun, is_undisturbed: bool) -> bool {
         Action::Monitor | Action::List | Action::ListStatus | Action::Diag => {
             is_undisturbed && run.made_contact
         }
-        Action::Metadata | Action::Manpage | Action::ValidateAll => case.details.is_empty(),
+        Action::Metadata | Action::Manpage | Action::ValidateAll | Action::Call => case.details.is_empty(),
     };
     // A reset leaves the plug on, so the contract does not count it. For a cluster it has worked.
     let has_reset =

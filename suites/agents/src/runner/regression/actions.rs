@@ -54,6 +54,8 @@ pub struct RecordedAction {
     power: Power,
     /// The recorded exit code.
     pub exit: i32,
+    /// Whether that was recorded. A whole transcript, as a command of the user gets it, may lack it.
+    pub has_exit: bool,
     /// The state in which it left its plug, as recorded.
     pub(crate) after: Option<Power>,
     /// Options that the recorded session shows.
@@ -70,6 +72,43 @@ impl RecordedAction {
         marked_actions(file, transcript, &*protocol::for_device(spec), &|events| {
             spec.claims(events).first()?.power
         })
+    }
+
+    /// Returns all that a transcript holds as one action, whatever its marks are.
+    pub(super) fn whole(file: &str, transcript: &Transcript, spec: &DeviceSpec) -> Self {
+        let marked = transcript.actions();
+        let only = marked.first().filter(|_| marked.len() == 1);
+        let known = Self::all_in(file, transcript, spec).pop().filter(|action| {
+            only.is_some() && count_messages(&action.transcript) == count_messages(transcript)
+        });
+        let exit = only.and_then(MarkedAction::exit);
+        known.unwrap_or_else(|| Self {
+            file: file.to_owned(),
+            number: 1,
+            label: file.to_owned(),
+            offset: 0,
+            action: Action::Call,
+            plug: only.and_then(MarkedAction::plug).map(str::to_owned),
+            power: Power::On,
+            exit: exit.unwrap_or_default(),
+            has_exit: exit.is_some(),
+            after: None,
+            options: Vec::new(),
+            transcript: transcript.clone(),
+            others: Vec::new(),
+        })
+    }
+
+    /// Returns the case that repeats it at `stage`, without any options.
+    pub(super) fn plain_case(&self, stage: &DeviceSpec, subject: &AgentUnderTest) -> Case {
+        let plug = self.plug.clone().or_else(|| stage.plant.plugs.first().map(|(name, _)| name.clone()));
+        Case::healthy(
+            &stage.id,
+            &subject.agent.to_string(),
+            self.action,
+            &plug.unwrap_or_default(),
+            self.power,
+        )
     }
 
     /// Fills in the plug of a list or a monitor whose call has one, because its marks do not say which.
@@ -100,7 +139,7 @@ impl RecordedAction {
     }
 
     pub(crate) fn has_worked(&self) -> bool {
-        self.exit == 0 || (self.action, self.exit) == (Action::Status, 2)
+        self.exit == 0 && self.action != Action::Call || (self.action, self.exit) == (Action::Status, 2)
     }
 
     /// Returns whether another action is of the same agent, device and plug, and lies in the same folder.
@@ -113,6 +152,7 @@ impl RecordedAction {
             && own_header.device == other_header.device
             && own_header.link.protocol == other_header.link.protocol
             && !self.is_for_all_plugs()
+            && self.action != Action::Call
             && (self.plug == other.plug || other.is_for_all_plugs())
     }
 
@@ -144,6 +184,14 @@ impl RecordedAction {
     pub fn took(&self) -> Duration {
         self.transcript.events.last().map_or(Duration::ZERO, |event| event.at)
     }
+}
+
+fn count_messages(transcript: &Transcript) -> usize {
+    transcript
+        .events
+        .iter()
+        .filter(|event| matches!(event.kind, EventKind::Say { .. } | EventKind::Open(_)))
+        .count()
 }
 
 /// Returns the recorded actions of this agent on this device, or why there are none.
@@ -199,10 +247,8 @@ pub(crate) fn recorded_case(
     episode: &RecordedAction,
 ) -> Case {
     let protocol = protocol::for_device(spec);
-    let plug = episode.plug.clone().or_else(|| stage_spec.plant.plugs.first().map(|(name, _)| name.clone()));
-    let label = subject.agent.to_string();
-    let mut case = Case::healthy(&spec.id, &label, episode.action, &plug.unwrap_or_default(), episode.power);
-    case.seed = plan.seed;
+    let mut case =
+        Case { device: spec.id.clone(), seed: plan.seed, ..episode.plain_case(stage_spec, subject) };
     case.options = protocol.options(&subject.metadata);
     let recorded = CallTemplate::from_header(&episode.transcript.header);
     let named = recorded.as_ref().and_then(|recorded| subject.metadata.printed().name_options(recorded));
@@ -287,6 +333,7 @@ fn parse_marked_action(
         power,
         after: marked.power_after().map(Power::from),
         exit: marked.exit()?,
+        has_exit: true,
         options,
         transcript,
         others: Vec::new(),

@@ -9,6 +9,7 @@ use fencelab_transcript::Transcript;
 
 use super::actions::{RecordedAction, recorded_case};
 use super::call::OwnCall;
+use crate::exec::client::ClientCommand;
 use crate::exec::discovery::AgentUnderTest;
 use crate::exec::loopback::ProcessEnvironment;
 use crate::model::call_detail::{CallDetail, KeyKind};
@@ -26,6 +27,8 @@ pub struct ReplayJob {
     pub subject: Arc<AgentUnderTest>,
     /// The action.
     pub recorded: RecordedAction,
+    /// The user's own command, if that takes the place of a call of the agent.
+    pub command: Option<Arc<dyn ClientCommand>>,
 }
 
 /// What a replay does differently from the recording.
@@ -79,6 +82,7 @@ impl ReplayJob {
             device: with_recorded_endpoint(device, &recorded.transcript),
             subject: Arc::clone(subject),
             recorded,
+            command: None,
         }
     }
 
@@ -159,7 +163,7 @@ impl ReplayJob {
         Ok((case, played))
     }
 
-    fn replay_device(&self) -> Result<Arc<DeviceSpec>, String> {
+    pub(super) fn replay_device(&self) -> Result<Arc<DeviceSpec>, String> {
         let replay = DeviceSpec::from_recordings(self.recorded.transcript.clone(), &self.recorded.others);
         let mut replay = Arc::unwrap_or_clone(replay.map_err(|error| error.to_string())?);
         replay.sandbox.clone_from(&self.device.sandbox);

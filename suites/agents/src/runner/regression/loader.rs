@@ -139,7 +139,7 @@ fn suits_call(device: &DeviceSpec, transcript: &Transcript) -> bool {
 }
 
 /// Returns a device whose agent is called and confined as it was for a recording.
-fn device_of_header(transcript: &Transcript) -> Result<Arc<DeviceSpec>, String> {
+pub(super) fn device_of_header(transcript: &Transcript) -> Result<Arc<DeviceSpec>, String> {
     let device = DeviceSpec::from_transcript(transcript.clone()).map_err(|error| error.to_string())?;
     let mut device = Arc::unwrap_or_clone(device);
     device.provenance.call = CallTemplate::from_header(&transcript.header);

@@ -1,4 +1,4 @@
-//! Replays transcripts to agents outside of a suite, as `fencelab replay FOLDER` does.
+//! Replays transcripts to agents and to the user's commands outside of a suite, as `fencelab replay` does.
 
 use std::io;
 use std::sync::OnceLock;
@@ -12,6 +12,7 @@ pub use super::loader::JobLoader;
 pub use super::pace::MissingTime;
 pub use super::plug::PlugVerdict;
 pub use super::verdict::ActionVerdict;
+pub use crate::exec::client::{ClientCommand, ClientOutput, ClientSettings, PreparedClient};
 use crate::exec::loopback::ProcessEnvironment;
 use crate::exec::parallel::run_queues;
 use crate::model::case::Case;
@@ -36,6 +37,8 @@ pub struct ReplayedAction {
     pub run: AgentRun,
     /// The clock on which it ran.
     pub clock: RunClock,
+    /// What a command of the user has written.
+    pub output: Option<ClientOutput>,
 }
 
 /// The resources that the replays of a run share.
@@ -66,6 +69,9 @@ impl<'a> Replayer<'a> {
     /// # Errors
     /// The agent could not be run.
     pub fn replay(&self, job: &ReplayJob, settings: &ReplaySettings) -> Result<ReplayedAction, String> {
+        if let Some(client) = &job.command {
+            return super::command::replay(job, &**client, (&self.processes, &self.plan.stop), settings);
+        }
         let (case, played) = job.play(self.plan, Some(&self.processes), Counterpart::Replay, settings)?;
 
         // A tool that this machine lacks is no fault of the agent.
@@ -89,7 +95,15 @@ impl<'a> Replayer<'a> {
         let verdict = verdict.require_evidence(&played.run);
         let is_comparable = verdict == ActionVerdict::AsRecorded && settings.slowdown == 1.0;
         let missing_time = MissingTime::find(self.plan, job, played.run.took()).filter(|_| is_comparable);
-        Ok(ReplayedAction { verdict, plug, missing_time, case, run: played.run, clock: played.clock })
+        Ok(ReplayedAction {
+            verdict,
+            plug,
+            missing_time,
+            case,
+            run: played.run,
+            clock: played.clock,
+            output: None,
+        })
     }
 
     /// Replays the actions in parallel, and returns a result for each, in their order.

@@ -33,6 +33,17 @@ impl ActionVerdict {
         }
     }
 
+    /// Adapts the verdict to a command of the user, which has to stay within the recording.
+    pub(super) fn for_command(self, recorded: &RecordedAction, run: &AgentRun) -> Self {
+        let Self::Undecided(why) = self else { return self };
+        // The recording of a refused login has no request to miss.
+        let has_no_requests = recorded.timeline().is_some_and(|timeline| timeline.is_empty());
+        if has_no_requests && run.made_contact && !has_left_recording(run) {
+            return Self::AsRecorded;
+        }
+        Self::Differs(why)
+    }
+
     /// Withdraws a pass if the agent has reported success unchecked, and sooner than the recording shows it to be true.
     /// The plug of the replay then follows at once, but the real one may not have.
     pub(super) fn require_evidence(self, run: &AgentRun) -> Self {
@@ -60,7 +71,7 @@ impl ActionVerdict {
         match (outcome.cause(), other_exit) {
             (_, Some(exit)) => Self::Differs(exit),
             (Some(cause), None) if !cause.kind.is_finding() => Self::Undecided(format!(
-                "{}; the recording cannot show what follows, so correct the agent's options or record again",
+                "{}; the recording cannot show what follows, so correct the client's options or record again",
                 describe(recorded, cause)
             )),
             (Some(cause), None) => {
@@ -99,6 +110,9 @@ fn has_left_recording(run: &AgentRun) -> bool {
 }
 
 fn other_exit(recorded: &RecordedAction, run: &AgentRun) -> Option<String> {
+    if !recorded.has_exit {
+        return (run.exit == AgentExit::Killed).then(|| run.exit.to_string());
+    }
     (run.exit != AgentExit::Code(recorded.exit)).then(|| {
         format!("{} instead of the recorded exit {}{}", run.exit, recorded.exit, quote_last_message(run))
     })

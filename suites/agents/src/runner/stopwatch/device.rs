@@ -95,6 +95,7 @@ impl TimedAction for DeviceAction<'_> {
             has_lied: find_lie(&case, &played.run).is_some(),
             missing_time: None,
             has_recorded_call: false,
+            is_user_command: false,
             boot: spec.plant.timing.boot,
             clock: played.clock,
             run: played.run,

@@ -36,6 +36,8 @@ pub struct Trial {
     pub clock: RunClock,
     /// Whether the agent got the call of a transcript, and no inferred one.
     pub has_recorded_call: bool,
+    /// Whether it ran a command of the user, whose programs are not counted.
+    pub is_user_command: bool,
     pub(super) case: Case,
     pub(super) run: AgentRun,
     /// Whether the exit code is that of a run that has worked.
@@ -129,6 +131,7 @@ impl TimedAction for TranscriptAction<'_> {
             has_lied: replayed.plug.new_lie().is_some(),
             missing_time: replayed.missing_time,
             has_recorded_call: self.job.has_own_call() && !settings.infers_options,
+            is_user_command: self.job.command.is_some(),
             boot: Duration::ZERO,
             clock: replayed.clock,
             case: replayed.case,

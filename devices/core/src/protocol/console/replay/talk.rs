@@ -26,6 +26,7 @@ pub(super) struct ReplayConnection {
     secret_from: Option<usize>,
     /// Whether the client is sending the lab's user name instead of the recorded one.
     is_other_name: bool,
+    pub(super) takes_any_password: bool,
     pub(super) end: StreamEnd,
     /// Set if the input has deviated. It is the time until which the rest of the line may arrive.
     pub(super) deviation_deadline: Option<Duration>,
@@ -56,6 +57,7 @@ impl ReplayConnection {
             typed: Vec::new(),
             secret_from: None,
             is_other_name: false,
+            takes_any_password: false,
             end: StreamEnd::new(negotiates),
             deviation_deadline: None,
             has_sent_goodbye: false,
@@ -121,8 +123,9 @@ impl ReplayConnection {
                 // Only the secret that the device has accepted must be the lab's password. Any other may be
                 // anything.
                 let secret = self.typed.get(from..).unwrap_or_default();
-                let is_right =
-                    session.accepted_secret() != Some(self.at) || secret == login.password.as_bytes();
+                let is_right = self.takes_any_password
+                    || session.accepted_secret() != Some(self.at)
+                    || secret == login.password.as_bytes();
                 if is_right {
                     // This passes the secret and the key that has ended it.
                     self.at += 2;

@@ -1,0 +1,246 @@
+//! Makes the jobs for the command after `--`: it chooses the transcripts that are meant, and fills in their actions and
+//! plugs.
+
+use std::sync::Arc;
+
+use fencelab_devices::{DeviceLogin, ReplayFace};
+use fencelab_recorder::run::{CommandInput, RecordedCommand};
+use fencelab_suites::replay::{ActionVerdict, JobLoader, ReplayJob, ReplayedAction};
+use fencelab_transcript::Transcript;
+use fencelab_transcript::actions::MarkedAction;
+
+use super::ReplayArgs;
+use super::client::{CommandText, TranscriptClient};
+use super::files::FoundTranscript;
+use super::login::{self, AcceptedLogin};
+use super::route::ClientRoute;
+use crate::exit::{ExitKind, VerbError};
+use crate::report::replay::{ReplayRow, RowResult};
+use crate::verb::record::usual_command;
+
+const ACTION: &str = "{action}";
+const PLUG: &str = "{plug}";
+
+/// The user's command, with its jobs.
+pub(super) struct UserCommand<'a> {
+    args: &'a ReplayArgs,
+    command: RecordedCommand,
+    input: Option<Vec<u8>>,
+    /// The login of `--credentials`.
+    given_login: Option<DeviceLogin>,
+    /// The client of each job.
+    clients: Vec<Arc<TranscriptClient>>,
+}
+
+impl<'a> UserCommand<'a> {
+    pub(super) fn new(args: &'a ReplayArgs) -> Result<Self, VerbError> {
+        let given_login = args.credentials.as_deref().map(login::read).transpose()?;
+        let input = match CommandInput::peek() {
+            CommandInput::Complete(bytes) => Some(bytes),
+            CommandInput::Open => None,
+        };
+        Ok(Self {
+            args,
+            command: RecordedCommand::new(&args.command),
+            input,
+            given_login,
+            clients: Vec::new(),
+        })
+    }
+
+    /// Returns a job for each transcript that the command is meant for, and a row for the others.
+    pub(super) fn load_jobs(&mut self, transcripts: &[FoundTranscript]) -> (Vec<ReplayJob>, Vec<ReplayRow>) {
+        let (mut jobs, mut clients, mut rows) = (Vec::new(), Vec::new(), Vec::new());
+        for (found, other) in transcripts.iter().zip(self.reasons_to_skip(transcripts)) {
+            match (self.job(found), other) {
+                (Ok((job, client)), other) => {
+                    jobs.push(job);
+                    clients.push((client, other));
+                }
+                (Err(_), Some(why)) => rows.push(ReplayRow::new(found.name.clone(), RowResult::Skipped, why)),
+                (Err((result, why)), None) => rows.push(ReplayRow::new(found.name.clone(), result, &why)),
+            }
+        }
+        // The skipped transcripts still show which requests switch.
+        JobLoader::complete(&mut jobs);
+
+        let mut chosen = Vec::new();
+        for (job, (client, other)) in jobs.into_iter().zip(clients) {
+            if let Some(why) = other {
+                rows.push(ReplayRow::new(job.recorded.name(), RowResult::Skipped, why));
+            } else {
+                chosen.push(job);
+                self.clients.push(client);
+            }
+        }
+        (chosen, rows)
+    }
+
+    /// Returns the rows of the jobs, or the error of a command that could not be run.
+    pub(super) fn rows(
+        &self,
+        jobs: &[ReplayJob],
+        results: &[Result<ReplayedAction, String>],
+    ) -> Result<Vec<ReplayRow>, VerbError> {
+        let has_passed = results.iter().flatten().any(|it| it.verdict == ActionVerdict::AsRecorded);
+        let is_fixed = !self.command.has_placeholder(ACTION) && !self.command.has_placeholder(PLUG);
+
+        let mut rows = Vec::new();
+        for ((job, result), client) in jobs.iter().zip(results).zip(&self.clients) {
+            let replayed = result.as_ref().map_err(|why| client.failure(why))?;
+            let mut row = ReplayRow::of_job(job, result);
+            client.explain(&mut row, replayed);
+            if has_passed && is_fixed && matches!(replayed.verdict, ActionVerdict::Differs(_)) {
+                let advice = "another transcript fits the command; if this one is of another command, name a single file";
+                row.notes.push(advice.to_owned());
+            }
+            rows.push(row);
+        }
+        Ok(rows)
+    }
+
+    /// Returns for each transcript why it is of another command. Nothing is skipped for a reason that applies to all, so a
+    /// changed command is still compared.
+    fn reasons_to_skip(&self, transcripts: &[FoundTranscript]) -> Vec<Option<&'static str>> {
+        let mut reasons = vec![None; transcripts.len()];
+        for feature in [CommandFeature::Client, CommandFeature::Action, CommandFeature::Plug] {
+            let matches =
+                Vec::from_iter(transcripts.iter().map(|found| self.compare(feature, &found.transcript)));
+            if !reasons.iter().zip(&matches).any(|(reason, it)| reason.is_none() && *it == Some(true)) {
+                continue;
+            }
+            for (reason, _) in reasons.iter_mut().zip(matches).filter(|(_, it)| *it == Some(false)) {
+                reason.get_or_insert(feature.reason());
+            }
+        }
+        reasons
+    }
+
+    /// Returns whether the command and a transcript agree in this, or `None` if one of them does not say.
+    fn compare(&self, feature: CommandFeature, transcript: &Transcript) -> Option<bool> {
+        let intent = self.command.intent();
+        match feature {
+            CommandFeature::Client => {
+                let recorded = file_name(&transcript.header.speaker.as_ref()?.name);
+                let words = self.args.command.iter().map(String::as_str).chain(self.command.words());
+                Some(words.map(file_name).any(|word| word == recorded))
+            }
+            CommandFeature::Action if self.command.has_placeholder(ACTION) => None,
+            CommandFeature::Action => Some(intent.action.as_deref()? == only_action(transcript)?.name()?),
+            CommandFeature::Plug if self.command.has_placeholder(PLUG) => None,
+            CommandFeature::Plug => Some(intent.plug.as_deref()? == only_action(transcript)?.plug()?),
+        }
+    }
+
+    fn job(
+        &self,
+        found: &FoundTranscript,
+    ) -> Result<(ReplayJob, Arc<TranscriptClient>), (RowResult, String)> {
+        let FoundTranscript { name, transcript, .. } = found;
+        let link = &transcript.header.link;
+        let face = ReplayFace::new(transcript.clone(), &[]).ok_or_else(|| {
+            (RowResult::NotReplayed, format!("a transcript of `{}` cannot be replayed", link.protocol))
+        })?;
+        let route = ClientRoute::choose(self.args, &self.command, link, &face);
+
+        let mut text = self.text_for(transcript).map_err(|why| (RowResult::NotReplayed, why))?;
+        if let ClientRoute::SerialPort(port) = &route {
+            lead_to_terminal(&mut text.words, port.as_deref()).map_err(|why| (RowResult::Differs, why))?;
+        } else if link.protocol == "ssh" && route.is_usual() {
+            usual_command::accept_host_key(&mut text.words);
+        }
+
+        let login =
+            AcceptedLogin::new(transcript, &self.command, self.given_login.as_ref(), route.is_usual());
+        let is_recorded = self.compare(CommandFeature::Client, transcript) == Some(true);
+        let client = Arc::new(TranscriptClient::new(
+            (name, transcript),
+            text,
+            (Arc::new(face), route),
+            login,
+            is_recorded,
+        ));
+        let job = ReplayJob::of_command(name, transcript, client.clone());
+        Ok((job.map_err(|why| (RowResult::NotReplayed, why))?, client))
+    }
+
+    /// Returns the command with the action and the plug of a transcript.
+    fn text_for(&self, transcript: &Transcript) -> Result<CommandText, String> {
+        let has_piped_options = !self.command.input().is_empty();
+        let mut words = self.args.command.clone();
+        let mut options = self.command.input().to_owned();
+
+        let action = only_action(transcript);
+        let values = [(ACTION, action.and_then(|it| it.name())), (PLUG, action.and_then(|it| it.plug()))];
+        for (placeholder, value) in values.into_iter().filter(|(it, _)| self.command.has_placeholder(it)) {
+            let value = value.filter(|value| is_plain_name(value)).ok_or_else(|| {
+                format!("its marks have no single, plain value for {placeholder}; mark it with `fencelab import`, or --exclude it")
+            })?;
+            for text in words.iter_mut().skip(1).chain([&mut options]) {
+                *text = text.replace(placeholder, value);
+            }
+        }
+        let input = if has_piped_options { Some(options.into_bytes()) } else { self.input.clone() };
+        Ok(CommandText { words, input, has_piped_options })
+    }
+}
+
+/// Something by which the transcripts of different commands are told apart.
+#[derive(Clone, Copy)]
+enum CommandFeature {
+    Client,
+    Action,
+    Plug,
+}
+
+impl CommandFeature {
+    fn reason(self) -> &'static str {
+        match self {
+            Self::Client => "it is of another client than the command",
+            Self::Action => {
+                "it is of another action; with {action} in the command, each transcript is replayed"
+            }
+            Self::Plug => "it is of another plug; with {plug} in the command, each transcript is replayed",
+        }
+    }
+}
+
+/// Reads the one transcript that the user has named. What is wrong with it is an error, and no row of a report.
+pub(super) fn read_file(args: &ReplayArgs) -> Result<FoundTranscript, VerbError> {
+    let transcript = super::files::read_one(&args.file)?;
+    if let Err(error) = fencelab_devices::DeviceSpec::from_transcript(transcript.clone()) {
+        return Err(VerbError::new(ExitKind::Input, error.to_string()));
+    }
+    Ok(FoundTranscript {
+        name: file_name(&args.file.display().to_string()).to_owned(),
+        transcript,
+        device: None,
+    })
+}
+
+/// Replaces the recorded serial port. A command without it is not started, because it might open a real one.
+fn lead_to_terminal(words: &mut [String], port: Option<&str>) -> Result<(), String> {
+    usual_command::replace_serial_port(words, port.unwrap_or_default());
+    if words.iter().any(|word| word.contains("{path}")) {
+        return Ok(());
+    }
+    let port = port.map(|port| format!(" {port}")).unwrap_or_default();
+    Err(format!(
+        "the command was not started, because it does not name the recorded port{port}; write {{path}} in its place"
+    ))
+}
+
+fn only_action(transcript: &Transcript) -> Option<MarkedAction<'_>> {
+    let actions = transcript.actions();
+    actions.first().copied().filter(|_| actions.len() == 1)
+}
+
+/// A transcript may be a stranger's, and its words may end up in the script of a shell or be taken for an option.
+fn is_plain_name(value: &str) -> bool {
+    value.starts_with(|letter: char| letter.is_ascii_alphanumeric())
+        && value.chars().all(|letter| letter.is_ascii_alphanumeric() || "._:-".contains(letter))
+}
+
+fn file_name(path: &str) -> &str {
+    path.rsplit('/').next().unwrap_or(path)
+}

@@ -1,0 +1,95 @@
+//! Decides how the user's command reaches a replay: by placeholders, or by the address of the real device.
+
+use std::net::{IpAddr, Ipv4Addr, SocketAddr};
+
+use fencelab_devices::spec::{FaceSpec, FaceTransport};
+use fencelab_learn::sandbox::{FIXED_HOST, FIXED_PATH, is_host_name};
+use fencelab_recorder::run::RecordedCommand;
+use fencelab_transcript::LinkInfo;
+
+use super::ReplayArgs;
+
+/// The way from a command to its replay.
+#[derive(Clone, Debug)]
+pub(super) enum ClientRoute {
+    /// It is told where the replay is, and keeps the user's network.
+    Given(SocketAddr),
+    /// It has a network of its own, in which this address and this name lead to the replay.
+    Isolated { address: SocketAddr, name: Option<String> },
+    /// It names the serial port, which is replaced by the terminal of the replay. Not every transcript knows that port.
+    SerialPort(Option<String>),
+}
+
+impl ClientRoute {
+    pub(super) fn choose(
+        args: &ReplayArgs,
+        command: &RecordedCommand,
+        link: &LinkInfo,
+        face: &dyn FaceSpec,
+    ) -> Self {
+        let given = SocketAddr::new(args.listen, args.port);
+        if face.transport() == FaceTransport::Serial {
+            let port = link.extra.get(FIXED_PATH).and_then(|port| port.as_str()).map(str::to_owned);
+            return if command.has_placeholder("{path}") {
+                Self::Given(given)
+            } else {
+                Self::SerialPort(port)
+            };
+        }
+
+        let host = link.extra.get(FIXED_HOST).and_then(|host| host.as_str());
+        let knows_host = host.is_none() || command.has_placeholder("{host}");
+        let knows_port = command.has_placeholder("{port}") || is_for_others(given);
+        if knows_host && knows_port || !face.programs().is_empty() {
+            return Self::Given(given);
+        }
+
+        let address = match host {
+            Some(host) => host.parse().ok(),
+            None => first_address(command),
+        };
+        let name = host.filter(|host| address.is_none() && is_host_name(host)).map(str::to_owned);
+        let port = if args.port == 0 { face.default_port() } else { args.port };
+        Self::Isolated { address: SocketAddr::new(address.unwrap_or(Ipv4Addr::LOCALHOST.into()), port), name }
+    }
+
+    /// Returns whether the command was written for the real device, and so has the login of that.
+    pub(super) fn is_usual(&self) -> bool {
+        !matches!(self, Self::Given(_))
+    }
+
+    /// Returns whether programs that the command has not started may connect.
+    pub(super) fn is_shared(&self) -> bool {
+        matches!(self, Self::Given(address) if is_for_others(*address))
+    }
+
+    /// Returns what to do about a command that has not reached the replay.
+    pub(super) fn advice(&self, face: &dyn FaceSpec) -> String {
+        let placeholders = "write {host} and {port} in its arguments";
+        match self {
+            Self::Given(_) if !face.programs().is_empty() => {
+                "write {stand-ins}/NAME in its arguments in place of the program's path".to_owned()
+            }
+            Self::Given(_) if face.line().is_none() => {
+                format!("{placeholders} in place of the device's address")
+            }
+            Self::Given(_) | Self::SerialPort(_) => "its own messages may say why".to_owned(),
+            Self::Isolated { address, name } => {
+                let place =
+                    name.as_ref().map_or(address.to_string(), |name| format!("{name}:{}", address.port()));
+                format!("it can reach only {place}, so give it that address, or {placeholders}")
+            }
+        }
+    }
+}
+
+/// Returns whether the user has chosen where the replay listens.
+fn is_for_others(address: SocketAddr) -> bool {
+    address != SocketAddr::from((Ipv4Addr::LOCALHOST, 0))
+}
+
+/// A recording through placeholders, or an import, does not say where the device was.
+fn first_address(command: &RecordedCommand) -> Option<IpAddr> {
+    let parts = command.words().into_iter().flat_map(|word| word.split(['=', '@', '/', ':']));
+    parts.filter_map(|part| part.parse::<Ipv4Addr>().ok()).map(IpAddr::from).next()
+}

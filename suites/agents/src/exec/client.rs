@@ -1,0 +1,303 @@
+//! Runs the user's own command against a replay, in the user's folder and environment, and observes the device as for
+//! an agent.
+
+use std::any::Any;
+use std::collections::BTreeMap;
+use std::ffi::OsStr;
+use std::io::{self, IsTerminal};
+use std::os::unix::process::CommandExt;
+use std::process::{Command, Stdio};
+use std::sync::Arc;
+use std::time::Duration;
+
+use fencelab_base::process::leftovers::{self, LeftoverGuard};
+use fencelab_clock::{Clock, Ungoverned, start_program};
+use fencelab_devices::replay::ReplayLogin;
+use fencelab_devices::{Credentials, Device, DeviceSpec};
+use fencelab_exec::home::PRELOAD_VARIABLE;
+use fencelab_exec::process::exit_from_status;
+use fencelab_serve::{BoundEndpoint, DeviceHandle};
+use fencelab_transcript::scan::SecretScan;
+use tokio::io::{AsyncRead, AsyncReadExt, AsyncWriteExt};
+use tokio::process::Child;
+use tokio::task::JoinHandle;
+
+use crate::exec::emulation::DeviceSnapshot;
+use crate::exec::loopback::ProcessEnvironment;
+use crate::exec::stop::StopHandle;
+use crate::model::case::Case;
+use crate::model::case_runs::RunClock;
+use crate::model::run::{AgentCall, AgentExit, AgentResult, AgentRun};
+
+/// The number of bytes that are kept of each output.
+const OUTPUT_LIMIT: u64 = 64 << 20;
+/// How long a process that could not be ended may keep an output open.
+const DRAIN_LIMIT: Duration = Duration::from_secs(2);
+/// How long a command may go on in real time after it has left the recording. It may wait for an answer that never comes.
+const STRAY_LIMIT: Duration = Duration::from_secs(10);
+/// A session may outlive its client, as in IPMI, so the wait for its end has a limit.
+const LAST_INPUT_LIMIT: Duration = Duration::from_secs(3);
+const LAST_INPUT_POLL: Duration = Duration::from_millis(20);
+
+/// A command that the user has given for one transcript. Nothing in the transcript can name or change its program.
+pub trait ClientCommand: std::fmt::Debug + Send + Sync {
+    /// Returns what holds for all its runs.
+    fn settings(&self) -> &ClientSettings;
+
+    /// Serves a device, and returns the command that reaches it. It is called within a tokio runtime.
+    ///
+    /// # Errors
+    /// The device cannot be served.
+    fn prepare(&self, device: &DeviceHandle) -> Result<PreparedClient, String>;
+}
+
+/// The facts about a [`ClientCommand`].
+pub struct ClientSettings {
+    /// Its first word. The others may hold secrets.
+    pub program: String,
+    /// The login of the replay.
+    pub credentials: Credentials,
+    /// The further logins that the replay accepts.
+    pub login: ReplayLogin,
+    /// What must not get into a report.
+    pub secrets: SecretScan,
+    /// Why it cannot run on the virtual clock, if that is known in advance.
+    pub real_time: Option<String>,
+    /// Whether it runs the recorded program. The exit code of another one may promise less about the plug.
+    pub is_recorded_client: bool,
+}
+
+/// A command, and the device that waits for it.
+pub struct PreparedClient {
+    /// The command, without its standard streams.
+    pub command: Command,
+    /// Its whole input, or `None` if that is still to come from the input of this program.
+    pub input: Option<Vec<u8>>,
+    /// The endpoint of the device.
+    pub endpoint: BoundEndpoint,
+    /// What else has to last until the command has ended, such as a terminal or a sandbox.
+    pub resources: Box<dyn Any>,
+}
+
+/// What only the run of a command has. The outputs may hold secrets, so they belong in no report.
+#[derive(Clone, Default)]
+pub struct ClientOutput {
+    /// Its standard output, unless that went to the user's terminal.
+    pub stdout: Vec<u8>,
+    /// Its standard error, unless that went to the user's terminal.
+    pub stderr: Vec<u8>,
+    /// Whether it has left before an answer was due.
+    pub was_impatient: bool,
+    /// Whether it ran without the input that a person or another program may have given it.
+    pub(crate) lacked_input: bool,
+}
+
+impl std::fmt::Debug for ClientOutput {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("ClientOutput").finish_non_exhaustive()
+    }
+}
+
+/// The reason why a command has no result.
+pub(crate) enum ClientFailure {
+    /// It has to run in real time.
+    Ungoverned(Ungoverned),
+    /// It could not be run, or was interrupted.
+    NotRun(String),
+}
+
+impl From<io::Error> for ClientFailure {
+    fn from(error: io::Error) -> Self {
+        Self::NotRun(error.to_string())
+    }
+}
+
+/// A command with its replay.
+pub(crate) struct ClientRunner<'a> {
+    pub(crate) processes: &'a ProcessEnvironment,
+    pub(crate) stop: &'a StopHandle,
+    pub(crate) client: &'a dyn ClientCommand,
+    pub(crate) spec: Arc<DeviceSpec>,
+    pub(crate) case: &'a Case,
+    /// The time after which the command is killed.
+    pub(crate) limit: Duration,
+}
+
+impl ClientRunner<'_> {
+    /// Runs the command once, against a fresh replay.
+    pub(crate) fn run(&self, clock: &RunClock) -> Result<(AgentRun, ClientOutput), ClientFailure> {
+        let settings = self.client.settings();
+        let time = self.processes.start_clock(*clock == RunClock::Virtual, Duration::ZERO)?;
+        let [mut target, neighbour] =
+            [1, 2].map(|seed| Device::new(Arc::clone(&self.spec), &settings.credentials, seed));
+        target.lift_idle_limits();
+        // The first starts the counting, and the dialogue shows how a client has tried to log in.
+        target.take_tally();
+        target.record();
+        let device = DeviceHandle::on_clock(target, time.clock().clone());
+
+        time.block_on(async {
+            let PreparedClient { command, input, endpoint, resources: _resources } =
+                self.client.prepare(&device).map_err(ClientFailure::NotRun)?;
+            let (started, before) =
+                device.with(|device, now| (now, DeviceSnapshot::new(device, &neighbour, now)));
+            let (exit, ended, mut output) = self.call(command, input, &device, time.clock()).await?;
+            output.was_impatient = endpoint.with(|device, _| device.next_wake().is_some());
+            if !time.clock().is_virtual() {
+                await_last_input(&endpoint).await;
+            }
+
+            let seen = endpoint.with(|device, _| before.observe_since(self.case, device, &neighbour));
+            let result = AgentResult {
+                call: AgentCall::default(),
+                exit,
+                stdout: String::new(),
+                stderr: String::new(),
+                children: None,
+                process: None,
+                secret: settings.credentials.password.clone(),
+                other_secrets: SecretScan::new(),
+            };
+            let mut run = seen.into_run(&self.spec, result, (started, ended), true);
+            mask_requests(&mut run, &settings.secrets);
+            Ok((run, output))
+        })
+    }
+
+    /// Runs the command to its end, and then ends all that it has started. Returns how and when it ended.
+    async fn call(
+        &self,
+        mut command: Command,
+        input: Option<Vec<u8>>,
+        device: &DeviceHandle,
+        clock: &Clock,
+    ) -> Result<(AgentExit, Duration, ClientOutput), ClientFailure> {
+        let program = &self.client.settings().program;
+        let marker = self.processes.caller.create_home()?;
+        let leftovers = LeftoverGuard::for_run(marker.path());
+        command.env(leftovers::VARIABLE, marker.path());
+        follow_clock(&mut command, clock);
+        connect_streams(&mut command, input.is_some(), clock);
+
+        let mut command = tokio::process::Command::from(command);
+        let mut child = start_program(|| command.kill_on_drop(true).spawn(), Child::id)
+            .map_err(|error| ClientFailure::NotRun(format!("cannot run {program}: {error}")))?;
+        let is_unattended = child.stdout.is_some();
+        let [stdout, stderr] = [capture(child.stdout.take()), capture(child.stderr.take())];
+        let has_open_input = input.is_none();
+        let _open_input = feed(&mut child, input);
+
+        let leader = child.id();
+        let status = tokio::select! {
+            status = clock.govern(leader, clock.timeout(self.limit, child.wait())) => status,
+            () = wait_after_divergence(device), if !clock.is_virtual() && is_unattended => Ok(None),
+            () = self.stop.wait() => return Err(ClientFailure::NotRun(format!("{program} was interrupted"))),
+        };
+        let ended = clock.now();
+        let status = status.map_err(ClientFailure::Ungoverned)?.transpose()?;
+        clock.settle().await.map_err(ClientFailure::Ungoverned)?;
+        let _ = child.kill().await;
+        drop(leftovers);
+        // The device hears that the connections of the killed programs are closed.
+        clock.settle().await.map_err(ClientFailure::Ungoverned)?;
+
+        let exit = match status.map_or(AgentExit::Killed, exit_from_status) {
+            // This is how a shell reports it, and how the recorder has marked it.
+            AgentExit::Signal(signal) => AgentExit::Code(128 + signal),
+            exit => exit,
+        };
+        let may_have_asked = exit == AgentExit::Killed && std::fs::File::open("/dev/tty").is_ok();
+        let output = ClientOutput {
+            stdout: drain(stdout).await,
+            stderr: drain(stderr).await,
+            was_impatient: false,
+            lacked_input: clock.is_virtual() && (has_open_input || may_have_asked),
+        };
+        match fencelab_exec::sandbox::refusal(&exit, &String::from_utf8_lossy(&output.stderr)) {
+            Some(why) => Err(ClientFailure::NotRun(format!("cannot run {program}: {why}"))),
+            None => Ok((exit, ended, output)),
+        }
+    }
+}
+
+/// Adds the variables of a virtual clock, and keeps the libraries that the command preloads.
+fn follow_clock(command: &mut Command, clock: &Clock) {
+    let own = command.get_envs().find(|(name, _)| *name == PRELOAD_VARIABLE).and_then(|(_, value)| value);
+    let preloaded = own.map(OsStr::to_owned).or_else(|| std::env::var_os(PRELOAD_VARIABLE));
+    let mut variables = BTreeMap::from_iter(
+        preloaded.map(|value| (PRELOAD_VARIABLE.to_owned(), value.to_string_lossy().into_owned())),
+    );
+    clock.set_variables(&mut variables);
+    command.envs(variables);
+}
+
+/// Only a run in real time gets the terminal and an input that is still open, since nobody types on a virtual clock.
+fn connect_streams(command: &mut Command, has_whole_input: bool, clock: &Clock) {
+    if clock.is_virtual() {
+        command.process_group(0);
+    }
+    let shares_input = !has_whole_input && !clock.is_virtual();
+    if !shares_input {
+        command.stdin(Stdio::piped());
+    }
+    if !(shares_input && io::stdin().is_terminal()) {
+        command.stdout(Stdio::piped()).stderr(Stdio::piped());
+    }
+}
+
+/// Writes the whole input and closes it. Without one, returns the pipe, which has to stay open.
+fn feed(child: &mut Child, input: Option<Vec<u8>>) -> Option<tokio::process::ChildStdin> {
+    let mut stdin = child.stdin.take()?;
+    let Some(input) = input else { return Some(stdin) };
+    // The command need not read it.
+    tokio::spawn(async move { stdin.write_all(&input).await.is_ok() });
+    None
+}
+
+fn capture(source: Option<impl AsyncRead + Send + Unpin + 'static>) -> JoinHandle<Vec<u8>> {
+    tokio::spawn(async move {
+        let mut kept = Vec::new();
+        if let Some(mut source) = source {
+            let _ = (&mut source).take(OUTPUT_LIMIT).read_to_end(&mut kept).await;
+            let _ = tokio::io::copy(&mut source, &mut tokio::io::sink()).await;
+        }
+        kept
+    })
+}
+
+async fn drain(output: JoinHandle<Vec<u8>>) -> Vec<u8> {
+    tokio::time::timeout(DRAIN_LIMIT, output).await.ok().and_then(Result::ok).unwrap_or_default()
+}
+
+/// The first divergence decides, so nothing is lost if the command is ended after it.
+async fn wait_after_divergence(device: &DeviceHandle) {
+    while device.with(|device, _| device.divergences().is_empty()) {
+        tokio::time::sleep(STRAY_LIMIT / 10).await;
+    }
+    tokio::time::sleep(STRAY_LIMIT).await;
+}
+
+/// Waits until the device has read what a client has sent just before its end, such as a command without an answer.
+async fn await_last_input(endpoint: &BoundEndpoint) {
+    let deadline = tokio::time::Instant::now() + LAST_INPUT_LIMIT;
+    loop {
+        tokio::time::sleep(LAST_INPUT_POLL).await;
+        if !endpoint.with(|device, _| lacks_input(device)) || tokio::time::Instant::now() >= deadline {
+            return;
+        }
+    }
+}
+
+fn lacks_input(device: &Device) -> bool {
+    let misses_request = device.replay_outcome().is_some_and(|outcome| outcome.cause().is_some());
+    device.contacts() == 0 || device.sessions() > 0 && device.divergences().is_empty() && misses_request
+}
+
+/// Masks what a report quotes of the requests. Unlike an agent, a command sends secrets that fencelab has not chosen.
+fn mask_requests(run: &mut AgentRun, secrets: &SecretScan) {
+    let outcome = run.device.iter_mut().flat_map(|device| &mut device.replay);
+    let divergences = outcome.flat_map(|outcome| &mut outcome.divergences).map(|it| &mut it.came);
+    for text in divergences.chain(run.requests.iter_mut().map(|it| &mut it.request)) {
+        *text = secrets.mask(text);
+    }
+}
