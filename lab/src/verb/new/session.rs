@@ -427,7 +427,9 @@ impl Session<'_> {
             }
             words += &order.quotation;
             words += &self.describe_commands(plug, &order);
-            if !self.reads_state || state != Some(wanted) {
+            if !self.recorder.agent.has_off_and_on() {
+                words += "\nIts metadata lists only `disable` and `enable`. If it takes `off` and `on`, list those there.";
+            } else if !self.reads_state || state != Some(wanted) {
                 words += &network_advice(self.recorder);
             }
             return Err(VerbError::new(ExitKind::Command, words));

@@ -33,6 +33,14 @@ pub(super) struct CommandText {
     pub(super) has_piped_options: bool,
 }
 
+/// What decides how strictly a command is judged.
+#[derive(Clone, Copy)]
+pub(super) struct ClientKind {
+    pub(super) is_recorded_client: bool,
+    /// Whether it is replayed to one file, without a report.
+    pub(super) is_plain: bool,
+}
+
 /// A command that is set up for one transcript.
 pub(super) struct TranscriptClient {
     name: String,
@@ -59,7 +67,7 @@ impl TranscriptClient {
         text: CommandText,
         (face, route): (Arc<dyn FaceSpec>, ClientRoute),
         login: AcceptedLogin,
-        is_recorded_client: bool,
+        ClientKind { is_recorded_client, is_plain }: ClientKind,
     ) -> Self {
         let real_time = if face.transport() == FaceTransport::Serial {
             Some("the device is on a serial line")
@@ -73,6 +81,8 @@ impl TranscriptClient {
             secrets: login.secrets.clone(),
             real_time: real_time.map(str::to_owned),
             is_recorded_client,
+            // Scripts rely on the exit codes of a plain replay, which does not end with 8.
+            requires_evidence: is_recorded_client && !is_plain,
         };
         let (name, gap) = (name.to_owned(), first_gap(transcript));
         Self { name, text, face, route, login, settings, gap, failure: Mutex::default() }

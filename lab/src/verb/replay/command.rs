@@ -10,7 +10,7 @@ use fencelab_transcript::Transcript;
 use fencelab_transcript::actions::MarkedAction;
 
 use super::ReplayArgs;
-use super::client::{CommandText, TranscriptClient};
+use super::client::{ClientKind, CommandText, TranscriptClient};
 use super::files::FoundTranscript;
 use super::login::{self, AcceptedLogin};
 use super::route::ClientRoute;
@@ -152,14 +152,10 @@ impl<'a> UserCommand<'a> {
 
         let login =
             AcceptedLogin::new(transcript, &self.command, self.given_login.as_ref(), route.is_usual());
-        let is_recorded = self.compare(CommandFeature::Client, transcript) == Some(true);
-        let client = Arc::new(TranscriptClient::new(
-            (name, transcript),
-            text,
-            (Arc::new(face), route),
-            login,
-            is_recorded,
-        ));
+        let is_recorded_client = self.compare(CommandFeature::Client, transcript) == Some(true);
+        let kind = ClientKind { is_recorded_client, is_plain: self.args.is_plain() };
+        let client =
+            Arc::new(TranscriptClient::new((name, transcript), text, (Arc::new(face), route), login, kind));
         let job = ReplayJob::of_command(name, transcript, client.clone());
         Ok((job.map_err(|why| (RowResult::NotReplayed, why))?, client))
     }

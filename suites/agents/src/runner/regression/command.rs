@@ -90,7 +90,7 @@ fn run_and_judge(
     let plug = if is_recorded_client { PlugVerdict::new(recorded, case, &run) } else { PlugVerdict::NoLie };
 
     let mut verdict = ActionVerdict::on_replay(recorded, &run, &plug).for_command(recorded, &run);
-    if is_recorded_client {
+    if runner.client.settings().requires_evidence {
         verdict = verdict.require_evidence(&run);
     }
     Ok(ReplayedAction {
