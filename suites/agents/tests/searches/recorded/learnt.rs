@@ -39,7 +39,8 @@ const DIALECTS: &[(&str, LearningExtent, usize)] = &[
     ("hpe/ilo-mp", LearningExtent::All, 0),
     ("hpe/ilo-smash", LearningExtent::All, 0),
     ("hpe/moonshot", LearningExtent::All, 0),
-    ("hpe/superdome-oa", LearningExtent::All, 8),
+    // Two of them come from the comparison that `test` makes, which does not follow the state of a booting partition.
+    ("hpe/superdome-oa", LearningExtent::All, 10),
     ("ibm/bladecenter-mm", LearningExtent::All, 0),
     ("ibm/hmc3", LearningExtent::All, 0),
     ("ibm/hmc4", LearningExtent::All, 0),
