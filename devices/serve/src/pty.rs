@@ -8,7 +8,7 @@ use std::sync::Arc;
 
 use fencelab_base::pty::PtyEvent;
 use fencelab_wire::serial::Line;
-use tokio::sync::mpsc;
+use tokio::sync::{mpsc, oneshot};
 use tokio::task::JoinHandle;
 
 use crate::handle::DeviceHandle;
@@ -28,6 +28,8 @@ pub struct PtyEndpoint {
     /// The index of the endpoint.
     pub face: usize,
     task: JoinHandle<()>,
+    /// Each request is answered when the device has all input up to then.
+    catch_ups: mpsc::UnboundedSender<oneshot::Sender<()>>,
 }
 
 impl PtyEndpoint {
@@ -44,10 +46,18 @@ impl PtyEndpoint {
         let terminal = fencelab_base::pty::Pty::open(line.speed)?;
         let path = terminal.path().to_owned();
         let pump = StreamPump::new(device, face);
+        let (catch_ups, requests) = mpsc::unbounded_channel();
         let task = tokio::spawn(async move {
-            tokio::select! { () = serve(terminal, line, Arc::clone(&pump)) => {} () = pump.run() => {} }
+            tokio::select! { () = serve(terminal, line, Arc::clone(&pump), requests) => {} () = pump.run() => {} }
         });
-        Ok(Self { path, device: device.clone(), face, task })
+        Ok(Self { path, device: device.clone(), face, task, catch_ups })
+    }
+
+    /// Waits until the device has got all that its clients have written so far.
+    pub async fn catch_up(&self) {
+        let (done, is_done) = oneshot::channel();
+        let _ = self.catch_ups.send(done);
+        let _ = is_done.await;
     }
 }
 
@@ -58,11 +68,21 @@ impl Drop for PtyEndpoint {
 }
 
 /// Serves each client that opens the terminal. Never returns.
-async fn serve(terminal: fencelab_base::pty::Pty, line: Line, pump: Arc<StreamPump>) {
+async fn serve(
+    terminal: fencelab_base::pty::Pty,
+    line: Line,
+    pump: Arc<StreamPump>,
+    mut catch_ups: mpsc::UnboundedReceiver<oneshot::Sender<()>>,
+) {
     let mut output: Option<mpsc::UnboundedReceiver<Vec<u8>>> = None;
     let mut unwritten: Vec<u8> = Vec::new();
     loop {
+        let mut catch_up = None;
         let events = tokio::select! {
+            Some(done) = catch_ups.recv() => {
+                catch_up = Some(done);
+                Ok(terminal.take_waiting())
+            }
             events = terminal.next(true) => events,
             written = terminal.write(&unwritten), if !unwritten.is_empty() => {
                 written.map(|length| drop(unwritten.drain(..length))).map(|()| Vec::new())
@@ -97,6 +117,9 @@ async fn serve(terminal: fencelab_base::pty::Pty, line: Line, pump: Arc<StreamPu
                     pump.feed_in_portions(TERMINAL_PEER, &bytes).await;
                 }
             }
+        }
+        if let Some(done) = catch_up {
+            let _ = done.send(());
         }
     }
 }

@@ -263,3 +263,35 @@ fn a_serial_port_is_replaced_and_no_other_is_opened() {
         .assert_prints("not started");
     assert!(!fixture.path("other-port").exists());
 }
+
+#[test]
+fn the_last_bytes_on_a_serial_line_count() {
+    let fixture = Fixture::new();
+    let transcript = [
+        r#"{"transcript":"1.0","device":{"vendor":"Acme","model":"Relay"},"link":{"protocol":"serial","transport":"serial"}}"#,
+        r#"{"t":0,"s":0,"mark":"begin","action":"off","plug":"3"}"#,
+        r#"{"t":0,"s":1,"open":{}}"#,
+        r#"{"t":0,"s":1,"from":"agent","text":"off 3\r"}"#,
+        r#"{"t":0.1,"s":0,"mark":"end","action":"off","plug":"3","exit":0}"#,
+    ];
+    fixture.write("off.jsonl", transcript.join("\n") + "\n");
+    let replay = |line: &str| shell(&fixture, &format!(r#"fencelab replay off.jsonl -- sh -c "{line}""#));
+
+    replay(r"printf 'off 3\r' >{path}").assert_success();
+    replay(r"printf 'off 3\r' >{path}; printf 'off 4\r' >{path}").assert_exit(Exit::Findings);
+}
+
+#[test]
+fn a_transcript_of_programs_does_not_open_the_network() {
+    let fixture = Fixture::new();
+    fixture.copy("transcripts/corpus/llnl/powerman/on.jsonl", "tapes/on.jsonl");
+
+    shell(
+        &fixture,
+        "readlink /proc/self/ns/net >own; fencelab replay tapes -- sh -c 'readlink /proc/self/ns/net >its'",
+    )
+    .assert_exit(Exit::Findings);
+
+    assert!(fixture.read("its").starts_with("net:"));
+    assert_ne!(fixture.read("its"), fixture.read("own"));
+}

@@ -34,15 +34,20 @@ pub(super) fn complete(name: LinkName, given: DeviceLink, command: &RecordedComm
     secrets.fold(found.unwrap_or(given), |link, password| link.with_secret("password", password))
 }
 
+const SCRIPT_ENDINGS: [&str; 7] = ["exp", "js", "php", "pl", "py", "rb", "tcl"];
+
 /// Returns the login that stands in the options of a command, or in a file that they name.
 pub(in crate::verb) fn in_options(command: &RecordedCommand) -> DeviceLogin {
     let words = command.words();
     let named = given::in_words(&words).into_iter().map(str::to_owned);
+    // What follows `password=` in a script is code.
+    let is_script = |word: &&str| word.rsplit_once('.').is_some_and(|(_, end)| SCRIPT_ENDINGS.contains(&end));
+    let other_words = Vec::from_iter(words.iter().copied().filter(|word| !is_script(word)));
     let mut passwords = (ipmi_passwords(command).into_iter())
         .chain(option(&words, NET_SNMP, "-A"))
         .chain(tool_passwords(&words))
         .chain(named)
-        .chain(SecretFile::secrets_of_words(&words));
+        .chain(SecretFile::secrets_of_words(&other_words));
     let of_curl = curl_login(&words).and_then(|login| Some(login.split(':').next()?.to_owned()));
     let of_agent = |letter, name: &str| command.agent_option(letter, &[name, &name.replace('-', "_")]);
 

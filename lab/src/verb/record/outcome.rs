@@ -34,6 +34,11 @@ impl EmptyRecording<'_> {
             _ if summary.clients == 0 => self.describe_no_client(command),
             Some(why) => format!("{device}: {why}; {}", link.facts().if_silent),
             None if summary.to_device == 0 && !summary.warnings.is_empty() => summary.warnings.join(". "),
+            None if *link == LinkName::Ssh && !command.is_empty() => format!(
+                "the device at {device} never answered; {}. If ssh has refused the recorder's host key, as it may \
+                 inside a script, give it `-o StrictHostKeyChecking=no -o UserKnownHostsFile=/dev/null`",
+                link.facts().if_silent
+            ),
             None => format!("the device at {device} never answered; {}", link.facts().if_silent),
         };
         tracing::debug!("the recorder listened at {place}");
@@ -59,6 +64,11 @@ impl EmptyRecording<'_> {
                  device's address"
             ),
         };
+        if !self.has_placeholders && place.address().is_none() {
+            return format!(
+                "{reason}. If it opens the port by itself, it has reached the device: check the power"
+            );
+        }
         if self.is_isolated {
             return format!(
                 "{reason}, or give --device the host and the port that it uses. Nothing has reached the device"

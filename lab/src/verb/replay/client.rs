@@ -18,7 +18,7 @@ use fencelab_transcript::Transcript;
 use super::endpoint::ReplayEndpoint;
 use super::login::{self, AcceptedLogin};
 use super::login_failure::{ExpectedLogin, LoginEnd};
-use super::route::ClientRoute;
+use super::route::{ANY_PORT, ClientRoute};
 use crate::exit::{ExitKind, OrExit, VerbError};
 use crate::protocol::stand_ins;
 use crate::report::replay::ReplayRow;
@@ -134,7 +134,9 @@ impl TranscriptClient {
             ClientRoute::Isolated { address, name } => {
                 (Some(self.isolate(*address, name.as_deref())?), *address)
             }
-            ClientRoute::SerialPort(_) => (None, SocketAddr::from(([127, 0, 0, 1], 0))),
+            ClientRoute::StandIns => (Some(self.isolate(ANY_PORT, None)?), ANY_PORT),
+            // Its device is not on the network, so it also runs where it cannot be isolated.
+            ClientRoute::SerialPort(_) => (self.isolate(ANY_PORT, None).ok(), ANY_PORT),
         };
         let network = sandbox.as_ref().map(|sandbox| sandbox.network().clone()).unwrap_or_default();
         let security = EndpointSecurity { key_login: self.login.key.clone(), ..EndpointSecurity::default() };
@@ -153,7 +155,8 @@ impl TranscriptClient {
             command: self.command(&endpoint, sandbox.as_ref())?,
             input,
             endpoint: endpoint.socket,
-            resources: Box::new((endpoint.terminal, sandbox)),
+            terminal: endpoint.terminal,
+            resources: Box::new(sandbox),
         })
     }
 

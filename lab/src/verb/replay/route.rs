@@ -9,6 +9,9 @@ use fencelab_transcript::LinkInfo;
 
 use super::ReplayArgs;
 
+/// The default of `--listen` and `--port`.
+pub(super) const ANY_PORT: SocketAddr = SocketAddr::new(IpAddr::V4(Ipv4Addr::LOCALHOST), 0);
+
 /// The way from a command to its replay.
 #[derive(Clone, Debug)]
 pub(super) enum ClientRoute {
@@ -16,6 +19,8 @@ pub(super) enum ClientRoute {
     Given(SocketAddr),
     /// It has a network of its own, in which this address and this name lead to the replay.
     Isolated { address: SocketAddr, name: Option<String> },
+    /// It has a network of its own, because it may start other programs than the recorded ones.
+    StandIns,
     /// It names the serial port, which is replaced by the terminal of the replay. Not every transcript knows that port.
     SerialPort(Option<String>),
 }
@@ -37,10 +42,17 @@ impl ClientRoute {
             };
         }
 
+        if !face.programs().is_empty() {
+            // Scripts that replay one file may need their network.
+            let keeps_network =
+                args.is_plain() || is_for_others(given) || command.has_placeholder("{stand-ins}");
+            return if keeps_network { Self::Given(given) } else { Self::StandIns };
+        }
+
         let host = link.extra.get(FIXED_HOST).and_then(|host| host.as_str());
         let knows_host = host.is_none() || command.has_placeholder("{host}");
         let knows_port = command.has_placeholder("{port}") || is_for_others(given);
-        if knows_host && knows_port || !face.programs().is_empty() {
+        if knows_host && knows_port {
             return Self::Given(given);
         }
 
@@ -55,7 +67,7 @@ impl ClientRoute {
 
     /// Returns whether the command was written for the real device, and so has the login of that.
     pub(super) fn is_usual(&self) -> bool {
-        !matches!(self, Self::Given(_))
+        !matches!(self, Self::Given(_) | Self::StandIns)
     }
 
     /// Returns whether programs that the command has not started may connect.
@@ -67,13 +79,15 @@ impl ClientRoute {
     pub(super) fn advice(&self, face: &dyn FaceSpec) -> String {
         let placeholders = "write {host} and {port} in its arguments";
         match self {
-            Self::Given(_) if !face.programs().is_empty() => {
+            Self::Given(_) | Self::StandIns if !face.programs().is_empty() => {
                 "write {stand-ins}/NAME in its arguments in place of the program's path".to_owned()
             }
             Self::Given(_) if face.line().is_none() => {
                 format!("{placeholders} in place of the device's address")
             }
-            Self::Given(_) | Self::SerialPort(_) => "its own messages may say why".to_owned(),
+            Self::Given(_) | Self::StandIns | Self::SerialPort(_) => {
+                "its own messages may say why".to_owned()
+            }
             Self::Isolated { address, name } => {
                 let place =
                     name.as_ref().map_or(address.to_string(), |name| format!("{name}:{}", address.port()));
@@ -85,7 +99,7 @@ impl ClientRoute {
 
 /// Returns whether the user has chosen where the replay listens.
 fn is_for_others(address: SocketAddr) -> bool {
-    address != SocketAddr::from((Ipv4Addr::LOCALHOST, 0))
+    address != ANY_PORT
 }
 
 /// A recording through placeholders, or an import, does not say where the device was.

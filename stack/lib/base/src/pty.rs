@@ -18,6 +18,8 @@ pub use watched::register_fd;
 
 /// The number of bytes that are read at once.
 const READ_BYTES: usize = 4096;
+/// More than a terminal holds, so that a client that goes on writing cannot keep a reader busy.
+const WAITING_BYTES: usize = 1 << 17;
 
 /// Both ends of a pseudo-terminal. Dropping it closes the terminal.
 #[derive(Debug)]
@@ -38,7 +40,7 @@ pub enum PtyEvent {
     Came,
     /// The last client has closed it.
     Went,
-    /// Bytes from a client, which may have closed the terminal since.
+    /// Bytes from a client. They come before the `Went` of the last one.
     Bytes(Vec<u8>),
 }
 
@@ -103,8 +105,38 @@ impl Pty {
                 }
             }
         };
+        Ok(self.collect_events(buffer.get(..length).unwrap_or_default().to_vec(), listens))
+    }
+
+    /// Returns all that has happened by now, without waiting.
+    #[must_use]
+    pub fn take_waiting(&self) -> Vec<PtyEvent> {
+        self.collect_events(self.read_waiting(), true)
+    }
+
+    fn read_waiting(&self) -> Vec<u8> {
+        let (mut bytes, mut buffer) = (Vec::new(), [0; READ_BYTES]);
+        while bytes.len() < WAITING_BYTES
+            && let Ok(length @ 1..) = rustix::io::read(self.master.get_ref(), &mut buffer)
+        {
+            bytes.extend(buffer.iter().take(length));
+        }
+        bytes
+    }
+
+    /// Puts bytes that were read before in their place among the events.
+    fn collect_events(&self, mut bytes: Vec<u8>, listens: bool) -> Vec<PtyEvent> {
         // A client opens the terminal before it writes, so that event must come before its bytes.
         let mut events = self.presence.take_events();
+        let mut has_news = listens;
+        while has_news && events.last() == Some(&PtyEvent::Went) && bytes.len() < WAITING_BYTES {
+            // It may have written just before it left. Another one may come while that is read.
+            bytes.extend(self.read_waiting());
+            let later = self.presence.take_events();
+            has_news = !later.is_empty();
+            events.extend(later);
+        }
+
         for event in &events {
             if *event == PtyEvent::Came {
                 let _ = tcflush(&self.slave, QueueSelector::IFlush);
@@ -113,11 +145,11 @@ impl Pty {
                 let _ = ioctl_tiocnxcl(&self.slave);
             }
         }
-        if length > 0 {
-            let bytes = buffer.get(..length).unwrap_or_default();
-            events.push(PtyEvent::Bytes(bytes.to_vec()));
-        }
-        Ok(events)
+
+        let leaving = events.pop_if(|last| *last == PtyEvent::Went);
+        events.extend((!bytes.is_empty()).then_some(PtyEvent::Bytes(bytes)));
+        events.extend(leaving);
+        events
     }
 
     /// Waits until the terminal accepts bytes, and returns how many it took. If the wait is cancelled,

@@ -16,7 +16,7 @@ use fencelab_devices::replay::ReplayLogin;
 use fencelab_devices::{Credentials, Device, DeviceSpec};
 use fencelab_exec::home::PRELOAD_VARIABLE;
 use fencelab_exec::process::exit_from_status;
-use fencelab_serve::{BoundEndpoint, DeviceHandle};
+use fencelab_serve::{BoundEndpoint, DeviceHandle, PtyEndpoint};
 use fencelab_transcript::scan::SecretScan;
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWriteExt};
 use tokio::process::Child;
@@ -77,6 +77,8 @@ pub struct PreparedClient {
     pub input: Option<Vec<u8>>,
     /// The endpoint of the device.
     pub endpoint: BoundEndpoint,
+    /// The terminal of a serial line.
+    pub terminal: Option<PtyEndpoint>,
     /// What else has to last until the command has ended, such as a terminal or a sandbox.
     pub resources: Box<dyn Any>,
 }
@@ -139,13 +141,15 @@ impl ClientRunner<'_> {
         let device = DeviceHandle::on_clock(target, time.clock().clone());
 
         time.block_on(async {
-            let PreparedClient { command, input, endpoint, resources: _resources } =
+            let PreparedClient { command, input, endpoint, terminal, resources: _resources } =
                 self.client.prepare(&device).map_err(ClientFailure::NotRun)?;
             let (started, before) =
                 device.with(|device, now| (now, DeviceSnapshot::new(device, &neighbour, now)));
             let (exit, ended, mut output) = self.call(command, input, &device, time.clock()).await?;
             output.was_impatient = endpoint.with(|device, _| device.next_wake().is_some());
-            if !time.clock().is_virtual() {
+            if let Some(terminal) = &terminal {
+                terminal.catch_up().await;
+            } else if !time.clock().is_virtual() {
                 await_last_input(&endpoint).await;
             }
 
