@@ -19,9 +19,9 @@ use std::path::PathBuf;
 use clap::Args;
 use fencelab_exec::testability::refuse_confined;
 
+use crate::address;
 use crate::exit::{ExitKind, VerbError};
 use crate::verb::bench;
-use crate::{address, authority};
 
 /// The examples below the options in `--help`.
 const EXAMPLES: &str = "\
@@ -62,9 +62,6 @@ pub(crate) struct ReplayArgs {
     /// the command's options.
     #[arg(long, value_name = "FILE", requires = "command")]
     credentials: Option<PathBuf>,
-    /// Write the certificate with which a client of HTTPS can check that of the replay.
-    #[arg(long, value_name = "FILE", conflicts_with = "transport")]
-    ca: Option<PathBuf>,
     /// The command to run against the recorded device. It may be the recorded one, with the device's address and login: it then
     /// runs in a network of its own, in which they lead to the replay.
     ///
@@ -96,9 +93,6 @@ pub(crate) fn run(args: ReplayArgs) -> Result<ExitKind, VerbError> {
         return Err(VerbError::new(ExitKind::Usage, words));
     }
 
-    if let Some(ca) = &args.ca {
-        authority::write(ca, false)?;
-    }
     if args.command.is_empty() && args.is_plain() { serve::run(&args) } else { folder::run(&args) }
 }
 
