@@ -22,6 +22,8 @@ const SHORT_PAUSES: u32 = 2;
 const LONG_PAUSE: Duration = Duration::from_millis(1);
 /// The processor time that a program may use while the clock waits for it. The library of a cloud takes several seconds to load.
 const COMPUTING_LIMIT: Duration = Duration::from_secs(30);
+/// The real time after which the processor time of a wait begins to count. Reading it at each wait would cost too much.
+const LONG_WAIT: Duration = Duration::from_secs(1);
 /// The real time after which a program counts as stuck, as on a dead disk.
 const STUCK_LIMIT: Duration = Duration::from_secs(900);
 
@@ -174,6 +176,7 @@ impl<'a> ClockKeeper<'a> {
     pub(crate) async fn wait_for_rest(&mut self) -> Result<ThreadStates, Ungoverned> {
         let page = &self.state.page;
         let (real_start, virtual_start) = (Instant::now(), page.now.load(SeqCst));
+        let mut used_before = None;
         loop {
             let rest = self.look_for_rest().await;
             // The reports come first, because they may be the cause of an unknown wait.
@@ -187,7 +190,7 @@ impl<'a> ClockKeeper<'a> {
             }
 
             self.check_real_sleeps()?;
-            self.check_computing(real_start.elapsed())?;
+            self.check_computing(real_start.elapsed(), &mut used_before)?;
             // Only a program that sends requests without a pause moves the clock while it is busy.
             if page.now.load(SeqCst) != virtual_start {
                 self.fire_overdue();
@@ -232,12 +235,24 @@ impl<'a> ClockKeeper<'a> {
     }
 
     /// Gives up on programs that do not come to rest. Their processor time counts, which load does not add to.
-    fn check_computing(&self, waited: Duration) -> Result<(), Ungoverned> {
+    ///
+    /// `used_before` keeps what they had used when the wait became long, so that a long life does not count.
+    fn check_computing(
+        &self,
+        waited: Duration,
+        used_before: &mut Option<Duration>,
+    ) -> Result<(), Ungoverned> {
+        if waited <= LONG_WAIT {
+            return Ok(());
+        }
+        let read_used = || -> Duration {
+            self.state.processes().living.iter().copied().map(threads::processor_time).sum()
+        };
+        let used_before = *used_before.get_or_insert_with(read_used);
         if waited <= COMPUTING_LIMIT {
             return Ok(());
         }
-        let used: Duration = self.state.processes().living.iter().copied().map(threads::processor_time).sum();
-        if used <= COMPUTING_LIMIT && waited <= STUCK_LIMIT {
+        if read_used().saturating_sub(used_before) <= COMPUTING_LIMIT && waited <= STUCK_LIMIT {
             return Ok(());
         }
 
