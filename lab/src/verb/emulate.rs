@@ -1,40 +1,36 @@
 //! `fencelab emulate DEVICE...`: serves emulated devices on sockets and pseudo-terminals.
 
+mod announcement;
 mod client;
 mod ending;
+mod endpoints;
 mod sandboxed;
 
-use std::collections::BTreeMap;
 use std::io::IsTerminal;
-use std::net::{IpAddr, Ipv4Addr, SocketAddr};
+use std::net::{IpAddr, Ipv4Addr};
 use std::path::{Path, PathBuf};
 use std::str::FromStr;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use clap::Args;
 use fencelab_devices::fault::{Fault, FaultError, FaultKind};
-use fencelab_devices::spec::{DeviceLabels, FaceTransport};
+use fencelab_devices::spec::DeviceLabels;
 use fencelab_devices::time::Pace;
 use fencelab_devices::{Device, DeviceSpec, Power, SiteVariation};
-use fencelab_exec::sandbox::RecordingSandbox;
 use fencelab_exec::testability::refuse_confined;
 use fencelab_hardware::machine::Machine;
-use fencelab_recorder::ListenLocation;
-use fencelab_serve::{BoundEndpoint, DeviceHandle, EndpointSecurity, PtyEndpoint, SharedSocket};
-use serde_json::Value;
+use fencelab_serve::{BoundEndpoint, DeviceHandle};
 
 use crate::address;
 use crate::control::{self, ControlState, EmulatedDevice};
 use crate::corpus::CorpusArgs;
-use crate::credentials;
 use crate::emulation_recorder::EmulationRecorder;
 use crate::exit::{ExitKind, OrExit, VerbError};
 use crate::input;
 use crate::output;
-use crate::protocol::{SharePort, shared_face, stand_ins};
-use crate::ready::{example_command, ready_line};
+use crate::protocol::SharePort;
 use crate::signals::{ShutdownSignals, raise_file_limit, runtime};
 
 /// How often recordings are written and commands passed to neighbours.
@@ -313,7 +309,7 @@ async fn serve(
 ) -> Result<ExitKind, VerbError> {
     let mut signals = ShutdownSignals::catch()?;
     let sandbox = client::isolate(args)?;
-    let (sockets, emulated) = start(args, specs, sandbox.as_ref())?;
+    let (sockets, emulated) = endpoints::start(args, specs, sandbox.as_ref())?;
     let handles: Vec<DeviceHandle> = emulated.iter().map(|device| device.shared.clone()).collect();
     let machines = machines.into_iter().map(|machine| machine.start(&handles)).collect::<Result<_, _>>()?;
     let state = Arc::new(ControlState { devices: emulated, machines, lab: None });
@@ -328,7 +324,7 @@ async fn serve(
         Some(bind) => Some(control::serve(bind.clone(), Arc::clone(&state)).await?),
         None => None,
     };
-    let announcement = ready(emulated, control, args.share_port, &sockets);
+    let announcement = announcement::ready(emulated, control, args.share_port, &sockets);
     // Only faults send anything to a neighbour, and only the control interface brings faults later.
     let may_affect_neighbours = emulated.len() > 1 && (control.is_some() || !args.fault.is_empty());
     let upkeep = keep_up(recorder.as_mut(), may_affect_neighbours.then_some(emulated.as_slice()));
@@ -347,7 +343,7 @@ async fn serve(
     } else {
         output::to_stdout(announcement.as_bytes())?;
         if std::io::stderr().is_terminal() {
-            eprint!("{}", examples(emulated, control, args.share_port, &sockets));
+            eprint!("{}", announcement::examples(emulated, control, args.share_port, &sockets));
         }
         tokio::select! {
             () = signals.wait() => Ok(ExitKind::Success),
@@ -379,122 +375,6 @@ async fn keep_up(
     }
 }
 
-/// The sockets and pseudo-terminals of all devices. They serve until this is dropped.
-#[derive(Default)]
-struct OpenEndpoints {
-    shared_socket: Option<SharedSocket>,
-    served: Vec<BoundEndpoint>,
-    terminals: Vec<PtyEndpoint>,
-    /// The folders of stand-ins, by the numbers of the device and of its endpoint.
-    stand_ins: BTreeMap<(usize, usize), PathBuf>,
-}
-
-impl OpenEndpoints {
-    /// Returns the number of sockets. Pseudo-terminals do not count.
-    fn len(&self) -> usize {
-        self.served.len() + usize::from(self.shared_socket.is_some())
-    }
-}
-
-/// Creates the devices, and opens a socket or a pseudo-terminal for each endpoint.
-fn start(
-    args: &EmulateArgs,
-    specs: &[Arc<DeviceSpec>],
-    sandbox: Option<&RecordingSandbox>,
-) -> Result<(OpenEndpoints, Vec<EmulatedDevice>), VerbError> {
-    let login = credentials::lab();
-    let mut devices = Vec::new();
-    for spec in specs {
-        let seed = args.seed.wrapping_add(devices.len() as u64);
-        let mut device = Device::new(spec.clone(), &login, seed);
-        prepare(&mut device, args)?;
-        devices.push(device);
-    }
-
-    let mut sockets = OpenEndpoints::default();
-    let mut emulated = Vec::new();
-    // With `--share-port`, one socket takes all devices and serves the same endpoint of each.
-    let (handles, shared_face_index) = match args.share_port {
-        Some(share_port) => {
-            let face = shared_face(specs, share_port)?;
-            let names = (0..).map(|number: usize| number.to_string());
-            let bind = bind_address(args, 0, 0)?;
-            let shared_socket =
-                SharedSocket::start(names.zip(devices).collect(), share_port.routing_key(), face, bind);
-            let shared_socket =
-                shared_socket.map_err(|error| cannot_listen("the shared port", bind, &error))?;
-            let handles = shared_socket.devices.clone();
-            sockets.shared_socket = Some(shared_socket);
-            (handles, Some(face))
-        }
-        None => (devices.into_iter().map(DeviceHandle::new).collect(), None),
-    };
-    for (number, (spec, handle)) in specs.iter().zip(handles).enumerate() {
-        let at_other_addresses = if args.own_address { sockets.len() } else { 0 };
-        let mut faces = Vec::new();
-        for (face, face_spec) in spec.faces.iter().enumerate() {
-            let place = match (&sockets.shared_socket, face_spec.transport()) {
-                (Some(shared_socket), _) if shared_face_index == Some(face) => {
-                    ListenLocation::Address(shared_socket.address)
-                }
-                (_, FaceTransport::Serial) => {
-                    let pty =
-                        PtyEndpoint::share(&handle, face).map_err(|error| no_terminal(&spec.id, &error))?;
-                    let path = pty.path.clone();
-                    sockets.terminals.push(pty);
-                    ListenLocation::Path(path)
-                }
-                (_, FaceTransport::Udp | FaceTransport::Tcp | FaceTransport::Tls | FaceTransport::Ssh) => {
-                    let bind = bind_address(args, number, sockets.len() - at_other_addresses)?;
-                    let socket = match sandbox {
-                        Some(sandbox) => listen_inside(sandbox, &handle, face, face_spec.default_port()),
-                        None => BoundEndpoint::share(&handle, face, bind),
-                    };
-                    let socket = socket.map_err(|error| cannot_listen(&spec.id, bind, &error))?;
-                    let address = socket.address;
-                    sockets.served.push(socket);
-                    ListenLocation::Address(address)
-                }
-            };
-            if let Some(folder) = stand_ins::write(&**face_spec, &place)? {
-                sockets.stand_ins.insert((number, face), folder);
-            }
-            faces.push((face_spec.protocol().to_owned(), place));
-        }
-        let faulty = AtomicBool::new(!args.fault.is_empty());
-        emulated.push(EmulatedDevice { id: spec.id.clone(), shared: handle, faces, faulty });
-    }
-    Ok((sockets, emulated))
-}
-
-/// Serves an endpoint in the network of the command: at its standard port, unless an earlier endpoint has that.
-fn listen_inside(
-    sandbox: &RecordingSandbox,
-    device: &DeviceHandle,
-    face: usize,
-    port: u16,
-) -> std::io::Result<BoundEndpoint> {
-    let listen = |port| {
-        let address = SocketAddr::from((Ipv4Addr::LOCALHOST, port));
-        BoundEndpoint::share_in(sandbox.network(), device, face, address, &EndpointSecurity::default())
-    };
-    listen(port).or_else(|_| listen(0))
-}
-
-fn no_terminal(name: &str, error: &std::io::Error) -> VerbError {
-    VerbError::new(ExitKind::System, format!("{name}: cannot make a pseudo-terminal: {error}"))
-}
-
-fn cannot_listen(name: &str, bind: SocketAddr, error: &std::io::Error) -> VerbError {
-    let hint = match error.kind() {
-        std::io::ErrorKind::AddrInUse => "; choose another port, or 0 for a free one",
-        std::io::ErrorKind::PermissionDenied => "; only root may use ports below 1024",
-        _ if error.raw_os_error() == Some(nix::libc::EMFILE) => "; raise the limit of open files (ulimit -n)",
-        _ => "",
-    };
-    VerbError::new(ExitKind::Network, format!("{name}: cannot listen on {bind}: {error}{hint}"))
-}
-
 /// Applies `--plug`, `--fault` and the times of a transcript to a device.
 fn prepare(device: &mut Device, args: &EmulateArgs) -> Result<(), VerbError> {
     if device.replay_outcome().is_some() {
@@ -517,79 +397,6 @@ fn prepare(device: &mut Device, args: &EmulateArgs) -> Result<(), VerbError> {
         device.set_faults(faults);
     }
     Ok(())
-}
-
-/// Returns the address for the next socket. The ports count up from `--port`, by one for each socket that is open
-/// at that address. With `--own-address`, the addresses count up too, by one for each device.
-fn bind_address(args: &EmulateArgs, device: usize, open_sockets: usize) -> Result<SocketAddr, VerbError> {
-    let ip = if args.own_address { address::add_offset(args.listen, device) } else { Some(args.listen) };
-    let port =
-        if args.port == 0 { Some(0) } else { u16::try_from(usize::from(args.port) + open_sockets).ok() };
-    match (ip, port) {
-        (Some(ip), Some(port)) => {
-            address::check_listen_address(ip, args.expose)?;
-            Ok(SocketAddr::new(ip, port))
-        }
-        _ => {
-            let words =
-                "there are not enough ports after --port for all devices; use --port 0, or --own-address";
-            Err(VerbError::new(ExitKind::Usage, words))
-        }
-    }
-}
-
-/// Returns one line of JSON for each endpoint.
-fn ready(
-    emulated: &[EmulatedDevice],
-    control: Option<SocketAddr>,
-    share: Option<SharePort>,
-    open: &OpenEndpoints,
-) -> String {
-    let mut lines = String::new();
-    for (number, device) in emulated.iter().enumerate() {
-        for (index, (face, place)) in device.faces.iter().enumerate() {
-            let mut line = ready_line(&device.id, number, face, place, control);
-            if let Some(share) = share
-                && let Some((key, value)) = share.selector(face, number)
-            {
-                line.insert(key.to_owned(), value.into());
-            }
-            if let Some(folder) = open.stand_ins.get(&(number, index)) {
-                line.insert(stand_ins::FIELD.to_owned(), folder.display().to_string().into());
-            }
-            lines += &format!("{}\n", Value::Object(line));
-        }
-    }
-    lines
-}
-
-/// Returns sample commands for the first devices, for a person at a terminal.
-fn examples(
-    emulated: &[EmulatedDevice],
-    control: Option<SocketAddr>,
-    share: Option<SharePort>,
-    open: &OpenEndpoints,
-) -> String {
-    /// The number of devices with samples. More would scroll the first ones out of sight.
-    const SHOWN: usize = 3;
-    let mut text = String::from("\nReady. Ctrl-C ends it. Try, in another terminal:\n");
-    // Behind a shared port the commands need the number of the device, as the lines of JSON have it.
-    for (number, device) in emulated.iter().enumerate().take(if share.is_some() { 0 } else { SHOWN }) {
-        device.shared.with(|model, _| {
-            for (index, (face, (_, place))) in model.spec().faces.iter().zip(&device.faces).enumerate() {
-                if let Some(folder) = open.stand_ins.get(&(number, index)) {
-                    text += &stand_ins::advice(folder);
-                }
-                text += &format!("  {}\n", example_command(&**face, place));
-            }
-        });
-    }
-    if let Some(address) = control {
-        text += &format!(
-            "  curl http://{address}/devices/0/timeline\nA browser shows the plugs at http://{address}/\n"
-        );
-    }
-    text
 }
 
 /// Passes on the orders that a `wrong-plug` fault of a device with one plug sends to the next device.
