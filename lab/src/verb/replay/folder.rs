@@ -241,6 +241,9 @@ fn publish(
     for printed in results.iter().flatten().filter_map(|replayed| replayed.output.as_ref()) {
         written = written.and(output::to_stdout(&printed.stdout));
         let _ = std::io::stderr().write_all(&printed.stderr);
+        if printed.is_cut {
+            eprintln!("note: the command's output is cut short: it has over 64 MiB, or was left open");
+        }
     }
     for (path, render) in report_files(args) {
         written = written.and(render(report).and_then(|text| output::to_file(path, text.as_bytes())));

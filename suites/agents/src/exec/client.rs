@@ -7,10 +7,11 @@ use std::ffi::OsStr;
 use std::io::{self, IsTerminal};
 use std::os::unix::process::CommandExt;
 use std::process::{Command, Stdio};
-use std::sync::Arc;
+use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use fencelab_base::process::leftovers::{self, LeftoverGuard};
+use fencelab_base::sync::lock;
 use fencelab_clock::{Clock, Ungoverned, start_program};
 use fencelab_devices::replay::ReplayLogin;
 use fencelab_devices::{Credentials, Device, DeviceSpec};
@@ -30,7 +31,7 @@ use crate::model::case_runs::RunClock;
 use crate::model::run::{AgentCall, AgentExit, AgentResult, AgentRun};
 
 /// The number of bytes that are kept of each output.
-const OUTPUT_LIMIT: u64 = 64 << 20;
+const OUTPUT_LIMIT: usize = 64 << 20;
 /// How long a process that could not be ended may keep an output open.
 const DRAIN_LIMIT: Duration = Duration::from_secs(2);
 /// How long a command may go on in real time after it has left the recording. It may wait for an answer that never comes.
@@ -90,6 +91,8 @@ pub struct ClientOutput {
     pub stdout: Vec<u8>,
     /// Its standard error, unless that went to the user's terminal.
     pub stderr: Vec<u8>,
+    /// Whether an output was too long, or was still open when the command had ended.
+    pub is_cut: bool,
     /// Whether it has left before an answer was due.
     pub was_impatient: bool,
     /// Whether it ran without the input that a person or another program may have given it.
@@ -189,7 +192,8 @@ impl ClientRunner<'_> {
         let mut child = start_program(|| command.kill_on_drop(true).spawn(), Child::id)
             .map_err(|error| ClientFailure::NotRun(format!("cannot run {program}: {error}")))?;
         let is_unattended = child.stdout.is_some();
-        let [stdout, stderr] = [capture(child.stdout.take()), capture(child.stderr.take())];
+        let stdout = CapturedOutput::start(child.stdout.take());
+        let stderr = CapturedOutput::start(child.stderr.take());
         let has_open_input = input.is_none();
         let _open_input = feed(&mut child, input);
 
@@ -213,9 +217,12 @@ impl ClientRunner<'_> {
             exit => exit,
         };
         let may_have_asked = exit == AgentExit::Killed && std::fs::File::open("/dev/tty").is_ok();
+        let (stdout, is_stdout_whole) = stdout.finish().await;
+        let (stderr, is_stderr_whole) = stderr.finish().await;
         let output = ClientOutput {
-            stdout: drain(stdout).await,
-            stderr: drain(stderr).await,
+            stdout,
+            stderr,
+            is_cut: !(is_stdout_whole && is_stderr_whole),
             was_impatient: false,
             lacked_input: clock.is_virtual() && (has_open_input || may_have_asked),
         };
@@ -260,19 +267,37 @@ fn feed(child: &mut Child, input: Option<Vec<u8>>) -> Option<tokio::process::Chi
     None
 }
 
-fn capture(source: Option<impl AsyncRead + Send + Unpin + 'static>) -> JoinHandle<Vec<u8>> {
-    tokio::spawn(async move {
-        let mut kept = Vec::new();
-        if let Some(mut source) = source {
-            let _ = (&mut source).take(OUTPUT_LIMIT).read_to_end(&mut kept).await;
-            let _ = tokio::io::copy(&mut source, &mut tokio::io::sink()).await;
-        }
-        kept
-    })
+/// One output of a command, which is read while the command runs.
+struct CapturedOutput {
+    kept: Arc<Mutex<Vec<u8>>>,
+    /// It returns whether all bytes were kept.
+    reader: JoinHandle<bool>,
 }
 
-async fn drain(output: JoinHandle<Vec<u8>>) -> Vec<u8> {
-    tokio::time::timeout(DRAIN_LIMIT, output).await.ok().and_then(Result::ok).unwrap_or_default()
+impl CapturedOutput {
+    fn start(source: Option<impl AsyncRead + Send + Unpin + 'static>) -> Self {
+        let kept = Arc::new(Mutex::new(Vec::new()));
+        let shared = Arc::clone(&kept);
+        let reader = tokio::spawn(async move {
+            let Some(mut source) = source else { return true };
+            let mut buffer = vec![0; 1 << 16];
+            let mut is_whole = true;
+            while let Ok(length @ 1..) = source.read(&mut buffer).await {
+                let mut kept = lock(&shared);
+                let fitting = length.min(OUTPUT_LIMIT - kept.len());
+                kept.extend(&buffer[..fitting]);
+                is_whole &= fitting == length;
+            }
+            is_whole
+        });
+        Self { kept, reader }
+    }
+
+    /// Returns what has arrived, and whether that is all.
+    async fn finish(self) -> (Vec<u8>, bool) {
+        let is_whole = matches!(tokio::time::timeout(DRAIN_LIMIT, self.reader).await, Ok(Ok(true)));
+        (std::mem::take(&mut lock(&self.kept)), is_whole)
+    }
 }
 
 /// The first divergence decides, so nothing is lost if the command is ended after it.
