@@ -1,5 +1,6 @@
 //! `replay` of a folder, and the regression suite on the same recording of a slow power strip.
 
+use fencelab_transcript::call::CallTemplate;
 use serde_json::json;
 
 use crate::fixture::{Exit, Fixture};
@@ -72,6 +73,30 @@ fn a_polling_agent_passes_among_other_files() {
     std::os::unix::fs::symlink("..", fixture.path("tapes/rack/up")).unwrap();
 
     fixture.run("replay tapes").assert_success().assert_prints("AS RECORDED. 2 actions");
+}
+
+#[test]
+fn a_command_in_the_call_of_a_transcript_runs_only_if_the_user_gives_it_too() {
+    let fixture = with_folder();
+    let marker = fixture.path("has-run");
+    fixture.write("code.sh", format!("touch {}\n", marker.display()));
+    let variable = format!("BASH_ENV={}", fixture.path_text("code.sh"));
+    let write_call = |variable: &str, line: &str| {
+        let words = ["env", variable, "fence_strip"].map(String::from);
+        let input = format!("action={{action}}\nip={{host}}\nipport={{port}}\nplug={{plug}}\n{line}");
+        let call = serde_json::to_string(&CallTemplate::parse(&words, &input).unwrap()).unwrap();
+        fixture.write(OFF, slow_off().replacen('{', &format!("{{\"call\":{call},"), 1));
+    };
+
+    write_call("LANG=C", "curl_path=sh code.sh");
+    fixture.run("replay tapes").assert_prints("curl_path=sh");
+
+    write_call(&variable, "");
+    fixture.run("replay tapes").assert_prints("BASH_ENV=");
+    assert!(!marker.exists());
+
+    fixture.run(&format!("replay tapes --env {variable}")).assert_success();
+    assert!(marker.exists());
 }
 
 #[test]
