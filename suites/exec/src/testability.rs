@@ -14,7 +14,7 @@ use crate::exit::AgentExit;
 use crate::needs::{ModuleNeed, NEEDS, ProgramNeed};
 use crate::programs::{find_program, is_program};
 use crate::sandbox::{self, SandboxError};
-use crate::script::ScriptText;
+use crate::script::{ModuleTree, ScriptText};
 use crate::{confinement, interpreter, observed, plugin, process, shebang};
 use fencelab_base::shell::shell_quote;
 
@@ -196,6 +196,19 @@ pub fn missing_needs(program: &Path, environment: &AgentVariables) -> Vec<Missin
     missing
 }
 
+/// Returns whether a script or one of its modules may look for modules in a place that its text does not show.
+#[must_use]
+pub fn may_compute_folders(program: &Path) -> bool {
+    const SIGNS: [&str; 6] =
+        ["sys.path", "sys.meta_path", "from sys ", "import sys as", "addsitedir", "os.exec"];
+    let adds_fixed_folder = |line: &str| {
+        let parts = Vec::from_iter(line.trim().split(['"', '\'']));
+        matches!(parts[..], ["sys.path.append(" | "sys.path.insert(0, ", folder, ")"] if folder.starts_with('/'))
+    };
+    let computes = |line: &str| SIGNS.iter().any(|sign| line.contains(sign)) && !adds_fixed_folder(line);
+    ModuleTree::read(program).files.values().any(|script| script.code.lines().any(computes))
+}
+
 /// Returns the modules of the table that an interpreter cannot find. Each interpreter is asked once. One that does not run lacks
 /// none, because starting the agent then gives a better message.
 pub(crate) fn absent_modules(
@@ -253,6 +266,22 @@ mod tests {
         let link = folder.path().join("link");
         std::os::unix::fs::symlink("fence_gce", &link).unwrap();
         assert!(is_confined(&link));
+    }
+
+    #[test]
+    fn only_a_folder_that_is_written_out_needs_no_start() {
+        let folder = tempfile::tempdir().unwrap();
+        let agent = folder.path().join("agent");
+        std::fs::write(&agent, "#!/usr/bin/python3\nimport helper\n").unwrap();
+        for (line, expected) in [
+            ("sys.path.append('/usr/share/x')", false),
+            ("sys.path.append('/usr/share/' + name)", true),
+            ("sys.path.insert(0, os.path.dirname(__file__))", true),
+            ("site.addsitedir('/opt/x')", true),
+        ] {
+            std::fs::write(folder.path().join("helper.py"), line).unwrap();
+            assert_eq!(may_compute_folders(&agent), expected, "{line}");
+        }
     }
 
     #[test]

@@ -89,10 +89,11 @@ impl AgentRow {
         Self { name, program, devices, missing, sandbox_error, clock: None }
     }
 
-    /// Starts an agent that seems to lack a module, in a sandbox. It may know a further folder.
+    /// Starts an agent that seems to lack a module, in a sandbox, if it may know a further folder.
     pub(super) fn ask_for_modules(&mut self) {
         let Some(program) = &self.program else { return };
         if self.missing.iter().any(|need| need.python.is_some())
+            && testability::may_compute_folders(program)
             && library::confined_metadata(program).is_some()
         {
             self.missing = testability::missing_needs(program, &AgentVariables::default());
