@@ -8,6 +8,8 @@ mod evidence;
 mod gains;
 mod junit;
 mod key_figures;
+mod need;
+mod need_gain;
 mod page;
 mod page_top;
 mod replay;
@@ -19,6 +21,7 @@ use fencelab_fabric::bench::{
     TransportResults,
 };
 use fencelab_fabric::device::RdmaDevice;
+use fencelab_fabric::survey::HostTuning;
 use fencelab_fabric::transport::RdmaPriority;
 use serde::Serialize;
 
@@ -32,6 +35,7 @@ use verdict::FabricVerdict;
 
 pub(crate) use change::FabricChange;
 pub(crate) use comparison::BaselineComparison;
+pub(crate) use gains::describe_plan;
 pub(crate) use junit::render as junit;
 pub(crate) use key_figures::history;
 pub(crate) use page::render as page;
@@ -77,6 +81,11 @@ pub(crate) fn json(
         gains: RdmaGains::all(report),
     };
     Envelope::around_answer(ReportKind::BenchFabric, exit, &body).render()
+}
+
+/// Returns whether RDMA was to be compared with IP, and could not be.
+pub(crate) fn lacks_comparison(report: &FabricReport) -> bool {
+    RdmaGains::why_none(report).is_some()
 }
 
 /// Returns the name of a transport and of its way of waiting.
@@ -144,7 +153,7 @@ fn busy_warning(report: &FabricReport) -> Option<String> {
 /// Returns the transports that could not be measured, grouped by the reason.
 fn unavailable(report: &FabricReport) -> Vec<(String, &str)> {
     let mut reasons: Vec<(Vec<&str>, &str)> = Vec::new();
-    for tested in &report.transports {
+    for tested in report.transports.iter().filter(|tested| !tested.optional) {
         let (kind, Some(why)) = (tested.kind.name(), tested.unavailable.as_deref()) else { continue };
         match reasons.iter_mut().find(|(_, other)| *other == why) {
             Some((kinds, _)) if kinds.contains(&kind) => {}
@@ -153,6 +162,21 @@ fn unavailable(report: &FabricReport) -> Vec<(String, &str)> {
         }
     }
     reasons.into_iter().map(|(kinds, why)| (kinds.join(", "), why)).collect()
+}
+
+/// Returns what was wrong with the optional networks.
+fn notes(report: &FabricReport) -> Vec<String> {
+    let unavailable = report.transports.iter().filter(|tested| tested.optional).filter_map(|tested| {
+        Some(format!(
+            "{} on {} is not measured: {}",
+            tested.kind,
+            report.network(tested)?.name(),
+            tested.unavailable.as_ref()?
+        ))
+    });
+    let mut notes = Vec::from_iter(report.notes.iter().map(ToString::to_string).chain(unavailable));
+    notes.dedup();
+    notes
 }
 
 /// Describes the load of a case.
@@ -306,12 +330,14 @@ fn describe_machines(report: &FabricReport) -> Vec<String> {
 /// Describes the machines, the method and the transports, in one line each.
 fn environment(report: &FabricReport) -> Vec<String> {
     let mut lines = describe_machines(report);
+    lines.extend(report.tuning.iter().map(HostTuning::describe));
     lines.extend(report.networks.iter().map(|network| format!("network {network}")));
     let RdmaPriority { traffic_class, service_level } = report.settings.priority;
     if (traffic_class, service_level) != (0, 0) {
         lines.push(format!("RDMA with traffic class {traffic_class} and service level {service_level}"));
     }
     lines.push(method(report));
+    lines.extend(processor_time_note(report).map(String::from));
     for tested in &report.transports {
         if let (Some(limits), Some(guarantees)) = (&tested.limits, &tested.guarantees) {
             let text_if = |condition: bool, words: &'static str| if condition { words } else { "" };
@@ -328,6 +354,17 @@ fn environment(report: &FabricReport) -> Vec<String> {
         }
     }
     lines
+}
+
+/// Says which processor times include the kernel's receiving. On one machine all do, and the nodes have one clock.
+fn processor_time_note(report: &FabricReport) -> Option<&'static str> {
+    let mut cases = report.transports.iter().flat_map(|tested| &tested.cases).peekable();
+    cases.peek().filter(|_| report.clock_error_us > 0.0)?;
+    Some(if cases.any(|case| case.median("cpu_error_us").is_some()) {
+        "processor time includes the kernel's receiving only for streams and replays; do not compare the others"
+    } else {
+        "processor time leaves out the kernel's receiving, so do not compare it between RDMA and IP"
+    })
 }
 
 /// Describes an RDMA device.

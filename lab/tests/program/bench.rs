@@ -245,7 +245,10 @@ fn an_interrupted_bench_keeps_what_was_measured() {
         nodes: NodePlacement::Here { count: 2, command, ip: std::net::Ipv4Addr::LOCALHOST.into() },
         kinds: vec![TransportKind::Udp],
         networks: Vec::new(),
+        all_networks: false,
         warnings: Vec::new(),
+        notes: Vec::new(),
+        tuning: Vec::new(),
         waitings: vec![WaitMode::Events],
         device: None,
         settings: BenchSettings {

@@ -1,11 +1,14 @@
 //! Runs the benchmark, which measures each transport in the terms of a cluster.
 
 mod compare;
+mod comparison_plan;
 mod cpgbench;
 mod detection;
 mod figures;
 mod inspection;
+mod ip_probe;
 mod labels;
+mod link_clocks;
 mod load_kind;
 mod locks;
 mod one_sided;
@@ -17,6 +20,7 @@ mod replay;
 mod report;
 mod rings;
 mod session;
+mod streams;
 mod subject;
 mod timeout;
 mod tools;
@@ -28,10 +32,11 @@ use std::time::Duration;
 use crate::load::OfferedLoad;
 use crate::node_group::NodePlacement;
 use crate::stop::BenchStop;
-use crate::survey::SetupWarning;
+use crate::survey::{HostTuning, SetupWarning};
 use crate::transport::{Error, TransportKind, WaitMode};
 
 pub use compare::{FigureComparison, RatioInterval, compare};
+pub use comparison_plan::PlannedComparison;
 pub use figures::{FIGURES, FigureDefinition, figure};
 pub use inspection::{HostInspection, inspect};
 pub use locks::{CONTENDED, UNCONTENDED};
@@ -41,6 +46,7 @@ pub use report::{
     BenchSettings, DetectionTimes, FabricReport, LoadKind, MeasuredCase, NodeFailure, RunFigures,
     SafeTimeout, TransportResults, median,
 };
+pub use streams::{BULK_BYTES, CONNECTIONS};
 pub use subject::PlannedNetwork;
 pub use tools::{MeasuringProgram, ToolComparison, ToolFigures, ToolOutputError, ToolResult};
 pub use verdict::{EstimateDifference, IntervalEstimate, TransportSummary, summarize};
@@ -57,8 +63,14 @@ pub struct BenchPlan {
     pub kinds: Vec<TransportKind>,
     /// The networks to measure, each with its share of `kinds`. Without any, the nodes use their own addresses.
     pub networks: Vec<PlannedNetwork>,
+    /// Whether those are all that the hosts share, and no choice of the user.
+    pub all_networks: bool,
     /// The warnings of [`inspect`], which go into the report.
     pub warnings: Vec<SetupWarning>,
+    /// Its notes, which do too.
+    pub notes: Vec<SetupWarning>,
+    /// The settings of the hosts that can limit an adapter.
+    pub tuning: Vec<HostTuning>,
     /// How messages are awaited.
     pub waitings: Vec<WaitMode>,
     /// The RDMA device.
@@ -116,7 +128,11 @@ pub fn run(plan: &BenchPlan, observer: &mut dyn BenchObserver) -> Result<FabricR
     plan.check()?;
     let mut report = FabricReport::new(plan.settings.clone());
     report.networks = plan.networks.iter().map(|planned| planned.network.clone()).collect();
+    report.all_networks = plan.all_networks;
     report.warnings.clone_from(&plan.warnings);
+    report.notes.clone_from(&plan.notes);
+    report.tuning.clone_from(&plan.tuning);
+    report.planned_comparisons = Some(plan.comparisons());
     match measure(plan, &mut report, &mut ProgressTracker::new(plan, observer)) {
         Err(Error::Stopped) => report.interrupt(),
         Err(error) if report.has_figures() => report.broken_off = Some(error.to_string()),

@@ -31,7 +31,7 @@ mod worker;
 
 pub use launcher::HostLauncher;
 pub use namespaces::NodeNamespaces;
-pub use node_group::{LinkRequest, LinkedTransport, NodeGroup, NodePlacement};
+pub use node_group::{LinkRequest, LinkShape, LinkedTransport, NodeGroup, NodePlacement};
 pub use stop::BenchStop;
 pub use supervisor::{serve, serve_launched};
 pub use worker::work;

@@ -1,7 +1,9 @@
 //! The loads that a node runs: ping-pong, streams, RDMA write and read, locks, the ring, and replays.
 
+mod clocks;
 mod locks;
 mod one_sided;
+mod parallel_stream;
 mod pingpong;
 mod replay;
 mod ring;
@@ -11,6 +13,7 @@ mod stream;
 
 use std::sync::atomic::{AtomicBool, Ordering};
 
+pub use clocks::{ClockLoad, ClockOffset};
 pub use locks::{LockLoad, LockResult};
 pub use one_sided::{OneSidedLoad, OneSidedResult, OneSidedTest};
 pub use pingpong::{PairRole, PingPongLoad, PingPongResult};
@@ -23,7 +26,8 @@ pub use stream::{StreamLoad, StreamResult};
 
 pub(crate) use replay::{ReplayRun, longest_piece};
 pub(crate) use {
-    locks::run_locks, one_sided::one_sided, pingpong::ping_pong, ring::run_ring, stream::stream,
+    clocks::compare_clocks, locks::run_locks, one_sided::one_sided, parallel_stream::parallel_stream,
+    pingpong::ping_pong, ring::run_ring, stream::stream,
 };
 #[cfg(feature = "corosync")]
 pub(crate) use {

@@ -11,14 +11,16 @@ use std::time::{Duration, Instant};
 
 use crate::interface::NetworkInterface;
 use crate::launcher::{HostLauncher, LaunchedNode};
-use crate::measure::{self, MachineCpuTime, MachineEnvironment};
+use crate::load::ClockOffset;
+use crate::measure::{self, KernelTime, MachineCpuTime, MachineEnvironment, ProcessorAccount};
 use crate::namespaces::{NodeNamespaces, command};
-use crate::order::{NodeAnswer, NodeOrder};
+use crate::order::{NodeAnswer, NodeOrder, REVISION};
 use crate::stop::BenchStop;
 use crate::supervisor::NodeSupervisor;
 use crate::survey::SharedNetwork;
 use crate::transport::{
-    DeliveryGuarantees, Error, NodeId, RdmaEndpoint, RdmaPriority, TransportKind, TransportLimits, WaitMode,
+    DeliveryGuarantees, Error, MemoryOrder, NodeId, RdmaEndpoint, RdmaPriority, TransportKind,
+    TransportLimits, WaitMode,
 };
 
 /// How long a node may take for a quick order.
@@ -84,8 +86,19 @@ pub struct LinkRequest<'a> {
     pub network: Option<&'a SharedNetwork>,
     /// The priority of RDMA packets.
     pub priority: RdmaPriority,
-    /// The number of queue pairs for write and read, which are then opened instead of the transport.
-    pub queue_pairs: Option<usize>,
+    /// What is opened.
+    pub shape: LinkShape,
+}
+
+/// What the nodes open for a measurement. All but the transport itself connect just two nodes.
+#[derive(Clone, Copy, Debug, Eq, PartialEq)]
+pub enum LinkShape {
+    /// The transport, which carries messages between all nodes.
+    Messages,
+    /// This number of queue pairs, as perftest uses them.
+    QueuePairs(usize, MemoryOrder),
+    /// This number of TCP connections.
+    Connections(usize),
 }
 
 impl LinkRequest<'_> {
@@ -99,7 +112,7 @@ impl LinkRequest<'_> {
             device: None,
             network: None,
             priority: RdmaPriority::default(),
-            queue_pairs: None,
+            shape: LinkShape::Messages,
         }
     }
 }
@@ -177,22 +190,10 @@ pub struct NodeGroup {
     pub(crate) devices: Vec<String>,
     /// The ports of those devices.
     pub(crate) endpoints: Vec<RdmaEndpoint>,
+    /// The lowest revision of the orders among the nodes, as they have reported it then.
+    revision: u32,
+    is_remote: bool,
     stop: BenchStop,
-}
-
-/// The offset from one clock to another, and its possible error.
-#[derive(Clone, Copy, Default)]
-struct ClockOffset {
-    offset_ns: i64,
-    error_ns: u64,
-}
-
-/// One exchange in which a node has reported its time.
-#[derive(Clone, Copy, Default)]
-struct ClockSample {
-    round_trip_ns: u64,
-    /// The offset from the node's clock to that of this machine.
-    offset_ns: i64,
 }
 
 /// The capabilities of a transport that all nodes have linked.
@@ -271,6 +272,8 @@ impl NodeGroup {
             cpu_times: Vec::new(),
             devices: Vec::new(),
             endpoints: Vec::new(),
+            revision: 0,
+            is_remote: nodes.is_remote(),
             stop: stop.clone(),
         };
         if nodes.is_remote() {
@@ -308,6 +311,51 @@ impl NodeGroup {
     #[must_use]
     pub fn clock(&self, node: NodeId) -> i64 {
         self.clocks.get(node).map_or(0, |clock| clock.offset_ns)
+    }
+
+    /// Returns the offset of each node, as it was found at the start through the channel for orders.
+    pub(crate) fn clocks(&self) -> &[ClockOffset] {
+        &self.clocks
+    }
+
+    pub(crate) fn is_remote(&self) -> bool {
+        self.is_remote
+    }
+
+    /// Returns whether the nodes know all orders of this version. That is known once they have opened a transport.
+    pub(crate) fn is_up_to_date(&self) -> bool {
+        self.revision >= REVISION
+    }
+
+    /// Runs a load, and also returns what each node's kernel has spent meanwhile outside any program.
+    ///
+    /// There is no such list if a node cannot measure it, or if all are on this machine. There, the kernel delivers a
+    /// packet in the time of its sender.
+    pub(crate) fn with_kernel_time<T>(
+        &mut self,
+        load: impl FnOnce(&mut Self) -> Result<T, Error>,
+    ) -> Result<(T, Option<Vec<KernelTime>>), Error> {
+        let before = self.read_processors()?;
+        let result = load(self)?;
+        let times = before.zip(self.read_processors()?).map(|(before, after)| {
+            after.iter().zip(&before).map(|(after, before)| after.kernel_since(before)).collect()
+        });
+        Ok((result, times))
+    }
+
+    fn read_processors(&mut self) -> Result<Option<Vec<ProcessorAccount>>, Error> {
+        if !self.is_remote || !self.is_up_to_date() {
+            return Ok(None);
+        }
+        let mut accounts = Vec::new();
+        for node in 0..self.count() {
+            self.order(node, &NodeOrder::ReadProcessors)?;
+            accounts.push(self.answer(node, ORDER_LIMIT, |answer| match answer {
+                NodeAnswer::Processors(account) => Some(account),
+                _ => None,
+            })?);
+        }
+        Ok(accounts.into_iter().collect())
     }
 
     /// Returns the time by the first node's clock, in nanoseconds.
@@ -428,7 +476,13 @@ impl NodeGroup {
 
     /// Opens a transport on each node in turn, and records what the nodes report. Returns their addresses.
     fn open_all(&mut self, request: &LinkRequest<'_>) -> Result<Vec<String>, Error> {
-        let LinkRequest { kind, waiting, message, priority, queue_pairs, .. } = *request;
+        let LinkRequest { kind, waiting, message, priority, shape, .. } = *request;
+        let (queue_pairs, memory_order, connections) = match shape {
+            LinkShape::Messages => (None, MemoryOrder::default(), None),
+            LinkShape::QueuePairs(count, order) => (Some(count), order, None),
+            LinkShape::Connections(count) => (None, MemoryOrder::default(), Some(count)),
+        };
+        let mut lowest_revision = REVISION;
         let nodes = self.count();
         let mut addresses = Vec::new();
         let mut environments = Vec::new();
@@ -443,10 +497,23 @@ impl NodeGroup {
             let port = end.filter(|end| end.device == device).and_then(|end| end.port);
             self.order(
                 node,
-                &NodeOrder::Open { kind, ip, nodes, message, waiting, device, port, priority, queue_pairs },
+                &NodeOrder::Open {
+                    kind,
+                    ip,
+                    nodes,
+                    message,
+                    waiting,
+                    device,
+                    port,
+                    priority,
+                    queue_pairs,
+                    memory_order,
+                    connections,
+                },
             )?;
             let (device, endpoint) = self.answer(node, ORDER_LIMIT, |answer| match answer {
-                NodeAnswer::Opened { address, environment, work: time, device, endpoint } => {
+                NodeAnswer::Opened { address, environment, work: time, device, endpoint, revision } => {
+                    lowest_revision = lowest_revision.min(revision);
                     addresses.push(address);
                     environments.push(*environment);
                     cpu_times.push(time);
@@ -479,6 +546,7 @@ impl NodeGroup {
         }
         self.environments = environments;
         self.cpu_times = cpu_times;
+        self.revision = lowest_revision;
         Ok(addresses)
     }
 
@@ -519,7 +587,7 @@ impl NodeGroup {
             .iter()
             .map(|sample| ClockOffset {
                 offset_ns: sample.offset_ns - first.offset_ns,
-                error_ns: (sample.round_trip_ns + first.round_trip_ns) / 2,
+                error_ns: sample.error_ns + first.error_ns,
             })
             .collect();
         // The first node's clock is the reference, so it has no error.
@@ -529,9 +597,9 @@ impl NodeGroup {
         Ok(())
     }
 
-    /// Asks a node for its time several times, and returns the fastest exchange.
-    fn sample_clock(&mut self, node: NodeId) -> Result<ClockSample, Error> {
-        let mut fastest: Option<ClockSample> = None;
+    /// Asks a node for its time several times, and returns the offset to this machine's clock by the fastest exchange.
+    fn sample_clock(&mut self, node: NodeId) -> Result<ClockOffset, Error> {
+        let mut offsets = Vec::new();
         for _ in 0..CLOCK_SAMPLES {
             let asked_at = measure::now();
             self.order(node, &NodeOrder::Clock)?;
@@ -539,14 +607,8 @@ impl NodeGroup {
                 NodeAnswer::Clock(time) => Some(time),
                 _ => None,
             })?;
-            let round_trip_ns = measure::now() - asked_at;
-            if fastest.is_none_or(|fastest| round_trip_ns < fastest.round_trip_ns) {
-                // The node is assumed to have read its clock in the middle of the round trip.
-                let middle = asked_at + round_trip_ns / 2;
-                let offset_ns = middle.cast_signed().wrapping_sub(node_time.cast_signed());
-                fastest = Some(ClockSample { round_trip_ns, offset_ns });
-            }
+            offsets.push(ClockOffset::from_exchange(asked_at, node_time, measure::now()));
         }
-        Ok(fastest.unwrap_or_default())
+        Ok(offsets.into_iter().min_by_key(|offset| offset.error_ns).unwrap_or_default())
     }
 }

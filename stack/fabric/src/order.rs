@@ -5,14 +5,19 @@ use std::net::IpAddr;
 use serde::{Deserialize, Serialize};
 
 use crate::load::{
-    LockLoad, LockResult, OneSidedLoad, OneSidedResult, PingPongLoad, PingPongResult, ReplayEvent,
-    ReplayLoad, ReplayResult, RingEvent, RingLoad, RingNodeStatus, StreamLoad, StreamResult,
+    ClockLoad, ClockOffset, LockLoad, LockResult, OneSidedLoad, OneSidedResult, PingPongLoad, PingPongResult,
+    ReplayEvent, ReplayLoad, ReplayResult, RingEvent, RingLoad, RingNodeStatus, StreamLoad, StreamResult,
 };
-use crate::measure::{MachineCpuTime, MachineEnvironment};
+use crate::measure::{MachineCpuTime, MachineEnvironment, ProcessorAccount};
 use crate::survey::HostSurvey;
 use crate::transport::{
-    DeliveryGuarantees, NodeId, RdmaEndpoint, RdmaPriority, TransportKind, TransportLimits, WaitMode,
+    DeliveryGuarantees, MemoryOrder, NodeId, RdmaEndpoint, RdmaPriority, TransportKind, TransportLimits,
+    WaitMode,
 };
+
+/// The revision of the orders that this version knows. A node of revision 0 has no `connections`, `announces`, `CompareClocks` or
+/// `ReadProcessors`.
+pub(crate) const REVISION: u32 = 1;
 
 /// An order to a node.
 #[derive(Clone, Debug, Deserialize, PartialEq, Serialize)]
@@ -41,6 +46,12 @@ pub enum NodeOrder {
         /// Instead of the transport, open this number of queue pairs for write and read between two nodes.
         #[serde(default)]
         queue_pairs: Option<usize>,
+        /// The order in which those queue pairs write to memory.
+        #[serde(default)]
+        memory_order: MemoryOrder,
+        /// Instead of the transport, open this number of TCP connections for a stream between two nodes.
+        #[serde(default)]
+        connections: Option<usize>,
     },
     /// Link the transport with the other nodes.
     Link {
@@ -53,6 +64,10 @@ pub enum NodeOrder {
     Survey,
     /// Report the time.
     Clock,
+    /// Compare the clock with that of another node, over the linked transport.
+    CompareClocks(ClockLoad),
+    /// Report how the machine has used its processors.
+    ReadProcessors,
     /// Run a ping-pong.
     PingPong(PingPongLoad),
     /// Run a stream.
@@ -98,6 +113,9 @@ pub enum NodeAnswer {
         /// The port of that device. A node of an earlier version does not name it.
         #[serde(default)]
         endpoint: Option<RdmaEndpoint>,
+        /// The revision of the orders that the node knows.
+        #[serde(default)]
+        revision: u32,
     },
     /// The transport is linked.
     Linked {
@@ -110,6 +128,10 @@ pub enum NodeAnswer {
     Surveyed(Box<HostSurvey>),
     /// The time, in nanoseconds.
     Clock(u64),
+    /// The clocks are compared. Only the node that has asked can have a result.
+    ClocksCompared(Option<ClockOffset>),
+    /// The use of the machine's processors, if the node can see it.
+    Processors(Option<ProcessorAccount>),
     /// A ping-pong is over.
     PingPong(Box<PingPongResult>),
     /// A stream is over.

@@ -6,6 +6,7 @@ mod omissions;
 mod routes;
 #[cfg(test)]
 mod tests;
+mod tuning;
 mod warnings;
 
 use std::collections::BTreeSet;
@@ -23,8 +24,9 @@ use routes::HostRoute;
 pub use networks::{NetworkEnd, SharedNetwork, Subnet};
 pub(crate) use networks::{infiniband_without_ip, network_of_nodes, shared_networks};
 pub(crate) use omissions::{omitted_networks, omitted_ports, unused_ipoib};
+pub use tuning::{HostTuning, IdleState, InterruptModeration, PcieLink};
 pub use warnings::SetupWarning;
-pub(crate) use warnings::warnings;
+pub(crate) use warnings::{warnings, warnings_about_network};
 
 /// The bit of `CAP_IPC_LOCK`, which lifts the limit on locked memory (capabilities(7)).
 const CAP_IPC_LOCK: u64 = 1 << 14;
@@ -50,6 +52,8 @@ pub struct HostSurvey {
     locked_memory: Option<u64>,
     /// The processors on which the node may run.
     processors: BTreeSet<u32>,
+    #[serde(default)]
+    tuning: HostTuning,
 }
 
 /// An address of a host, with its interface.
@@ -83,12 +87,21 @@ struct PortSurvey {
 impl HostSurvey {
     /// Describes this machine.
     pub(crate) fn of_this_host(own_ip: IpAddr) -> Self {
-        Self::read(Path::new("/"), own_ip, &interface::addresses(), verbs::list_ports())
+        let mut survey = Self::read(Path::new("/"), own_ip, &interface::addresses(), verbs::list_ports());
+        let on_ports = survey.addresses.iter().filter(|address| address.rdma.is_some());
+        let interfaces = BTreeSet::from_iter(on_ports.map(|address| address.interface.name.as_str()));
+        survey.tuning.moderation = interfaces.into_iter().filter_map(InterruptModeration::ask).collect();
+        survey
     }
 
     /// Describes this machine without loading libibverbs.
     pub(crate) fn without_verbs(own_ip: IpAddr) -> Self {
         Self::read(Path::new("/"), own_ip, &interface::addresses(), Ok(Vec::new()))
+    }
+
+    /// Returns the settings that can limit an adapter, if the host has one.
+    pub(crate) fn tuning(&self) -> Option<HostTuning> {
+        (!self.devices.is_empty()).then(|| HostTuning { host: self.host.clone(), ..self.tuning.clone() })
     }
 
     /// Returns a warning if the node can open no RDMA device, or not the one that is named.
@@ -129,6 +142,7 @@ impl HostSurvey {
             addresses: addresses.iter().map(|address| HostAddress::read(root, address)).collect(),
             routes: HostRoute::read_all(root),
             ports: devices.iter().flat_map(|device| PortSurvey::read_all(root, device)).collect(),
+            tuning: if devices.is_empty() { HostTuning::default() } else { HostTuning::read(root, &devices) },
             devices,
             verbs,
             governors: entry_names(&processors).iter().filter_map(governor).collect(),
@@ -180,6 +194,11 @@ impl PortSurvey {
         ports.collect()
     }
 
+    /// Returns its rate in Gbit/s, which reads "100 Gb/sec (4X EDR)".
+    fn gigabits(&self) -> Option<f64> {
+        self.rate.split(' ').next()?.parse().ok()
+    }
+
     fn is_active(&self) -> bool {
         self.state == "ACTIVE"
     }
@@ -200,7 +219,7 @@ fn parse_locked_memory(limits: &str) -> Option<u64> {
 }
 
 /// Parses a list such as `0-3,8` (cpuset(7)).
-fn parse_processors(list: &str) -> BTreeSet<u32> {
+pub(crate) fn parse_processors(list: &str) -> BTreeSet<u32> {
     let range = |part: &str| {
         let (first, last) = part.split_once('-').unwrap_or((part, part));
         Some(first.parse::<u16>().ok()?..=last.parse().ok()?)

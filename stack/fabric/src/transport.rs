@@ -21,7 +21,8 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 
 pub use kind::TransportKind;
-pub use verbs::{RdmaEndpoint, RdmaOperation, RdmaPriority};
+pub(crate) use tcp::TcpBundle;
+pub use verbs::{MemoryOrder, RdmaEndpoint, RdmaOperation, RdmaPriority};
 
 /// The number of a node, which is its index in the list of addresses.
 pub type NodeId = usize;

@@ -3,16 +3,21 @@
 use std::io::{BufRead, Write};
 use std::net::{IpAddr, Ipv4Addr};
 use std::os::unix::process::parent_id;
+use std::path::Path;
 use std::sync::Arc;
 use std::sync::mpsc::{Receiver, channel};
 
+use crate::attachment::RdmaAttachment;
+use crate::interface;
 use crate::load::{self, LoadControl, ReplayRun};
-use crate::measure::{self, MachineCpuTime};
+use crate::measure::{self, MachineCpuTime, ProcessorAccount, ProcessorBinding};
 use crate::member::{RingMember, UnlinkedMember};
-use crate::order::{NodeAnswer, NodeOrder};
+use crate::order::{NodeAnswer, NodeOrder, REVISION};
 use crate::survey::HostSurvey;
 use crate::transport::verbs::OneSidedEnd;
-use crate::transport::{DeliveryGuarantees, EndpointOptions, Error, Transport};
+use crate::transport::{
+    DeliveryGuarantees, EndpointOptions, Error, NodeId, TcpBundle, Transport, TransportKind, TransportLimits,
+};
 
 /// Carries out the orders from `orders` until that ends, and writes to `answers`. `ip` is the default address
 /// for transports.
@@ -51,6 +56,8 @@ pub fn work(
         opened: None,
         member: None,
         one_sided: None,
+        bundle: None,
+        binding: ProcessorBinding::of_this_thread(),
         replay: None,
     }
     .run(&receiver, &mut answers)
@@ -65,6 +72,8 @@ struct NodeWorker {
     opened: Option<UnlinkedMember>,
     member: Option<RingMember>,
     one_sided: Option<OneSidedEnd>,
+    bundle: Option<TcpBundle>,
+    binding: ProcessorBinding,
     replay: Option<ReplayRun>,
 }
 
@@ -101,14 +110,32 @@ impl NodeWorker {
         send_answer: &mut dyn FnMut(&NodeAnswer),
     ) -> Result<NodeAnswer, Error> {
         match order {
-            NodeOrder::Open { kind, ip, nodes, message, waiting, device, port, priority, queue_pairs } => {
-                (self.opened, self.member, self.one_sided) = (None, None, None);
-                measure::prepare();
+            NodeOrder::Open {
+                kind,
+                ip,
+                nodes,
+                message,
+                waiting,
+                device,
+                port,
+                priority,
+                queue_pairs,
+                memory_order,
+                connections,
+            } => {
+                (self.opened, self.member, self.one_sided, self.bundle) = (None, None, None, None);
                 let ip = ip.unwrap_or(self.ip);
                 let options = EndpointOptions { ip, nodes, message, waiting, device, port, priority };
+                self.binding.move_near(adapter(kind, &options).as_deref());
+                measure::prepare();
+
                 let (address, endpoint) = if let Some(count) = queue_pairs {
-                    let end = self.one_sided.insert(OneSidedEnd::open(&options, count)?);
+                    let end = self.one_sided.insert(OneSidedEnd::open(&options, count, memory_order)?);
                     (end.address(), Some(end.endpoint()))
+                } else if let Some(count) = connections {
+                    let (bundle, address) = TcpBundle::open(&options, count)?;
+                    self.bundle = Some(bundle);
+                    (address, None)
                 } else {
                     let opened = self.opened.insert(UnlinkedMember::open(kind, &options)?);
                     (opened.address(), opened.endpoint())
@@ -119,28 +146,29 @@ impl NodeWorker {
                     endpoint,
                     environment: Box::new(measure::environment(ip)),
                     work: MachineCpuTime::read(parent_id()),
+                    revision: REVISION,
                 })
             }
-            NodeOrder::Link { own, addresses } => {
-                if let Some(end) = &mut self.one_sided {
-                    // There are two nodes, so the peer of node 0 is 1, and that of node 1 is 0.
-                    let peer =
-                        addresses.get(usize::from(own == 0)).ok_or_else(|| unfit("there is no peer"))?;
-                    let guarantees = DeliveryGuarantees { reliable: true, ordered: true, multicast: false };
-                    return Ok(NodeAnswer::Linked { limits: end.connect(peer)?, guarantees });
-                }
-                let opened = self.opened.take().ok_or_else(|| unfit("nothing is open"))?;
-                let (limits, guarantees) = self.member.insert(opened.link(own, &addresses)?).capabilities();
-                Ok(NodeAnswer::Linked { limits, guarantees })
-            }
+            NodeOrder::Link { own, addresses } => self.link(own, &addresses),
             NodeOrder::Survey => Ok(NodeAnswer::Surveyed(Box::new(HostSurvey::of_this_host(self.ip)))),
             NodeOrder::Clock => Ok(NodeAnswer::Clock(measure::now())),
+            NodeOrder::CompareClocks(load) => {
+                Ok(NodeAnswer::ClocksCompared(load::compare_clocks(self.transport()?, load, control)?))
+            }
+            NodeOrder::ReadProcessors => Ok(NodeAnswer::Processors(ProcessorAccount::read())),
             NodeOrder::PingPong(load) => {
                 let result = load::ping_pong(self.transport()?, &load, control)?;
                 Ok(NodeAnswer::PingPong(Box::new(result)))
             }
             NodeOrder::Stream(load) => {
-                Ok(NodeAnswer::Stream(Box::new(load::stream(self.transport()?, &load, control)?)))
+                if load.announces {
+                    send_answer(&NodeAnswer::Done(measure::now()));
+                }
+                let result = match &self.bundle {
+                    Some(bundle) => load::parallel_stream(bundle, &load, control),
+                    None => load::stream(self.transport()?, &load, control),
+                };
+                Ok(NodeAnswer::Stream(Box::new(result?)))
             }
             NodeOrder::OneSided(load) => {
                 let end = self.one_sided.as_mut().ok_or_else(|| unfit("no queue pairs are open"))?;
@@ -174,6 +202,27 @@ impl NodeWorker {
         }
     }
 
+    fn link(&mut self, own: NodeId, addresses: &[String]) -> Result<NodeAnswer, Error> {
+        if let Some(opened) = self.opened.take() {
+            let (limits, guarantees) = self.member.insert(opened.link(own, addresses)?).capabilities();
+            return Ok(NodeAnswer::Linked { limits, guarantees });
+        }
+
+        // There are two nodes, so the peer of node 0 is 1, and that of node 1 is 0.
+        let peer = addresses.get(usize::from(own == 0)).ok_or_else(|| unfit("there is no peer"))?;
+        let limits = match (&mut self.one_sided, &mut self.bundle) {
+            (Some(end), _) => end.connect(peer)?,
+            (None, Some(bundle)) => {
+                bundle.connect(own, peer)?;
+                // The connections carry bytes, and no messages.
+                TransportLimits { message: 0, piece: None, inline: 0 }
+            }
+            (None, None) => return Err(unfit("nothing is open")),
+        };
+        let guarantees = DeliveryGuarantees { reliable: true, ordered: true, multicast: false };
+        Ok(NodeAnswer::Linked { limits, guarantees })
+    }
+
     fn linked(&mut self) -> Result<&mut RingMember, Error> {
         self.member.as_mut().ok_or_else(|| unfit("no transport is linked"))
     }
@@ -181,6 +230,15 @@ impl NodeWorker {
     fn transport(&mut self) -> Result<&mut dyn Transport, Error> {
         self.linked()?.transport()
     }
+}
+
+/// Returns the RDMA device through which a transport will go. For IP, it is the one below the interface.
+fn adapter(kind: TransportKind, options: &EndpointOptions) -> Option<String> {
+    if kind.is_rdma() && options.device.is_some() {
+        return options.device.clone();
+    }
+    let interface = interface::name_with_address(options.ip)?;
+    Some(RdmaAttachment::of_interface(Path::new("/"), &interface)?.device)
 }
 
 fn unfit(words: &str) -> Error {

@@ -26,8 +26,11 @@ impl FabricAnswer {
             return Self { headline: comparison.headline(), reasons: comparison.reasons(), cautions };
         }
 
-        let mut sentences =
-            about_rdma(report).into_iter().chain(timeout_advice(report)).chain(ranges(report));
+        // The ranges cover all networks, and would blur a comparison of latency and bandwidth on one.
+        let is_compared =
+            RdmaGains::main(report).is_some_and(|it| it.leading().iter().all(|gain| gain.need.is_of_link()));
+        let ranges = if is_compared { Vec::new() } else { ranges(report) };
+        let mut sentences = about_rdma(report).into_iter().chain(timeout_advice(report)).chain(ranges);
         let headline = sentences.next().unwrap_or_else(|| String::from("There are no results."));
         Self { headline, reasons: sentences.collect(), cautions }
     }
@@ -42,27 +45,55 @@ fn cautions(report: &FabricReport) -> Vec<String> {
     if let Some(why) = leading_transports(report).first().and_then(|tested| report.emulated(tested)) {
         cautions.push(format!("The network is emulated ({why}), so the figures say nothing about hardware."));
     }
+    if !report.warnings.is_empty() {
+        cautions.push(String::from("The hosts have settings that may limit the result; see the warnings."));
+    }
     cautions.extend(busy_warning(report));
     cautions.extend(replay::notes(report));
     cautions
 }
 
-/// Says what RDMA gains. Hardware and sleeping nodes come first among the comparisons.
+/// Says what RDMA gains on the network that was planned to give the answer, and then in the other comparisons.
 fn about_rdma(report: &FabricReport) -> Vec<String> {
-    match (RdmaGains::all(report).first(), &report.recorded) {
-        (Some(gains), None) => vec![format!("{}.", gains.summary()), format!("That is {}.", gains.title())],
-        (Some(gains), Some(recorded)) => {
-            let headline = format!("For this {} traffic, {}.", recorded.traffic, gains.summary());
-            [headline, format!("That is {}.", gains.title())].into_iter().chain(gains.lines()).collect()
-        }
-        (None, Some(recorded)) => vec![
-            format!("This replay of {} traffic does not show what RDMA would change.", recorded.traffic),
-            String::from(RdmaGains::why_none(report).unwrap_or(
-                "To find out, replay it with `--transport rc,udp,tcp` on machines that have RDMA.",
-            )),
-        ],
-        (None, None) => Vec::new(),
+    let main = RdmaGains::main(report);
+    let mut sentences =
+        main.as_ref().map_or_else(|| without_comparison(report), |main| about_main(report, main));
+    // Without a headline of its own, a further comparison would become the answer.
+    if sentences.is_empty() {
+        return sentences;
     }
+
+    let others = RdmaGains::all(report).into_iter().skip(usize::from(main.is_some()));
+    sentences.extend(others.map(|gains| format!("{}: {}.", gains.title(), gains.summary())));
+    sentences
+}
+
+fn about_main(report: &FabricReport, gains: &RdmaGains) -> Vec<String> {
+    let subject = format!("That is {}.", gains.title());
+    if let Some(recorded) = &report.recorded {
+        let headline = format!("For this {} traffic, {}.", recorded.traffic, gains.summary());
+        return [headline, subject].into_iter().chain(gains.lines()).collect();
+    }
+
+    let mut sentences = vec![format!("Compared with {}, {}.", gains.against(), gains.summary()), subject];
+    let of_link = gains.leading().into_iter().filter(|gain| gain.need.is_of_link());
+    sentences.extend(of_link.map(|gain| gain.text.clone()));
+    sentences.extend(gains.summary_for_cluster().map(|summary| format!("For a cluster, {summary}.")));
+    sentences
+}
+
+fn without_comparison(report: &FabricReport) -> Vec<String> {
+    let why = RdmaGains::why_none(report);
+    let Some(recorded) = &report.recorded else {
+        // Only a benchmark that has chosen a network has asked this question of it.
+        return Vec::from_iter(why.filter(|_| !report.networks.is_empty()));
+    };
+    vec![
+        format!("This replay of {} traffic does not show what RDMA would change.", recorded.traffic),
+        why.unwrap_or_else(|| {
+            String::from("To find out, replay it with `--transport rc,udp,tcp` on machines that have RDMA.")
+        }),
+    ]
 }
 
 fn timeout_advice(report: &FabricReport) -> Option<String> {

@@ -78,11 +78,14 @@ impl BaselineComparison {
             match before.counterpart(now, tested).filter(|old| old.has_figures()) {
                 Some(old) => comparison.add_transport(ComparedSide { report: before, tested: old }, new),
                 None if !tested.has_figures() => {}
-                None if is_added(before, tested) => {
+                None if tested.optional || is_added(before, tested) => {
                     comparison.notes.push(format!("{}: not in the baseline, so not judged.", name(tested)))
                 }
                 None => comparison.leave_out(tested, "the baseline does not have it"),
             }
+        }
+        for old in before.transports.iter().filter(|old| is_lost(before, now, old)) {
+            comparison.leave_out(old, "its network no longer connects the hosts");
         }
         if now.is_incomplete() {
             comparison.not_compared.push(String::from("the rest of this run, which is incomplete"));
@@ -192,6 +195,13 @@ fn is_added(before: &FabricReport, new: &TransportResults) -> bool {
         .any(|old| old.kind == new.kind && old.waiting == new.waiting && old.has_figures())
 }
 
+/// Returns whether this run has looked for a transport of the baseline, and has not found its network.
+fn is_lost(before: &FabricReport, now: &FabricReport, old: &TransportResults) -> bool {
+    let is_asked = now.transports.iter().any(|new| new.kind == old.kind && new.waiting == old.waiting);
+    let is_required = old.has_figures() && !old.optional && old.network.is_some();
+    now.all_networks && is_asked && is_required && now.counterpart(before, old).is_none()
+}
+
 fn baseline_notes(before: &FabricReport, now: &FabricReport) -> Vec<String> {
     let mut notes = Vec::new();
     if matches!(before.fabric.as_str(), "1.4" | "1.5" | "1.6" | "1.7") {
@@ -199,6 +209,10 @@ fn baseline_notes(before: &FabricReport, now: &FabricReport) -> Vec<String> {
             "The baseline has format {}. Since 1.8 the bench can reach more bandwidth on the same link, so renew it.",
             before.fabric
         ));
+    }
+    // Only reports from format 1.12 on have a plan.
+    if before.planned_comparisons.is_none() && now.planned_comparisons.is_some() {
+        notes.extend(changed_figures(before));
     }
     let waits = |report: &FabricReport| report.recorded.as_ref().map(|it| it.waiting_messages > 0);
     if (waits(before), waits(now)) == (Some(false), Some(true)) {
@@ -210,6 +224,34 @@ fn baseline_notes(before: &FabricReport, now: &FabricReport) -> Vec<String> {
         notes.push(String::from("The baseline was measured on a busy machine."));
     }
     notes
+}
+
+/// Names the figures of a baseline before format 1.12 whose meaning has changed since.
+fn changed_figures(before: &FabricReport) -> Option<String> {
+    let has = |is_wanted: fn(TransportKind, LoadKind) -> bool| {
+        before.transports.iter().any(|row| row.cases.iter().any(|case| is_wanted(row.kind, case.load)))
+    };
+    let is_remote = before.clock_error_us > 0.0;
+    let changes = [
+        (
+            has(|kind, load| kind == TransportKind::Rc && load == LoadKind::Stream),
+            "the stream of RC no longer copies its messages",
+        ),
+        (has(|_, load| load == LoadKind::WriteLatency), "the latency of writes is without relaxed ordering"),
+        (
+            is_remote && has(|_, load| load == LoadKind::Replay),
+            "the delay of a replay uses clocks that are compared over the link",
+        ),
+        (
+            is_remote && has(|_, load| matches!(load, LoadKind::Stream | LoadKind::Replay)),
+            "the processor time of streams and replays includes the kernel's receiving",
+        ),
+    ];
+    let changes =
+        Vec::from_iter(changes.into_iter().filter_map(|(applies, change)| applies.then_some(change)));
+    (!changes.is_empty()).then(|| {
+        format!("The baseline has format {}, so renew it. Since then, {}.", before.fabric, changes.join("; "))
+    })
 }
 
 impl ComparedSide<'_> {

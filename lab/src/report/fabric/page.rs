@@ -24,6 +24,7 @@ pub(crate) fn render(report: &FabricReport, comparison: Option<&BaselineComparis
         }
         @if let Some(why) = RdmaGains::why_none(report) { p { (why) } }
         @for warning in &report.warnings { p { span.pill.bad { "warning" } " " (warning) } }
+        @for note in super::notes(report) { p.faint { "Note: " (note) } }
         @for (kinds, why) in super::unavailable(report) { p.faint { (kinds) ": not measured: " (why) } }
         @for tested in &report.transports {
             @for why in &tested.troubles { p { span.pill.bad { "failed" } " " (name(tested)) ": " (why) } }
@@ -64,7 +65,7 @@ fn charts(transports: &[&TransportResults]) -> Markup {
         (by_size(transports, "Ordered delivery by size", LoadKind::Ring, "delivery_p50_us", "us, median"))
         (by_size(transports, "Messages delivered by size", LoadKind::Ring, "messages_per_s", "1/s"))
         (by_size(transports, "Latency between two nodes by size", LoadKind::PingPong, "latency_p50_us", "us one way, median"))
-        (by_size(transports, "Streams between two nodes by size", LoadKind::Stream, "gigabits_per_s", "Gbit/s"))
+        (by_size(transports, "Streams of sends between two nodes by size", LoadKind::Stream, "gigabits_per_s", "Gbit/s"))
         (by_size(transports, "RDMA write latency by size", LoadKind::WriteLatency, "latency_p50_us", "us one way, median"))
         (by_size(transports, "RDMA read latency by size", LoadKind::ReadLatency, "read_p50_us", "us, median"))
         (by_size(transports, "RDMA write bandwidth by size", LoadKind::WriteStream, "gigabits_per_s", "Gbit/s"))

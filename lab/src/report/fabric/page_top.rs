@@ -7,6 +7,7 @@ use super::answer::FabricAnswer;
 use super::change::FabricChange;
 use super::chart::{self, ChartBar, SeriesStyle};
 use super::comparison::{BaselineComparison, KeyComparison};
+use super::gains::RdmaGains;
 use super::key_figures::{KEY_FIGURES, KeyKind};
 use super::{leading_transports, name, replay, shared_cases};
 
@@ -19,13 +20,13 @@ pub(super) fn render(report: &FabricReport, comparison: Option<&BaselineComparis
     let tone = match comparison {
         Some(comparison) => tone(comparison.verdict),
         None if report.is_incomplete() || leading_transports(report).is_empty() => "bad",
-        None if answer.cautions.is_empty() => "good",
+        None if answer.cautions.is_empty() && RdmaGains::why_none(report).is_none() => "good",
         None => "odd",
     };
     let charts = match comparison {
         Some(comparison) => html! { @for figure in comparison.decisive() { (change_chart(figure)) } },
         None if report.recorded.is_some() => replay_charts(report),
-        None => key_charts(report),
+        None => RdmaGains::main(report).map_or_else(|| key_charts(report), |gains| gain_charts(&gains)),
     };
 
     html! {
@@ -64,6 +65,11 @@ fn change_chart(figure: &KeyComparison) -> Markup {
         Some(ChartBar { value, ..ChartBar::from_runs(label.to_owned(), style, runs.clone())? })
     });
     titled_bars(&format!("{}: {}", figure.transport, figure.title), &Vec::from_iter(bars), figure.unit)
+}
+
+/// Draws the very runs that the headline is about.
+fn gain_charts(gains: &RdmaGains) -> Markup {
+    html! { @for gain in gains.leading().into_iter().take(2) { (titled_bars(&gain.title, &gain.bars(), gain.unit)) } }
 }
 
 /// Draws the first two key figures that were measured.

@@ -98,7 +98,8 @@ pub(super) fn notes(report: &FabricReport) -> Vec<String> {
                 name(tested)
             ));
         }
-        if case.median("transfer_p50_us").is_some_and(|delay| delay < report.clock_error_us) {
+        let clock_error = case.median("clock_error_us").unwrap_or(report.clock_error_us);
+        if case.median("transfer_p50_us").is_some_and(|delay| delay < clock_error) {
             notes.push(format!("{}: the delay is below the error of the nodes' clocks.", name(tested)));
         }
     }

@@ -2,6 +2,7 @@
 
 use comfy_table::{Cell, CellAlignment, ColumnConstraint, Table};
 use fencelab_fabric::bench::{FabricReport, LoadKind, MeasuredCase, TransportResults};
+use fencelab_fabric::transport::TransportKind;
 
 use super::answer::FabricAnswer;
 use super::change::FabricChange;
@@ -29,7 +30,7 @@ pub(crate) fn render(
         let mut section = |title: &str, table: Option<NarrowableTable>| {
             text += &table.map_or(String::new(), |table| table.section(title, pen, width));
         };
-        section("Two nodes (microseconds, one way)", pairs(&measured));
+        section("Two nodes (microseconds, one way), by sends", pairs(&measured));
         section(
             "RDMA as perftest measures it (microseconds, one way but for reads; streams as with -l 16)",
             one_sided(&measured),
@@ -107,7 +108,7 @@ pub(crate) fn verdict(report: &FabricReport, pen: TermPainter, width: Option<u16
         }
     }
     if let Some(why) = RdmaGains::why_none(report) {
-        text += &format!("\n{}\n", wrap_untrusted(why, 0, width));
+        text += &format!("\n{}\n", wrap_untrusted(&why, 0, width));
     }
     text
 }
@@ -119,6 +120,9 @@ fn header(report: &FabricReport, pen: TermPainter, width: Option<u16>) -> String
     }
     for warning in &report.warnings {
         text += &format!("{}\n", pen.paint(TextRole::Odd, wrap_untrusted(&warning.to_string(), 0, width)));
+    }
+    for note in super::notes(report) {
+        text += &format!("{}\n", wrap_untrusted(&format!("Note: {note}"), 0, width));
     }
     for (kinds, why) in super::unavailable(report) {
         text += &format!(
@@ -249,44 +253,58 @@ fn pairs(measured: &[&TransportResults]) -> Option<NarrowableTable> {
         "cpu us: sends",
         "receives",
         "lost",
+        "RNR",
     ]);
+    let latency = ["latency_p50_us", "latency_p99_us", "latency_p999_us", "latency_max_us"];
+    let rates =
+        ["messages_per_s", "megabytes_per_s", "gigabits_per_s", "asks_cpu_us", "answers_cpu_us", "lost"];
     for tested in measured {
         for ping in tested.cases.iter().filter(|case| case.load == LoadKind::PingPong) {
-            let mut row = vec![Cell::new(name(tested)), right(format_size(ping.bytes))];
-            row.extend(cells(
-                ping,
-                &["latency_p50_us", "latency_p99_us", "latency_p999_us", "latency_max_us"],
-            ));
-            let of_stream = |case: &&MeasuredCase| {
-                case.load == LoadKind::Stream && case.bytes == ping.bytes && case.offer.is_none()
+            let start = |message: String, case| {
+                [vec![Cell::new(name(tested)), right(message)], cells(case, &latency)].concat()
             };
-            if let Some(stream) = tested.cases.iter().find(of_stream) {
-                row.extend(cells(
-                    stream,
-                    &[
-                        "messages_per_s",
-                        "megabytes_per_s",
-                        "gigabits_per_s",
-                        "asks_cpu_us",
-                        "answers_cpu_us",
-                        "lost",
-                    ],
-                ));
-            }
+            let end = |stream| [cells(stream, &rates), vec![rnr(tested, stream)]].concat();
+            let streams =
+                tested.cases.iter().filter(|case| case.load == LoadKind::Stream && case.bytes == ping.bytes);
+
+            let mut row = start(format_size(ping.bytes), ping);
+            row.extend(streams.clone().filter(|stream| stream.offer.is_none()).flat_map(end));
             table.add_row(row);
+            // Several queue pairs are in the table of write and read.
+            for stream in streams.filter(|_| !tested.kind.is_verbs()) {
+                let Some(variant) = &stream.offer else { continue };
+                table.add_row(
+                    [
+                        start(format!("{}, {}", format_size(stream.bytes), harmless(variant)), stream),
+                        end(stream),
+                    ]
+                    .concat(),
+                );
+            }
         }
+    }
+    // Only connections of RDMA count RNR, and then it explains a low rate.
+    let has_rnr = measured.iter().any(|tested| tested.kind == TransportKind::Rc);
+    if !has_rnr && let Some(column) = table.column_mut(12) {
+        column.set_constraint(ColumnConstraint::Hidden);
     }
     NarrowableTable::from_table(table, &[11, 4, 9, 10, 5, 7])
 }
 
+/// Returns how often the receiver of a connection was not ready.
+fn rnr(tested: &TransportResults, case: &MeasuredCase) -> Cell {
+    right(if tested.kind == TransportKind::Rc { median(case, "rnr") } else { String::from("-") })
+}
+
 /// Returns the table of write and read, and of sends over several queue pairs.
 fn one_sided(measured: &[&TransportResults]) -> Option<NarrowableTable> {
-    let mut table = new_table(&["transport", "load", "p50", "p99", "max", "operations/s", "MB/s", "Gbit/s"]);
+    let mut table =
+        new_table(&["transport", "load", "p50", "p99", "max", "operations/s", "MB/s", "Gbit/s", "RNR"]);
     for tested in measured {
         for case in &tested.cases {
             let latency = match case.load {
                 LoadKind::ReadLatency => ["read_p50_us", "read_p99_us", "read_max_us"],
-                LoadKind::Stream if case.offer.is_none() => continue,
+                LoadKind::Stream if case.offer.is_none() || !tested.kind.is_verbs() => continue,
                 LoadKind::WriteLatency | LoadKind::WriteStream | LoadKind::ReadStream | LoadKind::Stream => {
                     ["latency_p50_us", "latency_p99_us", "latency_max_us"]
                 }
@@ -297,6 +315,7 @@ fn one_sided(measured: &[&TransportResults]) -> Option<NarrowableTable> {
                 case,
                 &[latency, ["messages_per_s", "megabytes_per_s", "gigabits_per_s"]].concat(),
             ));
+            row.push(rnr(tested, case));
             table.add_row(row);
         }
     }

@@ -226,7 +226,8 @@ fn overall(report: &FabricReport, best: &[&TransportResults], plain_ip: Option<&
     let result = |tested: &TransportResults| {
         tested.timeout.as_ref().map_or(f64::INFINITY, |search| search.milliseconds)
     };
-    let rdma = best.iter().filter(|tested| is_rdma(tested)).min_by(|a, b| result(a).total_cmp(&result(b)));
+    let on_same_wire = best.iter().filter(|tested| is_rdma(tested) && tested.network == plain_ip.network);
+    let rdma = on_same_wire.min_by(|a, b| result(a).total_cmp(&result(b)));
     if let Some(rdma) = rdma {
         let how = match difference(rdma, plain_ip) {
             EstimateDifference::Less(_) => "RDMA held a lower one, by more than the noise",
@@ -240,7 +241,7 @@ fn overall(report: &FabricReport, best: &[&TransportResults], plain_ip: Option<&
             format_number(result(plain_ip))
         );
     }
-    // There is no result of real RDMA, so the other transports are compared with plain IP.
+    // There is no result of real RDMA on that wire, so the other transports are compared with plain IP.
     let lower: Vec<String> = best
         .iter()
         .filter(|tested| matches!(difference(tested, plain_ip), EstimateDifference::Less(_)))

@@ -36,7 +36,7 @@ Examples:
   fencelab bench fabric --hosts a,b,c --transport rdma,ipoib
       Compares only RDMA with IPoIB.
   fencelab bench fabric --hosts a,b,c --check
-      Only lists the networks, sends one RC message over each, and names the settings that would spoil the result.
+      Only lists the networks and the comparisons, sends one RC message over each, and names the settings that would spoil the result.
   fencelab bench fabric --hosts a,b --transport rc --parts one-sided --sizes 2..8M --queue-pairs 1,4 --baseline write_bw.txt
       Measures RDMA write and read over all sizes, and shows the figures of `ib_write_bw -a` beside them.
   fencelab bench fabric --parts pairs,rings --baseline before.json
@@ -44,7 +44,7 @@ Examples:
 
 Exit codes: 0 every transport named in --transport was measured (without that option, those that the machine lacks are skipped); \
 1 the fabric is worse than the baseline, or --check has found something; 4 the baseline cannot be compared; 5 a transport or a node failed, or none of the default transports could be measured; 8 a transport \
-named in --transport or a network named in --network was not measured, a part has no counterpart in the baseline, the comparison is undecided with --strict, or SIGINT or SIGTERM interrupted the bench. What was measured is always reported and written.";
+named in --transport or a network named in --network was not measured, a firewall blocks IPoIB, RDMA and ipoib are named but cannot be compared, a part has no counterpart in the baseline, the comparison is undecided with --strict, or SIGINT or SIGTERM interrupted the bench. Beside the network that gives the answer, others are optional. What was measured is always reported and written.";
 
 /// Options of `bench fabric`.
 #[derive(Args, Debug)]
@@ -61,7 +61,7 @@ pub(crate) struct FabricArgs {
     transport: Vec<TransportGroup>,
     #[command(flatten)]
     hosts: HostArgs,
-    /// Measure nothing: only list the networks, and the settings of the hosts that would spoil the result.
+    /// Measure nothing: only list the networks, the comparisons of RDMA with IP, and the settings of the hosts that would spoil the result.
     ///
     /// It also sends one RC message over each network with RDMA, and shows the device, port, partition and GID of each host.
     #[arg(long, conflicts_with_all = ["namespaces", "json", "html", "baseline", "history"])]
@@ -446,15 +446,16 @@ fn measure(args: &FabricArgs, recorded: Option<RecordedLoad>) -> Result<ExitKind
         BenchPlan { stop: BenchStop::when(move || stop_flag.is_requested()), ..plan(args, recorded)? };
     signals::ask_to_stop(stop)?;
     let (inspection, lacks_ipoib) = inspect(args, &plan)?;
+    choose_transports(&mut plan, args, &inspection);
+    let needs_comparison = args.hosts.is_used() && names_ipoib(&args.transport);
     if args.check {
-        return hosts::print_check(&inspection);
+        return hosts::print_check(&inspection, &plan, needs_comparison);
     }
-    hosts::announce(&inspection, args.hosts.is_used())?;
+    hosts::announce(&inspection, &plan, args.hosts.is_used())?;
     let lacks_named_network = lacks_ipoib || inspection.networks.len() < args.hosts.network.len();
     if inspection.has_old_node {
         leave_out_new_parts(&mut plan.parts, &args.parts)?;
     }
-    choose_transports(&mut plan, args, inspection);
 
     let pen = TermPainter::stdout(args.color);
     let mut progress = FabricProgress::begin(&plan, &files, pen);
@@ -472,7 +473,10 @@ fn measure(args: &FabricArgs, recorded: Option<RecordedLoad>) -> Result<ExitKind
     let are_named = !args.transport.is_empty();
     let gap = if report.is_incomplete() || missing == plan.kinds {
         Some(ExitKind::Network)
-    } else if lacks_named_network || are_named && !missing.is_empty() {
+    } else if lacks_named_network
+        || are_named && !missing.is_empty()
+        || needs_comparison && render::lacks_comparison(&report)
+    {
         Some(ExitKind::Untested)
     } else {
         None
@@ -500,7 +504,7 @@ fn print_not_measured(missing: &[TransportKind], report: &FabricReport, are_name
     }
 }
 
-/// Looks at the hosts. Also returns whether `ipoib` was named for hosts whose real IPoIB cannot be measured.
+/// Looks at the hosts. Also returns whether the run needs their real IPoIB, which cannot be measured.
 fn inspect(args: &FabricArgs, plan: &BenchPlan) -> Result<(HostInspection, bool), VerbError> {
     // Nodes on loopback measure no wire, so their settings do not matter.
     let mut inspection = if plan.nodes.is_remote() || args.check || !args.ip.is_loopback() {
@@ -510,7 +514,7 @@ fn inspect(args: &FabricArgs, plan: &BenchPlan) -> Result<(HostInspection, bool)
     };
     // If `ipoib` is named, the hosts' IPoIB network is measured even if the nodes were given addresses of another one.
     let mut lacks_ipoib = false;
-    if names_ipoib(&args.transport) {
+    if names_ipoib(&args.transport) && !inspection.is_ipoib_blocked() {
         if let Some(network) = inspection.other_ipoib.take() {
             inspection.networks.push(network);
         }
@@ -519,16 +523,24 @@ fn inspect(args: &FabricArgs, plan: &BenchPlan) -> Result<(HostInspection, bool)
             inspection.warnings.push(warning);
         }
     }
-    let has_ipoib = inspection.networks.iter().any(SharedNetwork::is_ipoib);
-    let (kinds, _) = choose_kinds(&args.transport, args.hosts.is_used(), has_ipoib);
+    let (kinds, on_ipoib) = choose_kinds(&args.transport, args.hosts.is_used(), has_ipoib(&inspection));
     let has_rdma = kinds.iter().any(|kind| kind.is_rdma());
-    // RDMA is required if the user has named one of its transports, or a device. Only `--check` probes every network
-    // with RDMA. A normal run probes just those without IP, for which nothing else shows that they are connected.
+    let has_ip = !on_ipoib.is_empty() || kinds.iter().any(|kind| !kind.is_rdma());
+    // A blocked IPoIB leaves open what the user has asked by name, or the comparison.
+    let needs_ipoib = !on_ipoib.is_empty() || has_rdma && has_ip || inspection.are_networks_named && has_ip;
+    lacks_ipoib |= needs_ipoib && inspection.is_ipoib_blocked();
+    if has_rdma {
+        inspection.focus_on_ipoib(args.device.as_deref());
+    } else {
+        inspection.networks.retain(|network| network.subnet.is_some());
+    }
+
+    // RDMA is required if the user has named one of its transports, or a device.
     let requires_rdma = has_rdma && !args.transport.is_empty() || args.device.is_some();
     let scope = match (args.check, requires_rdma) {
         (true, true) => ProbeScope::Required,
         (true, false) => ProbeScope::All,
-        (false, _) => ProbeScope::WithoutIp,
+        (false, _) => ProbeScope::ForPlan,
     };
     if scope == ProbeScope::Required {
         inspection.require_rdma(args.device.as_deref());
@@ -539,10 +551,15 @@ fn inspect(args: &FabricArgs, plan: &BenchPlan) -> Result<(HostInspection, bool)
     Ok((inspection, lacks_ipoib))
 }
 
+/// Returns whether the hosts share real IPoIB. If it is blocked, an emulation must not take its place.
+fn has_ipoib(inspection: &HostInspection) -> bool {
+    inspection.networks.iter().any(SharedNetwork::is_ipoib) || inspection.is_ipoib_blocked()
+}
+
 /// Returns the transports that were unavailable or have no result.
 fn not_measured(kinds: &[TransportKind], report: &FabricReport) -> Vec<TransportKind> {
     let is_measured = |kind: TransportKind| {
-        let entries = || report.transports.iter().filter(|tested| tested.kind == kind);
+        let entries = || report.transports.iter().filter(|tested| tested.kind == kind && !tested.optional);
         entries().any(TransportResults::has_figures) && entries().all(|tested| tested.unavailable.is_none())
     };
     kinds.iter().copied().filter(|kind| !is_measured(*kind)).collect()
@@ -561,15 +578,19 @@ fn leave_out_new_parts(parts: &mut BenchParts, chosen: &[BenchPart]) -> Result<(
 }
 
 /// Completes the plan with the transports, which depend on the networks that were found.
-fn choose_transports(plan: &mut BenchPlan, args: &FabricArgs, inspection: HostInspection) {
-    let has_ipoib = inspection.networks.iter().any(SharedNetwork::is_ipoib);
-    let (kinds, on_ipoib) = choose_kinds(&args.transport, args.hosts.is_used(), has_ipoib);
+fn choose_transports(plan: &mut BenchPlan, args: &FabricArgs, inspection: &HostInspection) {
+    let (kinds, on_ipoib) = choose_kinds(&args.transport, args.hosts.is_used(), has_ipoib(inspection));
     if args.hosts.is_used() || inspection.networks.len() > 1 {
         plan.networks =
             PlannedNetwork::assign(&inspection.networks, &kinds, on_ipoib, args.device.as_deref());
     }
+    if !inspection.are_networks_named {
+        PlannedNetwork::mark_optional(&mut plan.networks);
+    }
     plan.kinds = on_ipoib.iter().filter(|kind| !kinds.contains(kind)).chain(&kinds).copied().collect();
-    plan.warnings = inspection.warnings;
+    plan.warnings.clone_from(&inspection.warnings);
+    plan.notes.clone_from(&inspection.notes);
+    plan.tuning = inspection.tuning();
 }
 
 /// Returns the plan without its transports.
@@ -602,7 +623,10 @@ fn plan(args: &FabricArgs, recorded: Option<RecordedLoad>) -> Result<BenchPlan, 
         nodes,
         kinds: Vec::new(),
         networks: Vec::new(),
+        all_networks: args.hosts.is_used() && args.hosts.network.is_empty() && args.device.is_none(),
         warnings: Vec::new(),
+        notes: Vec::new(),
+        tuning: Vec::new(),
         waitings: args.waiting.iter().copied().map(WaitMode::from).collect(),
         device: args.device.clone(),
         settings: BenchSettings {

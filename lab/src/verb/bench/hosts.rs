@@ -6,11 +6,12 @@ use std::ffi::OsString;
 use clap::{Args, ValueEnum};
 use fencelab_base::shell::shell_quote;
 use fencelab_base::shell::split_words;
-use fencelab_fabric::bench::HostInspection;
+use fencelab_fabric::bench::{BenchPlan, HostInspection};
 use fencelab_fabric::survey::Subnet;
 use fencelab_fabric::{HostLauncher, NodePlacement};
 
 use crate::exit::{ExitKind, VerbError};
+use crate::report::fabric::describe_plan;
 use crate::{output, terminal};
 
 /// The most nodes that a ring holds.
@@ -103,25 +104,37 @@ impl HostArgs {
     }
 }
 
-/// Returns the lines about the networks, the RC messages and the warnings.
-fn lines(inspection: &HostInspection) -> impl Iterator<Item = String> {
+/// Returns the lines about the networks, the comparisons, the RC messages and the warnings.
+fn lines(inspection: &HostInspection, plan: &BenchPlan) -> Vec<String> {
     let plain = |line: String| terminal::wrap_untrusted(&line, 0, None);
     let mut lines: Vec<_> =
         inspection.networks.iter().map(|network| plain(format!("Network: {network}"))).collect();
+    let mut networks = Vec::from_iter(plan.networks.iter().map(|planned| &planned.network));
+    if networks.is_empty() {
+        networks.extend(&inspection.networks);
+    }
+    lines.extend(describe_plan(&plan.comparisons(), &networks).into_iter().map(plain));
+
     for probe in &inspection.probes {
         let outcome = if probe.is_answered { "every node has answered" } else { "it does not get through" };
         lines.push(plain(format!("RC message on {}: {outcome}", probe.network)));
         lines.extend(probe.ends.iter().map(|(host, end)| format!("  {}", plain(format!("{host}: {end}")))));
     }
+    lines.extend(inspection.notes.iter().map(|note| plain(format!("Note: {note}"))));
+    lines.extend(inspection.warnings.iter().map(|warning| plain(format!("Warning: {warning}"))));
     lines
-        .into_iter()
-        .chain(inspection.warnings.iter().map(move |warning| plain(format!("Warning: {warning}"))))
 }
 
-/// Prints the result of `--check`.
-pub(super) fn print_check(inspection: &HostInspection) -> Result<ExitKind, VerbError> {
-    lines(inspection).try_for_each(output::line)?;
-    if !inspection.warnings.is_empty() {
+/// Prints the result of `--check`. With `needs_comparison`, a plan that has no answer is a finding too.
+pub(super) fn print_check(
+    inspection: &HostInspection,
+    plan: &BenchPlan,
+    needs_comparison: bool,
+) -> Result<ExitKind, VerbError> {
+    let settings = plan.tuning.iter().map(|host| terminal::harmless(&host.describe()));
+    lines(inspection, plan).into_iter().chain(settings).try_for_each(output::line)?;
+    let has_no_answer = plan.comparisons().first().is_some_and(|planned| planned.ip.is_empty());
+    if !inspection.warnings.is_empty() || needs_comparison && has_no_answer {
         return Ok(ExitKind::Findings);
     }
     if inspection.probes.is_empty() {
@@ -134,9 +147,13 @@ pub(super) fn print_check(inspection: &HostInspection) -> Result<ExitKind, VerbE
 }
 
 /// Prints what was found before a run. It is an error if the run needs a network and none is left.
-pub(super) fn announce(inspection: &HostInspection, needs_network: bool) -> Result<(), VerbError> {
-    lines(inspection).for_each(|line| eprintln!("{line}"));
-    if needs_network && inspection.networks.is_empty() {
+pub(super) fn announce(
+    inspection: &HostInspection,
+    plan: &BenchPlan,
+    needs_network: bool,
+) -> Result<(), VerbError> {
+    lines(inspection, plan).iter().for_each(|line| eprintln!("{line}"));
+    if needs_network && plan.networks.is_empty() {
         return Err(VerbError::new(
             ExitKind::Network,
             String::from("no network connects all hosts; see the warnings above"),

@@ -3,24 +3,16 @@
 use std::net::Ipv4Addr;
 use std::time::Duration;
 
-use super::pairs::run_ping_pong;
+use super::ip_probe::{IpProbe, IpProber};
 use super::rdma_probe::RdmaProbe;
-use crate::load::{PairRole, PingPongLoad};
-use crate::node_group::{LinkRequest, NodeGroup, NodePlacement};
+use crate::node_group::{NodeGroup, NodePlacement};
 use crate::order::{NodeAnswer, NodeOrder};
 use crate::stop::BenchStop;
-use crate::survey::{self, HostSurvey, SetupWarning, SharedNetwork, Subnet};
-use crate::transport::{Error, NodeId, TransportKind, WaitMode};
+use crate::survey::{self, HostSurvey, HostTuning, SetupWarning, SharedNetwork, Subnet};
+use crate::transport::Error;
 
 /// How long a node may take to describe its host.
 const SURVEY_LIMIT: Duration = Duration::from_secs(30);
-/// The number of messages that must all be lost before a host counts as unreachable.
-const PROBES: u64 = 4;
-pub(super) const PROBE_BYTES: usize = 64;
-/// The headers of UDP and IPv6. Those of IPv4 are shorter.
-const HEADER_BYTES: usize = 48;
-/// The longest payload of UDP.
-const DATAGRAM_MAX: usize = 65_507;
 
 /// The result of a look at the hosts.
 #[derive(Clone, Debug, Default)]
@@ -30,12 +22,17 @@ pub struct HostInspection {
     pub networks: Vec<SharedNetwork>,
     /// The settings that would spoil a measurement.
     pub warnings: Vec<SetupWarning>,
+    /// The same about optional networks. They fail nothing.
+    pub notes: Vec<SetupWarning>,
+    /// Whether the user has named the networks, so that none of them is optional.
+    pub are_networks_named: bool,
     /// Whether a node is of an earlier version, which has no lock manager, write or read.
     pub has_old_node: bool,
     /// The IPoIB network between hosts whose nodes were given addresses of another network.
     pub other_ipoib: Option<SharedNetwork>,
     /// The results of [`probe_rdma`](Self::probe_rdma).
     pub probes: Vec<RdmaProbe>,
+    pub(super) ip_probes: Vec<IpProbe>,
     pub(super) hosts: Vec<HostSurvey>,
 }
 
@@ -49,6 +46,34 @@ impl HostInspection {
     /// Adds a warning for each host that can open no RDMA device, or not the named one.
     pub fn require_rdma(&mut self, device: Option<&str>) {
         self.warnings.extend(self.hosts.iter().filter_map(|host| host.lacks_rdma(device)));
+    }
+
+    /// Returns whether the hosts share IPoIB, but only such that does not carry UDP.
+    #[must_use]
+    pub fn is_ipoib_blocked(&self) -> bool {
+        self.ip_probes.iter().any(|probe| probe.is_blocked && probe.network.is_ipoib())
+            && !self.networks.iter().any(SharedNetwork::is_ipoib)
+    }
+
+    /// Returns the settings of the hosts that have an adapter.
+    #[must_use]
+    pub fn tuning(&self) -> Vec<HostTuning> {
+        self.hosts.iter().filter_map(HostSurvey::tuning).collect()
+    }
+
+    /// If the answer will be about IPoIB, turns the warnings about other networks and cards into notes.
+    pub fn focus_on_ipoib(&mut self, device: Option<&str>) {
+        let is_main = |probe: &&IpProbe| {
+            let mut ends = probe.network.ends.iter();
+            probe.network.is_infiniband()
+                && ends.all(|end| device.is_none() || end.device.as_deref() == device)
+        };
+        let main = self.ip_probes.iter().filter(is_main).min_by_key(|probe| probe.is_blocked);
+        let Some(main) = main.filter(|_| !self.are_networks_named) else { return };
+
+        let related =
+            [survey::warnings_about_network(&self.hosts, &main.network), main.warnings.clone()].concat();
+        self.notes.extend(self.warnings.extract_if(.., |warning| !related.contains(warning)));
     }
 
     /// Returns a warning if a host has real IPoIB, but none of the networks is IPoIB.
@@ -142,82 +167,35 @@ fn inspect_launched(
     }
     let shared = survey::shared_networks(&hosts, wanted)
         .map_err(|why| Error::system("no network to measure")(std::io::Error::other(why)))?;
-    let mut networks = Vec::new();
+    let mut prober = IpProber { group, nodes, stop };
+    let ip_probes: Vec<IpProbe> =
+        shared.iter().map(|network| prober.probe(network.clone())).collect::<Result<_, _>>()?;
+
     let mut warnings = if wanted.is_empty() { survey::omitted_networks(&hosts, &shared) } else { Vec::new() };
-    for network in shared {
-        // A network that carries the probe is kept. For any other, this is the node to warn about, and the reason.
-        let (node, why) = match probe(&mut group, &network, PROBE_BYTES) {
-            Ok(None) => {
-                if let Some(warning) = probe_mtu(&mut group, &network)? {
-                    warnings.push(warning);
-                }
-                networks.push(network);
-                continue;
-            }
-            Ok(Some(node)) => (node, String::from("it does not answer UDP")),
-            // A firewall can make a send fail. The nodes are then in an unknown state, and are replaced.
-            Err(Error::Unfit(why)) => {
-                group.shut_down();
-                group = NodeGroup::start(nodes, stop)?;
-                (0, why)
-            }
-            Err(error) => return Err(error),
-        };
-        let subnet = network.subnet.unwrap_or_default();
-        if let Some(host) = names.get(node) {
-            warnings.push(SetupWarning {
-                host: host.clone(),
-                problem: format!("{subnet} is not measured: {why}"),
-                fix: format!("try `ping` between the hosts in {subnet}; if that works, allow UDP and TCP from it in each firewall"),
-            });
-        }
-    }
+    warnings.extend(ip_probes.iter().flat_map(|probe| probe.warnings.clone()));
+    let mut networks: Vec<SharedNetwork> = ip_probes.iter().filter_map(usable_part).collect();
     if wanted.is_empty() {
-        networks.extend(survey::infiniband_without_ip(&hosts, &networks));
-        warnings.extend(survey::omitted_ports(&hosts, &networks));
+        // A port whose IP is blocked has a warning already.
+        let bare = survey::infiniband_without_ip(&hosts, &shared);
+        warnings.extend(survey::omitted_ports(&hosts, &[&shared[..], &bare].concat()));
+        networks.extend(bare);
     }
     warnings.extend(survey::warnings(&hosts, &networks));
-    Ok(HostInspection { networks, warnings, hosts, ..HostInspection::default() })
+    let are_networks_named = !wanted.is_empty();
+    Ok(HostInspection {
+        networks,
+        warnings,
+        are_networks_named,
+        ip_probes,
+        hosts,
+        ..HostInspection::default()
+    })
 }
 
-/// Warns if a network carries short packets, but not those of the size that its interfaces allow.
-fn probe_mtu(group: &mut NodeGroup, network: &SharedNetwork) -> Result<Option<SetupWarning>, Error> {
-    let mtu = network.ends.iter().map(|end| end.interface.mtu).min().unwrap_or_default();
-    let bytes = (mtu as usize).saturating_sub(HEADER_BYTES).clamp(PROBE_BYTES, DATAGRAM_MAX);
-    let end = probe(group, network, bytes)?.and_then(|node| network.ends.get(node));
-    Ok(end.map(|end| SetupWarning {
-        host: end.host.clone(),
-        problem: format!(
-            "{} has an MTU of {}, but packets of {bytes} bytes are lost",
-            end.interface.name, end.interface.mtu
-        ),
-        fix: format!(
-            "raise the MTU of the switches in between until `ping -M do -s {bytes} {}` works",
-            end.ip
-        ),
-    }))
-}
-
-/// Returns a node that does not answer the first one on this network. Without this check, every
-/// measurement on it would wait for its time limit.
-fn probe(group: &mut NodeGroup, network: &SharedNetwork, bytes: usize) -> Result<Option<NodeId>, Error> {
-    let request = LinkRequest::new(TransportKind::Udp, WaitMode::Events, bytes);
-    group.link(&LinkRequest { network: Some(network), ..request })?;
-    silent_node(group, bytes)
-}
-
-/// Sends a message from the first node to each other one over the linked transport, and again if it is lost.
-/// Returns a node that never answers.
-pub(super) fn silent_node(group: &mut NodeGroup, bytes: usize) -> Result<Option<NodeId>, Error> {
-    'peers: for peer in 1..group.count() {
-        let load = PingPongLoad { role: PairRole::Asks, peer, bytes, iterations: 1, warm_up: 0 };
-        for _ in 0..PROBES {
-            let (initiator, _) = run_ping_pong(group, load)?;
-            if initiator.lost == 0 {
-                continue 'peers;
-            }
-        }
-        return Ok(Some(peer));
+/// Returns what can be measured of a network. RDMA on InfiniBand passes no firewall.
+fn usable_part(IpProbe { network, is_blocked, .. }: &IpProbe) -> Option<SharedNetwork> {
+    if !is_blocked {
+        return Some(network.clone());
     }
-    Ok(None)
+    network.is_infiniband().then(|| SharedNetwork { subnet: None, blocked: true, ..network.clone() })
 }

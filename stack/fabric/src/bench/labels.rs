@@ -177,13 +177,6 @@ impl TransportResults {
         format!("{}{} {}", self.title(), if self.label.is_some() { "," } else { "" }, self.waiting.name())
     }
 
-    /// Returns whether this RDMA transport has used the wire of an IP transport.
-    #[must_use]
-    pub fn shares_wire_with(&self, ip: &Self) -> bool {
-        // The emulation of IPoIB runs on the same port as RDMA.
-        self.network == ip.network && (ip.kind.is_rdma() || self.endpoints.iter().all(|end| end.carries_ip))
-    }
-
     /// Returns whether both are the same transport on the same network, in any way of waiting.
     #[must_use]
     pub fn is_same_route(&self, other: &Self) -> bool {

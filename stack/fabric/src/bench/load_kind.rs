@@ -51,3 +51,8 @@ impl LoadKind {
 pub(super) fn queue_pairs_variant(count: usize) -> Option<String> {
     (count > 1).then(|| format!("{count} queue pairs"))
 }
+
+/// Returns the `offer` of a stream over this number of TCP connections.
+pub(super) fn connections_variant(count: usize) -> String {
+    format!("{count} connections")
+}

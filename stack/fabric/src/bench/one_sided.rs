@@ -7,9 +7,9 @@ use super::load_kind::queue_pairs_variant;
 use super::report::{LoadKind, RunFigures};
 use super::session::BenchSession;
 use crate::load::{OneSidedLoad, OneSidedResult, OneSidedTest, PairRole};
-use crate::node_group::NodeGroup;
+use crate::node_group::{LinkShape, NodeGroup};
 use crate::order::{NodeAnswer, NodeOrder};
-use crate::transport::{Error, RdmaOperation, TransportKind};
+use crate::transport::{Error, MemoryOrder, RdmaOperation, TransportKind};
 
 /// A time limit that no run reaches, besides its planned duration.
 const RUN_LIMIT: Duration = Duration::from_secs(300);
@@ -56,9 +56,12 @@ pub(super) fn measure(session: &mut BenchSession<'_, '_>) -> Result<(), Error> {
                         subject,
                         &format!("{} of {bytes} bytes{suffix}", load.name()),
                         |session| {
-                            session.link_queue_pairs(subject, bytes, queue_pairs)?;
-                            let limit = RUN_LIMIT + Duration::from_secs_f64(plan.settings.seconds);
-                            Ok(figures(test, bytes, &run_test(&mut session.group, test, limit)?))
+                            session.link_as(
+                                subject,
+                                bytes,
+                                LinkShape::QueuePairs(queue_pairs, memory_order(test)),
+                            )?;
+                            Ok(figures(test, bytes, &run_test(&mut session.group, test)?))
                         },
                     )?;
                     if let Some(run) = run {
@@ -71,8 +74,17 @@ pub(super) fn measure(session: &mut BenchSession<'_, '_>) -> Result<(), Error> {
     Ok(())
 }
 
-/// Returns the result of the node that posts the operations.
-fn run_test(group: &mut NodeGroup, test: OneSidedTest, limit: Duration) -> Result<OneSidedResult, Error> {
+/// A node that waits for a write watches its last byte, which must not arrive before the others.
+fn memory_order(test: OneSidedTest) -> MemoryOrder {
+    if matches!(test, OneSidedTest::WriteLatency { .. }) { MemoryOrder::Strict } else { MemoryOrder::Relaxed }
+}
+
+/// Returns the result of the node that posts the operations, and that of its peer.
+pub(super) fn run_test(group: &mut NodeGroup, test: OneSidedTest) -> Result<[OneSidedResult; 2], Error> {
+    let limit = match test {
+        OneSidedTest::Bandwidth { seconds, .. } => RUN_LIMIT + Duration::from_secs_f64(seconds),
+        OneSidedTest::WriteLatency { .. } | OneSidedTest::ReadLatency { .. } => RUN_LIMIT,
+    };
     let result = |answer| match answer {
         NodeAnswer::OneSided(result) => Some(*result),
         _ => None,
@@ -81,13 +93,13 @@ fn run_test(group: &mut NodeGroup, test: OneSidedTest, limit: Duration) -> Resul
     group.order(0, &NodeOrder::OneSided(OneSidedLoad { role: PairRole::Asks, test }))?;
     let initiator = group.answer(0, limit, result)?;
     group.order(1, &NodeOrder::Stop)?;
-    group.answer(1, limit, result)?;
-    Ok(initiator)
+    Ok([initiator, group.answer(1, limit, result)?])
 }
 
 #[expect(clippy::cast_precision_loss, reason = "counts of a run are far below 2^52")]
-fn figures(test: OneSidedTest, bytes: usize, result: &OneSidedResult) -> RunFigures {
+fn figures(test: OneSidedTest, bytes: usize, [result, peer]: &[OneSidedResult; 2]) -> RunFigures {
     let mut run = RunFigures::default();
+    run.put_counters(&[result.counters, peer.counters]);
     match test {
         OneSidedTest::WriteLatency { .. } => run.put_quantiles("latency", result.latency.quantiles()),
         OneSidedTest::ReadLatency { .. } => run.put_quantiles("read", result.latency.quantiles()),

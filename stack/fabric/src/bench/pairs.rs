@@ -5,15 +5,14 @@ use std::time::Duration;
 use super::BenchPlan;
 use super::report::{LoadKind, RunFigures};
 use super::session::BenchSession;
-use crate::load::{PairRole, PingPongLoad, PingPongResult, StreamLoad, StreamResult};
+use super::streams;
+use crate::load::{PairRole, PingPongLoad, PingPongResult};
 use crate::node_group::NodeGroup;
 use crate::order::{NodeAnswer, NodeOrder};
 use crate::transport::Error;
 
 /// A time limit that no run reaches.
-const RUN_LIMIT: Duration = Duration::from_secs(120);
-/// How long messages may still be in flight after the sender has ended.
-const DRAIN_TIME: Duration = Duration::from_millis(200);
+pub(super) const RUN_LIMIT: Duration = Duration::from_secs(120);
 
 /// Does all runs. The transports take turns, so that changes on the machine affect all of them alike.
 pub(super) fn measure(session: &mut BenchSession<'_, '_>) -> Result<(), Error> {
@@ -30,11 +29,7 @@ pub(super) fn measure(session: &mut BenchSession<'_, '_>) -> Result<(), Error> {
                 // The outer `None` means that the attempt has failed, and the inner one that the size does not fit.
                 let Some(Some(run)) = run else { continue };
                 session.report.results_mut(subject).add(LoadKind::PingPong, bytes, None, run);
-                let activity = format!("stream of {bytes} bytes");
-                let run =
-                    session.attempt(subject, &activity, |session| stream(plan, &mut session.group, bytes))?;
-                let Some(run) = run else { continue };
-                session.report.results_mut(subject).add(LoadKind::Stream, bytes, None, run);
+                streams::measure(session, subject, bytes)?;
             }
         }
     }
@@ -85,57 +80,4 @@ fn ping_pong(plan: &BenchPlan, group: &mut NodeGroup, bytes: usize) -> Result<Ru
     run.put("lost", initiator.lost as f64);
     run.put_counters(&[initiator.counters, responder.counters]);
     Ok(run)
-}
-
-fn stream(plan: &BenchPlan, group: &mut NodeGroup, bytes: usize) -> Result<RunFigures, Error> {
-    let load = StreamLoad { role: PairRole::Answers, peer: 0, bytes, seconds: plan.settings.seconds };
-    let result = |answer| match answer {
-        NodeAnswer::Stream(result) => Some(*result),
-        _ => None,
-    };
-    group.order(1, &NodeOrder::Stream(load))?;
-    group.order(0, &NodeOrder::Stream(StreamLoad { role: PairRole::Asks, peer: 1, ..load }))?;
-    let sender: StreamResult = group.answer(0, RUN_LIMIT, result)?;
-    // Messages in flight get a fixed time, because some of them may never arrive.
-    let _ = group.next(DRAIN_TIME)?;
-    group.order(1, &NodeOrder::Stop)?;
-    Ok(stream_figures(sender, group.answer(1, RUN_LIMIT, result)?))
-}
-
-#[expect(clippy::cast_precision_loss, reason = "counts of a run are far below 2^52")]
-fn stream_figures(sender: StreamResult, receiver: StreamResult) -> RunFigures {
-    let mut run = RunFigures::default();
-    // A receiver that was kept waiting finds many messages at once, so its own time can be shorter than the transfer was.
-    let seconds = receiver.seconds.max(sender.seconds);
-    let gigabytes = |result: &StreamResult| result.bytes as f64 / 1e9;
-    run.put("sent_per_s", sender.messages as f64 / sender.seconds);
-    run.put("messages_per_s", receiver.messages as f64 / seconds);
-    run.put_bandwidth(receiver.bytes as f64 / seconds);
-    run.put("asks_cpu_us", sender.usage.cpu() * 1e6 / sender.messages as f64);
-    run.put("answers_cpu_us", receiver.usage.cpu() * 1e6 / receiver.messages as f64);
-    run.put("asks_s_per_gb", sender.usage.cpu() / gigabytes(&sender));
-    run.put("answers_s_per_gb", receiver.usage.cpu() / gigabytes(&receiver));
-    // The first message is not counted as received.
-    run.put("lost", sender.messages.saturating_sub(receiver.messages + 1) as f64);
-    run.put_counters(&[sender.counters, receiver.counters]);
-    run
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn the_slower_side_decides_the_rate_of_a_stream() {
-        let side = |messages: u64, seconds| StreamResult {
-            messages,
-            bytes: messages * 1_000_000,
-            seconds,
-            ..StreamResult::default()
-        };
-        for (sending, receiving, rate) in [(0.5, 0.001, 80.0), (0.5, 2.0, 20.0)] {
-            let figures = stream_figures(side(41, sending), side(40, receiving)).figures;
-            assert_eq!([figures["messages_per_s"], figures["megabytes_per_s"]], [rate; 2]);
-        }
-    }
 }

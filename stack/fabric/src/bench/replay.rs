@@ -2,11 +2,12 @@
 
 use std::time::{Duration, Instant};
 
+use super::link_clocks::LinkClocks;
 use super::report::{LoadKind, RunFigures};
 use super::session::BenchSession;
 use super::subject::BenchSubject;
 use crate::load::{RecordedTransfer, ReplayEvent, ReplayLoad, ReplayResult, longest_piece, send_rules};
-use crate::measure::LatencyHistogram;
+use crate::measure::{KernelTime, LatencyHistogram};
 use crate::node_group::NodeGroup;
 use crate::order::{NodeAnswer, NodeOrder};
 use crate::transport::Error;
@@ -26,27 +27,40 @@ pub(super) fn measure(
     name: String,
     transfers: &[RecordedTransfer],
 ) -> Result<(), Error> {
-    let results = session.attempt(subject, &name, |session| {
+    let run = session.attempt(subject, &name, |session| {
         session.link(subject, longest_piece(transfers))?;
         let is_reliable = session.report.results_mut(subject).guarantees.is_some_and(|it| it.reliable);
         let silence = if is_reliable { RELIABLE_SILENCE_LIMIT } else { SILENCE_LIMIT };
-        distribute(&mut session.group, transfers, is_reliable)?;
-        play(&mut session.group, transfers, silence)?;
-        stop(&mut session.group)
+        let group = &mut session.group;
+
+        let clocks = LinkClocks::measure(group)?;
+        distribute(group, transfers, is_reliable, &clocks)?;
+        let (results, kernel) = group.with_kernel_time(|group| {
+            play(group, transfers, silence)?;
+            stop(group)
+        })?;
+
+        let mut run = figures(&results, transfers.len(), kernel.as_deref());
+        run.put("clock_error_us", clocks.error_until(&LinkClocks::measure(group)?));
+        Ok(run)
     })?;
 
-    if let Some(results) = results {
-        let run = figures(&results, transfers.len());
+    if let Some(run) = run {
         session.report.results_mut(subject).add(LoadKind::Replay, 0, Some(name), run);
     }
     Ok(())
 }
 
 /// Gives each node its messages. Reading a long list takes time, so the start is a separate order.
-fn distribute(group: &mut NodeGroup, transfers: &[RecordedTransfer], is_reliable: bool) -> Result<(), Error> {
+fn distribute(
+    group: &mut NodeGroup,
+    transfers: &[RecordedTransfer],
+    is_reliable: bool,
+    clocks: &LinkClocks,
+) -> Result<(), Error> {
     let rules = send_rules(transfers);
     for own in 0..group.count() {
-        let load = ReplayLoad::new(own, group.clock(own), is_reliable, transfers, &rules);
+        let load = ReplayLoad::new(own, clocks.offset_ns(own), is_reliable, transfers, &rules);
         group.order(own, &NodeOrder::PrepareReplay(load))?;
         group.answer(own, ANSWER_LIMIT, |answer| matches!(answer, NodeAnswer::Done(_)).then_some(()))?;
     }
@@ -90,7 +104,7 @@ fn stop(group: &mut NodeGroup) -> Result<Vec<ReplayResult>, Error> {
 }
 
 #[expect(clippy::cast_precision_loss, reason = "counts of a run are far below 2^52")]
-fn figures(results: &[ReplayResult], sent: usize) -> RunFigures {
+fn figures(results: &[ReplayResult], sent: usize, kernel: Option<&[KernelTime]>) -> RunFigures {
     let mut times = LatencyHistogram::default();
     results.iter().for_each(|result| times.add(&result.times));
     let received = times.count() as f64;
@@ -106,7 +120,10 @@ fn figures(results: &[ReplayResult], sent: usize) -> RunFigures {
     run.put("runtime_s", seconds);
     run.put("messages_per_s", received / seconds);
     run.put("megabytes_per_s", bytes / 1e6 / seconds);
-    run.put("cpu_us", results.iter().map(|result| result.usage.cpu()).sum::<f64>() * 1e6 / received);
+    let in_nodes: f64 = results.iter().map(|result| result.usage.cpu()).sum();
+    let in_kernels: f64 = kernel.unwrap_or_default().iter().map(|time| time.seconds).sum();
+    run.put("cpu_us", (in_nodes + in_kernels) * 1e6 / received);
+    run.put_cpu_error(kernel, received);
     run.put_counters(&results.iter().map(|result| result.counters).collect::<Vec<_>>());
     run
 }

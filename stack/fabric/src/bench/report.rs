@@ -5,14 +5,15 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
+use super::comparison_plan::PlannedComparison;
 pub use super::load_kind::LoadKind;
 use super::recorded::RecordedFigures;
 use super::subject::BenchSubject;
 use super::timeout::RAISE_FACTOR;
 use super::tools::ToolResult;
-use crate::measure::{LatencyQuantiles, MachineCpuTime, MachineEnvironment};
+use crate::measure::{KernelTime, LatencyQuantiles, MachineCpuTime, MachineEnvironment};
 use crate::node_group::NodeGroup;
-use crate::survey::{SetupWarning, SharedNetwork};
+use crate::survey::{HostTuning, SetupWarning, SharedNetwork};
 use crate::transport::{
     DeliveryGuarantees, RdmaEndpoint, RdmaPriority, TransportCounters, TransportKind, TransportLimits,
     WaitMode,
@@ -34,9 +35,21 @@ pub struct FabricReport {
     /// The networks that were measured, if the benchmark has chosen them.
     #[serde(default)]
     pub networks: Vec<SharedNetwork>,
+    /// Whether it has looked for all networks of the hosts, from version 1.12 on. One that is missing has failed then.
+    #[serde(default)]
+    pub all_networks: bool,
     /// The settings of the hosts that may have spoiled the results.
     #[serde(default)]
     pub warnings: Vec<SetupWarning>,
+    /// The same about other networks than that of the answer, from version 1.12 on.
+    #[serde(default)]
+    pub notes: Vec<SetupWarning>,
+    /// The settings of each host that can limit an adapter, from version 1.12 on.
+    #[serde(default)]
+    pub tuning: Vec<HostTuning>,
+    /// The comparisons of RDMA with IP, from version 1.12 on. [`Self::comparisons`] also works for earlier ones.
+    #[serde(default)]
+    pub planned_comparisons: Option<Vec<PlannedComparison>>,
     /// The largest possible difference between the nodes' clocks, in microseconds.
     pub clock_error_us: f64,
     /// What was measured, for each transport and way of waiting.
@@ -103,6 +116,9 @@ pub struct TransportResults {
     /// The ports of those devices, from version 1.8 on.
     #[serde(default)]
     pub endpoints: Vec<RdmaEndpoint>,
+    /// Whether the answer is complete without it, because it is on a further network.
+    #[serde(default)]
+    pub optional: bool,
     /// Why it could not be measured.
     pub unavailable: Option<String>,
     /// Whether the results are emulated, and say nothing about hardware. It is `None` if nothing was
@@ -134,7 +150,7 @@ pub struct MeasuredCase {
     pub load: LoadKind,
     /// The size of a message in bytes.
     pub bytes: usize,
-    /// The variant of the load: what each node offers to a ring, the queue pairs of a stream that has several,
+    /// The variant of the load: what each node offers to a ring, the queue pairs or connections of a stream that has several,
     /// or whether locks are contended.
     pub offer: Option<String>,
     /// The runs.
@@ -265,7 +281,7 @@ impl DetectionTimes {
 
 impl FabricReport {
     /// The version of the format that is written. Another major number is an incompatible format.
-    pub const FORMAT: &str = "1.11";
+    pub const FORMAT: &str = "1.12";
 
     pub(super) fn new(settings: BenchSettings) -> Self {
         Self {
@@ -275,7 +291,11 @@ impl FabricReport {
             settings,
             environments: Vec::new(),
             networks: Vec::new(),
+            all_networks: false,
             warnings: Vec::new(),
+            notes: Vec::new(),
+            tuning: Vec::new(),
+            planned_comparisons: None,
             clock_error_us: 0.0,
             transports: Vec::new(),
             other_tools: Vec::new(),
@@ -297,10 +317,11 @@ impl FabricReport {
         self.transports.iter().any(TransportResults::has_figures)
     }
 
-    /// Returns whether a planned measurement is missing although its transport is available.
+    /// Returns whether a required measurement is missing although its transport is available.
     #[must_use]
     pub fn is_incomplete(&self) -> bool {
-        self.broken_off.is_some() || self.transports.iter().any(|tested| !tested.troubles.is_empty())
+        self.broken_off.is_some()
+            || self.transports.iter().any(|tested| !tested.optional && !tested.troubles.is_empty())
     }
 
     /// Records the machines of these nodes, and the error of their clocks. The first call for a node keeps its
@@ -343,6 +364,7 @@ impl TransportResults {
             label: None,
             devices: Vec::new(),
             endpoints: Vec::new(),
+            optional: false,
             unavailable: None,
             emulated: None,
             emulated_because: None,
@@ -405,6 +427,13 @@ impl RunFigures {
     pub(super) fn put_bandwidth(&mut self, bytes_per_second: f64) {
         self.put("megabytes_per_s", bytes_per_second / 1e6);
         self.put("gigabits_per_s", bytes_per_second / 125e6);
+    }
+
+    /// Stores the error of a processor time that includes the kernels. Without this figure, it does not include them.
+    pub(super) fn put_cpu_error(&mut self, kernel: Option<&[KernelTime]>, messages: f64) {
+        if let Some(times) = kernel {
+            self.put("cpu_error_us", times.iter().map(|time| time.error).sum::<f64>() * 1e6 / messages);
+        }
     }
 
     /// Stores quantiles, and the figures among them that are compared.

@@ -5,7 +5,7 @@ use super::BenchPlan;
 use super::progress::ProgressTracker;
 use super::report::FabricReport;
 use super::subject::BenchSubject;
-use crate::node_group::{LinkRequest, NodeGroup, NodePlacement};
+use crate::node_group::{LinkRequest, LinkShape, NodeGroup, NodePlacement};
 use crate::transport::{Error, TransportLimits};
 
 /// The number of failures after which a transport is not tried again. Each may take a minute.
@@ -46,6 +46,7 @@ impl<'a, 'b> BenchSession<'a, 'b> {
         attempt: impl FnOnce(&mut Self) -> Result<T, Error>,
     ) -> Result<Option<T>, Error> {
         let results = self.report.results_mut(subject);
+        results.optional = self.plan.is_optional(subject);
         if results.unavailable.is_some() || results.troubles.len() >= FAILURES_MAX {
             self.progress.end_transport(subject);
             return Ok(None);
@@ -77,32 +78,23 @@ impl<'a, 'b> BenchSession<'a, 'b> {
     /// # Errors
     /// There is no device for it, or a node failed.
     pub(super) fn link(&mut self, subject: BenchSubject, message_bytes: usize) -> Result<bool, Error> {
-        Ok(message_bytes <= self.link_nodes(subject, message_bytes, None)?.message)
+        Ok(message_bytes <= self.link_as(subject, message_bytes, LinkShape::Messages)?.message)
     }
 
-    /// Connects queue pairs for write and read between two nodes.
+    /// Links a transport in any shape.
     ///
     /// # Errors
     /// There is no device for it, or a node failed.
-    pub(super) fn link_queue_pairs(
+    pub(super) fn link_as(
         &mut self,
         subject: BenchSubject,
         message_bytes: usize,
-        count: usize,
-    ) -> Result<(), Error> {
-        self.link_nodes(subject, message_bytes, Some(count)).map(drop)
-    }
-
-    fn link_nodes(
-        &mut self,
-        subject: BenchSubject,
-        message_bytes: usize,
-        queue_pairs: Option<usize>,
+        shape: LinkShape,
     ) -> Result<TransportLimits, Error> {
         let (device, network) = (self.plan.device.as_deref(), self.plan.network(subject));
         let request = LinkRequest::new(subject.kind, subject.waiting, message_bytes);
         let priority = self.plan.settings.priority;
-        let linked = self.group.link(&LinkRequest { device, network, priority, queue_pairs, ..request })?;
+        let linked = self.group.link(&LinkRequest { device, network, priority, shape, ..request })?;
         // This must happen now: new nodes describe their machines only when they link, and emulated results
         // must be marked.
         self.report.record_machines(&self.group);
@@ -110,8 +102,10 @@ impl<'a, 'b> BenchSession<'a, 'b> {
         results.devices.clone_from(&self.group.devices);
         results.endpoints.clone_from(&self.group.endpoints);
         // RDMA sizes its buffers for each link, so the report keeps the limits with the longest message. Those of
-        // the queue pairs for write and read count only if there are no others.
-        if results.limits.is_none_or(|known| queue_pairs.is_none() && known.message <= linked.limits.message)
+        // another shape count only if there are no others.
+        if results
+            .limits
+            .is_none_or(|known| shape == LinkShape::Messages && known.message <= linked.limits.message)
         {
             results.limits = Some(linked.limits);
         }

@@ -20,13 +20,15 @@ pub struct PlannedNetwork {
     pub network: SharedNetwork,
     /// The transports.
     pub kinds: Vec<TransportKind>,
+    /// Those of them whose failure does not fail the benchmark.
+    pub optional: Vec<TransportKind>,
 }
 
 impl PlannedNetwork {
     /// Assigns each of `kinds` to every network that can carry it, and adds `on_ipoib` on real IPoIB. With
     /// `device`, RDMA is measured only on the networks of that device.
     ///
-    /// A transport that fits no network is tried on the first, so that the report says why it is missing.
+    /// A transport of RDMA that fits no network is tried on the first, so that the report says why it is missing.
     #[must_use]
     pub fn assign(
         networks: &[SharedNetwork],
@@ -42,15 +44,28 @@ impl PlannedNetwork {
             }
             for kind in kinds.iter().copied() {
                 let fits_no_network = !networks.iter().any(|other| can_carry(other, kind, device));
-                if can_carry(network, kind, device) || (index == 0 && fits_no_network) {
+                if can_carry(network, kind, device) || (index == 0 && kind.is_rdma() && fits_no_network) {
                     assigned.push(kind);
                 }
             }
             if !assigned.is_empty() {
-                planned.push(Self { network: network.clone(), kinds: assigned });
+                planned.push(Self { network: network.clone(), kinds: assigned, optional: Vec::new() });
             }
         }
         planned
+    }
+
+    /// Makes RDMA optional on all networks but the one that gives the answer. If that is IPoIB, IP becomes optional too.
+    pub fn mark_optional(planned: &mut [Self]) {
+        let has_rdma = |it: &&Self| it.network.has_rdma() && it.kinds.iter().any(|kind| kind.is_verbs());
+        let Some(main) = planned.iter().filter(has_rdma).min_by_key(|it| it.network.rdma_rank()).cloned()
+        else {
+            return;
+        };
+        for other in planned.iter_mut().filter(|other| other.network != main.network) {
+            other.optional.clone_from(&main.kinds);
+            other.optional.retain(|kind| kind.is_rdma() || main.network.is_ipoib());
+        }
     }
 }
 
@@ -85,6 +100,11 @@ impl BenchPlan {
             }
         }
         all
+    }
+
+    pub(super) fn is_optional(&self, subject: BenchSubject) -> bool {
+        let planned = subject.network.and_then(|index| self.networks.get(index));
+        planned.is_some_and(|planned| planned.optional.contains(&subject.kind))
     }
 
     /// Returns the network of a subject.
@@ -128,7 +148,7 @@ pub(super) mod tests {
                     device: device.map(String::from),
                     port: device.map(|_| 1),
                 };
-                SharedNetwork { subnet: Some("10.0.0.0/8".into()), ends: vec![end; 2] }
+                SharedNetwork { subnet: Some("10.0.0.0/8".into()), ends: vec![end; 2], blocked: false }
             },
         )
     }

@@ -11,7 +11,7 @@ use serde::{Deserialize, Serialize};
 use super::{LoadControl, PairRole};
 use crate::measure::{LatencyHistogram, ResourceUsage};
 use crate::transport::verbs::{OneSidedEnd, OneSidedEvent, SEND_DEPTH};
-use crate::transport::{Error, RdmaOperation, WaitMode};
+use crate::transport::{Error, RdmaOperation, TransportCounters, WaitMode};
 
 /// The interval at which a waiting node checks whether it should stop.
 const STOP_CHECK_INTERVAL: Duration = Duration::from_millis(100);
@@ -69,6 +69,9 @@ pub struct OneSidedResult {
     pub seconds: f64,
     /// The processor time that this node used.
     pub usage: ResourceUsage,
+    /// The error counters of the port.
+    #[serde(default)]
+    pub counters: TransportCounters,
 }
 
 /// Runs one side of a measurement. The node that answers runs until it is stopped.
@@ -106,6 +109,7 @@ pub(crate) fn one_sided(
     };
     result.seconds = start.elapsed().as_secs_f64();
     result.usage = ResourceUsage::now().since(usage);
+    result.counters = end.counters();
     if expects_data && !end.has_peers_data() {
         return Err(Error::Unfit(String::from("the operations completed, but their data has not arrived")));
     }

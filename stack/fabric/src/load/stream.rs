@@ -33,6 +33,9 @@ pub struct StreamLoad {
     pub bytes: usize,
     /// The seconds for which the sender sends. The receiver runs until it is stopped.
     pub seconds: f64,
+    /// Whether the node answers `Done` before it begins.
+    #[serde(default)]
+    pub announces: bool,
 }
 
 /// The result of a stream on one node.

@@ -8,12 +8,15 @@ use serde::{Deserialize, Serialize};
 
 /// The ticks per second in `/proc` (proc(5), `sysconf(_SC_CLK_TCK)`), which is 100 on every machine that
 /// Linux runs on today.
-const TICKS_PER_SECOND: f64 = 100.0;
+pub(super) const TICKS_PER_SECOND: f64 = 100.0;
 /// The columns of `/proc/stat` that count as busy, out of user, nice, system, idle, iowait, irq, softirq and
 /// steal. Interrupts are left out, because the benchmark's own packets cause them.
 const BUSY_COLUMNS: [usize; 4] = [0, 1, 2, 7];
 /// The index of the parent's id in `/proc/PID/stat`, among the fields after the name.
 const PARENT_FIELD: usize = 1;
+/// The index of the flags among those fields, and the one of a kernel thread (`PF_KTHREAD`).
+const FLAGS_FIELD: usize = 6;
+const KERNEL_THREAD: u32 = 0x20_0000;
 /// The indexes of utime, stime, cutime and cstime among those fields.
 const TIME_FIELDS: std::ops::Range<usize> = 11..15;
 
@@ -39,14 +42,7 @@ impl MachineCpuTime {
         let ticks: Vec<f64> =
             text.lines().next()?.split_whitespace().skip(1).map_while(|field| field.parse().ok()).collect();
         let all: f64 = BUSY_COLUMNS.into_iter().filter_map(|field| ticks.get(field)).sum();
-        let processes: BTreeMap<u32, ProcessTicks> = std::fs::read_dir(proc)
-            .ok()?
-            .filter_map(|entry| {
-                let pid = entry.ok()?.file_name().to_str()?.parse().ok()?;
-                let text = std::fs::read_to_string(proc.join(format!("{pid}/stat"))).ok()?;
-                Some((pid, ProcessTicks::parse(&text)?))
-            })
-            .collect();
+        let processes = ProcessTicks::read_all(proc)?;
         processes.get(&root)?;
         let own: f64 = processes
             .iter()
@@ -67,20 +63,31 @@ impl MachineCpuTime {
 }
 
 /// The parent and the processor time of one process.
-struct ProcessTicks {
+pub(super) struct ProcessTicks {
     parent: u32,
+    pub(super) is_kernel_thread: bool,
     /// Its own ticks, and those of its children that have ended.
-    ticks: f64,
+    pub(super) ticks: f64,
 }
 
 impl ProcessTicks {
+    /// Returns all processes by their ids.
+    pub(super) fn read_all(proc: &Path) -> Option<BTreeMap<u32, Self>> {
+        let read = |entry: std::fs::DirEntry| {
+            let pid = entry.file_name().to_str()?.parse().ok()?;
+            Some((pid, Self::parse(&std::fs::read_to_string(entry.path().join("stat")).ok()?)?))
+        };
+        Some(std::fs::read_dir(proc).ok()?.flatten().filter_map(read).collect())
+    }
+
     /// Reads `/proc/PID/stat`. The second field is a name in parentheses, which may hold anything.
     fn parse(text: &str) -> Option<Self> {
         let (_, after_name) = text.rsplit_once(')')?;
         let fields: Vec<&str> = after_name.split_whitespace().collect();
         let number = |field: usize| fields.get(field)?.parse::<f64>().ok();
         let ticks = TIME_FIELDS.map(number).sum::<Option<f64>>()?;
-        Some(Self { parent: fields.get(PARENT_FIELD)?.parse().ok()?, ticks })
+        let is_kernel_thread = fields.get(FLAGS_FIELD)?.parse::<u32>().ok()? & KERNEL_THREAD != 0;
+        Some(Self { parent: fields.get(PARENT_FIELD)?.parse().ok()?, is_kernel_thread, ticks })
     }
 }
 

@@ -11,7 +11,7 @@ use serde::{Deserialize, Serialize};
 pub struct ResourceUsage {
     /// Seconds in user mode.
     pub user: f64,
-    /// Seconds in the kernel for this process. Network processing outside its context is not included.
+    /// Seconds in the kernel for this process. [`ProcessorAccount`](super::ProcessorAccount) has the rest.
     pub system: f64,
     /// Context switches because it waited.
     pub waits: i64,

@@ -63,6 +63,9 @@ pub struct SharedNetwork {
     pub subnet: Option<String>,
     /// The connection of each host, in the order of the nodes.
     pub ends: Vec<NetworkEnd>,
+    /// Whether it lacks a subnet only because its IPoIB carries no packets.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub blocked: bool,
 }
 
 /// The connection of one host to a network.
@@ -91,6 +94,17 @@ impl SharedNetwork {
     #[must_use]
     pub fn is_ipoib(&self) -> bool {
         self.subnet.is_some() && self.ends.iter().all(|end| end.interface.is_ipoib())
+    }
+
+    /// Returns whether its RDMA ports are InfiniBand.
+    #[must_use]
+    pub fn is_infiniband(&self) -> bool {
+        self.has_rdma() && (self.is_ipoib() || self.subnet.is_none())
+    }
+
+    /// Returns a key that sorts the networks with RDMA: IPoIB, then InfiniBand without IP, and then Ethernet.
+    pub(crate) fn rdma_rank(&self) -> (bool, bool) {
+        (!self.is_infiniband(), !self.is_ipoib())
     }
 
     /// Returns its subnet, or else the first host's port, as in `InfiniBand (mlx5_1, port 1)`.
@@ -123,7 +137,11 @@ impl SharedNetwork {
             device: address.rdma.as_ref().map(|rdma| rdma.device.clone()),
             port: address.rdma.as_ref().map(|rdma| rdma.port),
         };
-        Self { subnet: Some(subnet.to_string()), ends: hosts.iter().zip(addresses).map(end).collect() }
+        Self {
+            subnet: Some(subnet.to_string()),
+            ends: hosts.iter().zip(addresses).map(end).collect(),
+            blocked: false,
+        }
     }
 
     fn has_interfaces_of(&self, other: &Self) -> bool {
@@ -136,6 +154,7 @@ impl fmt::Display for SharedNetwork {
         let Some(first) = self.ends.first() else { return Ok(()) };
         match &self.subnet {
             Some(subnet) => write!(f, "{subnet}, {}", self.link())?,
+            None if self.blocked => f.write_str("InfiniBand whose IPoIB is blocked")?,
             None => f.write_str("InfiniBand without IPoIB")?,
         }
         if !self.has_rdma() {
@@ -273,5 +292,5 @@ fn network_of_ports(
         let port = ports.get(index)?;
         ends.push(NetworkEnd { device: Some(port.device.clone()), port: Some(port.number), ..end.clone() });
     }
-    Some(SharedNetwork { subnet: None, ends })
+    Some(SharedNetwork { subnet: None, ends, blocked: false })
 }

@@ -144,7 +144,7 @@ fn each_spoiling_setting_gives_one_warning_with_its_fix() {
         hex([255, 255, 0, 0]),
         hex([10, 1, 1, 1])
     );
-    let cases: [(FileChanges<'_>, &str, &str); 14] = [
+    let cases: [(FileChanges<'_>, &str, &str); 15] = [
         (&[("PORT/state", "2: INIT")], "no subnet manager", "`systemctl start opensm`"),
         (&[("PORT/rate", "25 Gb/sec (1X EDR)")], "runs at 25 Gb/sec (1X EDR), but that of h1", "`iblinkinfo"),
         (&[("sys/class/net/ib0/operstate", "down")], "ib0 is down", "`ip link set ib0 up`"),
@@ -167,12 +167,9 @@ fn each_spoiling_setting_gives_one_warning_with_its_fix() {
         (&[limit], "only 8192 KiB", "memlock unlimited"),
         (&[limit], "only 8192 KiB", "PropagateResourceLimitsExcept=MEMLOCK"),
         (&[("sys/devices/system/cpu/cpu5/cpufreq/scaling_governor", "powersave")], "powersave", "`cpupower"),
-        (
-            &[("proc/self/status", "Cpus_allowed_list:\t0-15")],
-            "may run on another",
-            "mlx5_0/device/numa_node",
-        ),
-        (&[("proc/self/status", "Cpus_allowed_list:\t4-7")], "bench runs on another", "--cpunodebind="),
+        (&[("proc/self/status", "Cpus_allowed_list:\t4-7")], "only run on another", "without `numactl`"),
+        (&pcie("8"), "(8 GT/s x8) carries at most 63 of the port's 100 Gbit/s", "`lspci -vv`"),
+        (&deep_state("0"), "idle state C6, which adds up to 133 us", "`cpupower idle-set"),
         (
             &[("PORT/state", "1: DOWN"), ("PORT/phys_state", "2: Polling"), SECOND_IS_ACTIVE],
             "port 1 of mlx5_0 is DOWN (Polling)",
@@ -195,6 +192,61 @@ fn each_spoiling_setting_gives_one_warning_with_its_fix() {
     }
     let privileged = [limit, ("proc/self/status", "CapEff:\t000001ffffffffff\nCpus_allowed_list:\t0")];
     assert_eq!(warnings_about(&[host(1, &[]), host(2, &privileged)]), [""; 0]);
+}
+
+fn pcie(lanes: &str) -> [(&str, &str); 2] {
+    [
+        ("sys/class/infiniband/mlx5_0/device/current_link_speed", "8.0 GT/s PCIe"),
+        ("sys/class/infiniband/mlx5_0/device/current_link_width", lanes),
+    ]
+}
+
+fn deep_state(is_disabled: &str) -> [(&str, &str); 3] {
+    [
+        ("sys/devices/system/cpu/cpu0/cpuidle/state3/name", "C6"),
+        ("sys/devices/system/cpu/cpu0/cpuidle/state3/latency", "133"),
+        ("sys/devices/system/cpu/cpu0/cpuidle/state3/disable", is_disabled),
+    ]
+}
+
+#[test]
+fn settings_that_limit_nothing_are_recorded_without_a_warning() {
+    let two_sockets = ("proc/self/status", "Cpus_allowed_list:\t0-15");
+    let mut second = host(2, &[&pcie("16")[..], &deep_state("1"), &[two_sockets]].concat());
+    let mut warnings_with = |adaptive: &str| {
+        let printed =
+            format!("Coalesce parameters for ib0:\nAdaptive RX: {adaptive}  TX: on\n\nrx-usecs:\t64\n");
+        second.tuning.moderation = Vec::from_iter(InterruptModeration::parse("ib0", &printed));
+        warnings_about(&[host(1, &[]), second.clone()])
+    };
+
+    assert!(matches!(&warnings_with("off")[..], [one] if one.contains("moderation of ib0 adds up to 64 us")));
+    assert_eq!(warnings_with("on"), [""; 0]);
+    assert_eq!(
+        second.tuning().unwrap().describe(),
+        "h2: PCIe 8 GT/s x16 for mlx5_0; deepest idle state unknown; interrupt moderation adaptive from 64 us on ib0"
+    );
+}
+
+#[test]
+fn a_pcie_link_is_no_problem_if_it_carries_the_payload_or_cannot_be_better() {
+    let qdr = [pcie("8")[1], (pcie("8")[0].0, "5.0 GT/s PCIe"), ("PORT/rate", "40 Gb/sec (4X QDR)")];
+    let maximum = [
+        ("sys/class/infiniband/mlx5_0/device/max_link_speed", "8.0 GT/s PCIe"),
+        ("sys/class/infiniband/mlx5_0/device/max_link_width", "8"),
+    ];
+    for changes in [&qdr[..], &[pcie("8"), maximum].concat()] {
+        assert_eq!(warnings_about(&[host(1, changes), host(2, changes)]), [""; 0]);
+    }
+}
+
+#[test]
+fn the_warnings_about_one_network_leave_out_the_others() {
+    let changes = [("sys/class/net/eth0/mtu", "9000"), SECOND_IS_ACTIVE, ("PORT/rate", "25 Gb/sec (1X EDR)")];
+    let hosts = [host(1, &[]), host(2, &changes)];
+    let found = warnings_about_network(&hosts, &shared_networks(&hosts, &[]).unwrap()[1]);
+    assert_eq!(warnings_about(&hosts).len(), 3);
+    assert!(matches!(&found[..], [one] if one.problem.contains("runs at 25")), "{found:?}");
 }
 
 const SECOND_IS_ACTIVE: (&str, &str) = ("sys/class/infiniband/mlx5_1/ports/1/state", "4: ACTIVE");

@@ -47,8 +47,14 @@ pub(crate) fn warnings(hosts: &[HostSurvey], networks: &[SharedNetwork]) -> Vec<
             ];
             found.extend(end_checks.into_iter().flatten());
             found.extend(different_port(node, hosts, network));
-            if let Some(finding) = port_of(host, end).and_then(|port| distant_adapter(host, port)) {
-                found.push(finding);
+            if let Some(port) = port_of(host, end) {
+                let port_checks = [
+                    distant_adapter(host, port),
+                    narrow_pcie(host, port),
+                    deep_sleep(host),
+                    moderation(host, end),
+                ];
+                found.extend(port_checks.into_iter().flatten());
             }
         }
         for (problem, fix) in found {
@@ -59,6 +65,17 @@ pub(crate) fn warnings(hosts: &[HostSurvey], networks: &[SharedNetwork]) -> Vec<
         }
     }
     all
+}
+
+/// Returns those warnings that concern one network, its ports, or a host as a whole.
+pub(crate) fn warnings_about_network(hosts: &[HostSurvey], network: &SharedNetwork) -> Vec<SetupWarning> {
+    let subnet = network.subnet.as_ref().and_then(|subnet| subnet.parse::<Subnet>().ok());
+    let mut reduced = hosts.to_vec();
+    for (node, host) in reduced.iter_mut().enumerate() {
+        host.ports.retain(|port| port.is_measured(node, std::slice::from_ref(network)));
+        host.addresses.retain(|address| subnet.is_some_and(|subnet| subnet.contains(address.ip)));
+    }
+    warnings(&reduced, std::slice::from_ref(network))
 }
 
 fn port_of<'a>(host: &'a HostSurvey, end: &NetworkEnd) -> Option<&'a PortSurvey> {
@@ -161,21 +178,60 @@ fn governor(host: &HostSurvey) -> Option<Finding> {
     ))
 }
 
-/// Finds an adapter on one NUMA node while the benchmark may run on processors of another.
+/// Finds an adapter none of whose processors the node may use. Otherwise the node moves there by itself.
 fn distant_adapter(host: &HostSurvey, port: &PortSurvey) -> Option<Finding> {
     let (node, local) = port.numa.as_ref()?;
-    if local.is_empty() || host.processors.is_subset(local) {
+    if local.is_empty() || !host.processors.is_disjoint(local) {
         return None;
     }
-    let how = if host.processors.is_disjoint(local) { "runs" } else { "may run" };
     Some((
-        format!("{} is on NUMA node {node}, and the bench {how} on another one", port.device),
-        // The node differs between hosts, and they all get the same command.
-        format!(
-            "put `numactl --localalloc --cpunodebind=$(cat /sys/class/infiniband/{}/device/numa_node)` before fencelab on \
-             each host; with --hosts, give both to --remote-command in single quotes",
-            port.device
+        format!("{} is on NUMA node {node}, and the bench may only run on another one", port.device),
+        String::from(
+            "start it without `numactl` or `taskset`; with Slurm, allocate the whole host (`--exclusive`)",
         ),
+    ))
+}
+
+/// Finds a slot that limits a port. A limit of the adapter itself has no fix, and is only recorded.
+fn narrow_pcie(host: &HostSurvey, port: &PortSurvey) -> Option<Finding> {
+    let link = host.tuning.pcie.iter().find(|link| link.device == port.device && !link.is_at_maximum)?;
+    // InfiniBand up to QDR encodes 8 bits as 10, and sysfs shows the rate before that.
+    let is_early = port.is_infiniband && ["SDR", "DDR", "QDR"].iter().any(|speed| port.rate.contains(speed));
+    let rate = port
+        .gigabits()
+        .map(|rate| if is_early { rate * 4.0 / 5.0 } else { rate })
+        .filter(|rate| link.gigabits() < *rate)?;
+    Some((
+        format!(
+            "the PCIe link of {} ({} GT/s x{}) carries at most {:.0} of the port's {rate} Gbit/s",
+            port.device,
+            link.gigatransfers,
+            link.lanes,
+            link.gigabits()
+        ),
+        String::from(
+            "move the adapter to a slot in which `lspci -vv` shows the same for LnkSta as for LnkCap",
+        ),
+    ))
+}
+
+fn deep_sleep(host: &HostSurvey) -> Option<Finding> {
+    let state = host.tuning.idle_state.as_ref().filter(|state| state.is_slow())?;
+    Some((
+        format!(
+            "the processors use the idle state {}, which adds up to {} us to the latency of a sleeping node",
+            state.name, state.wake_up_us
+        ),
+        String::from("`cpupower idle-set --disable-by-latency 11`, or `tuned-adm profile network-latency`"),
+    ))
+}
+
+fn moderation(host: &HostSurvey, end: &NetworkEnd) -> Option<Finding> {
+    let name = &end.interface.name;
+    let setting = host.tuning.moderation.iter().find(|it| it.interface == *name && it.is_long())?;
+    Some((
+        format!("the interrupt moderation of {name} adds up to {} us to the latency of IP", setting.delay_us),
+        format!("`ethtool -C {name} adaptive-rx on`, or a lower `rx-usecs`"),
     ))
 }
 
@@ -253,9 +309,7 @@ impl<'a> ComparedPort<'a> {
         let verbs_port =
             verbs_ports.find(|shown| shown.device == port.device && u32::from(shown.number) == port.number);
         let mtu = if port.is_infiniband { verbs_port.map(|shown| shown.mtu) } else { None };
-        // The rate reads "100 Gb/sec (4X EDR)".
-        let gigabits = port.rate.split(' ').next().and_then(|number| number.parse::<f64>().ok());
-        Some(Self { host, port, mtu, gigabits })
+        Some(Self { host, port, mtu, gigabits: port.gigabits() })
     }
 }
 

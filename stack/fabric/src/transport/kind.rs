@@ -80,6 +80,12 @@ impl TransportKind {
         matches!(self, Self::Rc | Self::Ud | Self::IpoibUd | Self::IpoibRc)
     }
 
+    /// Returns whether it uses RDMA itself, and not to carry IP.
+    #[must_use]
+    pub fn is_verbs(self) -> bool {
+        matches!(self, Self::Rc | Self::Ud)
+    }
+
     /// Returns whether it is a ring of corosync. That has no messages between just two nodes, and each node
     /// needs its own namespaces.
     #[must_use]

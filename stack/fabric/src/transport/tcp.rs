@@ -1,6 +1,7 @@
 //! The transport of TCP, with a connection between each pair of nodes. Each message follows its length, in
 //! four little-endian bytes.
 
+mod bundle;
 mod connector;
 mod link;
 
@@ -17,6 +18,7 @@ use super::{
     TransportCounters, TransportLimits, UnlinkedTransport, WaitMode,
 };
 use super::{check_length, wait};
+pub(crate) use bundle::TcpBundle;
 use connector::TcpConnector;
 use link::FramedConnection;
 

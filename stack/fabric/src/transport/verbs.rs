@@ -38,6 +38,7 @@ use serde::{Deserialize, Serialize};
 
 use super::Error;
 
+pub use buffers::MemoryOrder;
 pub(crate) use device::{VerbsPort, list_ports};
 pub use endpoint::{RdmaEndpoint, RdmaPriority};
 pub(super) use linking::open;

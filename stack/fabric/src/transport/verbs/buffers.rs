@@ -4,6 +4,8 @@ use std::alloc::Layout;
 use std::ptr::NonNull;
 use std::sync::Arc;
 
+use serde::{Deserialize, Serialize};
+
 use super::device::ProtectionDomain;
 use super::ffi;
 use super::queue_pair::RemoteBuffer;
@@ -13,6 +15,27 @@ use crate::transport::Error;
 const CACHE_LINE: usize = 64;
 /// Registering pins whole pages.
 const PAGE: usize = 4096;
+
+/// The order in which a device may write the bytes of a message to memory.
+#[derive(Clone, Copy, Debug, Default, Deserialize, Eq, PartialEq, Serialize)]
+#[serde(rename_all = "lowercase")]
+pub enum MemoryOrder {
+    /// Any order. Some processors reach the rate of the wire only with it, so perftest uses it too.
+    #[default]
+    Relaxed,
+    /// The order of the message. A node needs this if it takes the last byte for the arrival of all.
+    Strict,
+}
+
+impl MemoryOrder {
+    /// Where the flag is not supported, libibverbs or the driver ignores it.
+    fn access(self) -> i32 {
+        match self {
+            Self::Relaxed => ffi::IBV_ACCESS_RELAXED_ORDERING,
+            Self::Strict => 0,
+        }
+    }
+}
 
 /// A registered memory region that is divided into slots.
 ///
@@ -31,13 +54,18 @@ unsafe impl Send for RegisteredMemory {}
 
 impl RegisteredMemory {
     pub(super) fn new(domain: &Arc<ProtectionDomain>, slots: usize, bytes: usize) -> Result<Self, Error> {
-        Self::register(domain, slots, bytes, ffi::IBV_ACCESS_LOCAL_WRITE)
+        Self::register(domain, slots, bytes, ffi::IBV_ACCESS_LOCAL_WRITE | MemoryOrder::Relaxed.access())
     }
 
     /// Like [`new`](Self::new), for memory that a connected peer may write and read at any time.
-    pub(super) fn shared(domain: &Arc<ProtectionDomain>, slots: usize, bytes: usize) -> Result<Self, Error> {
+    pub(super) fn shared(
+        domain: &Arc<ProtectionDomain>,
+        slots: usize,
+        bytes: usize,
+        order: MemoryOrder,
+    ) -> Result<Self, Error> {
         let remote = ffi::IBV_ACCESS_REMOTE_WRITE | ffi::IBV_ACCESS_REMOTE_READ;
-        Self::register(domain, slots, bytes, ffi::IBV_ACCESS_LOCAL_WRITE | remote)
+        Self::register(domain, slots, bytes, ffi::IBV_ACCESS_LOCAL_WRITE | remote | order.access())
     }
 
     fn register(
@@ -54,9 +82,6 @@ impl RegisteredMemory {
         // SAFETY: the layout is not empty.
         let base = NonNull::new(unsafe { std::alloc::alloc_zeroed(layout) })
             .ok_or_else(|| Error::system("buffers")(std::io::Error::from(std::io::ErrorKind::OutOfMemory)))?;
-        // perftest asks for this too, and some processors reach the rate of the wire only with it. Where it is not
-        // supported, libibverbs or the driver ignores it.
-        let access = access | ffi::IBV_ACCESS_RELAXED_ORDERING;
         // SAFETY: the memory is allocated with this length, and freed only after the region is gone.
         let region = unsafe { ffi::ibv_reg_mr(domain.as_ptr(), base.as_ptr().cast(), layout.size(), access) };
         let Some(region) = NonNull::new(region) else {

@@ -3,6 +3,8 @@
 
 use std::path::PathBuf;
 
+use crate::transport::TransportCounters;
+
 /// The counters for "receiver not ready" from the other end, in rxe and in mlx5.
 const NOT_READY: [&str; 2] = ["rcvd_rnr_err", "rnr_nak_retry_err"];
 /// The counters for retransmissions, in rxe and in mlx5, which has one for each cause.
@@ -17,6 +19,12 @@ pub(super) struct CounterValues {
     pub(super) not_ready: u64,
     pub(super) retransmits: u64,
     pub(super) no_buffer: u64,
+}
+
+impl From<CounterValues> for TransportCounters {
+    fn from(CounterValues { not_ready, retransmits, no_buffer }: CounterValues) -> Self {
+        Self { dropped: no_buffer, rnr: not_ready, retransmits, ..Self::default() }
+    }
 }
 
 /// The counters of a port, relative to their first reading.

@@ -531,13 +531,10 @@ impl Transport for VerbsTransport {
     }
 
     fn counters(&self) -> TransportCounters {
-        let hardware = self.resources.counters.since();
         TransportCounters {
-            dropped: hardware.no_buffer,
             refused: self.refused,
-            rnr: hardware.not_ready,
-            retransmits: hardware.retransmits,
             reconnects: self.reconnects,
+            ..self.resources.counters.since().into()
         }
     }
 }

@@ -7,12 +7,13 @@ use std::time::{Duration, Instant};
 use serde::{Deserialize, Serialize};
 
 use super::address::VerbsAddress;
-use super::buffers::RegisteredMemory;
+use super::buffers::{MemoryOrder, RegisteredMemory};
 use super::completion::{CompletionChannel, CompletionQueue, describe_status};
 use super::device::{self, ProtectionDomain, SelectedPort};
+use super::hardware_counters::HardwareCounters;
 use super::queue_pair::{QueueDepths, QueuePair, RemoteBuffer, SendOperation, SendRequest};
 use super::{QueuePairService, RdmaEndpoint};
-use crate::transport::{EndpointOptions, Error, TransportLimits, WaitMode, wait};
+use crate::transport::{EndpointOptions, Error, TransportCounters, TransportLimits, WaitMode, wait};
 
 /// The work requests that a queue pair holds for sending, which is perftest's default.
 pub(crate) const SEND_DEPTH: usize = 128;
@@ -72,6 +73,7 @@ pub(crate) struct OneSidedEnd {
     channel: Arc<CompletionChannel>,
     domain: Arc<ProtectionDomain>,
     port: SelectedPort,
+    counters: HardwareCounters,
     own: VerbsAddress,
     reads: u8,
     peer: Option<OneSidedAddress>,
@@ -80,7 +82,11 @@ pub(crate) struct OneSidedEnd {
 
 impl OneSidedEnd {
     /// Creates the queue pairs, and buffers for one message.
-    pub(crate) fn open(options: &EndpointOptions, queue_pairs: usize) -> Result<Self, Error> {
+    pub(crate) fn open(
+        options: &EndpointOptions,
+        queue_pairs: usize,
+        order: MemoryOrder,
+    ) -> Result<Self, Error> {
         let (context, port) = device::open(options)?;
         let reads =
             context.attributes().map_or(1, |limits| limits.max_qp_rd_atom.min(limits.max_qp_init_rd_atom));
@@ -93,7 +99,7 @@ impl OneSidedEnd {
             .map(|_| QueuePair::new(&domain, QueuePairService::Connected, [&completions; 2], depths))
             .collect::<Result<_, _>>()?;
         let bytes = options.message.max(1);
-        let mut memory = RegisteredMemory::shared(&domain, 2, bytes)?;
+        let mut memory = RegisteredMemory::shared(&domain, 2, bytes, order)?;
         memory.write(SOURCE, &vec![PATTERN; bytes]);
         let own = VerbsAddress::new(
             QueuePairService::Connected,
@@ -108,6 +114,7 @@ impl OneSidedEnd {
             completions,
             channel,
             domain,
+            counters: HardwareCounters::new(&context.name, port.number),
             port,
             own,
             reads,
@@ -125,6 +132,10 @@ impl OneSidedEnd {
 
     pub(crate) fn endpoint(&self) -> RdmaEndpoint {
         RdmaEndpoint::new(&self.domain.context.name, &self.port)
+    }
+
+    pub(crate) fn counters(&self) -> TransportCounters {
+        self.counters.since().into()
     }
 
     pub(crate) fn queue_pairs(&self) -> usize {

@@ -22,8 +22,9 @@ const RETRIES: u8 = 6;
 /// Unlimited retries for a node without buffers, which may be stopped and continue later. The sender has a
 /// limit of its own.
 const RETRIES_NOT_READY: u8 = 7;
-/// How long a sender is asked to wait until there are buffers: code 12 is 0.64 ms.
-const NOT_READY_TIMER: u8 = 12;
+/// How long a sender is asked to wait until there are buffers: code 2 is 0.02 ms. The receiver must still have messages to
+/// read when the pause ends, and its buffers may hold only 0.04 ms at 100 Gbit/s.
+const NOT_READY_TIMER: u8 = 2;
 /// The hop limit of packets.
 const HOPS: u8 = 64;
 /// The size of inline data that is requested. Devices that refuse it are asked for less.

@@ -1,12 +1,15 @@
 //! Tests InfiniBand's addressing, for which there is no software device, with a stand-in for libibverbs that
 //! refuses wrong attributes. They need a C compiler and the package libibverbs-dev.
 
+use std::fs;
+use std::path::Path;
 use std::process::Command;
 use std::time::Duration;
 
 use super::super::address::VerbsAddress;
 use super::super::{
-    OneSidedEnd, OneSidedEvent, QueuePairService, RdmaOperation, VerbsTransport, device, list_ports, open_end,
+    MemoryOrder, OneSidedEnd, OneSidedEvent, QueuePairService, RdmaOperation, VerbsTransport, device,
+    list_ports, open_end,
 };
 use crate::attachment::RdmaAttachment;
 use crate::transport::{
@@ -16,9 +19,37 @@ use crate::transport::{
 const SERVICES: [QueuePairService; 2] = [QueuePairService::Connected, QueuePairService::Datagram];
 const PATIENCE: Duration = Duration::from_secs(60);
 /// The variable that marks a process which has the stand-in.
-const MARK: &str = "FENCELAB_VERBS_STAND_IN";
+const MARK: &str = "STAND_IN_FABRIC";
 
+/// The files of a port, each with its content.
+type PortFiles<'a> = &'a [(&'a str, &'a str)];
 type AddressChange = fn(&mut VerbsAddress);
+
+/// Writes the adapters as sysfs shows them. Each has two ports, of which only `dual` uses the second.
+fn write_adapters(folder: &Path) {
+    let partition = ("pkeys/1", "0x8005");
+    let adapters: [(&str, u16, PortFiles<'_>); 6] = [
+        ("dual", 0x11, &[partition, ("../2/state", "4: ACTIVE")]),
+        ("plain", 0x121, &[partition]),
+        ("small_mtu", 0x31, &[("stand_in/mtu", "4")]),
+        // The flag says that it needs a global route header.
+        ("virtual", 0x41, &[("stand_in/flags", "1")]),
+        ("unmanaged", 0x51, &[("state", "2: INIT")]),
+        ("far", 0x61, &[("gids/0", "fe80:0000:0000:0007:ec00:0000:0000:0061")]),
+    ];
+    for (name, first_lid, files) in adapters {
+        for (port, state) in [(2, "1: DOWN"), (1, "4: ACTIVE")] {
+            let lid = first_lid + port - 1;
+            let (gid, lid) = (format!("fe80:0000:0000:0000:ec00:0000:0000:{lid:04x}"), lid.to_string());
+            let usual = [("state", state), ("lid", &lid), ("gids/0", &gid), ("pkeys/0", "0xffff")];
+            for (file, value) in usual.iter().chain(files) {
+                let file = folder.join(format!("{name}/ports/{port}/{file}"));
+                fs::create_dir_all(file.parent().unwrap()).unwrap();
+                fs::write(file, value).unwrap();
+            }
+        }
+    }
+}
 
 /// Runs a test in a process of its own that loads the stand-in. Returns the stand-in's complaints, or `None` in
 /// that process.
@@ -35,10 +66,14 @@ fn with_stand_in(test: impl FnOnce()) -> Option<Vec<String>> {
     assert!(compiled.expect("a C compiler (package gcc)").success(), "needs the package libibverbs-dev");
     let mut again = Command::new(std::env::current_exe().unwrap());
     again.args(["--exact", std::thread::current().name().unwrap()]);
-    let output = again.env(MARK, "1").env("LD_LIBRARY_PATH", folder.path()).output().unwrap();
+    let adapters = folder.path().join("adapters");
+    write_adapters(&adapters);
+    again.env(MARK, folder.path()).env("STAND_IN_ADAPTERS", adapters).env("LD_LIBRARY_PATH", folder.path());
+    let output = again.output().unwrap();
     let [stdout, stderr] = [output.stdout, output.stderr].map(|bytes| String::from_utf8(bytes).unwrap());
-    assert!(output.status.success() && stdout.contains(" 1 passed"), "{stdout}{stderr}");
-    Some(stderr.lines().filter(|line| line.starts_with("stand-in:")).map(str::to_owned).collect())
+    let log = fs::read_to_string(folder.path().join("log")).unwrap_or_default();
+    assert!(output.status.success() && stdout.contains(" 1 passed"), "{stdout}{stderr}{log}");
+    Some(log.lines().map(str::to_owned).collect())
 }
 
 fn without_complaints(test: impl FnOnce()) {
@@ -178,7 +213,9 @@ fn the_stand_in_notices_wrong_attributes() {
 fn write_read_and_send_work_over_several_queue_pairs() {
     without_complaints(|| {
         for waiting in [WaitMode::Events, WaitMode::Polled] {
-            let open = |device| OneSidedEnd::open(&options(device, 2, 300, waiting), 3).unwrap();
+            let open = |device| {
+                OneSidedEnd::open(&options(device, 2, 300, waiting), 3, MemoryOrder::Relaxed).unwrap()
+            };
             for operation in [RdmaOperation::Write, RdmaOperation::Read, RdmaOperation::Send] {
                 let [mut first, mut second] = ["small_mtu", "virtual"].map(open);
                 first.connect(&second.address()).unwrap();
@@ -212,5 +249,5 @@ fn each_path_has_the_traffic_class_and_the_service_level() {
         }
     });
     let Some(lines) = lines else { return };
-    assert_eq!(lines, ["stand-in: a path has service level 3 and traffic class 106"; 4]);
+    assert_eq!(lines, ["a path has service level 3 and traffic class 106"; 4]);
 }
