@@ -4,6 +4,7 @@
 mod corosync;
 mod guests;
 mod hosts;
+mod infiniband;
 mod namespaces;
 mod recorded;
 

@@ -95,6 +95,7 @@ pub(crate) const CLUSTER: &[AptPackage] = &[
 pub(crate) const FABRIC: &[AptPackage] = &[
     ("corosync", "corosync"),
     ("ip", "iproute2"),
+    ("nft", "nftables"),
     ("ps", "procps"),
     ("qemu-system-x86_64", "qemu-system-x86"),
     // It ends QEMU when the test dies.

@@ -1,0 +1,152 @@
+//! `bench fabric` from `--hosts` to the headline, on made-up InfiniBand hosts whose truth is known. These tests show
+//! its logic, and nothing about the speed of an adapter.
+
+mod draws;
+mod made_up;
+
+use made_up::{FIRST_IPOIB, IpoibShape, MadeUpHosts, MadeUpPort};
+use serde_json::{Value, json};
+
+const SHORT: &str = "--waiting events --parts pairs --sizes 64 --seconds 0.05 --iterations 2 --repeat 1";
+
+fn with_ipoib() -> (MadeUpHosts, MadeUpPort) {
+    let mut hosts = MadeUpHosts::new();
+    let port = hosts.add_port("mlx5_0", 1, "InfiniBand");
+    hosts.add_ipoib(port, IpoibShape::Plain);
+    (hosts, port)
+}
+
+fn need<'a>(report: &'a Value, name: &str) -> &'a Value {
+    report["gains"][0]["needs"].as_array().unwrap().iter().find(|it| it["need"] == name).unwrap()
+}
+
+#[track_caller]
+fn assert_has(text: &str, words: &str) {
+    assert!(text.contains(words), "{words:?} is not in:\n{text}");
+}
+
+#[test]
+fn the_check_shows_the_plan_and_an_unrelated_card_fails_nothing() {
+    let (mut hosts, _) = with_ipoib();
+    hosts.add_iwarp("irdma0");
+    hosts.write("net/eth0/mtu", |host| format!("{}", 1500 - u16::from(host)));
+
+    let check = hosts.bench("--check --transport rdma,ipoib");
+    assert_has(
+        &check.stdout,
+        &format!("Comparison for the answer: rc, ud against udp, tcp on {FIRST_IPOIB}"),
+    );
+    assert_has(&check.stdout, "cannot measure iWARP");
+    assert_has(&check.stdout, "Note: a: eth0 has an MTU of 1499");
+    // The machine that runs the test may have warnings of its own, about its processors.
+    let mut warnings = check.stdout.lines().filter(|line| line.starts_with("Warning"));
+    assert!(warnings.all(|line| !line.contains("eth0") && !line.contains("irdma0")), "{}", check.stdout);
+
+    let (report, _) = hosts.measure(&format!("{SHORT} --transport rdma,ipoib"), 0);
+    assert_eq!(
+        report["planned_comparisons"],
+        json!([{"network": 0, "rdma": ["rc", "ud"], "ip": ["udp", "tcp"]}])
+    );
+    assert_eq!(hosts.log(), "");
+}
+
+#[test]
+fn a_firewall_is_named_and_roce_does_not_give_the_answer() {
+    let (mut hosts, _) = with_ipoib();
+    hosts.add_roce("mlx5_1");
+    hosts.prepare("nft 'add table inet f; add chain inet f i { type filter hook input priority 0; }; add rule inet f i iifname ib0 drop'");
+
+    let (report, text) = hosts.measure(SHORT, 8);
+
+    assert_has(&text, &format!("a firewall seems to block IPoIB on {FIRST_IPOIB}, because RC gets through"));
+    assert!(!text.contains("no active port"), "{text}");
+    assert_eq!(
+        report["answer"]["headline"],
+        "It is unknown what RDMA gains on InfiniBand (mlx5_0, port 1): a firewall seems to block its IPoIB."
+    );
+}
+
+#[test]
+fn a_dead_infiniband_link_is_the_answer_and_does_not_pass_a_baseline() {
+    let (mut hosts, port) = with_ipoib();
+    hosts.add_roce("mlx5_1");
+    let options = SHORT.replace("--repeat 1", "--transport rc,tcp");
+    hosts.measure(&options, 0);
+    std::fs::rename(hosts.path("report.json"), hosts.path("good.json")).unwrap();
+    let on_b =
+        |down: &'static str, up: &'static str| move |host| String::from(if host == 2 { down } else { up });
+    hosts.write(&format!("{}/state", port.folder()), on_b("1: DOWN", "4: ACTIVE"));
+    hosts.write("net/ib0/operstate", on_b("down", "up"));
+
+    let (report, _) = hosts.measure(&options, 0);
+    let compared = hosts.run("\"$0\" bench fabric --report report.json --baseline good.json");
+
+    assert_has(report["answer"]["headline"].as_str().unwrap(), "InfiniBand does not connect all hosts");
+    assert_has(&compared.stdout, "RC (mlx5_0), events: its network no longer connects the hosts");
+    assert_ne!(compared.code, Some(0));
+}
+
+#[test]
+fn rdma_and_ipoib_on_different_adapters_give_no_answer() {
+    let (mut hosts, _) = with_ipoib();
+    hosts.add_port("mlx5_1", 1, "InfiniBand");
+    let choice = "--transport rdma,ipoib --device mlx5_1";
+
+    assert_eq!(hosts.bench(&format!("--check {choice}")).code, Some(1));
+    assert_has(&hosts.measure(&format!("{SHORT} {choice}"), 8).1, "no IP was measured on its port");
+}
+
+#[test]
+fn a_replay_is_judged_by_clocks_that_are_compared_over_the_link() {
+    let (mut hosts, _) = with_ipoib();
+    // A message needs 50 ms over IPoIB.
+    hosts.limit_ip("ib0", 4.0);
+    hosts.delay_orders();
+    let mut events = vec![
+        json!({"transcript": "1.0", "device": {"vendor": "a", "model": "b"}, "link": {"protocol": "ip", "transport": "ip"}}),
+        json!({"t": 0.0, "s": 1, "open": {"agent": "10.77.0.1:40000", "device": "10.77.0.2:40001"}}),
+    ];
+    events.extend(
+        [0.0, 0.15, 0.3]
+            .map(|at| json!({"t": at, "s": 1, "from": "agent", "ip": {"type": "udp", "bytes": 60_000}})),
+    );
+    std::fs::write(
+        hosts.path("load.jsonl"),
+        String::from_iter(events.iter().map(|event| format!("{event}\n"))),
+    )
+    .unwrap();
+
+    let (report, _) =
+        hosts.measure("--transport rc,ipoib --waiting events --parts rings --load load.jsonl", 0);
+
+    let delay = need(&report, "recorded-delay");
+    assert_eq!(delay["outcome"], "gains", "{delay}");
+    assert!(delay["rdma"]["error"].as_f64().unwrap() < report["clock_error_us"].as_f64().unwrap(), "{delay}");
+}
+
+#[test]
+fn each_side_gets_its_best_setup_and_the_page_draws_what_the_headline_says() {
+    let (mut hosts, port) = with_ipoib();
+    hosts.limit_rdma(port, 160.0);
+    hosts.limit_ip("ib0", 40.0);
+    let slot = [("local_cpulist", "0"), ("current_link_speed", "8.0 GT/s PCIe"), ("current_link_width", "8")];
+    hosts.write_all("infiniband/mlx5_0/device", &slot);
+
+    let options =
+        "--waiting events --parts pairs,one-sided --sizes 32K --seconds 0.05 --iterations 1 --repeat 1";
+    let (report, text) = hosts.measure(&format!("{options} --transport rc,ipoib --html page.html"), 0);
+
+    for words in [
+        "32 KiB, 8 connections",
+        "RNR",
+        "PCIe 8 GT/s x8 for mlx5_0",
+        "carries at most 63 of the port's 100 Gbit/s",
+    ] {
+        assert_has(&text, words);
+    }
+    assert_eq!(report["environments"][1]["processors"], 1);
+    // Each node has one region for the latency of writes.
+    assert_eq!(hosts.log(), "a region has strict ordering\n".repeat(2));
+    let page = std::fs::read_to_string(hosts.path("page.html")).unwrap();
+    assert_has(page.split_once("<h2>").unwrap().0, "<b>Bulk data, a stream of sends (32 KiB)</b>");
+}
