@@ -1,6 +1,6 @@
 //! The suites with our agents on a node, judged by its witnesses.
 
-use crate::support::rack::TestRack;
+use crate::support::rack::{GIVES_UP, TestRack};
 use crate::support::time::in_virtual_time;
 
 /// An agent has to give up under a fault, and with a wrong community, which gets no answer.
@@ -43,4 +43,20 @@ fn a_truthful_agent_passes_under_faults_over_ipmi() {
 #[test]
 fn a_truthful_agent_passes_under_faults_over_redfish() {
     in_virtual_time(|| assert_passes("fence_redfish", "properties"));
+}
+
+#[test]
+fn the_whole_plan_decides_and_its_cases_are_counted_in_one_way() {
+    in_virtual_time(|| {
+        let rack = TestRack::for_agent("fence_ipmilan");
+        let options = format!("node1 --agent builtin:fence_ipmilan {GIVES_UP} --json report.json");
+        let plan = rack.expect(&format!("lab plan {options}"), 0, "Plan id");
+        let numbers = plan.lines().filter_map(|line| line.split_whitespace().next()?.parse::<u64>().ok());
+        let cases = numbers.max().unwrap();
+
+        let text = rack.expect(&rack.plan(&options), 0, "on node1 through bmc (hardware): SAFE.");
+
+        assert!(text.contains(&format!("{cases} of {cases} cases in the plan")), "{text}");
+        assert_eq!(rack.read_json("report.json")["cases"], cases);
+    });
 }
