@@ -44,7 +44,7 @@ pub(crate) struct CampaignArgs {
 
 #[derive(Clone, Copy, Debug, ValueEnum)]
 enum Campaign {
-    /// The searches and the tests with peers that CI leaves out, because each takes about a minute or more.
+    /// The searches and the tests with peers that CI leaves out, because they take long.
     Long,
     /// All tests, with every action, version, state, transport and planted defect.
     Matrix,
@@ -256,7 +256,7 @@ fn quorum_scenarios() -> anyhow::Result<()> {
 }
 
 fn long_tests() -> SharedBuild {
-    SharedBuild::new([CiPart::Searches, CiPart::Lab])
+    SharedBuild::new([CiPart::Searches, CiPart::Lab, CiPart::Fabric])
 }
 
 fn run_long_tests() -> anyhow::Result<()> {

@@ -19,7 +19,7 @@ pub(crate) enum CiPart {
     Lab,
     /// The cluster stack with real Pacemaker, corosync, booth and services. It needs root.
     Cluster,
-    /// Transports in network namespaces, beside real corosync, and between RDMA guests.
+    /// Transports in network namespaces and beside real corosync, and the guests for RDMA.
     Fabric,
     /// The .deb and .rpm packages and the wheel, installed in a minimal Debian.
     Packages,
