@@ -166,23 +166,38 @@ fn the_difference_from_the_streams_of_qperf_is_explained() {
     folder.run("bench fabric --report now.json --baseline qperf.txt").assert_prints("qperf passes one");
 }
 
-#[test]
-fn a_replay_says_what_rdma_would_change_beside_the_recorded_figures() {
+/// Returns the report of a replay with a delay of 40 us over TCP and 10 us over RC. Over ssh, the clocks agree to 42 us.
+fn replay_report(clock_error_over_the_link_us: Option<u32>) -> Value {
     let mut report = limited_link();
     report["recorded"] = json!({"traffic": "IP", "nodes": 2, "figures": {"received": 777}, "notes": []});
     report["transports"] = Value::from_iter([("tcp", 40), ("rc", 10)].map(|(kind, delay)| {
-        let run =
-            json!({"figures": {"transfer_p50_us": delay, "cpu_us": 5, "received": 776}, "quantiles": {}});
+        let mut figures = json!({"transfer_p50_us": delay, "cpu_us": 5, "received": 776});
+        if let Some(error) = clock_error_over_the_link_us {
+            figures["clock_error_us"] = error.into();
+        }
+        let run = json!({"figures": figures, "quantiles": {}});
         let case = json!({"load": "replay", "bytes": 0, "runs": vec![run; 5]});
         json!({"kind": kind, "waiting": "events", "cases": [case], "detection": []})
     }));
-    let folder = with_reports(&Value::Null, &report);
+    report
+}
+
+#[test]
+fn a_replay_says_what_rdma_would_change_beside_the_recorded_figures() {
+    let folder = with_reports(&Value::Null, &replay_report(Some(1)));
     let run = folder.run("bench fabric --report now.json --html out.html");
 
-    let headline = "For this IP traffic, RDMA (emulated) is better in delay; no gain in processor time.";
+    let headline = "RDMA (emulated) is better in delay; its gain is unknown in processor time.";
     for shown in [run.stdout(), &folder.read("out.html")] {
         assert!(shown.contains(headline) && shown.contains("777"), "{shown}");
     }
+}
+
+#[test]
+fn a_stored_replay_shows_no_gain_within_the_error_of_its_clocks() {
+    with_reports(&Value::Null, &replay_report(None))
+        .run("bench fabric --report now.json")
+        .assert_prints("the gain of RDMA (emulated) is unknown in delay");
 }
 
 #[test]
