@@ -15,6 +15,7 @@ mod local;
 mod nodes;
 mod paste;
 mod pcs;
+mod relations;
 mod report;
 mod rule;
 mod sbd;

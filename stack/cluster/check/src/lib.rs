@@ -57,4 +57,4 @@ pub use report::{
     ProbeReport, ProbedPlug, RouteDevice,
 };
 pub use version::ReportedVersion;
-pub use wiring::{ClusterWiring, WiredDevice, WiredOutlet, read_wiring};
+pub use wiring::{ClusterWiring, WiredDevice, WiredOutlet, WiredSbd, read_wiring};

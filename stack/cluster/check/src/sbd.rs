@@ -9,7 +9,7 @@ use fencelab_fenced::device::parse_seconds;
 pub(crate) const WATCHDOG_ID: &str = "watchdog";
 pub(crate) const WATCHDOG_AGENT: &str = "fence_watchdog";
 /// The defaults of sbd, in seconds.
-const DEFAULT_WATCHDOG: u32 = 5;
+pub(crate) const DEFAULT_WATCHDOG: u32 = 5;
 pub(crate) const DEFAULT_MSGWAIT: u32 = 10;
 /// The flags of sbd that have a value.
 const FLAGS_WITH_VALUE: &str = "Cwdnp12345tIFSsr";
@@ -50,9 +50,9 @@ pub(crate) struct DiskHeader {
 
 /// The settings of sbd and the headers of its disks. A method returns `None` for what the input does not show.
 pub(crate) struct SbdSetup {
-    variables: BTreeMap<String, String>,
+    pub(crate) variables: BTreeMap<String, String>,
     /// The flags in `SBD_OPTS`, with their values. They override the variables.
-    flags: Vec<(char, String)>,
+    pub(crate) flags: Vec<(char, String)>,
     pub(crate) headers: Vec<DiskHeader>,
 }
 
@@ -68,7 +68,7 @@ impl SbdSetup {
     }
 
     /// Returns whether the settings are a whole file, and not some of its lines. Only then is a missing variable unset.
-    fn is_whole(&self) -> bool {
+    pub(crate) fn is_whole(&self) -> bool {
         ["SBD_PACEMAKER", "SBD_WATCHDOG_DEV"].iter().all(|name| self.variables.contains_key(*name))
     }
 

@@ -1,18 +1,22 @@
 //! Says which outlet powers which node, as far as a configuration shows it, for a caller that builds the cluster.
 
+mod sbd;
+
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
 use fencelab_cib::Element;
 use fencelab_cib::hardware::HardwareKind;
-use fencelab_fenced::cib::{DevicePlacement, FenceResource};
+use fencelab_fenced::cib::{ClusterOptions, DevicePlacement, FenceResource, RenamedOption};
 use jiff::Zoned;
 
+pub use self::sbd::WiredSbd;
 use crate::agents::DescribedAgent;
 use crate::check::{CheckError, check_configuration};
+use crate::plugins::GluePlugin;
 use crate::rules::RuleContext;
-use crate::sbd::SbdSetup;
-use crate::setup::{DeviceCandidate, DeviceReach, HardwareUnit, TargetEvidence};
+use crate::sbd::{SbdAgent, SbdSetup, WATCHDOG_AGENT};
+use crate::setup::{DeviceCandidate, DeviceReach, HardwareUnit, TargetEvidence, plugin_hosts};
 use crate::{CheckInput, CheckReport};
 
 /// The nodes and devices of a cluster. It holds secrets, so it cannot be printed.
@@ -24,12 +28,16 @@ pub struct ClusterWiring {
     pub corosync: Option<String>,
     /// The nodes that run corosync.
     pub members: Vec<String>,
-    /// The devices that may fence one of them.
+    /// The fence devices.
     pub devices: Vec<WiredDevice>,
-    /// Whether SBD can reset a node.
-    pub uses_sbd: bool,
-    /// Sentences about what the input lacks.
-    pub gaps: Vec<String>,
+    /// The properties that take effect in the cluster's version of Pacemaker, in the words that all versions know.
+    pub properties: BTreeMap<String, String>,
+    /// The properties whose rules cannot be evaluated.
+    pub unknown_properties: Vec<String>,
+    /// The settings of SBD, if it can reset a node.
+    pub sbd: Option<WiredSbd>,
+    /// Whether a text has a statement about services that was not applied.
+    pub skips_placement: bool,
 }
 
 /// A fence device with its outlets.
@@ -45,12 +53,18 @@ pub struct WiredDevice {
     pub metadata: String,
     /// All its options, or `None` if they depend on rules.
     pub options: Option<BTreeMap<String, String>>,
-    /// What it switches for any node.
+    /// What it switches for any node, or else for the names in its host list or map.
     pub outlets: Vec<WiredOutlet>,
+    /// Whether it fences through SBD, and so switches nothing.
+    pub is_of_sbd: bool,
+    /// The option that lists the disks of SBD, and its separator.
+    pub disk_option: Option<(&'static str, &'static str)>,
+    /// The option in which a plugin of cluster-glue has its nodes.
+    pub host_option: Option<&'static str>,
 }
 
 /// Something that a device switches.
-#[derive(Clone, Debug, Eq, PartialEq)]
+#[derive(Clone, Debug, Eq, Ord, PartialEq, PartialOrd)]
 pub struct WiredOutlet {
     /// The number of the piece of hardware. Several devices can have the same.
     pub unit: usize,
@@ -60,6 +74,8 @@ pub struct WiredOutlet {
     pub plug: Option<String>,
     /// The node that it powers. If the configuration uses it for several, this is the most likely one.
     pub node: Option<String>,
+    /// Whether only the device itself knows that the outlet is that node's.
+    pub is_guessed: bool,
 }
 
 /// The use of an outlet for a node.
@@ -75,6 +91,17 @@ impl<'a> OutletClaim<'a> {
         // Agents read 01 as 1.
         let is_number = |plug: &&str| plug.parse::<u32>().is_ok();
         (self.unit, self.plug.filter(is_number).map(|plug| plug.trim_start_matches('0')).or(self.plug))
+    }
+
+    /// Returns the outlet, which powers the node of `owner`.
+    fn to_outlet(&self, owner: Option<&OutletClaim<'_>>) -> WiredOutlet {
+        WiredOutlet {
+            unit: self.unit,
+            address: self.candidate.address.map(str::to_owned),
+            plug: self.plug.map(str::to_owned),
+            node: owner.map(|owner| owner.node.to_owned()),
+            is_guessed: owner.is_some_and(|owner| owner.candidate.evidence == TargetEvidence::Assumed),
+        }
     }
 
     /// Returns the signs that the outlet is the node's own, from the strongest.
@@ -104,14 +131,9 @@ pub fn read_wiring(
 ) -> Result<(ClusterWiring, CheckReport), CheckError> {
     let mut wiring = ClusterWiring {
         corosync: input.corosync.clone(),
-        gaps: input.gaps.findings().into_iter().map(|finding| finding.reason).collect(),
+        skips_placement: input.gaps.skips_placement,
         ..ClusterWiring::default()
     };
-    if input.gaps.skips_placement {
-        wiring.gaps.push(
-            "A negative colocation, or a command that moves or regroups services, was skipped.".to_owned(),
-        );
-    }
     let report = check_configuration(input, find_agent, None, None, now, &mut |context, sbd| {
         wiring.add(context, sbd)
     })?;
@@ -123,42 +145,88 @@ impl ClusterWiring {
         let setup = context.setup;
         self.cib = context.root.clone();
         self.members = setup.members().map(str::to_owned).collect();
-        self.uses_sbd = sbd.watchdog_wait(&setup.cib).is_some()
-            || sbd.disks().is_some_and(|disks| !disks.is_empty())
-            || setup.cib.options.flag("have-watchdog", false).unwrap_or(true);
+        self.add_properties(&setup.cib.options);
+        self.sbd = WiredSbd::new(sbd, &setup.cib);
 
-        let claims = list_claims(context);
+        let other_names = other_names(context);
+        let other_candidates = Vec::from_iter(other_names.iter().flat_map(|name| setup.candidates(name)));
+        let mut units = Vec::new();
+        let claims = list_claims(context, &mut units);
         let owners = choose_owners(&claims);
         for resource in &setup.cib.devices {
-            let own = Vec::from_iter(claims.iter().filter(|claim| claim.candidate.id() == resource.id));
             let mut outlets = Vec::new();
-            for claim in &own {
-                let outlet = WiredOutlet {
-                    unit: claim.unit,
-                    address: claim.candidate.address.map(str::to_owned),
-                    plug: claim.plug.map(str::to_owned),
-                    node: owners.get(&claim.outlet()).map(|owner| owner.node.to_owned()),
-                };
-                if !outlets.contains(&outlet) {
-                    outlets.push(outlet);
+            for claim in claims.iter().filter(|claim| claim.candidate.id() == resource.id) {
+                outlets.push(claim.to_outlet(owners.get(&claim.outlet()).copied()));
+            }
+            if outlets.is_empty() {
+                for candidate in other_candidates.iter().filter(|candidate| candidate.id() == resource.id) {
+                    let claims = claims_of("", candidate, &mut units);
+                    outlets.extend(claims.iter().map(|claim| claim.to_outlet(None)));
                 }
             }
-
-            let options = plain_options(resource);
-            if outlets.is_empty() && options.is_some() {
-                continue;
-            }
-            let agent = resource.agent.clone().unwrap_or_default();
-            self.devices.push(WiredDevice {
-                id: resource.id.clone(),
-                hardware: HardwareKind::from_agent(&agent),
-                metadata: setup.metadata_text(&agent).to_owned(),
-                agent,
-                options,
-                outlets,
-            });
+            outlets.sort();
+            outlets.dedup();
+            self.devices.push(WiredDevice::new(context, resource, outlets));
         }
     }
+
+    fn add_properties(&mut self, options: &ClusterOptions) {
+        for name in options.values.names() {
+            let renamed = RenamedOption::ALL.into_iter().find(|it| it.old == name || it.new == name);
+            if renamed.is_some_and(|option| options.name(option) != name) {
+                continue;
+            }
+
+            let old_name = renamed.map_or(name, |option| option.old).to_owned();
+            match options.values.get(name) {
+                Ok(value) => self.properties.extend(value.map(|value| (old_name, value.to_owned()))),
+                Err(_) => self.unknown_properties.push(name.to_owned()),
+            }
+        }
+        if options.no_quorum_policy() == Ok("fence") {
+            self.properties.insert("no-quorum-policy".to_owned(), "suicide".to_owned());
+        }
+    }
+}
+
+impl WiredDevice {
+    fn new(context: &RuleContext<'_>, resource: &FenceResource, outlets: Vec<WiredOutlet>) -> Self {
+        let agent = resource.agent.clone().unwrap_or_default();
+        let mut options = plain_options(resource);
+        if let Some(options) = &mut options
+            && context.setup.ignored_delay_maps.contains(&resource.id)
+        {
+            options.remove("pcmk_delay_base");
+        }
+
+        let disk_option = SbdAgent::of(resource).map(SbdAgent::disk_option);
+        let plugin = GluePlugin::find(&agent);
+        Self {
+            id: resource.id.clone(),
+            hardware: plugin.map_or_else(|| HardwareKind::from_agent(&agent), |plugin| plugin.hardware),
+            metadata: context.setup.metadata_text(&agent).to_owned(),
+            is_of_sbd: disk_option.is_some() || agent == WATCHDOG_AGENT,
+            disk_option,
+            host_option: resource.device.as_ref().ok().and_then(plugin_hosts).map(|hosts| hosts.option),
+            agent,
+            options,
+            outlets,
+        }
+    }
+}
+
+/// Returns the names that devices list, and that are not those of members.
+fn other_names<'a>(context: &RuleContext<'a>) -> Vec<&'a str> {
+    let mut names = Vec::new();
+    for device in context.setup.cib.devices.iter().filter_map(|resource| resource.device.as_ref().ok()) {
+        names.extend(device.host_list.iter().flatten().map(String::as_str));
+        names.extend(device.host_map.iter().flat_map(|map| map.entries()).map(|(name, _)| name.as_str()));
+        names.extend(plugin_hosts(device).into_iter().flat_map(|hosts| hosts.entries).map(|(name, _)| name));
+    }
+    names.retain(|name| !context.setup.members().any(|member| member.eq_ignore_ascii_case(name)));
+    names.sort_unstable();
+    names.dedup();
+    names
 }
 
 /// Returns the options of a device if they can be read, and are the same on all nodes.
@@ -171,29 +239,32 @@ fn plain_options(resource: &FenceResource) -> Option<BTreeMap<String, String>> {
     resource.options.all().ok().filter(|_| !resource.placements.values().any(differs))
 }
 
-fn list_claims<'a>(context: &RuleContext<'a>) -> Vec<OutletClaim<'a>> {
-    let mut units: Vec<HardwareUnit<'_>> = Vec::new();
+fn list_claims<'a>(context: &RuleContext<'a>, units: &mut Vec<HardwareUnit<'a>>) -> Vec<OutletClaim<'a>> {
     let mut claims = Vec::new();
     for plan in context.plans.iter().filter(|plan| context.setup.members().any(|member| member == plan.name))
     {
         for candidate in &plan.candidates {
-            let unit = units.iter().position(|unit| *unit == candidate.unit()).unwrap_or_else(|| {
-                units.push(candidate.unit());
-                units.len() - 1
-            });
-            let mut plugs = Vec::from_iter(candidate.plugs().into_iter().map(Some));
-            if plugs.is_empty() {
-                plugs.push(None);
-            }
-            claims.extend(plugs.into_iter().map(|plug| OutletClaim {
-                node: plan.name,
-                candidate,
-                unit,
-                plug,
-            }));
+            claims.extend(claims_of(plan.name, candidate, units));
         }
     }
     claims
+}
+
+/// Returns the outlets that a device switches for a node. `units` has the hardware that is known so far.
+fn claims_of<'a>(
+    node: &'a str,
+    candidate: &'a DeviceCandidate<'a>,
+    units: &mut Vec<HardwareUnit<'a>>,
+) -> Vec<OutletClaim<'a>> {
+    let unit = units.iter().position(|unit| *unit == candidate.unit()).unwrap_or_else(|| {
+        units.push(candidate.unit());
+        units.len() - 1
+    });
+    let mut plugs = Vec::from_iter(candidate.plugs().into_iter().map(Some));
+    if plugs.is_empty() {
+        plugs.push(None);
+    }
+    plugs.into_iter().map(|plug| OutletClaim { node, candidate, unit, plug }).collect()
 }
 
 /// Gives each outlet to one node. A server has only one BMC.

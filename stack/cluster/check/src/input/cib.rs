@@ -302,9 +302,9 @@ impl CibDraft {
     /// with it.
     pub(super) fn remove(&mut self, id: &str) {
         self.take_resource(id);
-        self.section_mut("constraints")
-            .children
-            .retain(|constraint| constraint.get("id") != id && constraint.get("rsc") != id);
+        self.section_mut("constraints").children.retain(|constraint| {
+            ["id", "rsc", "with-rsc", "first", "then"].iter().all(|name| constraint.get(name) != id)
+        });
         self.section_mut("fencing-topology").children.retain_mut(|level| {
             let others: Vec<_> = level.get("devices").split(',').filter(|device| *device != id).collect();
             level.set("devices", others.join(","));

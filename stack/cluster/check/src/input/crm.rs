@@ -4,6 +4,7 @@ pub(super) mod commands;
 mod init;
 mod statements;
 
+pub(super) use self::statements::score;
 use super::commands::{CommandOutput, is_device};
 use super::draft::{InputDraft, Understood, UnreadSubject};
 use super::paste::PastedLine;
@@ -17,7 +18,7 @@ use crate::gaps::ConfigPart;
 /// `location away bmc -inf: n2`, or `node 1: n1`.
 pub(super) fn is_clear_statement(text: &str) -> bool {
     pattern!(
-        r#"^(?:(?:primitive|rsc_template) +\S+ +(?:@|\w+:+\w|\w+ +(?:\\|params |op |meta )|\\$)|(?:property|rsc_defaults|op_defaults) +(?:[\w$.-]+=|[\w.-]+:(?: +\\|$| +[\w.-]+=)|\\$)|location +\S+ +(?:[{/]|\S+ +(?:\\$|rule |\S+=|[+-]?(?:\d+|(?i:inf|infinity)):))|fencing_topology(?: |$)|xml +<|node +(?:\$id=|\d+: +[\w.-]+(?: +\\| +attributes .*)?$|[\w.-]+(?::remote| +\\$| +attributes ))|(?:group|clone|ms|master|order|colocation) +\S+ .*(?:\\$| meta +\S+=))"#
+        r#"^(?:(?:primitive|rsc_template) +\S+ +(?:@|\w+:+\w|\w+ +(?:\\|params |op |meta )|\\$)|(?:property|rsc_defaults|op_defaults) +(?:[\w$.-]+=|[\w.-]+:(?: +\\|$| +[\w.-]+=)|\\$)|location +\S+ +(?:[{/]|\S+ +(?:\\$|rule |\S+=|[+-]?(?:\d+|(?i:inf|infinity)):))|fencing_topology(?: |$)|xml +<|node +(?:\$id=|\d+: +[\w.-]+(?: +\\| +attributes .*)?$|[\w.-]+(?::remote| +\\$| +attributes ))|(?:order|colocation) +\S+ +(?:[+-]?(?:\d+|(?i:inf|infinity))|Mandatory|Optional|Serialize): |(?:group|clone|ms|master|order|colocation) +\S+ .*(?:\\$| meta +\S+=))"#
     )
     .is_match(text)
 }

@@ -40,6 +40,13 @@ const CALLS: &[(&str, &str)] = &[
     ("crm sbd", "status"),
 ];
 
+/// The beginnings of those calls that change where services run.
+const SERVICE_CALLS: &str = "pcs cluster standby, pcs constraint ticket add, pcs constraint ticket set, \
+    pcs node maintenance, pcs node standby, pcs node utilization, pcs resource bundle, pcs resource op add, \
+    pcs resource op delete, pcs resource op remove, pcs resource relocate run, pcs resource unmanage, \
+    pcs resource utilization, crm maintenance, crm node maintenance, crm node standby, crm node utilization, \
+    crm resource maintenance, crm resource unmanage, crm resource utilization";
+
 /// The statements of crmsh that have no bearing on fencing, and the commands of its prompt.
 const STATEMENTS: &str = "order colocation collocation rsc_ticket alert role user acl_target acl_group monitor \
     bundle op_defaults rsc_defaults show verify commit up end back cd quit exit bye help ls refresh cleanup list \
@@ -54,6 +61,12 @@ pub(super) fn is_call(tool: &str, words: &[&str]) -> bool {
         Some(["attribute", _, _, ..]) | None => false,
         Some([verb, ..]) => verbs.split(' ').any(|known| known == *verb),
     })
+}
+
+/// Returns whether a call that is harmless for fencing changes where services run.
+pub(super) fn affects_services(tool: &str, words: &[&str]) -> bool {
+    let call = format!("{tool} {} ", words.join(" "));
+    SERVICE_CALLS.split(", ").any(|start| call.starts_with(&format!("{start} ")))
 }
 
 pub(super) fn is_statement(keyword: &str) -> bool {

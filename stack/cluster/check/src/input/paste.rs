@@ -163,9 +163,6 @@ impl<'a> PasteReader<'a> {
         let has_commented_output =
             lines.windows(2).any(|pair| asks_for_output(&pair[0]) && pair[1].is_comment);
         lines.retain(|line| !line.is_comment);
-        if lines.iter().any(keeps_resources_apart) {
-            draft.note_skipped_placement();
-        }
         if lines
             .iter()
             .filter_map(|line| line.text.strip_prefix('#'))
@@ -471,9 +468,4 @@ impl<'a> PasteReader<'a> {
 fn asks_for_output(line: &PastedLine) -> bool {
     !line.is_comment
         && pattern!(r"\b(?:status|config|show|history|crm_mon|stonith_admin)\b").is_match(&line.text)
-}
-
-/// Returns whether a line has a colocation with a negative score.
-fn keeps_resources_apart(line: &PastedLine) -> bool {
-    !line.is_log && pattern!(r"(?i)(?:col+ocation|\S with \S).*[ :=]-(?:inf|\d)").is_match(&line.text)
 }

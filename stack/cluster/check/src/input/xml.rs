@@ -139,7 +139,9 @@ fn merge(draft: &mut InputDraft, mut element: Element) -> Understood {
         "rsc_location" => draft.cib.put_location(element),
         "fencing-level" => draft.cib.put_level_element(element),
         "tag" => draft.cib.put("tags", element),
+        "rsc_colocation" | "rsc_order" | "rsc_ticket" => draft.cib.put("constraints", element),
         "rsc_defaults" => *draft.cib.section_mut("rsc_defaults") = element,
+        "op_defaults" => *draft.cib.section_mut("op_defaults") = element,
         "node_state" => draft.cib.status_mut().children.push(element),
         "nvpair" if is_property(element.get("name")) => {
             draft.cib.set_property(element.get("name"), element.get("value"));

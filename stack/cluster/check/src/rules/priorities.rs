@@ -18,7 +18,7 @@ struct Unit<'a> {
 
 /// Returns whether the resources can be divided between two nodes so that both have the same priority.
 ///
-/// Only a whole CIB with its services can show that. The readers of commands and listings skip colocations.
+/// Only a whole CIB with its services can show that. The readers of commands and listings may skip colocations.
 pub(super) fn can_tie(root: &Element) -> bool {
     let has_service = root.all("primitive").iter().any(|primitive| primitive.get("class") != "stonith");
     if root.attribute("validate-with").is_none() || !has_service {

@@ -29,6 +29,7 @@ pub(in crate::input) fn run(draft: &mut InputDraft, source: &str, arguments: &[&
             return CommandOutcome::selected();
         }
         ["resource", "ban" | "move" | "migrate" | "clear" | "unmove" | "unmigrate" | "unban", id, ..] => {
+            draft.note_skipped_placement();
             require_no_device(draft, &[id])
         }
         ["node", "attribute", node, "set", name, value] => {
@@ -39,7 +40,12 @@ pub(in crate::input) fn run(draft: &mut InputDraft, source: &str, arguments: &[&
         // It does not name the node that joins, so the list of nodes must come later.
         ["cluster", "join", ..] if draft.cib.members().next().is_none() => Ok(()),
         ["sbd", "status"] | ["sbd", "configure", "show", ..] => return CommandOutcome::selected(),
-        ref words => return CommandOutcome::unread_unless(harmless::is_call("crm", words)),
+        ref words => {
+            if harmless::affects_services("crm", words) {
+                draft.note_skipped_placement();
+            }
+            return CommandOutcome::unread_unless(harmless::is_call("crm", words));
+        }
     };
     CommandOutcome::changed(result)
 }

@@ -5,11 +5,19 @@ use fencelab_cib::Element;
 use crate::gaps::ConfigPart;
 use crate::input::cib::{LevelNodes, child_mut, location, nvpair, primitive, set_value};
 use crate::input::draft::{InputDraft, Understood, UnreadSubject};
+use crate::input::relations::Relation;
 use crate::input::words::{file_name, pair};
 use crate::input::{commands, harmless, rule};
 
-/// Applies a statement. Those that have no bearing on fencing, such as orders, are skipped.
+/// Applies a statement. Those that have no bearing on fencing or services, such as alerts, are skipped.
 pub(super) fn read(draft: &mut InputDraft, words: &[&str]) -> Understood {
+    if let Some(relation) = words.first().and_then(|keyword| Relation::from_keyword(keyword)) {
+        // A statement replaces an earlier one with its id.
+        draft.cib.section_mut("constraints").children.retain(|old| Some(&old.get("id")) != words.get(1));
+        relation.read_crm(draft, &words[1..]);
+        return Ok(());
+    }
+
     match *words {
         [kind @ ("primitive" | "rsc_template"), id, agent, ref rest @ ..] => {
             let mut resource = match agent.strip_prefix('@') {
@@ -19,22 +27,29 @@ pub(super) fn read(draft: &mut InputDraft, words: &[&str]) -> Understood {
             if kind == "rsc_template" {
                 "template".clone_into(&mut resource.name);
             }
-            let is_read = add_sets(&mut resource, rest) || !draft.cib.is_device(&resource);
+            let (is_read, is_device) = (add_sets(&mut resource, rest), draft.cib.is_device(&resource));
             draft.put_resource(resource);
-            return if is_read { Ok(()) } else { Err(UnreadSubject::Device(id.to_owned())) };
+            if !is_read && is_device {
+                return Err(UnreadSubject::Device(id.to_owned()));
+            }
+            if !is_read {
+                draft.note_skipped_placement();
+            }
         }
         ["primitive", ..] => return Err(UnreadSubject::Part(ConfigPart::Devices)),
         [kind @ ("group" | "clone" | "ms" | "master"), id, ref rest @ ..] => {
             let (members, sets) = rest.split_at(rest.iter().take_while(|word| !begins_set(word)).count());
             let kind = if kind == "ms" { "master" } else { kind };
-            add_sets(draft.cib.wrap(kind, id, members), sets);
+            if !add_sets(draft.cib.wrap(kind, id, members), sets) {
+                draft.note_skipped_placement();
+            }
         }
         ["node", ref rest @ ..] => return read_node(draft, rest),
         ["property", ref rest @ ..] => return read_properties(draft, rest),
-        ["rsc_defaults", ref rest @ ..] if !rest.contains(&"rule") => {
+        [section @ ("rsc_defaults" | "op_defaults"), ref rest @ ..] if !rest.contains(&"rule") => {
             for (name, value) in rest.iter().filter_map(|word| pair(word)).filter(|(name, _)| *name != "$id")
             {
-                set_value(draft.cib.section_mut("rsc_defaults"), "meta_attributes", name, value);
+                set_value(draft.cib.section_mut(section), "meta_attributes", name, value);
             }
         }
         ["location", id, ref rest @ ..] => {
@@ -54,8 +69,12 @@ pub(super) fn read(draft: &mut InputDraft, words: &[&str]) -> Understood {
             if !name.contains('.') {
                 return commands::update(draft, id, "instance_attributes", &[(name, value)]);
             }
+            draft.note_skipped_placement();
         }
         ["load", "update", file] if draft.shown_files.contains(file_name(file)) => {}
+        ["rsc_defaults" | "op_defaults" | "rsc_ticket" | "bundle" | "monitor", ..] => {
+            draft.note_skipped_placement();
+        }
         [keyword, ..] if !harmless::is_statement(keyword) => return Err(UnreadSubject::Other),
         _ => {}
     }
@@ -83,11 +102,11 @@ fn add_sets(owner: &mut Element, words: &[&str]) -> bool {
     let mut rest = words.iter().copied();
     while let Some(word) = rest.next() {
         match (word, pair(word), place) {
-            ("params" | "attributes" | "meta", ..) => {
-                owner.children.push(Element::new(if word == "meta" {
-                    "meta_attributes"
-                } else {
-                    "instance_attributes"
+            ("params" | "attributes" | "meta" | "utilization", ..) => {
+                owner.children.push(Element::new(match word {
+                    "meta" => "meta_attributes",
+                    "utilization" => word,
+                    _ => "instance_attributes",
                 }));
                 place = Place::Set;
             }
@@ -96,7 +115,7 @@ fn add_sets(owner: &mut Element, words: &[&str]) -> bool {
                 child_mut(owner, "operations").children.push(operation);
                 place = Place::Operation;
             }
-            ("utilization" | "operations" | "op_params" | "op_meta", ..) => place = Place::Ignored,
+            ("operations" | "op_params" | "op_meta", ..) => place = Place::Ignored,
             (_, _, Place::Ignored)
             | (_, Some(("description", _)), Place::Start)
             | (_, Some(("$id", _)), _) => {}
@@ -129,7 +148,7 @@ fn add_sets(owner: &mut Element, words: &[&str]) -> bool {
 }
 
 /// Reads a score with its colon, such as `-inf:`.
-fn score(word: &str) -> Option<String> {
+pub(in crate::input) fn score(word: &str) -> Option<String> {
     let (_, [sign, size]) =
         pattern!(r"^([+-]?)(\d+|(?i:inf|infinity|mandatory)):$").captures(word)?.extract();
     let size = if size.starts_with(|first: char| first.is_ascii_digit()) { size } else { "INFINITY" };

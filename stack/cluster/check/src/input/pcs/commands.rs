@@ -6,6 +6,7 @@ use crate::gaps::ConfigPart::{self, Constraints, Devices, Levels, NodeAttributes
 use crate::input::cib::{LevelNodes, child_mut, has_same_target, location, primitive, set_value};
 use crate::input::commands::{CommandOutcome, is_device, remove, require_no_device, update};
 use crate::input::draft::{InputDraft, Understood, UnreadSubject};
+use crate::input::relations::Relation;
 use crate::input::words::{is_computed, pair};
 use crate::input::{harmless, rule};
 
@@ -101,7 +102,10 @@ pub(in crate::input) fn run(draft: &mut InputDraft, arguments: &[&str]) -> Comma
             return CommandOutcome::unread_unless(file.is_some_and(|file| draft.cib_copies.contains(*file)));
         }
         ["cluster", "destroy"] if draft.cib.is_empty() => Ok(()),
-        _ if harmless::is_call("pcs", &call.words) => return CommandOutcome::printed(&[]),
+        _ if harmless::is_call("pcs", &call.words) => {
+            apply_to_services(draft, &call.words);
+            return CommandOutcome::printed(&[]);
+        }
         ["property", "unset", ..]
         | ["cluster", "node", ..]
         | ["constraint", "delete" | "remove", ..]
@@ -176,6 +180,22 @@ pub(in crate::input) fn run(draft: &mut InputDraft, arguments: &[&str]) -> Comma
     CommandOutcome::changed(result)
 }
 
+/// Applies a call that has no bearing on fencing, as far as a drill needs it.
+fn apply_to_services(draft: &mut InputDraft, words: &[&str]) {
+    match *words {
+        ["constraint", "colocation", ref rest @ ..] => Relation::Colocation.read_pcs(draft, rest),
+        ["constraint", "order", ref rest @ ..] => Relation::Order.read_pcs(draft, rest),
+        ["resource", "op", "defaults", ref rest @ ..] if !rest.contains(&"rule") => {
+            for (name, value) in rest.iter().filter_map(|word| pair(word)).filter(|(name, _)| *name != "id") {
+                set_value(draft.cib.section_mut("op_defaults"), "meta_attributes", name, value);
+            }
+        }
+        ["resource", "op", "defaults", ..] => draft.note_skipped_placement(),
+        _ if harmless::affects_services("pcs", words) => draft.note_skipped_placement(),
+        _ => {}
+    }
+}
+
 /// Adds a new resource. `words` are its options, which a container such as `clone` or `group ID` may follow.
 fn create(draft: &mut InputDraft, call: &PcsCall<'_>, mut resource: Element, words: &[&str]) -> Understood {
     let id = resource.get("id").to_owned();
@@ -185,6 +205,7 @@ fn create(draft: &mut InputDraft, call: &PcsCall<'_>, mut resource: Element, wor
     // A real call is told from it by the agent's name, such as `fence_xvm`, or its path.
     let names_agent = resource.get("type").contains(['_', '/']);
     if !fencelab_cib::is_name(&id) || (is_sentence && !names_agent) {
+        draft.note_skipped_placement();
         return if is_device { unread(Devices) } else { Ok(()) };
     }
     let is_container = |word: &&str| ["clone", "promotable", "master", "group", "bundle"].contains(word);
@@ -207,6 +228,9 @@ fn create(draft: &mut InputDraft, call: &PcsCall<'_>, mut resource: Element, wor
         ([verb, rest @ ..], _) => is_read &= clone(draft, verb, &id, rest),
         ([], None) if call.option("--clone").is_some() => is_read &= clone(draft, "clone", &id, &[]),
         ([], None) => {}
+    }
+    if !is_read {
+        draft.note_skipped_placement();
     }
     if is_read || !is_device { Ok(()) } else { Err(UnreadSubject::Device(id)) }
 }
@@ -253,7 +277,10 @@ fn change_resource(draft: &mut InputDraft, verb: &str, words: &[&str]) -> Unders
     match (verb, words) {
         ("update" | "meta", [id, rest @ ..]) => {
             let kind = if verb == "meta" { "meta_attributes" } else { "instance_attributes" };
-            let Some(resource) = draft.cib.resource_mut(id) else { return require_no_device(draft, &[id]) };
+            let Some(resource) = draft.cib.resource_mut(id) else {
+                draft.note_skipped_placement();
+                return require_no_device(draft, &[id]);
+            };
             let is_read = add_options(resource, rest, kind);
             if !is_read && is_device(draft, id) {
                 return Err(UnreadSubject::Device((*id).to_owned()));
@@ -271,7 +298,11 @@ fn change_resource(draft: &mut InputDraft, verb: &str, words: &[&str]) -> Unders
                 set_value(draft.cib.section_mut("rsc_defaults"), "meta_attributes", name, value);
             }
         }
-        ("defaults", rest) if !rest.iter().any(|word| word.starts_with("target-role=")) => {}
+        ("defaults", rest) if !rest.iter().any(|word| word.starts_with("target-role=")) => {
+            if rest.contains(&"rule") {
+                draft.note_skipped_placement();
+            }
+        }
         ("ban", [id, node]) if !is_computed(id) && !is_computed(node) => {
             let ban = location(id, false, Some((node, "-INFINITY"))).with("role", "Started");
             draft.cib.put_location(ban.with("id", format!("cli-ban-{id}-on-{node}")));

@@ -32,6 +32,10 @@ pub(in crate::input) fn read(
         for location in list(&root["location"]).chain(list(&root["location_set"])) {
             draft.cib.put_location(constraint(location));
         }
+        let others = ["colocation", "colocation_set", "order", "order_set", "ticket", "ticket_set"];
+        if others.iter().any(|kind| list(&root[kind]).next().is_some()) {
+            draft.note_skipped_placement();
+        }
         &[ConfigPart::Constraints]
     } else if root["target_node"].is_array() {
         read_levels(draft, &root);
@@ -42,6 +46,7 @@ pub(in crate::input) fn read(
     } else if root["meta_attributes"].is_array() && root["id"].is_null() {
         // The defaults of resources and those of operations look alike.
         let matters = pattern!(r#""(?:target-role|priority|requires)""#).is_match(text);
+        draft.note_skipped_placement();
         return Some(if matters { Err(UnreadSubject::Other) } else { Ok(()) });
     } else {
         return Some(Err(UnreadSubject::Other));

@@ -8,6 +8,7 @@ use crate::gaps::ConfigPart;
 use crate::input::cib::{LevelNodes, child_where, set_value};
 use crate::input::commands::CommandOutput;
 use crate::input::draft::{InputDraft, Understood, UnreadSubject};
+use crate::input::relations::Relation;
 use crate::input::{corosync, sbd, words};
 
 /// A section of the output, with what its earlier lines have said.
@@ -22,7 +23,9 @@ enum Section {
     /// The target of the levels that follow.
     Levels(Option<LevelNodes>),
     Locations(LocationListing),
-    Defaults,
+    Relations(Relation),
+    /// The section of the CIB.
+    Defaults(&'static str),
     /// The id of the set.
     Properties(String),
     NodeAttributes,
@@ -31,7 +34,9 @@ enum Section {
     Quorum,
     /// The variable of sbd that is listed for each node.
     Sbd(&'static str),
-    /// It has no bearing on fencing.
+    /// It decides where services run, and is not read.
+    Skipped,
+    /// It has no bearing on fencing or services.
     Ignored,
 }
 
@@ -187,7 +192,15 @@ impl PcsListing {
             "Location Constraints" | "Location Set Constraints" => {
                 Section::Locations(LocationListing::default())
             }
-            "Resources Defaults" => Section::Defaults,
+            "Colocation Constraints" | "Colocation Set Constraints" => {
+                Section::Relations(Relation::Colocation)
+            }
+            "Ordering Constraints" | "Order Constraints" | "Order Set Constraints" => {
+                Section::Relations(Relation::Order)
+            }
+            "Ticket Constraints" | "Ticket Set Constraints" | "Node Utilization" => Section::Skipped,
+            "Resources Defaults" => Section::Defaults("rsc_defaults"),
+            "Operations Defaults" => Section::Defaults("op_defaults"),
             "Cluster Properties" => {
                 Section::Properties(rest.split(' ').next().unwrap_or_default().to_owned())
             }
@@ -272,7 +285,13 @@ impl PcsListing {
             Section::Locations(listing) => return listing.read_line(draft, indent, text),
             Section::Levels(target) => read_level(draft, target, text)?,
             Section::Ignored if indent > self.indent => {}
-            Section::Ignored => return None,
+            Section::Skipped if indent > self.indent => draft.note_skipped_placement(),
+            Section::Relations(relation) if indent > self.indent => relation.read_listed(draft, text),
+            Section::Relations(_) if text.contains(" with ") || text.contains(" then ") => {
+                draft.note_skipped_placement();
+                return None;
+            }
+            Section::Ignored | Section::Skipped | Section::Relations(_) => return None,
             Section::CorosyncNodes | Section::Nodes | Section::RemoteNodes if is_sentence => return None,
             Section::CorosyncNodes => self.corosync_nodes.extend(node_names(text)?.map(str::to_owned)),
             Section::Nodes => {
@@ -290,14 +309,14 @@ impl PcsListing {
                     draft.cib.set_property_in(id, name, &value);
                 }
             }
-            Section::Defaults if text.starts_with("Meta Attrs:") => {}
-            Section::Defaults if text.starts_with("Rule:") => {
+            Section::Defaults(_) if text.starts_with("Meta Attrs:") => {}
+            Section::Defaults(_) if text.starts_with("Rule:") => {
                 // Such defaults are for some agents only, and nearly always about where resources run.
-                self.section = Section::Ignored;
+                self.section = Section::Skipped;
             }
-            Section::Defaults => {
+            Section::Defaults(section) => {
                 let (name, value) = setting(text)?;
-                set_value(draft.cib.section_mut("rsc_defaults"), "meta_attributes", name, &value);
+                set_value(draft.cib.section_mut(section), "meta_attributes", name, &value);
             }
             Section::NodeAttributes => return read_node_attributes(draft, text),
             Section::Tags(tag) => read_tag(draft, tag, text, indent > self.indent + 2)?,
