@@ -41,6 +41,32 @@ impl AgentMetadata {
         Some(self.read_call(call)?.options.into_iter().filter_map(name).collect())
     }
 
+    /// Returns each option that the agent may find in a call, under the name that standard input has for it.
+    ///
+    /// An argument that is not listed may or may not take the next word, so each word is read as the start of an option.
+    pub(crate) fn possible_options(&self, call: &CallTemplate) -> Vec<NamedOption> {
+        let arguments = call.fill(&[]).arguments;
+        let mut options = Vec::new();
+        for (place, word) in arguments.iter().enumerate() {
+            let found = self.read_leniently(word, &arguments[place + 1..]);
+            options.extend(found.into_iter().map(|option| (option.key(), option.value)));
+        }
+
+        let lines = call.options.iter().filter(|option| option.form == OptionForm::Line);
+        options.extend(lines.map(|line| (self.name_of_line(&line.name), line.value.clone())));
+        options
+    }
+
+    /// Reads one word as options. Letters that are not listed count as flags.
+    fn read_leniently(&self, word: &str, rest: &[String]) -> Vec<CallOption> {
+        if let Some(long) = word.strip_prefix("--") {
+            return Vec::from_iter(self.read_long(long, &mut rest.iter()));
+        }
+        let Some(letters) = word.strip_prefix('-') else { return Vec::new() };
+        let mut endings = letters.char_indices().map(|(place, _)| &letters[place..]);
+        endings.find_map(|ending| self.read_letters(ending, &mut rest.iter())).into_iter().flatten().collect()
+    }
+
     fn name_of_line(&self, name: &str) -> String {
         self.find_parameter(&[name, &name.replace('-', "_")]).unwrap_or(name).to_owned()
     }

@@ -39,7 +39,7 @@ pub(super) fn check_options(
     given: &BTreeMap<String, String>,
 ) -> Result<(), String> {
     let as_written = call.options.iter().map(|option: &CallOption| (option.key(), option.value.clone()));
-    let mut options = printed.name_options(call).unwrap_or_default().into_iter().chain(as_written);
+    let mut options = printed.possible_options(call).into_iter().chain(as_written);
 
     match options.find(|(name, value)| is_command(name, value) && given.get(name) != Some(value)) {
         Some((name, value)) => Err(refusal(&name, &value, "--option")),
@@ -70,7 +70,32 @@ fn refusal(name: &str, value: &str, flag: &str) -> String {
 
 #[cfg(test)]
 mod tests {
-    use super::is_command;
+    use super::*;
+
+    #[test]
+    fn an_argument_that_is_not_listed_hides_no_command() {
+        let metadata = AgentMetadata::parse(
+            r#"<resource-agent name="fence_x"><parameters>
+            <parameter name="password_script"><getopt mixed="-S, --password-script=[script]"/></parameter>
+            </parameters><actions><action name="off"/></actions></resource-agent>"#,
+        )
+        .unwrap();
+        let check = |arguments: &str| {
+            let words = Vec::from_iter(format!("fence_x,{arguments}").split(',').map(String::from));
+            check_options(&CallTemplate::parse(&words, "").unwrap(), &metadata, &BTreeMap::new())
+        };
+
+        for arguments in [
+            "--new,-S,touch x",
+            "-S,touch x,word",
+            "-qS,touch x",
+            "-q,-Stouch x",
+            "-q,--password-scr=touch x",
+        ] {
+            assert!(check(arguments).unwrap_err().contains("password_script=touch x"), "{arguments}");
+        }
+        assert_eq!(check("--new,two words,-S,/etc/fence/password"), Ok(()));
+    }
 
     #[test]
     fn the_path_of_a_tool_is_no_command() {
