@@ -13,6 +13,7 @@ use fencelab_drill::{
     Cable, DrillError, DrillReport, DrillRequest, DrillSetup, DrillVerdict, EventKind, ModelChoice,
     ScenarioChoice, ScenarioVerdict, SetupOptions,
 };
+use fencelab_host::terminal::harmless;
 use fencelab_suites::StopHandle;
 
 use self::progress::DrillProgressBar;
@@ -25,6 +26,9 @@ use crate::{output, signals};
 
 /// The folder in which each drill gets a folder for its logs.
 const LOGS: &str = "drill-logs";
+/// No device lists this plugin of cluster-glue. It runs ipmitool, so it works with those that list the agent.
+const IPMI_PLUGIN: &str = "external/ipmi";
+const IPMI_AGENT: &str = "fence_ipmilan";
 
 /// Options of `drill`.
 #[derive(clap::Args, Debug)]
@@ -37,10 +41,10 @@ pub(crate) struct DrillArgs {
     /// The configuration, in any form that `check` reads. Without a file, this cluster node is read.
     #[arg(value_name = "FILE")]
     files: Vec<PathBuf>,
-    /// Play only these events: split, hang, power-loss, stop-fails or dead-device. The cluster must survive each.
+    /// Play only these events: split, hang, power-loss, stop-fails, dead-device or disk-loss. The cluster must survive each.
     #[arg(long, value_name = "EVENT", value_delimiter = ',')]
     event: Vec<EventKind>,
-    /// Let the events happen to these nodes, instead of one of each kind.
+    /// Let the events happen to these nodes, instead of those that the drill chooses.
     #[arg(long, value_name = "NODE", value_delimiter = ',')]
     node: Vec<String>,
     /// Play each scenario N times. By default, a split of two nodes is played 4 times and all else once.
@@ -132,8 +136,9 @@ pub(crate) fn local_options(
     uses_our_agents: bool,
     our_fencer: &[String],
 ) -> Result<SetupOptions, VerbError> {
-    let agents = BTreeSet::from_iter(wiring.devices.iter().map(|device| device.agent.as_str()));
-    let models = check::find_models(&corpus.all()?, &agents);
+    let agents = wiring.devices.iter().map(|device| device.agent.as_str());
+    let mut models = check::find_models(&corpus.all()?, &BTreeSet::from_iter(agents.chain([IPMI_AGENT])));
+    models.extend(models.get(IPMI_AGENT).cloned().map(|of_agent| (IPMI_PLUGIN, of_agent)));
     let fencer = (!our_fencer.is_empty()).then(|| own_program("fencelab-fenced")).transpose()?;
     Ok(SetupOptions {
         system: PathBuf::from("/"),
@@ -238,8 +243,11 @@ fn play(setup: &DrillSetup, request: &DrillRequest) -> Result<DrillReport, VerbE
 /// Prints the report and writes its files. Each output is tried, even if an earlier one fails.
 fn save(args: &DrillArgs, report: &DrillReport) -> Result<(), VerbError> {
     let json = Envelope::around_answer(ReportKind::Drill, exit_kind(report), report).render_ascii()?;
-    let json_file = args.json.as_ref().filter(|path| *path != Path::new("-"));
+    let mut json_file = args.json.as_ref().filter(|path| *path != Path::new("-"));
     let text = if args.json.is_some() && json_file.is_none() { json.clone() } else { pages::text(report) };
+    if let Some(path) = json_file.take_if(|path| !is_complete(report) && is_baseline(args, path)) {
+        eprintln!("Not all was played, so the baseline {} is kept.", harmless(&path.display().to_string()));
+    }
 
     let results = [
         Some(output::to_stdout(text.as_bytes())),
@@ -250,12 +258,21 @@ fn save(args: &DrillArgs, report: &DrillReport) -> Result<(), VerbError> {
     results.into_iter().flatten().collect()
 }
 
+fn is_baseline(args: &DrillArgs, path: &Path) -> bool {
+    let baseline = args.baseline.as_ref().and_then(|baseline| baseline.canonicalize().ok());
+    baseline.is_some() && baseline == path.canonicalize().ok()
+}
+
+fn is_complete(report: &DrillReport) -> bool {
+    !report.scenarios.is_empty()
+        && report.scenarios.iter().all(|scenario| scenario.verdict != ScenarioVerdict::NotDrilled)
+}
+
 fn exit_kind(report: &DrillReport) -> ExitKind {
-    let is_complete = report.scenarios.iter().all(|scenario| scenario.verdict != ScenarioVerdict::NotDrilled);
     match (report.verdict, report.regressions.as_deref()) {
         (_, Some([_, ..])) | (DrillVerdict::Fails, None) => ExitKind::Findings,
         (DrillVerdict::Survives, _) => ExitKind::Success,
-        (DrillVerdict::Fails, Some([])) if is_complete => ExitKind::Success,
+        (DrillVerdict::Fails, Some([])) if is_complete(report) => ExitKind::Success,
         (DrillVerdict::Fails | DrillVerdict::NotDrilled, _) => ExitKind::Untested,
     }
 }

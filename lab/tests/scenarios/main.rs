@@ -14,6 +14,19 @@ use serde_json::Value;
 use tempfile::TempDir;
 
 const SAMPLE: &str = include_str!("../../../suites/drill/sample/cluster.txt");
+/// Two nodes with a disk for sbd. `vip` waits for an attribute of `hana`, and `web` has failed on alder.
+const WITH_SBD: &str = r#"pcs cluster setup grove alder birch
+pcs stonith sbd device setup device=/dev/sdb watchdog-timeout=15 msgwait-timeout=30
+pcs stonith sbd enable device=/dev/sdb
+pcs stonith create disk fence_sbd devices=/dev/sdb
+pcs resource create hana ocf:suse:SAPHana SID=AB1 promotable
+pcs resource create vip ocf:heartbeat:IPaddr2 ip=192.0.2.50
+pcs constraint location hana-clone rule role=Promoted score=50 '#uname' eq birch
+pcs constraint location vip rule score=-INFINITY hana_ab1_clone_state ne PROMOTED
+pcs resource create web ocf:heartbeat:apache
+<node_state uname="alder"><transient_attributes><instance_attributes>
+<nvpair name="fail-count-web#start_0" value="INFINITY"/></instance_attributes></transient_attributes></node_state>
+"#;
 /// Nodes that boot together need not wait for each other.
 const QUICK_START: &str = "pcs property set dc-deadtime=3s\n";
 const PASSWORD: &str = "Real-Pw-4711";
@@ -25,11 +38,11 @@ struct RunningDrill {
 }
 
 impl RunningDrill {
-    /// `more` is added to the sample cluster. `{folder}` in it stands for the folder of the drill.
-    fn start(more: &str, arguments: &str) -> Self {
+    /// `more` is added to the cluster. `{folder}` in it stands for the folder of the drill.
+    fn start(cluster: &str, more: &str, arguments: &str) -> Self {
         let folder = tempfile::tempdir().unwrap();
         let more = more.replace("{folder}", folder.path().to_str().unwrap());
-        fs::write(folder.path().join("cluster.txt"), [SAMPLE, QUICK_START, &more].concat()).unwrap();
+        fs::write(folder.path().join("cluster.txt"), [cluster, QUICK_START, &more].concat()).unwrap();
         let script = folder.path().join("script");
         fs::write(&script, format!("#!/bin/sh\ntouch {}.ran\n", script.display())).unwrap();
         fs::set_permissions(script, fs::Permissions::from_mode(0o755)).unwrap();
@@ -91,7 +104,7 @@ fn assert_is_confined(process: &Path) {
         assert_ne!(namespace(process), namespace(Path::new("/proc/self")), "{kind}");
     }
 
-    let devices = "fd full null ptmx pts random shm stderr stdin stdout tty urandom zero";
+    let devices = "fd full log null ptmx pts random shm stderr stdin stdout tty urandom zero";
     assert!(names_in(&root.join("dev")).iter().all(|name| devices.split(' ').any(|known| known == name)));
     assert_eq!(names_in(&root.join("sys")), [""; 0]);
     assert_eq!(names_in(&root.join("usr/lib/ocf/resource.d")), ["fencelab"]);
@@ -122,7 +135,8 @@ fn a_sound_cluster_survives_a_hang_and_its_nodes_reach_nothing_real() {
          pcs resource update db pgctl={{folder}}/script repuser={PASSWORD}\n\
          pcs constraint location db prefers alder=50\n"
     );
-    let drill = RunningDrill::start(&more, "--event hang --node alder --html drill.html --junit drill.xml");
+    let drill =
+        RunningDrill::start(SAMPLE, &more, "--event hang --node alder --html drill.html --junit drill.xml");
     let is_corosync =
         |process: &PathBuf| fs::read_to_string(process.join("comm")).is_ok_and(|name| name == "corosync\n");
     let daemons = Vec::from_iter(drill.node_processes().into_iter().filter(is_corosync));
@@ -146,7 +160,7 @@ fn a_sound_cluster_survives_a_hang_and_its_nodes_reach_nothing_real() {
 #[test]
 fn a_power_cycle_that_never_happens_lets_a_service_run_twice() {
     let more = "pcs stonith update bmc-alder method=cycle\npcs constraint location db prefers alder=50\n";
-    let drill = RunningDrill::start(more, "--event hang --node alder --fault bmc-alder=not-done");
+    let drill = RunningDrill::start(SAMPLE, more, "--event hang --node alder --fault bmc-alder=not-done");
 
     let (code, text, report, _folder) = drill.finish();
     assert_eq!(code, Some(1), "{text}");
@@ -154,8 +168,35 @@ fn a_power_cycle_that_never_happens_lets_a_service_run_twice() {
 }
 
 #[test]
+fn sbd_resets_the_promoted_node_and_a_fail_count_strands_a_service() {
+    let drill = RunningDrill::start(WITH_SBD, "", "--event hang --boot 120");
+    let is_sbd =
+        |process: &PathBuf| fs::read_to_string(process.join("comm")).is_ok_and(|name| name == "sbd\n");
+    let daemons = Vec::from_iter(drill.node_processes().into_iter().filter(is_sbd));
+    assert!(daemons.len() >= 2);
+    daemons.iter().for_each(|process| assert_is_confined(process));
+
+    let (code, text, report, _folder) = drill.finish();
+    assert_eq!(code, Some(1), "{text}");
+    assert_eq!(report["answer"]["advice"], "pcs resource cleanup web node=alder", "{text}");
+    assert_eq!(report["differences"], serde_json::json!([]), "{text}");
+
+    let run = &report["scenarios"][0]["runs"][0];
+    assert_eq!(run["summary"], "web stays down", "{text}");
+    let timeline = run["timeline"].as_array().unwrap();
+    let after_event = timeline.iter().filter(|entry| entry["seconds"].as_f64().unwrap() > 0.0);
+    let changes =
+        Vec::from_iter(after_event.map(|it| format!("{} {} {}", it["node"], it["change"], it["subject"])));
+    for expected in
+        [r#""birch" "power-off" "watchdog""#, r#""alder" "promoted" "hana""#, r#""alder" "started" "vip""#]
+    {
+        assert!(changes.iter().any(|change| change == expected), "{expected} in {changes:#?}");
+    }
+}
+
+#[test]
 fn no_node_outlives_a_drill_that_is_killed() {
-    let mut drill = RunningDrill::start("", "--event hang --node alder");
+    let mut drill = RunningDrill::start(SAMPLE, "", "--event hang --node alder");
     let open = |process: PathBuf| {
         let pid = Pid::from_raw(process.file_name()?.to_str()?.parse().ok()?)?;
         pidfd_open(pid, PidfdFlags::empty()).ok()

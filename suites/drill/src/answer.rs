@@ -1,12 +1,16 @@
-//! Puts the results of the scenarios together, and says what to do.
+//! Puts the results of the scenarios together.
 
 use std::collections::BTreeMap;
+use std::path::Path;
 
-use fencelab_check::{CheckFinding, CheckReport, FindingKind, Severity};
+use fencelab_base::shell::shell_quote;
+use fencelab_check::{CheckReport, Severity};
 
+use crate::advice::{explain_failure, fix_of};
+use crate::difference::Difference;
 use crate::wording::{join_with_and, sentence};
 use crate::{
-    DrillAnswer, DrillError, DrillReport, DrillSetup, DrillVerdict, EventKind, ProblemKind, ScenarioReport,
+    DrillAnswer, DrillError, DrillReport, DrillSetup, DrillVerdict, NodeChange, ScenarioReport,
     ScenarioVerdict,
 };
 
@@ -24,6 +28,7 @@ impl DrillReport {
             real: Vec::new(),
             emulated: Vec::new(),
             remarks: Vec::new(),
+            differences: Vec::new(),
             logs: None,
         }
     }
@@ -33,20 +38,86 @@ impl DrillReport {
         setup: &DrillSetup,
         scenarios: Result<Vec<ScenarioReport>, DrillError>,
         real: Vec<String>,
+        logs: &Path,
     ) -> Self {
         let mut report = Self {
             nodes: setup.node_names().map(str::to_owned).collect(),
             real,
             emulated: describe_devices(setup),
-            remarks: [setup.gaps.clone(), setup.remarks.clone()].concat(),
             ..Self::not_drilled(&setup.check, scenarios.as_ref().err().unwrap_or(&DrillError::Interrupted))
         };
-        if let Ok(scenarios) = scenarios {
-            (report.verdict, report.answer) = conclude(setup, &scenarios);
-            report.scenarios = scenarios;
+        let mut differences = setup.differences.clone();
+        match scenarios {
+            Ok(scenarios) => {
+                differences.extend(guessed_cables(setup, &scenarios));
+                (report.verdict, report.answer) = conclude(setup, &scenarios, &differences, logs);
+                report.scenarios = scenarios;
+            }
+            Err(DrillError::Unhealthy(_)) => explain_start(setup, &mut report.answer),
+            Err(_) => {}
         }
+
+        report.differences = differences.into_iter().map(|difference| difference.what).collect();
+        report.remarks = [report.differences.clone(), setup.remarks.clone()].concat();
+        report.remarks.extend(unbroken_nodes(setup, &report.scenarios));
         report
     }
+}
+
+/// Adds the likely cause to the answer for a cluster that did not start.
+fn explain_start(setup: &DrillSetup, answer: &mut DrillAnswer) {
+    if let Some(stranding) = setup.forecast.never_started.as_ref().filter(|it| !it.obstacles.is_empty()) {
+        answer.what += &stranding.cause();
+        answer.advice = stranding.advice();
+    } else if let Some(error) = check_error(setup) {
+        answer.what += &format!(" {}", error.what);
+        answer.advice = error.advice;
+    }
+}
+
+/// Returns the first error of `check`. The emulated devices may have hidden it from the runs.
+fn check_error(setup: &DrillSetup) -> Option<Difference> {
+    let error = setup.check.findings.iter().find(|finding| finding.severity == Severity::Error)?;
+    let what = format!("`fencelab check` finds an error. {}", sentence(&error.reason));
+    Some(Difference { what, advice: (!error.fix.pcs.is_empty()).then(|| fix_of(error)) })
+}
+
+/// Returns the difference for the guessed cables through which a run has switched a node.
+fn guessed_cables(setup: &DrillSetup, scenarios: &[ScenarioReport]) -> Option<Difference> {
+    let entries = scenarios.iter().flat_map(|scenario| &scenario.runs).flat_map(|run| &run.timeline);
+    let commands = Vec::from_iter(entries.filter(|entry| entry.change == NodeChange::OffOrdered));
+    let mut used = setup.guessed_cables.iter().filter(|cable| {
+        commands.iter().any(|it| it.node == cable.node && it.subject.split(',').any(|id| id == cable.device))
+    });
+
+    let first = used.next()?;
+    let what = format!(
+        "The configuration does not say that {} switches {}; that is a guess.",
+        first.device, first.node
+    );
+    let options =
+        setup.guessed_cables.iter().map(|cable| format!("--cable {}", shell_quote(&cable.to_string())));
+    let advice =
+        format!("Add a pcmk_host_map, or confirm the guess with {}", Vec::from_iter(options).join(" "));
+    Some(Difference::new(what).with_advice(advice))
+}
+
+/// Returns a sentence for each node whose loss strands a service, and which the user's choice has left out.
+fn unbroken_nodes(setup: &DrillSetup, scenarios: &[ScenarioReport]) -> Vec<String> {
+    let runs = Vec::from_iter(scenarios.iter().flat_map(|scenario| &scenario.runs));
+    let unbroken = setup
+        .forecast
+        .stranded
+        .iter()
+        .filter(|(node, _)| !runs.iter().any(|it| it.outcome.went_off.contains(node)));
+    let describe = |(node, stranding): (_, &crate::scheduler::Stranding)| {
+        format!(
+            "No run has lost {node}. Pacemaker's scheduler says that would stop {}.{}",
+            stranding.names(),
+            stranding.cause()
+        )
+    };
+    unbroken.map(describe).collect()
 }
 
 fn describe_devices(setup: &DrillSetup) -> Vec<String> {
@@ -59,14 +130,20 @@ fn describe_devices(setup: &DrillSetup) -> Vec<String> {
     resources.into_iter().map(|(model, ids)| format!("{model} for {}", join_with_and(ids))).collect()
 }
 
-fn conclude(setup: &DrillSetup, scenarios: &[ScenarioReport]) -> (DrillVerdict, DrillAnswer) {
+fn conclude(
+    setup: &DrillSetup,
+    scenarios: &[ScenarioReport],
+    differences: &[Difference],
+    logs: &Path,
+) -> (DrillVerdict, DrillAnswer) {
     let with_verdict = |verdict| scenarios.iter().filter(move |scenario| scenario.verdict == verdict);
     if let Some(failed) =
         with_verdict(ScenarioVerdict::Failed).min_by_key(|scenario| scenario.gravest_problem())
     {
-        let doubt = setup.gaps.first().map(|gap| format!(" {gap}")).unwrap_or_default();
-        let what = format!("If {}, {}.{doubt}", failed.title, failed.outcomes[0]);
-        return (DrillVerdict::Fails, DrillAnswer { what, advice: Some(advice(setup, failed)) });
+        let DrillAnswer { what: cause, advice } = explain_failure(setup, failed, logs);
+        let doubt = differences.first().map(|first| format!(" {}", first.what)).unwrap_or_default();
+        let what = format!("If {}, {}.{cause}{doubt}", failed.title, failed.outcomes[0]);
+        return (DrillVerdict::Fails, DrillAnswer { what, advice });
     }
     if let Some(missing) = with_verdict(ScenarioVerdict::NotDrilled).next() {
         let what = format!(
@@ -75,23 +152,26 @@ fn conclude(setup: &DrillSetup, scenarios: &[ScenarioReport]) -> (DrillVerdict, 
         );
         return (DrillVerdict::NotDrilled, DrillAnswer { what, advice: None });
     }
-    if let Some(gap) = setup.gaps.first() {
-        let advice =
-            Some("Pass the whole CIB of the cluster in normal operation, with corosync.conf.".to_owned());
-        return (
-            DrillVerdict::NotDrilled,
-            DrillAnswer { what: format!("Nothing has failed, but that is no pass. {gap}"), advice },
-        );
+    if let Some(Difference { what, advice }) = check_error(setup).or(differences.first().cloned()) {
+        let what = format!("Nothing has failed, but that is no pass. {what}");
+        return (DrillVerdict::NotDrilled, DrillAnswer { what, advice });
     }
+    (DrillVerdict::Survives, describe_survival(scenarios))
+}
 
+fn describe_survival(scenarios: &[ScenarioReport]) -> DrillAnswer {
     let times =
         scenarios.iter().flat_map(|scenario| &scenario.runs).filter_map(|run| run.outcome.recovered_seconds);
     let mut what = times
         .reduce(f64::max)
         .map(|longest| format!("It recovers at most {longest:.0} s after the failure."));
     let mut advice = None;
-    let blocked =
-        Vec::from_iter(with_verdict(ScenarioVerdict::Blocked).map(|scenario| scenario.title.as_str()));
+    let blocked = Vec::from_iter(
+        scenarios
+            .iter()
+            .filter(|it| it.verdict == ScenarioVerdict::Blocked)
+            .map(|scenario| scenario.title.as_str()),
+    );
     if !blocked.is_empty() {
         let waits = format!(
             "If {}, no device is left to fence it, and the cluster waits for you.",
@@ -100,40 +180,5 @@ fn conclude(setup: &DrillSetup, scenarios: &[ScenarioReport]) -> (DrillVerdict, 
         what = Some(what.map_or_else(|| waits.clone(), |what| format!("{what} {waits}")));
         advice = Some("To recover from that too, add a second fencing level, such as a PDU.".to_owned());
     }
-    (DrillVerdict::Survives, DrillAnswer { what: what.unwrap_or_default(), advice })
-}
-
-/// Returns the fix of `check` for a mistake that fits a failure, or else general advice.
-fn advice(setup: &DrillSetup, failed: &ScenarioReport) -> String {
-    let problem = failed.gravest_problem().unwrap_or(ProblemKind::ServiceDown);
-    let fits = |finding: &&CheckFinding| {
-        let concerns_node = finding.nodes.is_empty() || finding.nodes.contains(&failed.scenario.node);
-        match (problem, finding.kind) {
-            _ if finding.severity > Severity::Warning => false,
-            (ProblemKind::NobodySurvives, kind) => kind == FindingKind::FenceRace,
-            (ProblemKind::FenceLoop, kind) => kind == FindingKind::FenceLoop,
-            (_, FindingKind::FenceRace | FindingKind::FenceLoop) => false,
-            (_, FindingKind::SingleFailure) => concerns_node && failed.scenario.leaves_no_route(setup),
-            _ => concerns_node,
-        }
-    };
-    // This kind only says that something else is wrong.
-    let is_general = |finding: &&CheckFinding| finding.kind == FindingKind::UnfenceableNode;
-    if let Some(finding) = setup.check.findings.iter().filter(fits).min_by_key(is_general) {
-        return if finding.fix.pcs.is_empty() {
-            sentence(&finding.reason)
-        } else {
-            finding.fix.pcs.join("\n")
-        };
-    }
-
-    match problem {
-        ProblemKind::NobodySurvives if failed.scenario.event == EventKind::Split => {
-            "Give one node a head start that is longer than a whole fencing takes, with pcmk_delay_base on its device."
-        }
-        ProblemKind::WrongNodeOff => "Compare the plugs in the configuration with the cables.",
-        _ if failed.scenario.leaves_no_route(setup) => "Add a second fencing level, such as a PDU.",
-        _ => return format!("Run `fencelab check` on the folder {} of the logs.", failed.runs[0].logs),
-    }
-    .to_owned()
+    DrillAnswer { what: what.unwrap_or_else(|| "No node goes off.".to_owned()), advice }
 }

@@ -7,6 +7,7 @@ mod journal;
 mod node;
 pub mod pacemaker;
 mod power;
+mod watchdog;
 
 pub use blueprint::{ClusterBlueprint, DevicePlan, DevicePlug, MachinePlan, PowerSupplies};
 pub use cluster::Cluster;

@@ -6,9 +6,10 @@
 
 mod init;
 mod root;
+mod sbd;
 
 use std::ffi::{OsStr, OsString};
-use std::fs::File;
+use std::fs::{self, File};
 use std::io::{self, Write};
 use std::os::fd::AsFd;
 use std::os::unix::net::UnixStream;
@@ -20,7 +21,10 @@ use fencelab_exec::namespaces::{OWN_PROCESS, become_program, become_root_of_new_
 use fencelab_serve::Network;
 use nix::mount::{MsFlags, mount};
 use nix::sched::{CloneFlags, setns, unshare};
+use nix::unistd::geteuid;
 use serde::{Deserialize, Serialize};
+
+pub(crate) use self::sbd::SBD_LIBRARY;
 
 /// The first argument of a hub.
 pub(crate) const HUB: &str = "drill-hub";
@@ -32,12 +36,18 @@ const INIT: &str = "drill-init";
 
 /// The line that a hub prints when it is ready. Any other line says what has failed.
 pub(crate) const READY: &str = "ready";
-/// The file of a node to which its witnesses and alerts append.
+/// The file of a node to which its dummy services and alerts append.
 pub(crate) const JOURNAL: &str = "/run/drill/journal";
-/// The folder of resource agents. A node has only the witness there.
+/// The folder of a node that has the disks of sbd. `preload/sbd.rs` has this path and the next two.
+pub(crate) const DISKS: &str = "/run/drill/disks";
+/// The file that sbd takes for its watchdog.
+pub(crate) const WATCHDOG: &str = "/run/drill/watchdog";
+/// The file to which a node writes when it resets itself.
+pub(crate) const RESET: &str = "/run/drill/reset";
+/// The folder of resource agents. A node has only the dummy service there.
 pub(crate) const RESOURCE_AGENTS: &str = "/usr/lib/ocf/resource.d";
 /// The hub covers this folder with its own memory. No file of the user can lie below it.
-const HUB_MEMORY: &str = "/sys";
+pub(crate) const HUB_MEMORY: &str = "/sys";
 
 /// What the file system of a node consists of.
 #[derive(Clone, Debug, Default, Deserialize, Serialize)]
@@ -53,6 +63,8 @@ pub(crate) struct NodeLayout {
     pub(crate) replacements: Vec<(PathBuf, PathBuf)>,
     /// The paths and texts of the files that it gets, unless its disk has them.
     pub(crate) files: Vec<(PathBuf, String)>,
+    /// Whether it runs sbd.
+    pub(crate) has_sbd: bool,
 }
 
 /// A request to an init, which is one line of JSON.
@@ -64,6 +76,8 @@ pub(crate) enum NodeRequest {
     Start(String),
     /// Runs a shell script, and answers with its output when it has ended.
     Run(String),
+    /// Writes a text to a file.
+    Write(PathBuf, String),
     /// Stops all processes.
     Freeze,
 }
@@ -114,7 +128,7 @@ pub fn run_helper() -> Option<ExitCode> {
 
 /// Makes the namespaces of a cluster, and then the sockets of its devices until standard input ends.
 fn keep_hub() -> io::Result<()> {
-    become_root_of_new_namespace(OWN_PROCESS)?;
+    enter_user_namespace(OWN_PROCESS)?;
     step("new network and mount namespaces", unshare(CloneFlags::CLONE_NEWNET | CloneFlags::CLONE_NEWNS))?;
     let private = MsFlags::MS_REC | MsFlags::MS_PRIVATE;
     step("making all mounts private", mount(None::<&str>, "/", None::<&str>, private, None::<&str>))?;
@@ -122,6 +136,16 @@ fn keep_hub() -> io::Result<()> {
 
     writeln!(io::stdout(), "{READY}")?;
     Network::provide_sockets(&UnixStream::from(io::stdin().as_fd().try_clone_to_owned()?))
+}
+
+/// Becomes root of a new user namespace, and returns whether there is one. Root goes on if the machine has none.
+fn enter_user_namespace(process: &str) -> io::Result<bool> {
+    match become_root_of_new_namespace(process) {
+        Ok(()) => Ok(true),
+        // In a namespace whose ids could not be mapped, nobody is root.
+        Err(_) if geteuid().is_root() => Ok(false),
+        Err(error) => Err(error),
+    }
 }
 
 /// Makes the namespaces of a node, and waits until its init and all other processes in them have ended.
@@ -140,7 +164,12 @@ fn launch_node(hub: &OsStr) -> io::Result<()> {
 
 fn join(process: &OsStr, names: &[&str]) -> io::Result<()> {
     let folder = Path::new("/proc").join(process).join("ns");
-    let files: io::Result<Vec<File>> = names.iter().map(|name| File::open(folder.join(name))).collect();
+    // The kernel refuses to join the user namespace that a process is in already.
+    let own = Path::new(OWN_PROCESS).join("ns");
+    let others = names
+        .iter()
+        .filter(|name| fs::read_link(folder.join(name)).ok() != fs::read_link(own.join(name)).ok());
+    let files: io::Result<Vec<File>> = others.map(|name| File::open(folder.join(name))).collect();
     for file in step("opening a namespace", files)? {
         step("joining a namespace", setns(file, CloneFlags::empty()))?;
     }

@@ -2,6 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
+use crate::scheduler::Forecast;
 use crate::service::Service;
 use crate::state::ClusterState;
 use crate::wording::join_with_and;
@@ -61,10 +62,26 @@ pub struct RunOutcome {
     pub recovered_seconds: Option<f64>,
 }
 
+impl RunOutcome {
+    /// Adds the services that the run has recovered or could not boot, and that the user's own cluster would not.
+    pub(crate) fn with_forecast(mut self, forecast: &Forecast) -> Self {
+        let stranded = self.went_off.first().and_then(|loser| forecast.stranded.get_key_value(loser));
+        let Some((loser, stranding)) = stranded.filter(|_| self.problems.is_empty()) else { return self };
+
+        let verb = if stranding.services.len() == 1 { "stays" } else { "stay" };
+        let text = format!("{} {verb} down, as Pacemaker's scheduler says", stranding.names());
+        self.summary = format!("{loser} is fenced, but {text}");
+        self.problems.push(Problem { kind: ProblemKind::ServiceDown, text });
+        self.recovered_seconds = None;
+        self
+    }
+}
+
 /// What a cluster should do after an event.
 pub(crate) struct Expectation<'a> {
     pub(crate) services: &'a [Service],
-    /// The nodes of which one should be fenced. After a split of two nodes, either may lose.
+    /// The nodes of which one should be fenced. After a split of two nodes, either may lose. Without any,
+    /// all nodes should keep running.
     pub(crate) losers: Vec<&'a str>,
 }
 
@@ -128,6 +145,8 @@ impl<'a> Judge<'a> {
         } else if self.state.up.is_empty() {
             let nodes = if self.expectation.losers.len() == 2 { "both" } else { "all" };
             self.add(ProblemKind::NobodySurvives, format!("{nodes} nodes are off after {seconds:.0} s"));
+        } else if self.expectation.losers.is_empty() {
+            self.add(ProblemKind::WrongNodeOff, format!("{node} goes off after {seconds:.0} s"));
         } else if !self.expectation.losers.contains(&node.as_str()) {
             self.add(
                 ProblemKind::WrongNodeOff,
@@ -174,8 +193,11 @@ impl<'a> Judge<'a> {
 
         // A run ends soon after any harm, so it does not show whether the cluster would still recover.
         if self.outcome.problems.is_empty() {
-            if self.reported.is_none() {
-                let was_ordered = timeline.iter().any(|entry| entry.change == NodeChange::OffOrdered);
+            if self.reported.is_none() && !self.expectation.losers.is_empty() {
+                let was_ordered = timeline.iter().any(|entry| {
+                    entry.change == NodeChange::OffOrdered
+                        || entry.change == NodeChange::PowerOff && !entry.subject.is_empty()
+                });
                 let text = match (self.outcome.went_off.first(), &self.expectation.losers[..]) {
                     (Some(node), _) if was_ordered => {
                         format!("{node} goes off, but its fencing counts as failed")
@@ -206,7 +228,9 @@ impl<'a> Judge<'a> {
     }
 
     fn describe_recovery(&self, first_state: &ClusterState<'_>, timeline: &[TimelineEntry]) -> String {
-        let loser = self.reported.map_or("", |report| report.subject.as_str());
+        let Some(TimelineEntry { subject: loser, .. }) = self.reported else {
+            return "all nodes and services keep running".to_owned();
+        };
         let is_failure = |entry: &&TimelineEntry| {
             entry.change == NodeChange::FencingFailed
                 && self.reported.is_some_and(|it| it.node == entry.node && it.seconds >= entry.seconds)

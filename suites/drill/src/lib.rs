@@ -1,8 +1,10 @@
 //! Boots a Pacemaker cluster in namespaces, breaks it, and judges it by the true state. `docs/cluster/drill.md` describes
 //! `fencelab drill`, and the README of this crate has its layers.
 
+mod advice;
 mod answer;
 mod baseline;
+mod difference;
 mod error;
 pub mod harness;
 mod inside;
@@ -11,6 +13,7 @@ mod play;
 mod report;
 mod runner;
 mod scenario;
+mod scheduler;
 mod service;
 mod setup;
 pub mod stack_suite;

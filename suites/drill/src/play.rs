@@ -17,7 +17,7 @@ use crate::{
 const FENCING_SECONDS: std::ops::RangeInclusive<f64> = 90.0..=900.0;
 /// The number of failed fencings after which a run stops waiting for the next.
 const FAILURES_MAX: usize = 3;
-/// How long services may take to return after the fencing. A witness starts at once.
+/// How long services may take to return after the fencing. A dummy starts at once.
 const RECOVERY_SECONDS: f64 = 60.0;
 /// How long a run goes on after its outcome seems clear. A command may still be on its way to a device.
 const SETTLE_SECONDS: f64 = 6.0;
@@ -25,6 +25,8 @@ const SETTLE_SECONDS: f64 = 6.0;
 const LATE_POWER_SECONDS: f64 = 20.0;
 /// How much later the devices switch off in each run of a race. Real ones vary, and an idle machine would repeat one timing.
 const RACE_LAGS_MILLIS: [u64; 4] = [0, 500, 1000, 1500];
+/// How much longer than two watchdog timeouts the nodes are watched after they have lost their disks.
+const DISK_LOSS_SECONDS: f64 = 15.0;
 /// A pause of the harness from which on the machine counts as overloaded.
 const STALL: Duration = Duration::from_secs(1);
 
@@ -38,6 +40,8 @@ pub(crate) struct Run<'a> {
     pub(crate) is_long: bool,
     /// Its number among the runs of the scenario, from 1.
     pub(crate) number: usize,
+    /// The state of the first cluster, for which the scenario was chosen.
+    pub(crate) planned: &'a ClusterState<'a>,
 }
 
 /// A run whose event has happened.
@@ -52,25 +56,41 @@ struct Watch<'a, 'c> {
 impl Run<'_> {
     pub(crate) fn play(&self, cluster: &mut Cluster<'_>) -> Result<RunReport, DrillError> {
         let Self { setup, scenario, .. } = *self;
-        let losers =
-            if scenario.is_race(setup) { setup.node_names().collect() } else { vec![scenario.node.as_str()] };
-        let expectation = Expectation { services: &setup.services, losers };
+        let expectation = Expectation { services: &setup.services, losers: scenario.losers(setup) };
+        self.check_promotions(cluster)?;
         let zero = self.break_cluster(cluster)?;
 
         let mut watch = Watch { setup, cluster, expectation, zero };
-        watch.wait_for_outcome()?;
+        match setup.disk_watchdog_seconds.filter(|_| scenario.event == EventKind::DiskLoss) {
+            Some(seconds) => watch.wait_for_resets(seconds)?,
+            None => watch.wait_for_outcome()?,
+        }
         if self.is_long && scenario.event == EventKind::Split && watch.outcome().problems.is_empty() {
             watch.wait_for_return()?;
         }
 
         let timeline = watch.timeline();
         Ok(RunReport {
-            outcome: watch.outcome(),
+            outcome: watch.outcome().with_forecast(&setup.forecast),
             spoilt: find_overload(watch.cluster, setup, scenario, &timeline),
             watched_seconds: (watch.cluster.now() - zero).round(),
             logs: watch.cluster.logs().file_name().unwrap_or_default().to_string_lossy().into_owned(),
             timeline,
         })
+    }
+
+    /// Refuses a cluster in which the node lacks a promoted service that it was chosen for.
+    fn check_promotions(&self, cluster: &Cluster<'_>) -> Result<(), DrillError> {
+        let (node, state) = (self.scenario.node.as_str(), ClusterState::after(cluster.timeline()));
+        for service in self.setup.services.iter().filter(|service| service.promoted_max.is_some()) {
+            if self.planned.places(service).contains(&node) && !state.places(service).contains(&node) {
+                return Err(DrillError::Unhealthy(format!(
+                    "{} is not promoted on {node} this time",
+                    service.id
+                )));
+            }
+        }
+        Ok(())
     }
 
     /// Makes the event happen, and returns its time.
@@ -91,6 +111,7 @@ impl Run<'_> {
             EventKind::Hang => cluster.hang(node)?,
             EventKind::PowerLoss => cluster.cut_power(node),
             EventKind::StopFails => self.fail_service(cluster, node)?,
+            EventKind::DiskLoss => cluster.lose_disks()?,
             EventKind::DeadDevice => {
                 self.scenario
                     .silent_devices(self.setup)
@@ -105,7 +126,7 @@ impl Run<'_> {
     fn fail_service(&self, cluster: &mut Cluster<'_>, node: usize) -> Result<(), DrillError> {
         let name = &self.scenario.node;
         let state = ClusterState::after(cluster.timeline());
-        let service = self.setup.services.iter().find(|service| state.runs(name, service));
+        let service = state.service_to_fail(name, &self.setup.services);
         let service =
             service.ok_or_else(|| DrillError::Unhealthy(format!("no service runs on {name} this time")))?;
 
@@ -113,7 +134,7 @@ impl Run<'_> {
         let id = shell_quote(&service.id);
         let output = cluster.run(
             node,
-            &format!(": >/run/drill/stop-fails; crm_resource --fail --resource {id} --node {name}"),
+            &format!(": >/run/drill/stop-fails-{id}; crm_resource --fail --resource {id} --node {name}"),
         )?;
         // The node may be fenced before the command ends, and then there is no output.
         if !output.is_success && !output.text.is_empty() {
@@ -169,6 +190,12 @@ impl Watch<'_, '_> {
         {
             self.wait_until(RECOVERY_SECONDS, |outcome, _| outcome.recovered_seconds.is_some())?;
         }
+        self.settle()
+    }
+
+    /// Waits until a watchdog with this timeout would have reset each node that sbd gives up.
+    fn wait_for_resets(&mut self, watchdog_seconds: u32) -> Result<(), DrillError> {
+        self.wait_until(2.0 * f64::from(watchdog_seconds) + DISK_LOSS_SECONDS, |_, _| false)?;
         self.settle()
     }
 

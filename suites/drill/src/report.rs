@@ -25,6 +25,9 @@ pub struct DrillReport {
     pub emulated: Vec<String>,
     /// Sentences about what is not as in the real cluster.
     pub remarks: Vec<String>,
+    /// Those of the remarks that prevent a pass.
+    #[serde(default)]
+    pub differences: Vec<String>,
     /// The folder of the logs.
     pub logs: Option<String>,
 }
@@ -149,6 +152,10 @@ impl ScenarioReport {
             let summary = &group[0].outcome.summary;
             outcomes.push(match runs.len() {
                 1 => summary.clone(),
+                // Only one run lasts until the loser has booted.
+                _ if group[0].gravest_problem() == Some(ProblemKind::FenceLoop) && group.len() == 1 => {
+                    format!("{summary}, in the run that waited for the boot")
+                }
                 all => format!("{summary}, in {} of {all} runs", group.len()),
             });
         }

@@ -1,7 +1,7 @@
 //! Plays all runs of a drill side by side, each on a new cluster.
 
 use std::collections::VecDeque;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::sync::Mutex;
 use std::time::Duration;
 
@@ -13,7 +13,9 @@ use crate::harness::Cluster;
 use crate::play::Run;
 use crate::start::wait_for_health;
 use crate::state::ClusterState;
-use crate::{DrillError, DrillReport, DrillSetup, RunReport, Scenario, ScenarioChoice, ScenarioReport};
+use crate::{
+    DrillError, DrillReport, DrillSetup, DrillVerdict, RunReport, Scenario, ScenarioChoice, ScenarioReport,
+};
 
 /// The number of nodes that run at the same time for each processor. They mostly wait.
 const NODES_PER_PROCESSOR: usize = 6;
@@ -52,6 +54,8 @@ struct Job<'a> {
     scenario: &'a Scenario,
     /// Its number among the runs of the scenario, from 1.
     number: usize,
+    /// The state of the first cluster.
+    planned: &'a ClusterState<'a>,
 }
 
 type JobResult<'a> = (Job<'a>, Result<RunReport, DrillError>);
@@ -84,16 +88,32 @@ pub fn run_drill(
         std::fs::write(request.logs.join(name), text)?;
     }
 
-    let runner = Runner { setup, request, faults, stop, on_progress, start_turn: Mutex::new(()) };
-    let mut real = Vec::new();
-    let scenarios = runner.start_first().and_then(|mut cluster| {
-        real = describe_programs(&mut cluster, setup)?;
-        runner.play_all(cluster)
-    });
-    Ok(DrillReport {
-        logs: Some(request.logs.display().to_string()),
-        ..DrillReport::new(setup, scenarios, real)
-    })
+    let mut report = match setup.with_forecast(&request.logs, stop) {
+        Ok(setup) => {
+            let runner =
+                Runner { setup: &setup, request, faults, stop, on_progress, start_turn: Mutex::new(()) };
+            runner.play_and_report()
+        }
+        Err(reason) => DrillReport::not_drilled(&setup.check, &reason),
+    };
+    report.logs = Some(request.logs.display().to_string());
+
+    // A daemon that cannot write its log may fail, and the signs of an overloaded machine are in those logs.
+    if let Err(error) = check_free_space(&request.logs) {
+        if report.verdict != DrillVerdict::Survives {
+            return Err(error.into());
+        }
+        report.remarks.push(format!("The logs are incomplete: {error}."));
+    }
+    Ok(report)
+}
+
+/// Fails if a folder has no room for a few more lines of a log.
+fn check_free_space(folder: &Path) -> std::io::Result<()> {
+    let path = folder.join(".space");
+    let result = std::fs::write(&path, [1; 16 << 10]);
+    let _ = std::fs::remove_file(path);
+    result
 }
 
 fn faults_by_device(setup: &DrillSetup, request: &DrillRequest) -> Result<Vec<Vec<Fault>>, DrillError> {
@@ -119,6 +139,9 @@ fn describe_programs(cluster: &mut Cluster<'_>, setup: &DrillSetup) -> Result<Ve
         programs.push(format!("{name} {}", version.unwrap_or("of an unknown version")));
     }
 
+    if setup.blueprint.nodes[0].has_sbd {
+        programs.push("sbd".to_owned());
+    }
     let replaced = Vec::from_iter(
         setup.blueprint.nodes.iter().flat_map(|node| &node.replacements).map(|(_, path)| path),
     );
@@ -133,6 +156,15 @@ fn describe_programs(cluster: &mut Cluster<'_>, setup: &DrillSetup) -> Result<Ve
 }
 
 impl<'a> Runner<'a> {
+    fn play_and_report(&self) -> DrillReport {
+        let mut real = Vec::new();
+        let scenarios = self.start_first().and_then(|mut cluster| {
+            real = describe_programs(&mut cluster, self.setup)?;
+            self.play_all(cluster)
+        });
+        DrillReport::new(self.setup, scenarios, real, &self.request.logs)
+    }
+
     /// Starts one cluster alone, which shows whether any can be healthy, and where the services run.
     fn start_first(&self) -> Result<Cluster<'a>, DrillError> {
         let mut cluster = Cluster::boot(&self.setup.blueprint, &self.request.logs.join("start"), self.stop)?;
@@ -141,10 +173,13 @@ impl<'a> Runner<'a> {
     }
 
     fn play_all(&self, first_cluster: Cluster<'a>) -> Result<Vec<ScenarioReport>, DrillError> {
-        let plan = self.request.choice.plan(self.setup, &ClusterState::after(first_cluster.timeline()));
-        let mut jobs = VecDeque::from_iter(
-            plan.iter().flat_map(|(scenario, runs)| (1..=*runs).map(move |number| Job { scenario, number })),
-        );
+        let first_timeline = first_cluster.timeline().to_vec();
+        let planned = &ClusterState::after(&first_timeline);
+        let plan = self.request.choice.plan(self.setup, planned);
+        let mut jobs =
+            VecDeque::from_iter(plan.iter().flat_map(|(scenario, runs)| {
+                (1..=*runs).map(move |number| Job { scenario, number, planned })
+            }));
         (self.on_progress)(DrillProgress::Planned(jobs.len()));
 
         // Those that wait for all timeouts come first, so that the drill does not wait for them at its end.
@@ -152,7 +187,7 @@ impl<'a> Runner<'a> {
             .sort_by_key(|job| job.scenario.silent_devices(self.setup).is_empty() && !job.is_long());
         let no_scenario = || {
             DrillError::Unsupported(
-                "this event cannot happen to this node, which has no such service or device".to_owned(),
+                "this event cannot happen to this node, which has no such service, device or disk".to_owned(),
             )
         };
         let first_job = jobs.pop_front().ok_or_else(no_scenario)?;
@@ -217,6 +252,7 @@ impl<'a> Runner<'a> {
             faults: &self.faults,
             is_long: job.is_long(),
             number: job.number,
+            planned: job.planned,
         }
         .play(cluster)
     }

@@ -10,6 +10,8 @@ use crate::{DrillError, DrillSetup};
 
 /// How often a race is played, unless the user chooses another number.
 const RACE_RUNS: usize = 4;
+/// The device that stands for SBD without disks. It needs no resource.
+const WATCHDOG_ID: &str = "watchdog";
 
 /// What happens to a cluster.
 #[derive(Clone, Copy, Debug, Deserialize, Eq, Ord, PartialEq, PartialOrd, Serialize)]
@@ -25,11 +27,14 @@ pub enum EventKind {
     StopFails,
     /// A node hangs while the first of its fence devices does not answer.
     DeadDevice,
+    /// All nodes lose the disks of SBD.
+    DiskLoss,
 }
 
 impl EventKind {
     /// All kinds, in the order of a report.
-    pub const ALL: [Self; 5] = [Self::Split, Self::Hang, Self::PowerLoss, Self::StopFails, Self::DeadDevice];
+    pub const ALL: [Self; 6] =
+        [Self::Split, Self::Hang, Self::PowerLoss, Self::StopFails, Self::DeadDevice, Self::DiskLoss];
 
     /// Returns its name on the command line.
     #[must_use]
@@ -40,6 +45,7 @@ impl EventKind {
             Self::PowerLoss => "power-loss",
             Self::StopFails => "stop-fails",
             Self::DeadDevice => "dead-device",
+            Self::DiskLoss => "disk-loss",
         }
     }
 }
@@ -67,7 +73,7 @@ pub struct Scenario {
 pub struct ScenarioChoice {
     /// The events. Without any, all are played.
     pub events: Vec<EventKind>,
-    /// The nodes. Without any, one of each kind is taken.
+    /// The nodes. Without any, the drill takes those that matter.
     pub nodes: Vec<String>,
     /// The number of runs of each scenario. Without one, only races are repeated.
     pub runs: Option<usize>,
@@ -81,6 +87,19 @@ impl Scenario {
         self.event == EventKind::Split && setup.blueprint.nodes.len() == 2
     }
 
+    /// Returns the nodes of which one should be fenced.
+    pub(crate) fn losers<'a>(&'a self, setup: &'a DrillSetup) -> Vec<&'a str> {
+        match self.event {
+            EventKind::Split if self.is_race(setup) => setup.node_names().collect(),
+            EventKind::DiskLoss => Vec::new(),
+            EventKind::Split
+            | EventKind::Hang
+            | EventKind::PowerLoss
+            | EventKind::StopFails
+            | EventKind::DeadDevice => vec![&self.node],
+        }
+    }
+
     pub(crate) fn title(&self, setup: &DrillSetup) -> String {
         let node = &self.node;
         match self.event {
@@ -89,6 +108,7 @@ impl Scenario {
             EventKind::Hang => format!("{node} hangs"),
             EventKind::PowerLoss => format!("{node} loses power"),
             EventKind::StopFails => format!("a stop fails on {node}"),
+            EventKind::DiskLoss => "the disks of SBD fail".to_owned(),
             EventKind::DeadDevice => {
                 format!("{node} hangs and {} is dead", self.first_device(setup).unwrap_or("its device"))
             }
@@ -103,14 +123,15 @@ impl Scenario {
 
     /// Returns the numbers of the devices that stop answering.
     pub(crate) fn silent_devices(&self, setup: &DrillSetup) -> Vec<usize> {
-        match (self.event, setup.node_number(&self.node)) {
-            (EventKind::DeadDevice, _) => {
+        match self.event {
+            EventKind::DeadDevice => {
                 self.first_device(setup).map(|id| setup.devices_of(id)).unwrap_or_default()
             }
-            (EventKind::PowerLoss, Some(node)) => {
-                setup.blueprint.nodes[node].power.bmcs.iter().map(|bmc| bmc.device).collect()
+            EventKind::PowerLoss => {
+                let plans = setup.blueprint.nodes.iter().filter(|plan| plan.name == self.node);
+                plans.flat_map(|plan| &plan.power.bmcs).map(|bmc| bmc.device).collect()
             }
-            _ => Vec::new(),
+            EventKind::Split | EventKind::Hang | EventKind::StopFails | EventKind::DiskLoss => Vec::new(),
         }
     }
 
@@ -121,7 +142,9 @@ impl Scenario {
         let can_fence = |route: &fencelab_check::FencingRoute| {
             let devices =
                 Vec::from_iter(route.devices.iter().flat_map(|device| setup.devices_of(&device.id)));
-            !devices.is_empty() && !devices.iter().any(|device| silent.contains(device))
+            let uses_sbd =
+                route.devices.iter().any(|it| it.id == WATCHDOG_ID || setup.sbd_devices.contains(&it.id));
+            (uses_sbd || !devices.is_empty()) && !devices.iter().any(|device| silent.contains(device))
         };
         !silent.is_empty() && !routes.iter().any(can_fence)
     }
@@ -148,6 +171,9 @@ impl ScenarioChoice {
         for event in events {
             scenarios.extend(nodes.iter().map(|node| Scenario { event: *event, node: node.clone() }));
         }
+        if self.nodes.is_empty() {
+            scenarios.extend(self.further_scenarios(setup, state));
+        }
         // Without a second route, a dead device has the same outcome in every cluster.
         scenarios.retain(|it| {
             it.event != EventKind::DeadDevice || !self.events.is_empty() || !it.leaves_no_route(setup)
@@ -159,14 +185,35 @@ impl ScenarioChoice {
 
         let first_node = &setup.blueprint.nodes[0].name;
         let scenarios = scenarios.into_iter().filter(|scenario| can_happen(scenario, setup, state));
-        // It makes no difference which node of a pair is cut off.
-        let scenarios = scenarios
-            .map(|it| if it.is_race(setup) { Scenario { node: first_node.clone(), ..it } } else { it });
+        // It makes no difference which node of a pair is cut off, and the disks fail for all.
+        let scenarios = scenarios.map(|it| {
+            if it.losers(setup).len() != 1 { Scenario { node: first_node.clone(), ..it } } else { it }
+        });
         let with_runs = |scenario: Scenario| {
             let runs = self.runs.unwrap_or(if scenario.is_race(setup) { RACE_RUNS } else { 1 });
             (scenario, runs)
         };
         BTreeSet::from_iter(scenarios).into_iter().map(with_runs).collect()
+    }
+
+    /// Returns the scenarios for nodes that are fenced like others, and that differ in their services.
+    fn further_scenarios(&self, setup: &DrillSetup, state: &ClusterState<'_>) -> Vec<Scenario> {
+        let promotable = setup.services.iter().filter(|service| service.promoted_max.is_some());
+        let holders = promotable.filter_map(|service| state.places(service).first().copied());
+        // One event shows what their loss does. The others would only repeat how they are fenced.
+        let events = if self.events.is_empty() { &[EventKind::Hang][..] } else { &self.events };
+
+        let mut scenarios = Vec::new();
+        for node in holders.chain(setup.forecast.stranded.keys().map(String::as_str)) {
+            scenarios.extend(events.iter().map(|event| Scenario { event: *event, node: node.to_owned() }));
+        }
+        if self.events.is_empty() || self.events.contains(&EventKind::StopFails) {
+            let unusual = setup.services.iter().filter(|service| service.stop_on_fail.is_some());
+            let nodes = unusual.filter_map(|service| state.places(service).first().copied());
+            scenarios
+                .extend(nodes.map(|node| Scenario { event: EventKind::StopFails, node: node.to_owned() }));
+        }
+        scenarios
     }
 }
 
@@ -175,6 +222,7 @@ fn can_happen(scenario: &Scenario, setup: &DrillSetup, state: &ClusterState<'_>)
         _ if setup.node_number(&scenario.node).is_none() => false,
         EventKind::StopFails => setup.services.iter().any(|service| state.runs(&scenario.node, service)),
         EventKind::DeadDevice => scenario.first_device(setup).is_some(),
+        EventKind::DiskLoss => setup.disk_watchdog_seconds.is_some(),
         EventKind::Split | EventKind::Hang | EventKind::PowerLoss => true,
     }
 }

@@ -1,18 +1,40 @@
 //! The services of a cluster, and how often each may run.
 
-/// A resource for which a witness stands in.
-#[derive(Clone, Debug, Eq, PartialEq)]
+use std::collections::BTreeMap;
+
+/// The promotion score of an instance whose replication is healthy.
+pub(crate) const PROMOTION_SCORE: u32 = 10;
+
+/// A resource that is no fence device.
+#[derive(Clone, Debug, Default, Eq, PartialEq)]
 pub(crate) struct Service {
     pub(crate) id: String,
     /// The number of nodes on which it may run, or `None` for any number.
     pub(crate) running_max: Option<usize>,
     /// The number of nodes on which it may be promoted, or `None` if it has no such role.
     pub(crate) promoted_max: Option<usize>,
+    /// The `on-fail` of its stop, unless that is to fence the node.
+    pub(crate) stop_on_fail: Option<String>,
+    pub(crate) attributes: ServiceAttributes,
+}
+
+/// The node attributes that the real agent of a service sets while all is well.
+#[derive(Clone, Debug, Default, Eq, PartialEq)]
+pub(crate) struct ServiceAttributes {
+    pub(crate) started: BTreeMap<String, String>,
+    pub(crate) promoted: BTreeMap<String, String>,
+    /// Whether they show the state of a replication, and so change with the role.
+    pub(crate) are_of_replication: bool,
 }
 
 impl Service {
     /// Returns a service that may run on one node.
     pub(crate) fn single(id: &str) -> Self {
-        Self { id: id.to_owned(), running_max: Some(1), promoted_max: None }
+        Self { id: id.to_owned(), running_max: Some(1), ..Self::default() }
+    }
+
+    /// Returns the name of the node attribute that has its promotion score.
+    pub(crate) fn score_attribute(&self) -> String {
+        format!("master-{}", self.id)
     }
 }

@@ -1,36 +1,45 @@
 //! Turns the user's files into a cluster that the harness can build.
 
 mod addresses;
+mod attributes;
 mod cib;
+mod comparison;
 mod corosync;
 mod device_options;
 mod devices;
 mod files;
 mod resources;
+mod sbd;
 mod system;
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::fmt::{self, Display};
 use std::net::IpAddr;
 use std::path::{Path, PathBuf};
 use std::str::FromStr;
 use std::sync::Arc;
 use std::time::Duration;
 
-use fencelab_check::{CheckReport, ClusterWiring, NodeReport};
-use fencelab_cib::Element;
+use fencelab_check::{CheckReport, ClusterWiring, FindingKind, NodeReport};
 use fencelab_devices::DeviceSpec;
 use fencelab_fenced::device::parse_seconds;
 
 use self::addresses::{AddressBook, is_host_name};
 use self::cib::DrillCib;
+pub(crate) use self::cib::{entries, is_plain};
 use self::corosync::{CorosyncSetup, Member};
 use self::devices::DeviceSetup;
+use self::sbd::SbdPlan;
 use self::system::NodeSystem;
 use crate::DrillError;
+use crate::difference::Difference;
 use crate::harness::{ClusterBlueprint, MachinePlan};
+use crate::inside::SBD_LIBRARY;
+use crate::scheduler::{Forecast, GivenCib};
 use crate::service::Service;
 
 const NODES: std::ops::RangeInclusive<usize> = 2..=5;
+const SBD_AGENTS: [&str; 2] = ["fence_sbd", "fence_watchdog"];
 /// The default of `dc-deadtime`, which Pacemaker also takes for a value that it cannot read.
 const DEADTIME_SECONDS: f64 = 20.0;
 
@@ -65,9 +74,18 @@ pub struct ModelChoice {
 /// The node that a plug really powers. It is written as `DEVICE[:PLUG]=NODE`.
 #[derive(Clone, Debug, Eq, PartialEq)]
 pub struct Cable {
-    device: String,
+    pub(crate) device: String,
     plug: Option<String>,
-    node: String,
+    pub(crate) node: String,
+}
+
+impl Display for Cable {
+    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match &self.plug {
+            Some(plug) => write!(out, "{}:{plug}={}", self.device, self.node),
+            None => write!(out, "{}={}", self.device, self.node),
+        }
+    }
 }
 
 impl FromStr for Cable {
@@ -83,11 +101,21 @@ impl FromStr for Cable {
 }
 
 /// A cluster that is ready to be drilled.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub struct DrillSetup {
     pub(crate) blueprint: ClusterBlueprint,
     /// The services that should run.
     pub(crate) services: Vec<Service>,
+    /// The services for which only the scheduler answers.
+    pub(crate) simulated: Vec<Service>,
+    /// The user's CIB, for the scheduler.
+    pub(crate) given: GivenCib,
+    /// What the scheduler has answered. It is empty until the drill has asked.
+    pub(crate) forecast: Forecast,
+    /// The watchdog timeout in seconds, if sbd has disks.
+    pub(crate) disk_watchdog_seconds: Option<u32>,
+    /// The cables that only the real devices know.
+    pub(crate) guessed_cables: Vec<Cable>,
     /// What `check` says of the configuration.
     pub(crate) check: CheckReport,
     /// What distinguishes each node from the others, apart from its name.
@@ -98,10 +126,12 @@ pub struct DrillSetup {
     pub(crate) files: [(&'static str, String); 2],
     /// The names of the agents.
     pub(crate) agents: BTreeSet<String>,
-    /// Sentences about what is not as in the real cluster.
+    /// The ids of the devices that fence through sbd.
+    pub(crate) sbd_devices: Vec<String>,
+    /// Sentences about what is harmless, and not as in the real cluster.
     pub(crate) remarks: Vec<String>,
-    /// Sentences about what the input lacks. With any, the cluster cannot pass.
-    pub(crate) gaps: Vec<String>,
+    /// What prevents a pass.
+    pub(crate) differences: Vec<Difference>,
 }
 
 impl DrillSetup {
@@ -118,70 +148,73 @@ impl DrillSetup {
         check_names(&wiring, options)?;
         move_cables(&mut wiring, &options.cables)?;
 
-        if check.pacemaker.as_ref().is_some_and(|pacemaker| pacemaker.version.starts_with('3')) {
-            cib::use_old_property_names(&mut wiring.cib);
-        }
-
+        let given = cib::given_cib(&wiring);
         let mut book = AddressBook::default();
-        let listed = cib::entries(&wiring.cib, "nodes");
+        let listed = entries(&given, "nodes");
         let find_node = |name: &String| listed.iter().find(|node| node.get("uname") == name);
         let nodes = Vec::from_iter(wiring.members.iter().filter_map(find_node));
         let corosync = CorosyncSetup::new(wiring.corosync.as_deref(), &nodes, &mut book)?;
         check.cluster = check.cluster.or(corosync.cluster_name.clone());
-        let taken = Vec::from_iter(
-            corosync.members.iter().flat_map(|member| &member.links).map(|(_, address)| *address),
-        );
-        let devices = DeviceSetup::new(&wiring.devices, options, &taken, &mut book)?;
+
+        let links = corosync.members.iter().flat_map(|member| &member.links);
+        let taken = Vec::from_iter(links.map(|(_, address)| *address));
+        let mut devices = DeviceSetup::new(&wiring.devices, options, &taken, &mut book)?;
+        let sbd = plan_sbd(&wiring, &mut devices);
 
         let system = NodeSystem { root: options.system.clone() };
-        let agents = BTreeSet::from_iter(wiring.devices.iter().map(|device| device.agent.clone()));
-        let quorum_device: &[_] = if corosync.arbiter.is_some() { &system::QUORUM_DEVICE } else { &[] };
-        system.require(
-            &[&system::CLUSTER, quorum_device].concat(),
-            &Vec::from_iter(agents.iter().map(String::as_str)),
-        )?;
+        let booted_devices = wiring.devices.iter().filter(|device| devices.options.contains_key(&device.id));
+        let agents = BTreeSet::from_iter(booted_devices.map(|device| device.agent.clone()));
+        require_programs(&system, &corosync, sbd.is_some(), &agents)?;
 
-        let schema = system.schema(wiring.cib.get("validate-with"));
-        let cib = DrillCib::new(&wiring.cib, &corosync.members, &devices.options, &schema);
-        let mut remarks = [cib.remarks, corosync.remarks.clone(), devices.remarks().collect()].concat();
-        let mut gaps = [wiring.gaps.clone(), cib.gaps].concat();
-        note_unread_constraints(&wiring.cib, &cib.services, &mut remarks, &mut gaps);
+        let named_schema = wiring.cib.get("validate-with");
+        let cib = DrillCib::new(&given, &corosync.members, &devices.options, &system.schema(named_schema));
+        let differences = [
+            input_differences(&wiring, &check),
+            sbd.iter().flat_map(|sbd| sbd.differences.clone()).collect(),
+            devices.differences.clone(),
+            cib.differences,
+            comparison::of_cib(&given, &cib.root),
+            Vec::from_iter(corosync.difference.clone()),
+        ];
 
         let mut nodes = Vec::new();
         for member in &corosync.members {
             nodes.push(MachinePlan {
                 name: member.name.clone(),
                 addresses: node_addresses(member, &devices, &mut book),
-                script: files::node_script(&member.name, corosync.arbiter.is_some()),
+                script: files::node_script(&member.name, corosync.arbiter.is_some(), sbd.as_ref()),
                 replacements: replacements(&member.name, &agents, options, &system),
                 power: devices.supplies.get(&member.name).cloned().unwrap_or_default(),
+                has_sbd: sbd.is_some(),
             });
         }
-        let node_kinds = corosync
-            .members
-            .iter()
-            .zip(&nodes)
-            .map(|(member, node)| node_kind(member, node, &check, options));
+        let members = corosync.members.iter().zip(&nodes);
+        let node_kinds = members.map(|(member, node)| node_kind(member, node, &check, options)).collect();
+        let deadtime = wiring.properties.get("dc-deadtime").and_then(|text| parse_seconds(text));
 
         Ok(Self {
-            node_kinds: node_kinds.collect(),
+            node_kinds,
+            remarks: [cib.remarks, corosync.remarks.clone(), devices.remarks().collect()].concat(),
+            differences: differences.concat(),
             blueprint: ClusterBlueprint {
                 system: options.system.clone(),
                 nodes,
                 arbiter: corosync.arbiter.map(files::arbiter),
                 devices: devices.plans,
-                files: files::for_all_nodes(&cib.root, &corosync.text, &book),
+                files: files::for_all_nodes(&cib.root, &corosync.text, &book, sbd.as_ref()),
                 boot_time: options.boot_time,
             },
-            deadtime_seconds: property(&wiring.cib, "dc-deadtime")
-                .and_then(|text| parse_seconds(&text))
-                .map_or(DEADTIME_SECONDS, f64::from),
+            deadtime_seconds: deadtime.map_or(DEADTIME_SECONDS, f64::from),
             files: [("cib.xml", format!("{:#}", cib.root)), ("corosync.conf", corosync.text)],
             services: cib.services,
+            simulated: cib.simulated,
+            given: GivenCib::new(given, &wiring.cib, system.has_schema(named_schema)),
+            forecast: Forecast::default(),
+            disk_watchdog_seconds: sbd.filter(SbdPlan::has_disks).map(|sbd| sbd.watchdog_seconds()),
+            guessed_cables: guessed_cables(&wiring),
+            sbd_devices: wiring.devices.iter().filter(|it| it.is_of_sbd).map(|it| it.id.clone()).collect(),
             check,
             agents,
-            remarks,
-            gaps,
         })
     }
 
@@ -210,11 +243,8 @@ impl DrillSetup {
 
 fn check_support(wiring: &ClusterWiring) -> Result<(), DrillError> {
     let refuse = |reason: String| Err(DrillError::Unsupported(reason));
-    if wiring.uses_sbd || wiring.devices.iter().any(|device| device.agent.ends_with("sbd")) {
-        return refuse(
-            "it uses SBD, and the nodes of a drill have no watchdog; `fencelab check` reads its settings"
-                .to_owned(),
-        );
+    if wiring.sbd.is_some() && SBD_LIBRARY.is_empty() {
+        return refuse("it uses SBD, which is drilled only with glibc on x86-64 and AArch64".to_owned());
     }
     if !NODES.contains(&wiring.members.len()) {
         let (count, least, most) = (wiring.members.len(), NODES.start(), NODES.end());
@@ -276,27 +306,55 @@ fn move_cables(wiring: &mut ClusterWiring, cables: &[Cable]) -> Result<(), Drill
         let outlets = wiring.devices.iter_mut().flat_map(|device| &mut device.outlets);
         for outlet in outlets.filter(|outlet| outlet.unit == unit && outlet.plug == cable.plug) {
             outlet.node = Some(cable.node.clone());
+            outlet.is_guessed = false;
         }
     }
     Ok(())
 }
 
-/// Says that the readers of texts skip the constraints between services. With priorities, those decide who wins a split.
-fn note_unread_constraints(
-    cib: &Element,
-    services: &[Service],
-    remarks: &mut Vec<String>,
-    gaps: &mut Vec<String>,
-) {
-    if cib.attribute("epoch").is_some() || services.len() < 2 {
-        return;
+fn guessed_cables(wiring: &ClusterWiring) -> Vec<Cable> {
+    let mut cables = Vec::new();
+    for device in &wiring.devices {
+        for outlet in device.outlets.iter().filter(|outlet| outlet.is_guessed) {
+            let to_cable = |node| Cable { device: device.id.clone(), plug: outlet.plug.clone(), node };
+            cables.extend(outlet.node.clone().map(to_cable));
+        }
     }
+    cables
+}
 
-    let has_priorities =
-        property(cib, "priority-fencing-delay").is_some_and(|delay| parse_seconds(&delay) != Some(0));
-    let notes = if has_priorities { gaps } else { remarks };
-    notes
-        .push("Orders and colocations are read only from a CIB, which `cibadmin --query` prints.".to_owned());
+/// Plans sbd, and adds the options of the devices that use it.
+fn plan_sbd(wiring: &ClusterWiring, devices: &mut DeviceSetup) -> Option<SbdPlan> {
+    let mut plan = SbdPlan::new(wiring.sbd.as_ref()?, &wiring.devices);
+    for device in wiring.devices.iter().filter(|device| device.is_of_sbd && device.options.is_some()) {
+        devices.options.insert(device.id.clone(), plan.device_options(device));
+    }
+    Some(plan)
+}
+
+fn require_programs(
+    system: &NodeSystem,
+    corosync: &CorosyncSetup,
+    has_sbd: bool,
+    agents: &BTreeSet<String>,
+) -> Result<(), DrillError> {
+    let mut files = system::CLUSTER.to_vec();
+    files.extend(corosync.arbiter.iter().flat_map(|_| system::QUORUM_DEVICE));
+    files.extend(has_sbd.then_some(system::SBD));
+    system.require(&files, &Vec::from_iter(agents.iter().map(String::as_str)))
+}
+
+/// Returns what the input lacks, and what was not understood in it.
+fn input_differences(wiring: &ClusterWiring, check: &CheckReport) -> Vec<Difference> {
+    let unread = check.findings.iter().filter(|finding| finding.kind == FindingKind::NotEvaluated);
+    let mut sentences = Vec::from_iter(unread.map(|finding| finding.reason.clone()));
+    if wiring.skips_placement {
+        sentences.push("A statement that decides where services run was not applied.".to_owned());
+    }
+    sentences.extend(
+        wiring.unknown_properties.iter().map(|name| format!("The rule for {name} cannot be evaluated.")),
+    );
+    sentences.into_iter().map(Difference::in_input).collect()
 }
 
 /// Returns the addresses of a node's links, and one more if a device has another version of IP.
@@ -321,7 +379,11 @@ fn replacements(
 ) -> Vec<(PathBuf, PathBuf)> {
     let mut replacements = Vec::new();
     if let Some(program) = &options.agents {
-        replacements.extend(agents.iter().map(|agent| (program.clone(), Path::new("/usr/sbin").join(agent))));
+        // We have no agents for SBD, and no plugins.
+        let ours = agents
+            .iter()
+            .filter(|agent| agent.starts_with("fence_") && !SBD_AGENTS.contains(&agent.as_str()));
+        replacements.extend(ours.map(|agent| (program.clone(), Path::new("/usr/sbin").join(agent))));
     }
     if let Some((program, _)) =
         options.fencer.as_ref().filter(|(_, nodes)| nodes.iter().any(|name| name == node))
@@ -347,7 +409,5 @@ fn node_kind(member: &Member, plan: &MachinePlan, check: &CheckReport, options: 
     format!("{:?}", (routes, times, findings, supplies, is_recabled, &member.votes, &plan.replacements))
 }
 
-fn property(cib: &Element, name: &str) -> Option<String> {
-    let sets = Element::new("crm_config").with_children(cib::entries(cib, "crm_config"));
-    resources::value(&sets, "cluster_property_set", name).map(str::to_owned)
-}
+#[cfg(test)]
+mod tests;

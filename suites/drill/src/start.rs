@@ -2,6 +2,7 @@
 
 use std::path::Path;
 
+use fencelab_base::shell::shell_quote;
 use fencelab_cib::Element;
 
 use crate::harness::Cluster;
@@ -18,6 +19,7 @@ const IDLE_POLLS: usize = 4;
 /// for a new constraint. This one matches no resource.
 const READ_DEVICES_AGAIN: &str = "cibadmin --modify --allow-create --scope constraints --xml-text \
     '<rsc_location id=\"drill-start\" rsc-pattern=\"^$\" node=\"none\" score=\"0\"/>'";
+const ATTRIBUTES_SCRIPT: &str = "/run/drill/attributes";
 
 /// Returns when all nodes are online, all devices have started, all services run, and the cluster is idle.
 pub(crate) fn wait_for_health(cluster: &mut Cluster<'_>, setup: &DrillSetup) -> Result<(), DrillError> {
@@ -37,6 +39,7 @@ pub(crate) fn wait_for_health(cluster: &mut Cluster<'_>, setup: &DrillSetup) -> 
         idle_polls += 1;
         if idle_polls == 1 {
             cluster.run(0, READ_DEVICES_AGAIN)?;
+            set_attributes(cluster, setup)?;
             continue;
         }
         let state = ClusterState::after(cluster.timeline());
@@ -55,14 +58,37 @@ pub(crate) fn wait_for_health(cluster: &mut Cluster<'_>, setup: &DrillSetup) -> 
     )))
 }
 
+/// Gives the nodes the fail counts and other attributes of the user's status, and their promotion scores.
+fn set_attributes(cluster: &mut Cluster<'_>, setup: &DrillSetup) -> Result<(), DrillError> {
+    let mut script = String::from("set -e\n");
+    for node in setup.node_names() {
+        for (name, value) in setup.forecast.attributes.get(node).into_iter().flatten() {
+            let [name, value] = [name, value].map(|word| shell_quote(word));
+            script += &format!("attrd_updater --node={node} --name={name} --update={value}\n");
+        }
+    }
+
+    cluster.write(0, ATTRIBUTES_SCRIPT, script)?;
+    let output = cluster.run(0, &format!("sh {ATTRIBUTES_SCRIPT}"))?;
+    if !output.is_success {
+        return Err(DrillError::Unhealthy(format!(
+            "its node attributes cannot be set ({})",
+            output.text.trim()
+        )));
+    }
+    Ok(())
+}
+
 fn services_missing(missing: &[&str], cluster: &Cluster<'_>, setup: &DrillSetup) -> DrillError {
-    let evidence =
-        setup.node_names().map(|node| first_error(cluster.logs(), node)).find(|text| !text.is_empty());
-    let hint = "; look for a maintenance mode, a constraint with a stopped resource, or a rule on a node attribute that only the real agent sets";
+    let evidence = match &setup.forecast.never_started {
+        // The answer names the cause that the scheduler has found.
+        Some(stranding) if !stranding.obstacles.is_empty() => None,
+        _ => setup.node_names().map(|node| first_error(cluster.logs(), node)).find(|text| !text.is_empty()),
+    };
     DrillError::Unhealthy(format!(
         "Pacemaker does not start {}{}",
         name_some(missing),
-        evidence.as_deref().unwrap_or(hint)
+        evidence.unwrap_or_default()
     ))
 }
 
@@ -76,8 +102,8 @@ fn check_accidents(cluster: &Cluster<'_>) -> Result<(), DrillError> {
         return Ok(());
     };
     Err(DrillError::Unhealthy(match change {
-        NodeChange::PowerOff => format!("{node} was fenced"),
-        _ => format!("corosync or Pacemaker has ended on {node}{}", first_error(cluster.logs(), node)),
+        NodeChange::PowerOff => format!("{node} was fenced or reset"),
+        _ => format!("corosync, sbd or Pacemaker has ended on {node}{}", first_error(cluster.logs(), node)),
     }))
 }
 

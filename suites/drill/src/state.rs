@@ -57,6 +57,11 @@ impl<'a> ClusterState<'a> {
         self.running.get(service.id.as_str()).is_some_and(|nodes| nodes.contains(node))
     }
 
+    /// Returns the service whose stop fails on a node. One that does not lead to a fencing comes first.
+    pub(crate) fn service_to_fail<'s>(&self, node: &str, services: &'s [Service]) -> Option<&'s Service> {
+        services.iter().filter(|service| self.runs(node, service)).min_by_key(|it| it.stop_on_fail.is_none())
+    }
+
     /// Returns whether a service is active on more nodes than it may be.
     pub(crate) fn runs_too_often(&self, service: &Service) -> bool {
         service.promoted_max.or(service.running_max).is_some_and(|limit| self.places(service).len() > limit)

@@ -24,7 +24,7 @@ pub enum NodeChange {
     PowerOn,
     /// It has booted, and starts corosync.
     Booted,
-    /// It loses its power, or is reset.
+    /// It loses its power, or is reset. The subject is `watchdog` or `sbd` if no device has done that.
     PowerOff,
     /// A device has accepted the command to switch it off.
     OffOrdered,
@@ -32,6 +32,8 @@ pub enum NodeChange {
     Hangs,
     /// Its services can no longer be stopped.
     StopFails,
+    /// It can no longer read the disks of SBD.
+    DisksLost,
     /// It is cut off from the other nodes.
     Isolated,
     /// It reaches the other nodes again.

@@ -14,27 +14,29 @@ use crate::tools;
 /// The linters that Debian has.
 pub(crate) const PACKAGES: &[AptPackage] = &[("git", "git"), ("shellcheck", "shellcheck")];
 
-/// A build script compiles this library, so it is in no target of cargo.
-const HOME_LIBRARY: [&str; 2] = ["suites/exec/preload/home.rs", "--edition=2024"];
+/// Build scripts compile these libraries, so they are in no target of cargo.
+const PRELOADED: [&str; 2] = ["suites/exec/preload/home.rs", "suites/drill/preload/sbd.rs"];
+const EDITION: &str = "--edition=2024";
 
 pub(crate) fn format(name: &str) -> anyhow::Result<()> {
     run(name, cargo().args(["fmt", "--all", "--check"]))?;
-    run(name, Command::new("rustfmt").current_dir(workspace_root()).arg("--check").args(HOME_LIBRARY))
+    run(
+        name,
+        Command::new("rustfmt").current_dir(workspace_root()).args(["--check", EDITION]).args(PRELOADED),
+    )
 }
 
 /// Lints the code without features, in the build that `cargo test` uses. The step `build` lints the rest.
 pub(crate) fn clippy(name: &str) -> anyhow::Result<()> {
     run(name, linting(cargo()).args(["test", "--locked", "--no-run", "--quiet"]))?;
 
-    let mut clippy = Command::new("clippy-driver");
-    clippy.current_dir(workspace_root()).args(HOME_LIBRARY);
-    clippy.args([
-        "--crate-type=lib",
-        "--emit=metadata",
-        "-Dwarnings",
-        "-Dclippy::undocumented_unsafe_blocks",
-    ]);
-    run(name, clippy.arg("--out-dir").arg(tools::own_root()))
+    for library in PRELOADED {
+        let mut clippy = Command::new("clippy-driver");
+        clippy.current_dir(workspace_root()).args([library, EDITION, "--crate-type=lib", "--emit=metadata"]);
+        clippy.args(["-Dwarnings", "-Dclippy::undocumented_unsafe_blocks"]);
+        run(name, clippy.arg("--out-dir").arg(tools::own_root()))?;
+    }
+    Ok(())
 }
 
 /// Checks that `cargo run` and `cargo test` use the same libraries. Small changes of a profile or of a

@@ -81,6 +81,7 @@ pub(crate) const CLUSTER: &[AptPackage] = &[
     ("python3", "python3"),
     ("qb-blackbox", "libqb-tools"),
     ("qemu-system-x86_64", "qemu-system-x86"),
+    ("sbd", "sbd"),
     ("slapd", "slapd"),
     ("smbclient", "smbclient"),
     ("smbd", "samba"),

@@ -142,15 +142,18 @@ pub(crate) fn logs_campaign() -> anyhow::Result<()> {
     run("logs: causes", test.env("FENCELAB_LOGS", folder.join("logs")))
 }
 
-/// Compares `fencelab check` with drills. The files and logs of each setup stay until the next run.
+/// Compares `fencelab check` with drills, and drills planted mistakes. The files and logs of each setup stay until the next run.
 pub(crate) fn drill_campaign() -> anyhow::Result<()> {
     tools::build_for_tests(&[])?;
     let folder = tools::own_root().join("drills");
     if folder.exists() {
         std::fs::remove_dir_all(&folder)?;
     }
-    let mut oracle = Command::new(workspace_root().join("suites/drill/scripts/oracle.py"));
-    run("drill", oracle.arg(programs().join("fencelab")).arg(folder))
+    for name in ["oracle", "mistakes"] {
+        let mut script = Command::new(workspace_root().join(format!("suites/drill/scripts/{name}.py")));
+        run(&format!("drill: {name}"), script.arg(programs().join("fencelab")).arg(folder.join(name)))?;
+    }
+    Ok(())
 }
 
 /// Applies the commands that `fencelab check` prints.

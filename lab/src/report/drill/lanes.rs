@@ -54,6 +54,7 @@ fn power_row(run: &RunReport, node: &str) -> Row {
         NodeChange::Isolated => Some(Some(("odd", "on, cut off"))),
         NodeChange::Hangs => Some(Some(("odd", "hangs"))),
         NodeChange::StopFails => Some(Some(("odd", "cannot stop"))),
+        NodeChange::DisksLost => Some(Some(("odd", "on, without disks"))),
         NodeChange::PowerOff => Some(Some(("bad", "off"))),
         NodeChange::PowerOn => Some(Some(("plain", "boots"))),
         _ => None,

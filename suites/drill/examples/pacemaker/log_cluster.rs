@@ -122,6 +122,7 @@ fn machine(number: u8, system: &Path, third: ThirdNode) -> MachinePlan {
             managers: Vec::new(),
             feeds: [PDU, PDU + 1].map(|device| vec![DevicePlug { device, plug: node }]).into(),
         },
+        has_sbd: false,
     }
 }
 

@@ -37,6 +37,8 @@ pub struct MachinePlan {
     pub replacements: Vec<(PathBuf, PathBuf)>,
     /// Where its power comes from. Without any supply, it always runs.
     pub power: PowerSupplies,
+    /// Whether it has a watchdog, and shares disks with the others that do.
+    pub has_sbd: bool,
 }
 
 /// One emulated device.

@@ -18,6 +18,7 @@ use super::hub::{self, Hub};
 use super::journal::Journal;
 use super::node::NodeProcess;
 use super::power::NodePower;
+use super::watchdog::{SelfFencing, Watchdog};
 use super::{ClusterBlueprint, MachinePlan};
 use crate::inside::{self, CommandOutput, NodeLayout, NodeRequest};
 use crate::{DrillError, NodeChange, TimelineEntry};
@@ -26,7 +27,9 @@ use crate::{DrillError, NodeChange, TimelineEntry};
 const TICK: Duration = Duration::from_millis(40);
 /// How long a command on a node may take, in seconds.
 const COMMAND_TIMEOUT: f64 = 150.0;
-const JOURNAL_FILE: &str = ".journal";
+/// The names of the journal and of the folder of sbd's disks, in the memory of the hub.
+const JOURNAL_FILE: &str = "journal";
+const DISK_FOLDER: &str = "shared-disks";
 /// The folder in which our own programs keep their flight recorders.
 const FLIGHT_RECORDERS: &str = "/dev/shm/fencelab-0";
 
@@ -34,6 +37,8 @@ const FLIGHT_RECORDERS: &str = "/dev/shm/fencelab-0";
 struct Node {
     power: NodePower,
     state: NodeState,
+    /// The watchdog of its present boot.
+    watchdog: Option<Watchdog>,
 }
 
 enum NodeState {
@@ -82,11 +87,13 @@ impl<'a> Cluster<'a> {
         let to_node = |plan: &MachinePlan| Node {
             power: NodePower::connect(&plan.power, &devices),
             state: NodeState::Off,
+            watchdog: None,
         };
+        fs::create_dir(hub.outer_path(DISK_FOLDER))?;
         let mut cluster = Self {
             blueprint,
             stop,
-            journal: Journal::create(&logs.join(JOURNAL_FILE))?,
+            journal: Journal::create(&hub.outer_path(JOURNAL_FILE))?,
             logs,
             nodes: blueprint.nodes.iter().map(to_node).collect(),
             isolated: BTreeSet::new(),
@@ -176,6 +183,14 @@ impl<'a> Cluster<'a> {
         Ok(output.unwrap_or_default())
     }
 
+    /// Writes a file on a node. It may be larger than a script can be.
+    pub(crate) fn write(&mut self, node: usize, path: &str, text: String) -> io::Result<()> {
+        match &mut self.nodes[node].state {
+            NodeState::Running { process, .. } => process.request(&NodeRequest::Write(path.into(), text)),
+            _ => Err(io::Error::other("the node does not run")),
+        }
+    }
+
     /// Returns the words that make another program run a command on a node, or `None` if the node does not run.
     pub fn command_prefix(&self, node: usize) -> Option<Vec<String>> {
         let NodeState::Running { process, .. } = &self.nodes[node].state else { return None };
@@ -228,6 +243,17 @@ impl<'a> Cluster<'a> {
         self.dead_devices.insert(device);
     }
 
+    /// Makes each read of sbd's disks fail, on all nodes.
+    pub(crate) fn lose_disks(&mut self) -> io::Result<()> {
+        for disk in fs::read_dir(self.hub.outer_path(DISK_FOLDER))? {
+            let disk = disk?;
+            if disk.file_type()?.is_file() {
+                fs::File::create(disk.path())?;
+            }
+        }
+        (0..self.nodes.len()).try_for_each(|node| self.record(node, NodeChange::DisksLost))
+    }
+
     /// Replaces the faults of a device.
     pub fn set_faults(&self, device: usize, faults: Vec<Fault>) {
         self.devices[device].with(|device, _| device.set_faults(faults));
@@ -267,7 +293,13 @@ impl<'a> Cluster<'a> {
     }
 
     fn follow_power(&mut self, number: usize) -> Result<(), DrillError> {
+        let now = self.now();
         let node = &mut self.nodes[number];
+        let self_fencing = node.watchdog.as_mut().map(|watchdog| watchdog.poll(now)).transpose()?.flatten();
+        if self_fencing == Some(SelfFencing::Off) {
+            node.power.shut_down();
+        }
+
         let is_hung = matches!(node.state, NodeState::Running { is_hung: true, .. });
         let news = node.power.take_commands(&self.devices, is_hung);
         let is_on = node.power.is_on();
@@ -276,8 +308,8 @@ impl<'a> Cluster<'a> {
             self.journal.record(&self.blueprint.nodes[number].name, NodeChange::OffOrdered, &name)?;
         }
 
-        if !is_on || news.is_reset {
-            self.switch_off(number)?;
+        if !is_on || news.is_reset || self_fencing.is_some() {
+            self.switch_off(number, self_fencing.map_or("", SelfFencing::subject))?;
         }
         self.nodes[number].power.show(&self.devices);
 
@@ -292,13 +324,15 @@ impl<'a> Cluster<'a> {
         }
     }
 
-    fn switch_off(&mut self, node: usize) -> io::Result<()> {
+    /// `cause` is empty if a device has done it.
+    fn switch_off(&mut self, node: usize, cause: &str) -> io::Result<()> {
+        self.nodes[node].watchdog = None;
         match std::mem::replace(&mut self.nodes[node].state, NodeState::Off) {
             NodeState::Off => Ok(()),
             NodeState::Booting(_) => self.record(node, NodeChange::PowerOff),
             NodeState::Running { mut process, .. } => {
                 process.request(&NodeRequest::Freeze)?;
-                self.record(node, NodeChange::PowerOff)?;
+                self.journal.record(&self.blueprint.nodes[node].name, NodeChange::PowerOff, cause)?;
                 hub::disconnect(process.id())
             }
         }
@@ -323,6 +357,10 @@ impl<'a> Cluster<'a> {
 
     fn start_node(&mut self, node: usize) -> Result<(), DrillError> {
         self.record(node, NodeChange::Booted)?;
+        if self.blueprint.nodes[node].has_sbd {
+            let [device, reset] = watchdog_files(node).map(|name| self.hub.outer_path(&name));
+            self.nodes[node].watchdog = Some(Watchdog::create(&device, &reset)?);
+        }
         let process = self.start_machine(&self.blueprint.nodes[node], node, &self.unreachable_from(node))?;
         self.nodes[node].state = NodeState::Running { process, is_hung: false };
         Ok(())
@@ -348,7 +386,12 @@ impl<'a> Cluster<'a> {
         let logs = self.logs.join(&plan.name);
         fs::create_dir_all(&logs)?;
         let mut shared =
-            vec![(logs.clone(), "/var/log".into()), (self.logs.join(JOURNAL_FILE), inside::JOURNAL.into())];
+            vec![(logs.clone(), "/var/log".into()), (Hub::inner_path(JOURNAL_FILE), inside::JOURNAL.into())];
+        if plan.has_sbd {
+            let [device, reset] = watchdog_files(number);
+            let files = [(DISK_FOLDER, inside::DISKS), (&device, inside::WATCHDOG), (&reset, inside::RESET)];
+            shared.extend(files.map(|(name, path)| (Hub::inner_path(name), path.into())));
+        }
         if !plan.replacements.is_empty() {
             let recorders = logs.join("flight-recorders");
             fs::DirBuilder::new().recursive(true).mode(0o700).create(&recorders)?;
@@ -362,6 +405,7 @@ impl<'a> Cluster<'a> {
             shared,
             replacements: plan.replacements.clone(),
             files: self.blueprint.files.clone(),
+            has_sbd: plan.has_sbd,
         })
     }
 }
@@ -374,8 +418,11 @@ impl Drop for Cluster<'_> {
                 let _ = process.request(&NodeRequest::Freeze);
             }
         }
-        let _ = fs::remove_file(self.logs.join(JOURNAL_FILE));
     }
+}
+
+fn watchdog_files(node: usize) -> [String; 2] {
+    ["watchdog", "reset"].map(|name| format!("{name}-{node}"))
 }
 
 fn serve_devices(

@@ -5,6 +5,7 @@ use std::io::{self, BufRead, BufReader, Write};
 use std::net::IpAddr;
 use std::os::fd::OwnedFd;
 use std::os::unix::net::UnixStream;
+use std::path::{Path, PathBuf};
 use std::process::{Child, Stdio};
 
 use fencelab_exec::programs::find_program;
@@ -46,6 +47,16 @@ impl Hub {
 
     pub(super) fn id(&self) -> u32 {
         self.process.id()
+    }
+
+    /// Returns the path under which the drill reaches a file in the hub's memory.
+    pub(super) fn outer_path(&self, name: &str) -> PathBuf {
+        PathBuf::from(format!("/proc/{}/root{}/{name}", self.id(), inside::HUB_MEMORY))
+    }
+
+    /// Returns the path of that file for the init of a machine.
+    pub(super) fn inner_path(name: &str) -> PathBuf {
+        Path::new(inside::HUB_MEMORY).join(name)
     }
 
     /// Connects the network of a process to the switch. A machine keeps its `number` through all boots, so that the

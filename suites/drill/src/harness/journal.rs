@@ -1,6 +1,7 @@
 //! Collects the timeline of a cluster.
 //!
-//! The witnesses of all nodes append to one file, so the order of their lines is exact however late they are read.
+//! The dummy services of all nodes append to one file, so the order of their lines is exact however late they are read.
+//! That file is in memory, because each verdict rests on it and the disk of the logs may be full.
 
 use std::fs::File;
 use std::io::{self, Read};

@@ -76,6 +76,11 @@ impl NodePower {
         }
     }
 
+    /// Lets the node switch itself off.
+    pub(super) fn shut_down(&mut self) {
+        self.is_switched_on = false;
+    }
+
     /// Returns the devices that are without power themselves.
     pub(super) fn unpowered_devices(&self) -> impl Iterator<Item = usize> {
         self.supplies.bmcs.iter().filter(|_| !self.is_fed()).map(|bmc| bmc.device)

@@ -1,23 +1,33 @@
 //! The first process of a node. When it ends, the kernel kills all others.
 
-use std::fs::File;
+use std::fs::{self, File};
 use std::io::{self, BufRead, Read, Write};
 use std::process::{Command, Stdio};
 use std::thread;
 use std::time::Duration;
 
-use fencelab_exec::namespaces::{OWN_PROCESS, become_root_of_new_namespace, step};
+use fencelab_exec::namespaces::{OWN_PROCESS, step};
 use nix::errno::Errno;
 use nix::sys::resource::{Resource, getrlimit, setrlimit};
 use nix::sys::signal::{Signal, kill};
 use nix::sys::wait::wait;
 use nix::unistd::{Pid, fchdir, setsid};
 
-use super::{CommandOutput, NodeLayout, NodeReply, NodeRequest, root};
+use super::{CommandOutput, NodeLayout, NodeReply, NodeRequest, enter_user_namespace, root, sbd};
 
 const CONSOLE: &str = "/var/log/console.log";
 /// Pacemaker closes each possible descriptor before it starts a program, so a high limit would be slow.
 const OPEN_FILES: u64 = 1024;
+const SETPRIV: &str = "/usr/bin/setpriv";
+
+/// How the programs of a node lose their rights over its file system and its network.
+#[derive(Clone, Copy)]
+enum Confinement {
+    /// They are in a user namespace that owns neither.
+    UserNamespace,
+    /// They have no capabilities.
+    NoCapabilities,
+}
 
 pub(super) fn run() -> io::Result<()> {
     // Any other process would send its signals to all processes of its user.
@@ -25,16 +35,20 @@ pub(super) fn run() -> io::Result<()> {
         return Err(io::Error::other("this job is only for the first process of a node"));
     }
 
+    let mut confinement = Confinement::NoCapabilities;
     for line in io::stdin().lock().lines() {
         let result = match serde_json::from_str(&line?)? {
-            NodeRequest::Prepare(layout) => prepare(&layout),
-            NodeRequest::Start(script) => start(&script),
+            NodeRequest::Prepare(layout) => prepare(&layout).map(|chosen| confinement = chosen),
+            NodeRequest::Start(script) => start(&script, confinement),
+            NodeRequest::Write(path, text) => fs::write(path, text),
             NodeRequest::Freeze => {
                 signal_all(Signal::SIGSTOP);
                 Ok(())
             }
             NodeRequest::Run(script) => {
-                thread::spawn(move || reply(&NodeReply::Output(run_script(&script).unwrap_or_default())));
+                thread::spawn(move || {
+                    reply(&NodeReply::Output(run_script(&script, confinement).unwrap_or_default()))
+                });
                 continue;
             }
         };
@@ -54,7 +68,7 @@ fn reply(reply: &NodeReply) -> io::Result<()> {
 }
 
 /// Builds the file system, and gives up all rights over it and over the network.
-fn prepare(layout: &NodeLayout) -> io::Result<()> {
+fn prepare(layout: &NodeLayout) -> io::Result<Confinement> {
     step("leaving the terminal", setsid())?;
     step("setting the host name", hostname::set(&layout.name))?;
     for resource in [Resource::RLIMIT_RTPRIO, Resource::RLIMIT_NICE, Resource::RLIMIT_CORE] {
@@ -67,11 +81,18 @@ fn prepare(layout: &NodeLayout) -> io::Result<()> {
     let old_process = File::open(OWN_PROCESS)?;
     root::enter(layout)?;
     fchdir(&old_process)?;
-    become_root_of_new_namespace(".")?;
+    let has_namespace = enter_user_namespace(".")?;
     std::env::set_current_dir("/")?;
 
     thread::spawn(reap_processes);
-    Ok(())
+    if layout.has_sbd {
+        sbd::prepare(&layout.name)?;
+    }
+    if has_namespace {
+        return Ok(Confinement::UserNamespace);
+    }
+    step(format_args!("without user namespaces, it needs {SETPRIV}"), fs::metadata(SETPRIV))?;
+    Ok(Confinement::NoCapabilities)
 }
 
 fn reap_processes() {
@@ -82,21 +103,28 @@ fn reap_processes() {
     }
 }
 
-fn shell() -> Command {
-    let mut shell = Command::new("/bin/sh");
+fn shell(confinement: Confinement) -> Command {
+    let mut shell = match confinement {
+        Confinement::UserNamespace => Command::new("/bin/sh"),
+        Confinement::NoCapabilities => {
+            let mut setpriv = Command::new(SETPRIV);
+            setpriv.args(["--bounding-set=-all", "--inh-caps=-all", "--no-new-privs", "/bin/sh"]);
+            setpriv
+        }
+    };
     shell.env_clear().env("PATH", "/usr/sbin:/usr/bin:/sbin:/bin").env("HOME", "/root").stdin(Stdio::null());
     shell
 }
 
-fn start(script: &str) -> io::Result<()> {
+fn start(script: &str, confinement: Confinement) -> io::Result<()> {
     let console = File::options().create(true).append(true).open(CONSOLE)?;
-    shell().args(["-c", script]).stdout(console.try_clone()?).stderr(console).spawn().map(drop)
+    shell(confinement).args(["-c", script]).stdout(console.try_clone()?).stderr(console).spawn().map(drop)
 }
 
 /// Runs a script. The thread that reaps takes its exit status, so a shell prints that at the end.
-fn run_script(script: &str) -> io::Result<CommandOutput> {
+fn run_script(script: &str, confinement: Confinement) -> io::Result<CommandOutput> {
     const WITH_STATUS: &str = r#"sh -c "$1" 2>&1; printf '\n%s' $?"#;
-    let mut command = shell();
+    let mut command = shell(confinement);
     command.args(["-c", WITH_STATUS, "sh", script]).stdout(Stdio::piped()).stderr(Stdio::null());
 
     let mut bytes = Vec::new();

@@ -38,6 +38,8 @@ const LINKS: [(&str, &str); 6] = [
 const EMPTY_FOLDERS: [&str; 8] = ["dev/pts", "dev/shm", "proc", "root", "run", "sys", "tmp", "var/tmp"];
 /// Pacemaker would slow down if it saw the load of all other nodes as its own.
 const IDLE_LOAD: &str = "0.00 0.00 0.00 1/1 1\n";
+/// fence_kdump fails on a node that has reserved no memory for a crash kernel.
+const COMMAND_LINE: &str = "crashkernel=256M\n";
 
 /// Builds the file system, and makes it the root of this process. The old one is gone afterwards.
 pub(super) fn enter(layout: &NodeLayout) -> io::Result<()> {
@@ -126,8 +128,12 @@ impl NewRoot {
             self.bind(Path::new("/dev/null"), "proc/sysrq-trigger")?;
         }
 
-        self.add_file(Path::new("run/drill/loadavg"), IDLE_LOAD)?;
-        self.bind(&self.path("run/drill/loadavg"), "proc/loadavg")
+        for (name, text) in [("loadavg", IDLE_LOAD), ("cmdline", COMMAND_LINE)] {
+            let own = Path::new("run/drill").join(name);
+            self.add_file(&own, text)?;
+            self.bind(&self.path(own), Path::new("proc").join(name))?;
+        }
+        Ok(())
     }
 
     /// Writes a file unless it exists. One that begins with `#!` becomes a program.

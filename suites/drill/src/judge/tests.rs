@@ -87,3 +87,9 @@ fn a_service_that_returns_only_with_the_failed_node_has_not_recovered() {
     let entries = "0 a hangs, 9 a power-off, 12 b fencing-succeeded a, 40 a booted, 45 a started db";
     assert_eq!(summary(&["a"], entries), "db stays down");
 }
+
+#[test]
+fn after_the_loss_of_the_disks_no_node_may_go_off() {
+    assert_eq!(summary(&[], "0 a disks-lost, 0 b disks-lost"), "all nodes and services keep running");
+    assert_eq!(summary(&[], "0 a disks-lost, 6 b power-off watchdog"), "b goes off after 6 s");
+}

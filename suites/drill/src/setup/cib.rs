@@ -2,10 +2,12 @@
 
 use std::collections::BTreeSet;
 
+use fencelab_check::ClusterWiring;
 use fencelab_cib::{Element, is_secret};
 
 use super::corosync::Member;
-use super::resources::{DeviceOptions, ResourceConverter};
+use super::resources::{DeviceOptions, ResourceConverter, pair_set};
+use crate::difference::Difference;
 use crate::service::Service;
 use crate::wording::join_with_and;
 
@@ -14,63 +16,68 @@ pub(super) const ALERT: &str = "/run/drill/alert";
 /// The service that a cluster without any gets.
 const ADDED_SERVICE: &str = "drill-service";
 /// The properties that Pacemaker sets by itself, and those of features that the drill leaves out.
-const DROPPED_PROPERTIES: [&str; 5] =
+pub(super) const DROPPED_PROPERTIES: [&str; 5] =
     ["cluster-infrastructure", "dc-version", "enable-acl", "have-watchdog", "last-lrm-refresh"];
 /// The attributes by which a constraint names a resource.
-const REFERENCES: [&str; 4] = ["rsc", "with-rsc", "first", "then"];
+pub(super) const REFERENCES: [&str; 4] = ["rsc", "with-rsc", "first", "then"];
 /// The elements that have no id.
-const WITHOUT_ID: [&str; 13] = [
-    "alerts",
-    "configuration",
-    "constraints",
-    "crm_config",
-    "fencing-topology",
-    "nodes",
-    "op_defaults",
-    "resources",
-    "rsc_defaults",
-    "select",
-    "select_fencing",
-    "select_nodes",
-    "tags",
-];
+const WITHOUT_ID: &str = "acls alerts configuration constraints crm_config docker fencing-topology network nodes \
+    op_defaults operations podman resources rkt rsc_defaults select select_attributes select_fencing select_nodes \
+    storage tags";
+/// The sections that concern fencing and services, in the order of the schema.
+const SECTIONS: [&str; 7] =
+    ["nodes", "resources", "constraints", "fencing-topology", "rsc_defaults", "op_defaults", "tags"];
 
 /// The CIB of the nodes.
 pub(super) struct DrillCib {
     pub(super) root: Element,
     pub(super) services: Vec<Service>,
+    /// The services that cannot be booted.
+    pub(super) simulated: Vec<Service>,
     pub(super) remarks: Vec<String>,
-    /// Sentences about what keeps the cluster from passing.
-    pub(super) gaps: Vec<String>,
+    /// What keeps the cluster from passing, although its configuration was kept.
+    pub(super) differences: Vec<Difference>,
+}
+
+/// Returns the user's CIB in one form for all kinds of input. It has the properties that take effect, an id on each
+/// element that needs one, and the status. It still has secrets.
+pub(super) fn given_cib(wiring: &ClusterWiring) -> Element {
+    let properties = wiring.properties.iter().map(|(name, value)| (name.as_str(), value.as_str()));
+    let properties = ("crm_config", vec![pair_set("cluster_property_set", properties)]);
+    let sections = [properties].into_iter().chain(SECTIONS.map(|name| (name, entries(&wiring.cib, name))));
+    let mut configuration = configuration(sections);
+
+    // Newer schemas have no element `master`.
+    configuration.visit(&mut |element| {
+        element.children.retain(|child| !child.is_comment());
+        if element.name == "master" {
+            "clone".clone_into(&mut element.name);
+            element.children.insert(0, pair_set("meta_attributes", [("promotable", "true")]));
+        }
+    });
+    add_ids(&mut configuration, "given");
+
+    let status = wiring.cib.named("status").flat_map(|status| status.children.iter().cloned());
+    Element::new("cib").with_children([configuration, Element::new("status").with_children(status)])
 }
 
 impl DrillCib {
-    pub(super) fn new(original: &Element, members: &[Member], devices: &DeviceOptions, schema: &str) -> Self {
-        let mut cleaned = original.clone();
+    pub(super) fn new(given: &Element, members: &[Member], devices: &DeviceOptions, schema: &str) -> Self {
+        let mut cleaned = given.clone();
         cleaned.visit(&mut remove_unwanted);
         let original = &cleaned;
 
-        let mut remarks = Vec::new();
         let mut converter = ResourceConverter::new(original, devices);
         let mut resources = converter.convert_all(&entries(original, "resources"));
+        let (mut remarks, differences) = describe_unjudged(&converter);
         if converter.services.is_empty() {
             let added = Element::new("primitive").with("id", ADDED_SERVICE).with("class", "ocf");
             resources.extend(converter.convert_all(&[added]));
             remarks.push(format!(
-                "The cluster has no service that can be drilled, so {ADDED_SERVICE} was added."
+                "The cluster has no service that can be booted, so {ADDED_SERVICE} was added."
             ));
         }
-        let ResourceConverter { services, mut ids, left_out, stopped, unmanaged, .. } = converter;
-        if !stopped.is_empty() {
-            remarks.push(format!("Disabled, and so not judged: {}.", join_with_and(stopped)));
-        }
-        let unmanaged = Some(join_with_and(unmanaged)).filter(|ids| !ids.is_empty());
-        let gaps = Vec::from_iter(
-            unmanaged.map(|ids| format!("Pacemaker would not recover what is unmanaged: {ids}.")),
-        );
-        if !left_out.is_empty() {
-            remarks.push(format!("Left out: {}.", join_with_and(left_out)));
-        }
+        let ResourceConverter { services, simulated, mut ids, .. } = converter;
 
         let tags =
             Vec::from_iter(entries(original, "tags").into_iter().filter_map(|tag| keep_known(tag, &ids)));
@@ -79,7 +86,7 @@ impl DrillCib {
             .into_iter()
             .partition(|constraint| constraint.name == "rsc_ticket");
         if !tickets.is_empty() {
-            remarks.push("All tickets count as granted.".to_owned());
+            remarks.push("A ticket counts as granted, unless the status shows its state.".to_owned());
         }
 
         let sections = [
@@ -96,26 +103,33 @@ impl DrillCib {
             ("tags", tags),
             ("alerts", vec![alert()]),
         ];
-        Self { root: document(sections, schema), services, remarks, gaps }
+        Self { root: document(sections, schema), services, simulated, remarks, differences }
     }
 }
 
-/// Gives the properties that Pacemaker 3.0.2 has renamed their old names, which all versions know.
-pub(super) fn use_old_property_names(cib: &mut Element) {
-    const RENAMED: [&str; 4] = ["enabled", "action", "timeout", "max-attempts"];
-    cib.visit(&mut |set| {
-        for pair in set.children.iter_mut().filter(|_| set.name == "cluster_property_set") {
-            match pair.get("name").strip_prefix("fencing-") {
-                Some("reaction") => pair.set("name", "fence-reaction"),
-                Some(rest) if RENAMED.contains(&rest) => pair.set("name", format!("stonith-{rest}")),
-                _ => {}
-            }
+/// Returns the remarks and the differences for the services that Pacemaker is not meant to keep running.
+fn describe_unjudged(converter: &ResourceConverter<'_>) -> (Vec<String>, Vec<Difference>) {
+    let (mut remarks, mut differences) = (Vec::new(), Vec::new());
+    if !converter.unmanaged.is_empty() {
+        let what = format!(
+            "Pacemaker would not recover what is unmanaged: {}.",
+            join_with_and(&converter.unmanaged)
+        );
+        differences.push(Difference::in_input(what));
+    }
+    if !converter.stopped.is_empty() {
+        let what = format!("Disabled, and so not judged: {}.", join_with_and(&converter.stopped));
+        if converter.services.is_empty() && converter.simulated.is_empty() {
+            differences.push(Difference::in_input(format!("No service is enabled. {what}")));
+        } else {
+            remarks.push(what);
         }
-    });
+    }
+    (remarks, differences)
 }
 
 /// Returns the children of all sections of this name.
-pub(super) fn entries(cib: &Element, section: &str) -> Vec<Element> {
+pub(crate) fn entries(cib: &Element, section: &str) -> Vec<Element> {
     let sections = cib.named("configuration").flat_map(|configuration| configuration.named(section));
     sections.flat_map(|section| &section.children).filter(|entry| !entry.is_comment()).cloned().collect()
 }
@@ -148,13 +162,17 @@ fn keep_known(mut element: Element, ids: &BTreeSet<String>) -> Option<Element> {
     (has_references(&element) || !had_references).then_some(element)
 }
 
-fn document(sections: [(&str, Vec<Element>); 9], schema: &str) -> Element {
+fn configuration<'a>(sections: impl IntoIterator<Item = (&'a str, Vec<Element>)>) -> Element {
     // The schema demands the first four sections, and refuses some others if they are empty.
     let sections =
         sections.into_iter().enumerate().filter(|(place, (_, entries))| *place < 4 || !entries.is_empty());
     let sections = sections.map(|(_, (name, entries))| Element::new(name).with_children(entries));
-    let mut configuration = Element::new("configuration").with_children(sections);
-    add_ids(&mut configuration);
+    Element::new("configuration").with_children(sections)
+}
+
+fn document(sections: [(&str, Vec<Element>); 9], schema: &str) -> Element {
+    let mut configuration = configuration(sections);
+    add_ids(&mut configuration, "drill");
 
     let root = Element::new("cib").with("validate-with", schema).with("admin_epoch", 0).with("epoch", 1);
     root.with("num_updates", 0).with_children([configuration, Element::new("status")])
@@ -165,26 +183,28 @@ fn remove_unwanted(element: &mut Element) {
     element.attributes.retain(|(name, _)| name != "description");
     element.children.retain(|child| {
         let name = child.get("name");
-        // Pacemaker's own options are words and numbers. Any other value may be a path, a URL or a login.
-        let is_plain =
-            !child.get("value").contains(['/', '@', '=']) && !["description", "comment"].contains(&name);
-        !child.is_comment()
-            && (child.name != "nvpair" || is_plain && !is_secret(name) && !DROPPED_PROPERTIES.contains(&name))
+        child.name != "nvpair" || is_plain(name, child.get("value")) && !DROPPED_PROPERTIES.contains(&name)
     });
 }
 
+/// Returns whether a pair may be one of Pacemaker's own, whose values are words and numbers. Any other value may be
+/// a path, a URL or a login.
+pub(crate) fn is_plain(name: &str, value: &str) -> bool {
+    !value.contains(['/', '@', '=']) && !["description", "comment"].contains(&name) && !is_secret(name)
+}
+
 /// Gives an id to each element that needs one and has none of its own. A CIB that was made from a text lacks most.
-fn add_ids(configuration: &mut Element) {
+fn add_ids(configuration: &mut Element, prefix: &str) {
     let mut seen = BTreeSet::new();
     configuration.visit(&mut |element| {
         let name = element.name.as_str();
         let refers =
             element.attribute("id-ref").is_some() || ["node", "obj_ref", "resource_ref"].contains(&name);
-        if refers || WITHOUT_ID.contains(&name) || name == "operations" {
+        if refers || WITHOUT_ID.split_whitespace().any(|other| other == name) {
             return;
         }
         if !fencelab_cib::is_name(element.get("id")) || seen.contains(element.get("id")) {
-            element.set("id", format!("drill-{}", seen.len()));
+            element.set("id", format!("{prefix}-{}", seen.len()));
         }
         seen.insert(element.get("id").to_owned());
     });

@@ -7,7 +7,9 @@ use fencelab_cib::Element;
 use fencelab_quorum::conf::ConfSection;
 
 use super::addresses::AddressBook;
+use super::comparison;
 use crate::DrillError;
+use crate::difference::Difference;
 
 /// The options of `totem` that the drill sets by itself, and those that only corosync 2 has.
 const REPLACED: [&str; 10] = [
@@ -45,6 +47,7 @@ pub(super) struct CorosyncSetup {
     pub(super) arbiter: Option<IpAddr>,
     pub(super) cluster_name: Option<String>,
     pub(super) remarks: Vec<String>,
+    pub(super) difference: Option<Difference>,
 }
 
 impl CorosyncSetup {
@@ -54,8 +57,7 @@ impl CorosyncSetup {
         nodes: &[&Element],
         book: &mut AddressBook,
     ) -> Result<Self, DrillError> {
-        let file = ConfSection::parse(text.unwrap_or_default())
-            .map_err(|error| DrillError::Unsupported(format!("corosync.conf: {error}")))?;
+        let file = parse(text.unwrap_or_default())?;
         let sections = ["totem", "totem.interface", "quorum", "quorum.device", "quorum.device.net"];
         // Such a name stands for an option of an inner section, which may be a command.
         if let Some((name, _)) =
@@ -68,13 +70,20 @@ impl CorosyncSetup {
 
         let members = read_members(&file, nodes, book)?;
         let cluster_name = file.get("totem.cluster_name").map(str::to_owned);
-        let mut setup =
-            Self { text: String::new(), members, arbiter: None, cluster_name, remarks: Vec::new() };
+        let mut setup = Self {
+            text: String::new(),
+            members,
+            arbiter: None,
+            cluster_name,
+            remarks: Vec::new(),
+            difference: None,
+        };
 
         setup.add_totem(&file);
         setup.add_nodes();
         setup.add_quorum(&file, book)?;
         setup.text += OWN_SECTIONS;
+        setup.difference = comparison::of_corosync(&file, &parse(&setup.text)?);
         Ok(setup)
     }
 
@@ -170,6 +179,10 @@ impl CorosyncSetup {
         self.text += "}\n}\n";
         Ok(())
     }
+}
+
+fn parse(text: &str) -> Result<ConfSection, DrillError> {
+    ConfSection::parse(text).map_err(|error| DrillError::Unsupported(format!("corosync.conf: {error}")))
 }
 
 fn options_of<'a>(file: &'a ConfSection, path: &str) -> impl Iterator<Item = (&'a str, &'a str)> {

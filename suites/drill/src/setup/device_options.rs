@@ -3,6 +3,8 @@
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
 
+use fencelab_check::WiredDevice;
+use fencelab_devices::Credentials;
 use fencelab_suites::model::metadata::AgentMetadata;
 use fencelab_suites::rehearsal::{FittedOptions, is_harmless_plug};
 
@@ -15,6 +17,8 @@ const ADDRESS: [&str; 2] = ["ip", "ipaddr"];
 const SELECTORS: [&str; 5] = ["plug", "port", "nodename", "port_as_ip", "action"];
 /// The options in which Pacemaker may pass a node. Any other could take a program or a file.
 const HOST_ARGUMENTS: [&str; 8] = ["none", "plug", "port", "nodename", "ip", "ipaddr", "uuid", "domain"];
+/// The options of `external/ipmi` that choose the protocol and the privilege.
+const PLUGIN_WORDS: [&str; 2] = ["interface", "priv"];
 /// The port of a device that has no usual one.
 const ANY_PORT: u16 = 7000;
 
@@ -58,9 +62,17 @@ impl DeviceLocation {
     }
 }
 
+/// Returns whether an option is passed on as it is, if it has only plain words.
+pub(super) fn is_kept(name: &str, device: &WiredDevice) -> bool {
+    let is_of_pacemaker = name.starts_with("pcmk_") || ["provides", "priority"].contains(&name);
+    let is_of_plugin = device.agent.contains('/') && PLUGIN_WORDS.contains(&name);
+    is_of_pacemaker || is_of_plugin || SELECTORS.contains(&name) || device.host_option == Some(name)
+}
+
 /// Returns all options of a resource, or the reason why it cannot be run safely.
 pub(super) fn complete(
     fitted: FittedOptions,
+    device: &WiredDevice,
     given: &BTreeMap<String, String>,
     metadata: &AgentMetadata,
     location: Option<&DeviceLocation>,
@@ -68,11 +80,10 @@ pub(super) fn complete(
     let mut options = fitted.values;
     options.extend(fitted.key_option.map(|name| (name, KEY_FILE.to_owned())));
 
-    for (name, value) in given {
-        let is_of_pacemaker = name.starts_with("pcmk_") || ["provides", "priority"].contains(&name.as_str());
-        if !is_of_pacemaker && !SELECTORS.contains(&name.as_str()) {
-            continue;
-        }
+    // This is the name of the user in the plugins of cluster-glue.
+    options.extend(given.get("userid").map(|_| ("userid".to_owned(), Credentials::default().user)));
+
+    for (name, value) in given.iter().filter(|(name, _)| is_kept(name, device)) {
         if !is_harmless(name, value) {
             return Err(format!("its {name} has more than plain words"));
         }

@@ -13,10 +13,12 @@ use fencelab_suites::model::metadata::AgentMetadata;
 use fencelab_suites::rehearsal::{FittedDevice, FittedOptions, harmless_options};
 
 use super::addresses::AddressBook;
+use super::comparison;
 use super::device_options::{self, DeviceLocation};
 use super::resources::DeviceOptions;
 use super::{ModelChoice, SetupOptions};
 use crate::DrillError;
+use crate::difference::Difference;
 use crate::harness::{DevicePlan, DevicePlug, PowerSupplies};
 use crate::wording::join_with_and;
 
@@ -32,7 +34,10 @@ pub(super) struct DeviceSetup {
     pub(super) supplies: BTreeMap<String, PowerSupplies>,
     /// The index of each feed among those of its node, by the PDU and the plug.
     feeds: BTreeMap<(usize, String), usize>,
-    /// The resources whose options were changed, by the names of those options.
+    pub(super) differences: Vec<Difference>,
+    /// The numbers of the devices that may be PDUs, and that count as switching the whole node.
+    unknown_kinds: Vec<usize>,
+    /// The resources whose options were changed in a harmless way, by the names of those options.
     changes: BTreeMap<Vec<String>, Vec<String>>,
 }
 
@@ -73,8 +78,16 @@ impl DeviceSetup {
         taken: &[IpAddr],
         book: &mut AddressBook,
     ) -> Result<Self, DrillError> {
-        let users = devices.iter().map(DeviceUser::new).collect::<Result<Vec<_>, _>>()?;
         let mut setup = Self::default();
+        let mut users = Vec::new();
+        for device in devices.iter().filter(|device| !device.is_of_sbd) {
+            let user = DeviceUser::new(device);
+            // A device that fences no node cannot save the cluster, so it may be left out. That prevents a pass.
+            let is_idle = device.options.is_some() && device.outlets.iter().all(|it| it.node.is_none());
+            if !is_idle || user.as_ref().is_ok_and(|user| models_for(&[user], options).is_ok()) {
+                users.push(user?);
+            }
+        }
 
         // The resources with the same hardware and agent share one emulated device.
         let mut groups = BTreeMap::<_, Vec<&DeviceUser<'_>>>::new();
@@ -96,7 +109,23 @@ impl DeviceSetup {
             let fitted = setup.add_device(unit, &users, options)?;
             setup.add_endpoints(unit, &users, &fitted, taken, book)?;
         }
+        setup.add_guessed_kinds();
         Ok(setup)
+    }
+
+    /// Notes the devices whose kind decides whether a node runs: it has a second outlet, which may be another feed.
+    fn add_guessed_kinds(&mut self) {
+        let with_several = self.supplies.values().filter(|it| it.managers.len() + it.feeds.len() > 1);
+        let switches = Vec::from_iter(with_several.flat_map(|supplies| &supplies.managers));
+        for device in
+            self.unknown_kinds.iter().filter(|device| switches.iter().any(|it| it.device == **device))
+        {
+            let ids = join_with_and(&self.plans[*device].resources);
+            let what = format!("{ids} is assumed to switch a whole node, and not one of its feeds.");
+            let advice =
+                "If it is a PDU, add fence_apc or the agent of a similar PDU to `agents` in its device.toml.";
+            self.differences.push(Difference::new(what).with_advice(advice));
+        }
     }
 
     /// Chooses the model of a piece of hardware, and connects its plugs.
@@ -123,9 +152,13 @@ impl DeviceSetup {
         })?;
 
         let device = self.plans.len();
+        let hardware = hardware_of(&fitted.spec, first.device.hardware);
+        if hardware == HardwareKind::Other && fitted.spec.is_draft() {
+            self.unknown_kinds.push(device);
+        }
         for (outlet, plug) in outlets.iter().zip(&fitted.plugs) {
             if let (Some(node), Some(plug)) = (&outlet.node, *plug) {
-                self.connect(node, first.device.hardware, unit, &fitted.spec, DevicePlug { device, plug });
+                self.connect(node, hardware, unit, &fitted.spec, DevicePlug { device, plug });
             }
         }
 
@@ -217,14 +250,32 @@ impl DeviceSetup {
         location: Option<&DeviceLocation>,
     ) -> Result<(), DrillError> {
         let id = &user.device.id;
-        if !fitted.changed.is_empty() && !self.options.contains_key(id) {
-            self.changes.entry(fitted.changed.clone()).or_default().push(id.clone());
+        if !self.options.contains_key(id) {
+            self.add_changes(user, &fitted);
         }
 
-        let options = device_options::complete(fitted, user.given, &user.metadata, location)
+        let options = device_options::complete(fitted, user.device, user.given, &user.metadata, location)
             .map_err(|reason| DrillError::Unsupported(format!("{id} cannot be drilled, because {reason}")))?;
         self.options.insert(id.clone(), options);
         Ok(())
+    }
+
+    /// Notes the options with which the agent runs otherwise than in the cluster.
+    fn add_changes(&mut self, user: &DeviceUser<'_>, fitted: &FittedOptions) {
+        let id = &user.device.id;
+        let changed = fitted.changed.iter().filter(|name| !device_options::is_kept(name, user.device));
+        // Either option for the certificate switches TLS on.
+        let has_tls = ["ssl_insecure", "ssl_secure"].iter().any(|name| user.given.contains_key(*name));
+        let (harmless, mut others): (Vec<String>, Vec<String>) =
+            changed.cloned().partition(|name| comparison::is_access_option(name) || name == "ssl" && has_tls);
+
+        others.extend(fitted.supplied_login.iter().cloned());
+        if !others.is_empty() {
+            self.differences.push(comparison::of_options(id, &others));
+        }
+        if !harmless.is_empty() {
+            self.changes.entry(harmless).or_default().push(id.clone());
+        }
     }
 
     /// Returns sentences about the options that are not as in the cluster.
@@ -270,6 +321,15 @@ fn models_for(users: &[&DeviceUser<'_>], options: &SetupOptions) -> Result<Vec<A
     }
     models.sort_by_key(|model| !PREFERRED.contains(&model.id.as_str()));
     Ok(models)
+}
+
+/// Returns the kind of a model, which the agents that it lists show. `of_agent` is that of the cluster's agent.
+fn hardware_of(model: &DeviceSpec, of_agent: HardwareKind) -> HardwareKind {
+    let kinds = model.agents.iter().map(|agent| HardwareKind::from_agent(agent)).chain([of_agent]);
+    let mut known = kinds.filter(|kind| [HardwareKind::Bmc, HardwareKind::Pdu].contains(kind));
+    // A recorded device that controls one machine is built into it.
+    let is_built_in = model.is_draft() && model.plant.plugs.len() == 1;
+    known.next().unwrap_or(if is_built_in { HardwareKind::Bmc } else { HardwareKind::Other })
 }
 
 /// Returns whether an agent needs only an address to reach a device.

@@ -1,4 +1,4 @@
-//! Replaces each service by a witness, and each fence device by one with harmless options.
+//! Replaces each service by a dummy, and each fence device by one with harmless options.
 //!
 //! A new resource gets only what is listed here, so no script, path or password of the old one can reach a node.
 
@@ -6,10 +6,11 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use fencelab_cib::{Element, is_true};
 
-use crate::service::Service;
+use super::attributes;
+use crate::service::{PROMOTION_SCORE, Service};
 
-/// The provider and the type of the witness.
-pub(super) const WITNESS: [&str; 2] = ["fencelab", "witness"];
+/// The provider and the type of the dummy service.
+pub(super) const DUMMY: [&str; 2] = ["fencelab", "dummy"];
 const OPERATION_ATTRIBUTES: [&str; 7] =
     ["name", "interval", "timeout", "role", "on-fail", "enabled", "start-delay"];
 
@@ -45,8 +46,8 @@ pub(super) struct ResourceConverter<'a> {
     pub(super) services: Vec<Service>,
     /// The ids of all resources that stay.
     pub(super) ids: BTreeSet<String>,
-    /// The resources that cannot be run, each with its kind.
-    pub(super) left_out: Vec<String>,
+    /// The bundles and guests, which cannot be booted. Only the scheduler answers for them.
+    pub(super) simulated: Vec<Service>,
     /// The services that the configuration keeps stopped.
     pub(super) stopped: Vec<String>,
     /// The services that Pacemaker neither starts nor recovers.
@@ -60,7 +61,7 @@ impl<'a> ResourceConverter<'a> {
             devices,
             services: Vec::new(),
             ids: BTreeSet::new(),
-            left_out: Vec::new(),
+            simulated: Vec::new(),
             stopped: Vec::new(),
             unmanaged: Vec::new(),
         }
@@ -79,9 +80,9 @@ impl<'a> ResourceConverter<'a> {
             "primitive" => self.convert_primitive(resource, &inherited)?,
             "template" => with_agent(skeleton(resource), resource),
             "group" => self.convert_members(resource, &inherited)?,
-            "clone" | "master" => self.convert_clone(resource, inherited)?,
+            "clone" => self.convert_clone(resource, inherited)?,
             "bundle" => {
-                self.left_out.push(format!("the bundle {}", resource.get("id")));
+                self.add_bundle(resource, inherited);
                 return None;
             }
             _ => return None,
@@ -103,7 +104,7 @@ impl<'a> ResourceConverter<'a> {
 
     fn convert_clone(&mut self, clone: &Element, mut inherited: Inherited) -> Option<Element> {
         let number = |name| meta(clone, name).and_then(|value| value.parse::<usize>().ok());
-        let is_promotable = clone.name == "master" || meta(clone, "promotable").is_some_and(is_true);
+        let is_promotable = meta(clone, "promotable").is_some_and(is_true);
         let promoted_max = number("promoted-max").or(number("master-max")).unwrap_or(1);
         let is_kept_unpromoted = ["slave", "unpromoted"].map(Some).contains(&target_role(clone).as_deref());
 
@@ -111,39 +112,56 @@ impl<'a> ResourceConverter<'a> {
         inherited.limits.running_max =
             number("clone-max").filter(|_| !meta(clone, "globally-unique").is_some_and(is_true));
         inherited.limits.promoted_max = (is_promotable && !is_kept_unpromoted).then_some(promoted_max);
-        let mut converted = self.convert_members(clone, &inherited)?;
+        self.convert_members(clone, &inherited)
+    }
 
-        // Newer schemas have no element `master`.
-        if clone.name == "master" {
-            "clone".clone_into(&mut converted.name);
-            converted.children.insert(0, pair_set("meta_attributes", [("promotable", "true")]));
+    /// Adds the primitive of a bundle, or else its containers, to the services that are only simulated.
+    fn add_bundle(&mut self, bundle: &Element, mut inherited: Inherited) {
+        let counts =
+            bundle.children.iter().filter_map(|it| it.attribute("promoted-max").or(it.attribute("masters")));
+        inherited.limits.promoted_max =
+            counts.filter_map(|count| count.parse().ok()).find(|count| *count > 0);
+
+        let member = bundle.named("primitive").next().unwrap_or(bundle);
+        let service = self.judged_service(member, member.get("type"), &inherited.for_member(member));
+        self.simulated.extend(service);
+    }
+
+    /// Returns the service that a resource is, unless Pacemaker is not meant to keep it running.
+    fn judged_service(&mut self, resource: &Element, agent: &str, inherited: &Inherited) -> Option<Service> {
+        let id = resource.get("id").to_owned();
+        match inherited {
+            Inherited { is_stopped: true, .. } => self.stopped.push(id),
+            Inherited { is_unmanaged: true, .. } => self.unmanaged.push(id),
+            Inherited { limits, .. } => {
+                return Some(Service {
+                    id,
+                    stop_on_fail: stop_on_fail(self.original, resource).map(str::to_owned),
+                    attributes: attributes::of_service(self.original, resource, agent),
+                    ..limits.clone()
+                });
+            }
         }
-        Some(converted)
+        None
     }
 
     fn convert_primitive(&mut self, primitive: &Element, inherited: &Inherited) -> Option<Element> {
         let id = primitive.get("id");
-        let templates = self.original.all("template");
-        let agent = templates.into_iter().find(|template| template.get("id") == primitive.get("template"));
-        let agent = agent.unwrap_or(primitive);
+        let agent = agent_of(self.original, primitive);
 
         let options = if agent.get("class") == "stonith" {
             self.devices.get(id)?.clone()
-        } else if agent.get("provider") == "pacemaker" && agent.get("type") == "remote" {
-            self.left_out.push(format!("the remote node {id}"));
-            return None;
-        } else if let Some(guest) = meta(primitive, "remote-node") {
-            self.left_out.push(format!("the guest node {guest}"));
+        } else if is_remote_node(agent) {
             return None;
         } else {
-            match inherited {
-                Inherited { is_stopped: true, .. } => self.stopped.push(id.to_owned()),
-                Inherited { is_unmanaged: true, .. } => self.unmanaged.push(id.to_owned()),
-                Inherited { limits, .. } => {
-                    self.services.push(Service { id: id.to_owned(), ..limits.clone() })
-                }
+            let service = self.judged_service(primitive, agent.get("type"), inherited);
+            if meta(primitive, "remote-node").is_some() {
+                self.simulated.extend(service);
+                return None;
             }
-            witness_options(primitive, agent.get("type"), inherited)
+            let options = service.as_ref().map_or_else(BTreeMap::new, dummy_options);
+            self.services.extend(service);
+            options
         };
 
         let options = pair_set(
@@ -167,7 +185,10 @@ fn skeleton(resource: &Element) -> Element {
     let mut seen = BTreeSet::new();
     let operations = resource.named("operations").flat_map(|operations| operations.named("op"));
     let operations = operations
-        .map(|old| Element::new("op").with_attributes_from(old, &OPERATION_ATTRIBUTES))
+        .map(|old| {
+            let new = Element::new("op").with_attributes_from(old, &OPERATION_ATTRIBUTES);
+            new.with_children(old.named("meta_attributes").cloned())
+        })
         .map(|new| if new.get("interval").is_empty() { with_default_interval(new) } else { new })
         .filter(|new| seen.insert((new.get("name").to_owned(), new.get("interval").to_owned())));
     let operations = Element::new("operations").with_children(operations);
@@ -187,34 +208,44 @@ fn with_agent(new: Element, old: &Element) -> Element {
     match old.attribute("class") {
         None => new,
         Some("stonith") => new.with_attributes_from(old, &["class", "type"]),
-        Some(_) => new.with("class", "ocf").with("provider", WITNESS[0]).with("type", WITNESS[1]),
+        Some(_) => new.with("class", "ocf").with("provider", DUMMY[0]).with("type", DUMMY[1]),
     }
 }
 
-/// Returns the options of a witness. For an agent that watches the network, it sets the node attribute of a healthy one.
-fn witness_options(primitive: &Element, agent: &str, inherited: &Inherited) -> BTreeMap<String, String> {
-    let option = |name| value(primitive, "instance_attributes", name);
-    let attribute = match agent {
-        "ping" | "pingd" => {
-            let multiplier: usize = option("multiplier").and_then(|text| text.parse().ok()).unwrap_or(1);
-            let hosts = option("host_list").unwrap_or_default().split_whitespace().count();
-            Some((option("name").unwrap_or("pingd").to_owned(), multiplier.saturating_mul(hosts)))
-        }
-        "ethmonitor" => {
-            let usual = || format!("ethmonitor-{}", option("interface").unwrap_or_default());
-            Some((option("name").map_or_else(usual, str::to_owned), 1))
-        }
-        _ => None,
-    };
+/// Returns the element that names the agent of a primitive: its template, or the primitive itself.
+pub(super) fn agent_of<'a>(given: &'a Element, primitive: &'a Element) -> &'a Element {
+    let Some(id) = primitive.attribute("template") else { return primitive };
+    given.all("template").into_iter().find(|template| template.get("id") == id).unwrap_or(primitive)
+}
 
-    let mut options = BTreeMap::new();
-    if let Some((name, value)) = attribute {
-        options.extend([("attribute".to_owned(), name), ("value".to_owned(), value.to_string())]);
-    }
-    if inherited.limits.promoted_max.is_some() {
-        options.insert("promotable".to_owned(), "true".to_owned());
-    }
+pub(super) fn is_remote_node(resource: &Element) -> bool {
+    resource.get("provider") == "pacemaker" && resource.get("type") == "remote"
+}
+
+/// Returns the options of a dummy, which list the node attributes that it sets.
+fn dummy_options(service: &Service) -> BTreeMap<String, String> {
+    let list = |pairs: &BTreeMap<String, String>| {
+        Vec::from_iter(pairs.iter().map(|(name, value)| format!("{name}={value}"))).join(" ")
+    };
+    let score = service.promoted_max.map(|_| format!("{}={PROMOTION_SCORE}", service.score_attribute()));
+    let options = [
+        ("when_started", list(&service.attributes.started)),
+        ("when_promoted", list(&service.attributes.promoted)),
+        ("score", score.unwrap_or_default()),
+    ];
     options
+        .into_iter()
+        .filter(|(_, list)| !list.is_empty())
+        .map(|(name, list)| (name.to_owned(), list))
+        .collect()
+}
+
+/// Returns what Pacemaker does when the stop of a resource fails, unless it fences the node.
+fn stop_on_fail<'a>(given: &'a Element, resource: &'a Element) -> Option<&'a str> {
+    let operations = [resource, agent_of(given, resource)].into_iter().flat_map(|owner| owner.all("op"));
+    let mut stops = operations.filter(|operation| operation.get("name") == "stop");
+    let own = stops.find_map(|stop| stop.attribute("on-fail").or(meta(stop, "on-fail")));
+    own.filter(|policy| *policy != "fence")
 }
 
 fn target_role(resource: &Element) -> Option<String> {
@@ -231,7 +262,7 @@ pub(super) fn value<'a>(owner: &'a Element, kind: &'a str, name: &str) -> Option
     pairs.find(|pair| pair.get("name") == name).map(|pair| pair.get("value"))
 }
 
-fn pair_set<'a>(kind: &str, pairs: impl IntoIterator<Item = (&'a str, &'a str)>) -> Element {
+pub(super) fn pair_set<'a>(kind: &str, pairs: impl IntoIterator<Item = (&'a str, &'a str)>) -> Element {
     let to_pair = |(name, value)| {
         let mut pair = Element::new("nvpair").with("name", name);
         pair.set("value", value);

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use fencelab_devices::{Credentials, DeviceSpec, Power, SiteVariation};
 
-use super::options::{PassedOptions, connection_options, has_value};
+use super::options::{PassedOptions, connection_options, has_value, is_given};
 use super::plugs::FittedPlugs;
 use crate::exec::connection::ignore_ssh_settings;
 use crate::model::account::Account;
@@ -31,6 +31,8 @@ pub struct FittedOptions {
     pub face: usize,
     /// The names of the options that were left out, added or changed, apart from the login.
     pub changed: Vec<String>,
+    /// The parts of the login that the cluster lacks under any name.
+    pub supplied_login: Vec<String>,
     /// The option that names a file which must hold the password.
     pub key_option: Option<String>,
 }
@@ -96,6 +98,9 @@ impl FittedDevice {
 
         for (name, value) in self.login_options(&fitted.values, metadata, login) {
             fitted.changed.retain(|changed| *changed != name);
+            if !is_given(&name, given, metadata) {
+                fitted.supplied_login.push(name.clone());
+            }
             if Some(value.as_str()) == protocol.key_file() {
                 fitted.key_option = Some(name);
             } else {

@@ -1,0 +1,139 @@
+//! Finds the cause of a failed scenario, and says what to do.
+//!
+//! It asks the scheduler, then the findings of `check` for the configuration, and then `check` for the run's logs.
+
+use std::path::Path;
+
+use fencelab_check::FindingKind::{
+    self, BrokenLevel, BrokenSbd, CrossedNames, FenceLoop, FenceRace, FencingDisabled, IdleAgent,
+    InvalidValue, LyingOption, MissingOption, NoQuorum, SbdSetting, SharedPlug, ShortTimeout, SingleFailure,
+    SplitFeeds, UnfenceableNode, UnknownNode, UnsafeOption, UnsafeSbd, UnusableDevice, VictimOnly,
+};
+use fencelab_check::{CheckFinding, InputReader, Severity};
+
+use crate::state::ClusterState;
+use crate::wording::sentence;
+use crate::{DrillAnswer, DrillSetup, EventKind, ProblemKind, RunReport, ScenarioReport};
+
+/// Returns the kinds of findings that can cause a problem, from the most direct.
+fn causes_of(problem: ProblemKind) -> &'static [FindingKind] {
+    match problem {
+        ProblemKind::RunsTwice | ProblemKind::FalseFencing => &[
+            FencingDisabled,
+            UnsafeSbd,
+            SplitFeeds,
+            SharedPlug,
+            IdleAgent,
+            LyingOption,
+            CrossedNames,
+            UnsafeOption,
+            SbdSetting,
+        ],
+        ProblemKind::NobodySurvives => {
+            &[BrokenSbd, SharedPlug, FenceRace, FenceLoop, UnsafeOption, SbdSetting]
+        }
+        ProblemKind::WrongNodeOff => {
+            &[SharedPlug, CrossedNames, BrokenSbd, UnsafeOption, FenceLoop, SbdSetting]
+        }
+        ProblemKind::FenceLoop => &[FenceLoop, UnsafeOption, BrokenSbd],
+        ProblemKind::NotFenced => &[
+            FencingDisabled,
+            UnknownNode,
+            BrokenLevel,
+            VictimOnly,
+            UnusableDevice,
+            MissingOption,
+            InvalidValue,
+            ShortTimeout,
+            NoQuorum,
+            BrokenSbd,
+            UnfenceableNode,
+            SingleFailure,
+            SbdSetting,
+        ],
+        ProblemKind::ServiceDown => &[NoQuorum],
+    }
+}
+
+/// Returns the cause of a failure as sentences with a blank before them, and the advice.
+pub(crate) fn explain_failure(setup: &DrillSetup, failed: &ScenarioReport, logs: &Path) -> DrillAnswer {
+    let run = &failed.runs[0];
+    let problem = run.gravest_problem().unwrap_or(ProblemKind::ServiceDown);
+    if let Some(answer) = from_scheduler(setup, run, problem).or_else(|| from_stop_policy(setup, failed)) {
+        return answer;
+    }
+    if let Some(finding) = find_finding(setup, failed, problem) {
+        return advise(fix_of(finding));
+    }
+
+    match problem {
+        ProblemKind::NobodySurvives if failed.scenario.is_race(setup) => advise(
+            "Give one node a head start that is longer than a whole fencing takes, with pcmk_delay_base on its device.",
+        ),
+        ProblemKind::WrongNodeOff if !setup.blueprint.devices.is_empty() => {
+            advise("Compare the plugs in the configuration with the cables.")
+        }
+        _ if failed.scenario.leaves_no_route(setup) => advise("Add a second fencing level, such as a PDU."),
+        _ => from_logs(&logs.join(&run.logs)).unwrap_or_default(),
+    }
+}
+
+/// Returns the commands that correct a finding, or else its sentences.
+pub(crate) fn fix_of(finding: &CheckFinding) -> String {
+    if finding.fix.pcs.is_empty() { sentence(&finding.reason) } else { finding.fix.pcs.join("\n") }
+}
+
+fn advise(advice: impl Into<String>) -> DrillAnswer {
+    DrillAnswer { what: String::new(), advice: Some(advice.into()) }
+}
+
+fn from_scheduler(setup: &DrillSetup, run: &RunReport, problem: ProblemKind) -> Option<DrillAnswer> {
+    let stranding = setup.forecast.stranded.get(run.outcome.went_off.first()?)?;
+    let advice = stranding.advice().filter(|_| problem == ProblemKind::ServiceDown)?;
+    Some(DrillAnswer { what: stranding.cause(), advice: Some(advice) })
+}
+
+/// Explains a failed stop after which Pacemaker is told not to fence.
+fn from_stop_policy(setup: &DrillSetup, failed: &ScenarioReport) -> Option<DrillAnswer> {
+    let timeline = &failed.runs[0].timeline;
+    let before = ClusterState::after(&timeline[..timeline.partition_point(|entry| entry.seconds < 0.0)]);
+    let service = before.service_to_fail(&failed.scenario.node, &setup.services)?;
+    let policy = service.stop_on_fail.as_ref().filter(|_| failed.scenario.event == EventKind::StopFails)?;
+    Some(DrillAnswer {
+        what: format!(" The cause is on-fail={policy} for the stop of {}.", service.id),
+        advice: Some(format!("pcs resource update {} op stop on-fail=fence", service.id)),
+    })
+}
+
+fn find_finding<'a>(
+    setup: &'a DrillSetup,
+    failed: &ScenarioReport,
+    problem: ProblemKind,
+) -> Option<&'a CheckFinding> {
+    let losers = failed.scenario.losers(setup);
+    let fits = |finding: &&CheckFinding| {
+        let concerns_loser =
+            finding.nodes.is_empty() || finding.nodes.iter().any(|it| losers.contains(&it.as_str()));
+        match finding.kind {
+            _ if finding.severity > Severity::Warning => false,
+            FenceRace | FenceLoop => failed.scenario.event == EventKind::Split,
+            SingleFailure => concerns_loser && failed.scenario.leaves_no_route(setup),
+            _ => concerns_loser,
+        }
+    };
+    let fitting = Vec::from_iter(setup.check.findings.iter().filter(fits));
+    causes_of(problem).iter().find_map(|kind| fitting.iter().copied().find(|finding| finding.kind == *kind))
+}
+
+/// Returns what `check` says about a fencing in the logs of a run, if it finds a cause.
+fn from_logs(folder: &Path) -> Option<DrillAnswer> {
+    let mut reader = InputReader::default();
+    reader.add_path(folder).ok()?;
+    let report =
+        fencelab_check::check(reader.finish().ok()?, &fencelab_check::known_agent, &jiff::Zoned::now())
+            .ok()?;
+    report.fencings.iter().find(|fencing| !fencing.causes.is_empty())?;
+
+    let answer = report.answer();
+    Some(DrillAnswer { what: format!(" {}", sentence(&answer.why)), advice: Some(answer.advice) })
+}

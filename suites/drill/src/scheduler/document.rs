@@ -1,0 +1,222 @@
+//! The CIB that the scheduler gets, and the node attributes in its status.
+
+use std::collections::BTreeMap;
+use std::fmt;
+
+use fencelab_cib::{Element, is_secret};
+
+use super::placement::Placement;
+use crate::service::{PROMOTION_SCORE, Service};
+use crate::setup::{entries, is_plain};
+
+/// The attributes of Pacemaker itself, which would stop or fence a node of the drill.
+const OWN_ATTRIBUTES: [&str; 4] = ["#feature-set", "probe_complete", "shutdown", "terminate"];
+/// That of Pacemaker 2.0. The scheduler refuses one that is newer than itself, and reads fail counts by it.
+const FEATURE_SET: &str = "3.1.0";
+
+/// The user's CIB without its passwords. Its other options may still be private, so it is never printed or logged.
+#[derive(Clone)]
+pub(crate) struct GivenCib(Element);
+
+impl fmt::Debug for GivenCib {
+    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
+        out.write_str("GivenCib")
+    }
+}
+
+impl GivenCib {
+    /// `original` is the root of the CIB as it was read. `has_schema` says whether the nodes have its schema.
+    pub(crate) fn new(mut cib: Element, original: &Element, has_schema: bool) -> Self {
+        cib.visit(&mut |set| set.children.retain(|it| it.name != "nvpair" || !is_secret(it.get("name"))));
+
+        // The scheduler needs an old schema to upgrade the CIB. With any, it validates the CIB after each action.
+        let schema = original.get("validate-with");
+        let is_old = ["pacemaker-1.", "pacemaker-2."].iter().any(|start| schema.starts_with(start));
+        cib.set("validate-with", if is_old && has_schema { schema } else { "none" });
+
+        let features = Some(original.get("crm_feature_set")).filter(|named| named.starts_with("3.0."));
+        cib.set("crm_feature_set", features.unwrap_or(FEATURE_SET));
+        Self(cib.with("have-quorum", 1).with("admin_epoch", 0).with("epoch", 1).with("num_updates", 0))
+    }
+
+    pub(super) fn has_resource(&self, id: &str) -> bool {
+        ["primitive", "bundle"].iter().flat_map(|kind| self.0.all(kind)).any(|it| it.get("id") == id)
+    }
+
+    /// Returns the members that the status shows as offline.
+    pub(super) fn offline_nodes<'a>(&self, members: impl Iterator<Item = &'a str>) -> Vec<&'a str> {
+        let is_offline = |state: &Element| ["offline", "0"].contains(&state.get("crmd"));
+        members.filter(|node| node_state(&self.0, node).is_some_and(is_offline)).collect()
+    }
+
+    /// Returns the CIB with all members online, its tickets granted, and promotion scores for each service without any.
+    pub(super) fn while_all_is_well(&self, members: &[&str], services: &[&Service]) -> Element {
+        let mut cib = self.0.clone();
+        for member in members {
+            bring_online(&mut cib, member);
+        }
+        grant_tickets(&mut cib);
+
+        for service in services {
+            let replication =
+                service.attributes.started.keys().filter(|_| service.attributes.are_of_replication);
+            for name in replication {
+                members.iter().for_each(|node| remove_attributes(&mut cib, node, |other| other == name));
+            }
+            if service.promoted_max.is_some() && !has_live_scores(&cib, service) {
+                members.iter().for_each(|node| _ = add_score(&mut cib, node, service));
+            }
+        }
+        cib
+    }
+}
+
+fn bring_online(cib: &mut Element, member: &str) {
+    let nodes = entries(cib, "nodes");
+    let id = nodes.iter().find(|node| node.get("uname") == member).and_then(|node| node.attribute("id"));
+    let id = id.unwrap_or(member);
+    cib.visit(&mut |node| {
+        if node.name == "node" && node.get("uname") == member {
+            node.set("id", id);
+        }
+    });
+
+    let is_own = |it: &Element| it.name == "node_state" && it.get("uname") == member;
+    let state = child(child(cib, |it| it.name == "status", "status"), is_own, "node_state");
+    // Pacemaker 2.1.7 began to write times here, which earlier versions take for false.
+    let online = [("in_ccm", "true"), ("crmd", "online"), ("join", "member"), ("expected", "member")];
+    [("id", id), ("uname", member)]
+        .into_iter()
+        .chain(online)
+        .for_each(|(name, value)| state.set(name, value));
+    remove_attributes(cib, member, |name| OWN_ATTRIBUTES.contains(&name));
+}
+
+fn grant_tickets(cib: &mut Element) {
+    let names = Vec::from_iter(cib.all("rsc_ticket").iter().map(|it| it.get("ticket").to_owned()));
+    for name in names {
+        let tickets =
+            child(child(cib, |it| it.name == "status", "status"), |it| it.name == "tickets", "tickets");
+        if tickets.children.iter().all(|state| state.get("id") != name) {
+            tickets.children.push(Element::new("ticket_state").with("id", name).with("granted", true));
+        }
+    }
+}
+
+/// Returns whether the real agent has set the promotion scores that the CIB has.
+fn has_live_scores(cib: &Element, service: &Service) -> bool {
+    let has_run =
+        cib.all("lrm_resource").iter().any(|it| it.get("id").split(':').next() == Some(&service.id));
+    let name = service.score_attribute();
+    has_run && cib.all("nvpair").iter().any(|pair| pair.get("name").split(':').next() == Some(&name))
+}
+
+/// Gives a node the score of a healthy instance, unless it has one. Returns whether it had none.
+fn add_score(cib: &mut Element, node: &str, service: &Service) -> bool {
+    let name = service.score_attribute();
+    attribute(cib, node, &name).is_none() && set_attribute(cib, node, &name, &PROMOTION_SCORE.to_string())
+}
+
+/// Sets the attributes that the agents of the running services would. Returns whether any has changed.
+pub(super) fn set_agent_attributes(cib: &mut Element, placement: &Placement, services: &[&Service]) -> bool {
+    let mut has_changed = false;
+    for service in services {
+        for (node, is_promoted) in placement.instances(service) {
+            let attributes = &service.attributes;
+            let values = if is_promoted { &attributes.promoted } else { &attributes.started };
+            for (name, value) in values {
+                // What the user's status says about the network stays true.
+                if attributes.are_of_replication || attribute(cib, node, name).is_none() {
+                    has_changed |= set_attribute(cib, node, name, value);
+                }
+            }
+            // The node of a bundle's container exists only while that runs.
+            let is_member = node_state(cib, node).is_some_and(|state| state.attribute("join").is_some());
+            if service.promoted_max.is_some() && !is_member {
+                has_changed |= add_score(cib, node, service);
+            }
+        }
+    }
+    has_changed
+}
+
+/// Returns the attributes in the status of each node. Of equal promotion scores, that of the promoted node is raised.
+pub(super) fn start_attributes(
+    cib: &Element,
+    placement: &Placement,
+    services: &[&Service],
+) -> BTreeMap<String, Vec<(String, String)>> {
+    let mut cib = cib.clone();
+    for service in services {
+        let name = service.score_attribute();
+        for (node, _) in placement.instances(service).filter(|(_, is_promoted)| *is_promoted) {
+            if let Some(score) = attribute(&cib, node, &name).and_then(|score| score.parse::<i32>().ok()) {
+                set_attribute(&mut cib, node, &name, &score.saturating_add(1).to_string());
+            }
+        }
+    }
+
+    let pairs_of = |state: &Element| {
+        let pairs = status_attributes(state).filter(|(name, value)| is_plain(name, value));
+        pairs.map(|(name, value)| (name.to_owned(), value.to_owned())).collect()
+    };
+    cib.all("node_state").into_iter().map(|state| (state.get("uname").to_owned(), pairs_of(state))).collect()
+}
+
+pub(super) fn status_attributes(state: &Element) -> impl Iterator<Item = (&str, &str)> {
+    let pairs = state.named("transient_attributes").flat_map(|sets| sets.all("nvpair"));
+    pairs.map(|pair| (pair.get("name"), pair.get("value")))
+}
+
+fn node_state<'a>(cib: &'a Element, node: &str) -> Option<&'a Element> {
+    cib.named("status").flat_map(|status| status.named("node_state")).find(|state| state.get("uname") == node)
+}
+
+/// Returns an attribute of a node. One in the status overrides a permanent one.
+pub(super) fn attribute<'a>(cib: &'a Element, node: &str, name: &str) -> Option<&'a str> {
+    let entries = cib.named("configuration").flat_map(|it| it.named("nodes")).flat_map(|it| &it.children);
+    let permanent = entries.filter(|entry| entry.get("uname") == node).flat_map(|entry| entry.all("nvpair"));
+    let permanent = permanent.map(|pair| (pair.get("name"), pair.get("value")));
+    let mut pairs = node_state(cib, node).into_iter().flat_map(status_attributes).chain(permanent);
+    pairs.find(|(other, _)| *other == name).map(|(_, value)| value)
+}
+
+/// Sets an attribute in the status of a node, and returns whether it has changed.
+pub(super) fn set_attribute(cib: &mut Element, node: &str, name: &str, value: &str) -> bool {
+    if attribute(cib, node, name) == Some(value) {
+        return false;
+    }
+
+    let status = child(cib, |it| it.name == "status", "status");
+    let Some(state) = status.children.iter_mut().find(|state| state.get("uname") == node) else {
+        return false;
+    };
+    let id = state.get("id").to_owned();
+    let sets = child(state, |it| it.name == "transient_attributes", "transient_attributes");
+    sets.set("id", &id);
+    let set = child(sets, |it| it.name == "instance_attributes", "instance_attributes");
+    set.set("id", format!("status-{id}"));
+
+    let pair = child(set, |pair| pair.get("name") == name, "nvpair");
+    [("id", format!("status-{id}-{name}").as_str()), ("name", name), ("value", value)]
+        .into_iter()
+        .for_each(|(key, text)| pair.set(key, text));
+    true
+}
+
+/// Removes attributes from the status of a node.
+pub(super) fn remove_attributes(cib: &mut Element, node: &str, is_removed: impl Fn(&str) -> bool) {
+    let status = child(cib, |it| it.name == "status", "status");
+    for state in status.children.iter_mut().filter(|state| state.get("uname") == node) {
+        state.visit(&mut |set| set.children.retain(|it| it.name != "nvpair" || !is_removed(it.get("name"))));
+    }
+}
+
+/// Returns the first child that fits. If there is none, it adds one with this name.
+fn child<'a>(owner: &'a mut Element, fits: impl Fn(&Element) -> bool, name: &str) -> &'a mut Element {
+    let place = owner.children.iter().position(fits).unwrap_or_else(|| {
+        owner.children.push(Element::new(name));
+        owner.children.len() - 1
+    });
+    &mut owner.children[place]
+}
