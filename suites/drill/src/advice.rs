@@ -12,7 +12,6 @@ use fencelab_check::FindingKind::{
 use fencelab_check::{CheckFinding, InputReader, Severity};
 
 use crate::state::ClusterState;
-use crate::wording::sentence;
 use crate::{DrillAnswer, DrillSetup, EventKind, ProblemKind, RunReport, ScenarioReport};
 
 /// Returns the kinds of findings that can cause a problem, from the most direct.
@@ -80,7 +79,7 @@ pub(crate) fn explain_failure(setup: &DrillSetup, failed: &ScenarioReport, logs:
 
 /// Returns the commands that correct a finding, or else its sentences.
 pub(crate) fn fix_of(finding: &CheckFinding) -> String {
-    if finding.fix.pcs.is_empty() { sentence(&finding.reason) } else { finding.fix.pcs.join("\n") }
+    if finding.fix.pcs.is_empty() { finding.reason.clone() } else { finding.fix.pcs.join("\n") }
 }
 
 fn advise(advice: impl Into<String>) -> DrillAnswer {
@@ -135,5 +134,5 @@ fn from_logs(folder: &Path) -> Option<DrillAnswer> {
     report.fencings.iter().find(|fencing| !fencing.causes.is_empty())?;
 
     let answer = report.answer();
-    Some(DrillAnswer { what: format!(" {}", sentence(&answer.why)), advice: Some(answer.advice) })
+    Some(DrillAnswer { what: format!(" {}", answer.why), advice: Some(answer.advice) })
 }

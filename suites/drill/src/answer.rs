@@ -8,7 +8,8 @@ use fencelab_check::{CheckReport, Severity};
 
 use crate::advice::{explain_failure, fix_of};
 use crate::difference::Difference;
-use crate::wording::{join_with_and, sentence};
+use crate::scheduler::Stranding;
+use crate::wording::join_with_and;
 use crate::{
     DrillAnswer, DrillError, DrillReport, DrillSetup, DrillVerdict, NodeChange, ScenarioReport,
     ScenarioVerdict,
@@ -78,7 +79,7 @@ fn explain_start(setup: &DrillSetup, answer: &mut DrillAnswer) {
 /// Returns the first error of `check`. The emulated devices may have hidden it from the runs.
 fn check_error(setup: &DrillSetup) -> Option<Difference> {
     let error = setup.check.findings.iter().find(|finding| finding.severity == Severity::Error)?;
-    let what = format!("`fencelab check` finds an error. {}", sentence(&error.reason));
+    let what = format!("`fencelab check` finds an error. {}", error.reason);
     Some(Difference { what, advice: (!error.fix.pcs.is_empty()).then(|| fix_of(error)) })
 }
 
@@ -110,7 +111,7 @@ fn unbroken_nodes(setup: &DrillSetup, scenarios: &[ScenarioReport]) -> Vec<Strin
         .stranded
         .iter()
         .filter(|(node, _)| !runs.iter().any(|it| it.outcome.went_off.contains(node)));
-    let describe = |(node, stranding): (_, &crate::scheduler::Stranding)| {
+    let describe = |(node, stranding): (_, &Stranding)| {
         format!(
             "No run has lost {node}. Pacemaker's scheduler says that would stop {}.{}",
             stranding.names(),

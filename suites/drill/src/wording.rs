@@ -8,10 +8,3 @@ pub(crate) fn join_with_and(words: impl IntoIterator<Item = impl AsRef<str>>) ->
         _ => words.concat(),
     }
 }
-
-/// Returns a text with a capital letter and a full stop.
-pub(crate) fn sentence(text: &str) -> String {
-    let mut letters = text.chars();
-    let first = letters.next().into_iter().flat_map(char::to_uppercase);
-    String::from_iter(first.chain(letters)).trim_end_matches('.').to_owned() + "."
-}

@@ -33,9 +33,10 @@ const AGENT_ATTRIBUTES: [&str; 5] =
     ["OCF_CHECK_LEVEL", "depth", "interval-origin", "record-pending", "trace_ra"];
 /// The options of a fence device that say where it is, how to log in, and where the agent's tools and logs are.
 /// The emulated device has its own address, certificate and login.
-const ACCESS_OPTIONS: &str = "api_path cipher cmd_prompt community hexadecimal_kg identity_file inet4_only inet6_only \
-    ip_family ipmitool ipport key_file multicast_address notls passwd_method redfish-uri redfish_uri snmp_auth_prot \
-    snmp_priv_prot snmp_sec_level ssh_options ssl_insecure ssl_secure systems-uri systems_uri tls1.0 userid";
+const ACCESS_OPTIONS: &str = "api_path cipher cmd_prompt community hexadecimal_kg identity_file inet4_only \
+    inet6_only ip_family ipmitool ipport key_file multicast_address notls passwd_method pve_node pve_node_auto \
+    redfish-uri redfish_uri snmp_auth_prot snmp_priv_prot snmp_sec_level ssh_options ssl_insecure ssl_secure \
+    systems-uri systems_uri tls1.0 use_sudo userid";
 /// The sections of corosync.conf that decide who is a member and who has quorum.
 const COROSYNC_SECTIONS: [&str; 5] =
     ["totem", "totem.interface", "quorum", "quorum.device", "quorum.device.net"];
@@ -90,6 +91,16 @@ pub(super) fn of_options(id: &str, names: &[String]) -> Difference {
     Difference::new(what).with_advice(format!(
         "Correct {id} if it lacks an option that your device needs. Otherwise name a model that fits it, with --device {id}=DEVICE."
     ))
+}
+
+/// Returns the difference of a device that lacks these parts of a login.
+pub(super) fn of_login(id: &str, names: &[String]) -> Difference {
+    let what = format!(
+        "{id} lacks {}, so the drill has used the login of the emulated device.",
+        join_with_and(names)
+    );
+    let options = Vec::from_iter(names.iter().map(|name| format!("{name}={}", name.to_uppercase())));
+    Difference::new(what).with_advice(format!("pcs stonith update {id} {}", options.join(" ")))
 }
 
 /// Returns what the booted corosync.conf lacks of the given one.

@@ -19,6 +19,8 @@ const SELECTORS: [&str; 5] = ["plug", "port", "nodename", "port_as_ip", "action"
 const HOST_ARGUMENTS: [&str; 8] = ["none", "plug", "port", "nodename", "ip", "ipaddr", "uuid", "domain"];
 /// The options of `external/ipmi` that choose the protocol and the privilege.
 const PLUGIN_WORDS: [&str; 2] = ["interface", "priv"];
+/// The tests of an agent shorten this option. In a drill, its length is part of the result.
+const TIMEOUT: &str = "timeout";
 /// The port of a device that has no usual one.
 const ANY_PORT: u16 = 7000;
 
@@ -66,7 +68,11 @@ impl DeviceLocation {
 pub(super) fn is_kept(name: &str, device: &WiredDevice) -> bool {
     let is_of_pacemaker = name.starts_with("pcmk_") || ["provides", "priority"].contains(&name);
     let is_of_plugin = device.agent.contains('/') && PLUGIN_WORDS.contains(&name);
-    is_of_pacemaker || is_of_plugin || SELECTORS.contains(&name) || device.host_option == Some(name)
+    is_of_pacemaker
+        || is_of_plugin
+        || SELECTORS.contains(&name)
+        || name == TIMEOUT
+        || device.host_option == Some(name)
 }
 
 /// Returns all options of a resource, or the reason why it cannot be run safely.
@@ -78,6 +84,7 @@ pub(super) fn complete(
     location: Option<&DeviceLocation>,
 ) -> Result<BTreeMap<String, String>, String> {
     let mut options = fitted.values;
+    options.remove(TIMEOUT);
     options.extend(fitted.key_option.map(|name| (name, KEY_FILE.to_owned())));
 
     // This is the name of the user in the plugins of cluster-glue.

@@ -65,6 +65,15 @@ impl<'a> DeviceUser<'a> {
         Ok(Self { device, given, metadata })
     }
 
+    /// Returns whether the resource has another option that does what this one does.
+    fn has_synonym(&self, name: &str) -> bool {
+        let mut old_names =
+            self.given.keys().filter_map(|own| self.metadata.parameters.get(own)?.obsoletes.as_deref());
+        // Each of these switches TLS on.
+        let has_tls = ["ssl", "ssl_insecure", "ssl_secure"].iter().any(|own| self.given.contains_key(*own));
+        name == "ssl" && has_tls || old_names.any(|old| old == name)
+    }
+
     fn outlets_on(&self, unit: usize) -> impl Iterator<Item = &'a WiredOutlet> {
         self.device.outlets.iter().filter(move |outlet| outlet.unit == unit)
     }
@@ -264,12 +273,12 @@ impl DeviceSetup {
     fn add_changes(&mut self, user: &DeviceUser<'_>, fitted: &FittedOptions) {
         let id = &user.device.id;
         let changed = fitted.changed.iter().filter(|name| !device_options::is_kept(name, user.device));
-        // Either option for the certificate switches TLS on.
-        let has_tls = ["ssl_insecure", "ssl_secure"].iter().any(|name| user.given.contains_key(*name));
-        let (harmless, mut others): (Vec<String>, Vec<String>) =
-            changed.cloned().partition(|name| comparison::is_access_option(name) || name == "ssl" && has_tls);
+        let (harmless, others): (Vec<String>, Vec<String>) =
+            changed.cloned().partition(|name| comparison::is_access_option(name) || user.has_synonym(name));
 
-        others.extend(fitted.supplied_login.iter().cloned());
+        if !fitted.supplied_login.is_empty() {
+            self.differences.push(comparison::of_login(id, &fitted.supplied_login));
+        }
         if !others.is_empty() {
             self.differences.push(comparison::of_options(id, &others));
         }
