@@ -6,6 +6,9 @@ use std::path::Path;
 
 use anyhow::{Context, Result, ensure};
 
+/// The columns that judge a run. The README has only the figures.
+const VERDICT_COLUMNS: [&str; 2] = ["target", "aim"];
+
 /// A table of results.
 #[derive(Clone, Debug)]
 pub struct ResultTable {
@@ -59,7 +62,16 @@ impl ResultTable {
         text
     }
 
-    /// Prints the table; with `write` also puts it into `benches/README.md`.
+    fn without_verdicts(&self) -> Self {
+        let figures = |row: &Vec<String>| {
+            let cells = row.iter().zip(&self.head);
+            let kept = cells.filter(|(_, title)| !VERDICT_COLUMNS.contains(&title.as_str()));
+            kept.map(|(cell, _)| cell.clone()).collect()
+        };
+        Self { head: figures(&self.head), rows: self.rows.iter().map(figures).collect(), ..self.clone() }
+    }
+
+    /// Prints the table; with `write` also puts its figures into `benches/README.md`.
     ///
     /// # Errors
     /// A target is missed, or the README cannot be written.
@@ -74,7 +86,8 @@ impl ResultTable {
                 old.split_once(&begin).with_context(|| format!("no {begin:?} in benches/README.md"))?;
             let (_, after) =
                 rest.split_once(&end).with_context(|| format!("no {end:?} in benches/README.md"))?;
-            let new = format!("{before}{begin}{}{}{end}{after}", self.markdown(), processor_line());
+            let figures = self.without_verdicts().markdown();
+            let new = format!("{before}{begin}{figures}{}{end}{after}", processor_line());
             fs::write(&readme, new).context("failed to write benches/README.md")?;
         }
         ensure!(self.failed.is_empty(), "missed: {}", self.failed.join("; "));
@@ -89,5 +102,20 @@ fn processor_line() -> String {
     match fields.find(|(name, _)| name.trim() == "model name") {
         Some((_, model)) => format!("\nProcessor: {}.\n", model.trim()),
         None => String::new(),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_readme_gets_the_figures_without_the_targets() {
+        let mut table = ResultTable::new("sample", ["what", "target", "result"]);
+        let target = table.target("< 2 s", true);
+        table.row(["start".into(), target, "1 s".into()]);
+
+        let expected = "| what  | result |\n| ----- | ------ |\n| start | 1 s    |\n";
+        assert_eq!(table.without_verdicts().markdown(), expected);
     }
 }

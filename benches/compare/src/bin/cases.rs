@@ -51,9 +51,8 @@ fn main() -> Result<()> {
     }
     let rate = cases as f64 / wall.as_secs_f64();
     let mut table = ResultTable::new("cases", ["what", "result", "target"]);
-    // This rate has no peer and follows the speed of the machine. benches/README.md states the limit.
-    let target = ResultTable::aim("≥ 2000", rate >= 2000.0);
-    table.row(["cases a second".into(), format!("{rate:.0}"), target]);
+    // This rate has no peer and follows the speed of the machine, so it has no target.
+    table.row(["cases a second".into(), format!("{rate:.0}"), String::new()]);
     table.row([
         "cases".into(),
         format!("{cases} in {:.1} s of {:.1} s of one core", wall.as_secs_f64(), cpu.as_secs_f64()),

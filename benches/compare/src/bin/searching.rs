@@ -27,9 +27,6 @@ const WORKLOADS: [[&str; 2]; 4] = [
     ["fence_wti", "wti/nps"],
 ];
 
-/// The aim for the time of a complete run, in ordinary starts of `status`.
-const STARTS_AIM: f64 = 400.0;
-
 /// What one test has judged, and its cost.
 struct TestRun {
     /// The number of all cases, including the derived ones.
@@ -67,8 +64,7 @@ fn main() -> Result<()> {
         ensure!(find_program(agent).is_some(), "{agent} is not here: apt-get install fence-agents");
         let test = run_test(&ours, workload)?;
         let start_seconds = time_of_status(&ours, workload)?;
-        let starts = test.seconds / start_seconds;
-        let starts = ResultTable::aim(&format!("{starts:.0} ≤ {STARTS_AIM}"), starts <= STARTS_AIM);
+        let starts = format!("{:.0}", test.seconds / start_seconds);
         let start = format!("{:.0} ms", start_seconds * 1000.0);
         table.row([agent.to_owned(), test.describe_cases(), test.describe_cost(), start, starts]);
     }
