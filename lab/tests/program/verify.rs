@@ -615,13 +615,16 @@ fn the_manual_has_the_count_of_each_kind_of_evidence() {
     let devices = list["devices"].as_array().unwrap();
     let count = |known: &str| devices.iter().filter(|device| device["known"] == known).count();
     let hardware = devices.iter().filter(|device| device["provenance"] == "recorded").count();
+    let first_hand = match (hardware, count("imported")) {
+        (0, 0) => "None was recorded from hardware, or imported from a capture.".to_owned(),
+        (_, imported) => format!("Recordings of hardware made {hardware}, and imported captures {imported}."),
+    };
     let sentence = format!(
         "Of the {} devices, {} are only described, {} were checked against a published recording of hardware, \
-         {} were imported from a capture, {} were recorded from software, and {hardware} from hardware.",
+         and {} were recorded from software. {first_hand}",
         devices.len(),
         count("described"),
         count("checked"),
-        count("imported"),
         count("recorded") - hardware,
     );
     let page = std::fs::read_to_string(workspace().join("docs/devices/README.md")).unwrap();

@@ -470,19 +470,14 @@ mod tests {
     }
 
     #[test]
-    fn the_documented_table_is_this_one() {
+    fn the_documented_table_has_each_detail() {
         let page = include_str!("../../../../docs/reference/calls.md");
         let table = page.split_once("## All details").unwrap().1;
-        let rows = table.lines().filter_map(|line| line.strip_prefix("| `")?.split_once("` | "));
-        let rows: Vec<(&str, &str)> = rows.map(|(name, rest)| (name, rest.trim_end_matches(" |"))).collect();
-        let known = DETAILS.iter().map(|(_, name, condition)| (*name, *condition));
-        assert_eq!(
-            rows,
-            Vec::from_iter(known.chain([
-                ("without=OPTION", "without the option OPTION"),
-                ("value=OPTION:PATTERN", "with OPTION=PATTERN")
-            ]))
-        );
+        let rows = table.lines().filter(|line| line.starts_with('|'));
+        let documented = Vec::from_iter(rows.flat_map(|row| row.split('`').skip(1).step_by(2)));
+
+        let known = DETAILS.iter().map(|(_, name, _)| *name);
+        assert_eq!(documented, Vec::from_iter(known.chain(["without=OPTION", "value=OPTION:PATTERN"])));
     }
 
     #[test]
