@@ -24,6 +24,29 @@ jobs:
           git config --global --add safe.directory "$PWD"
           rustup component add clippy rustfmt
           .ci/run
+        env:
+          FENCELAB_SOURCE_URL: ${{ github.server_url }}/${{ github.repository }}/blob/${{ github.sha }}
+      - if: github.event_name == 'push'
+        uses: actions/upload-pages-artifact@v4
+        with:
+          path: target/book
+
+  # Publishes the manual that the tests have built. In the repository's settings, choose "GitHub Actions" as the source of its pages.
+  book:
+    if: github.event_name == 'push'
+    needs: tests
+    runs-on: ubuntu-latest
+    concurrency:
+      group: book
+    permissions:
+      pages: write
+      id-token: write
+    environment:
+      name: github-pages
+      url: ${{ steps.pages.outputs.page_url }}
+    steps:
+      - uses: actions/deploy-pages@v4
+        id: pages
 
   packages:
     runs-on: ubuntu-latest

@@ -2,6 +2,7 @@
 
 The chapters come from docs/SUMMARY.md, which may also name pages outside docs. A link to any other file of the
 repository leads to its web page, below the address in FENCELAB_SOURCE_URL. Without that address it becomes text.
+The generated parts of the reference come from the folder in FENCELAB_GENERATED_PAGES.
 """
 
 import logging
@@ -32,6 +33,9 @@ SEARCH_WEIGHTS = {
     "start/upgrading.md": 0.3,
     f"{OUTSIDE}/": 0.6,
 }
+
+# The line of a page below which the book has generated text.
+GENERATED = "<!-- In the book, lab/src/reference.rs generates the rest of this page. -->"
 
 ENTRY = re.compile(r"- \[(?P<title>.+?)\]\((?P<path>[^)#]+)\)")
 # Code comes first, so that nothing in it is taken for a link.
@@ -85,7 +89,17 @@ def on_page_markdown(markdown: str, page: Page, files: Files, **_: object) -> st
     weight = next((weight for start, weight in SEARCH_WEIGHTS.items() if own.startswith(start)), 1.0)
     page.meta["search"] = {"boost": weight} if weight else {"exclude": True}
 
-    return CODE_OR_LINK.sub(lambda found: adapt(found, own, files), markdown)
+    return CODE_OR_LINK.sub(lambda found: adapt(found, own, files), with_generated_text(markdown, own))
+
+
+def with_generated_text(markdown: str, page: str) -> str:
+    """Returns the text of a page with the part that was generated for it, if it has one."""
+    written, mark, _ = markdown.partition(GENERATED)
+    if not mark:
+        return markdown
+
+    generated = Path(os.environ["FENCELAB_GENERATED_PAGES"]) / posixpath.basename(page)
+    return written + generated.read_text(encoding="utf-8")
 
 
 def adapt(found: "re.Match[str]", page: str, files: Files) -> str:

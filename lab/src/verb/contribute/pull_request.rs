@@ -25,17 +25,12 @@ pub(super) fn text(
         format!("new files:  {}", files.join(", ")),
     ]);
     let id = id.replace(|sign: char| !sign.is_alphanumeric() && !"/-_.".contains(sign), "-");
-    let (title, origin, row) = match device.base {
+    let (title, origin) = match device.base {
         Some(_) => (
             "Add recordings to",
             "The description was compared with the recordings, and its behaviour is unchanged.",
-            "",
         ),
-        None => (
-            "Add",
-            "The description was made from the recordings.",
-            "- [ ] The device has a row in `docs/reference/catalogue.md`.\n",
-        ),
+        None => ("Add", "The description was made from the recordings."),
     };
     let verdict = if device.is_faithful() {
         "It contradicts nothing that they show about switching or identity. What they do not show is not proven."
@@ -59,7 +54,7 @@ pub(super) fn text(
          ## Private data\n\n{replaced}\nOf the texts that it did not understand and asked about, the contributor \
          kept {kept}.\n\n## Checklist\n\n- [x] The folder passes `fencelab lint --strict`.\n\
          - [ ] I have read the files, and nothing private is left in them.\n\
-         - [ ] The recordings are of real hardware, and I may publish them under this licence.\n{row}",
+         - [ ] The recordings are of real hardware, and I may publish them under this licence.\n",
         block(device.report()),
     )
 }

@@ -25,6 +25,8 @@ pub(super) const ALL: StepTree = InOrder(&[
     }),
     Step("clippy", &[Lint], |name, _| lint::clippy(name)),
     Step("reuse", &[Lint], |_, _| lint::demo_reuses_the_build()),
+    // The book is built beside the step `build`, which holds the lock of cargo.
+    Step("reference", &[Lint], |name, _| book::generate_reference(name, linting(cargo()))),
     Step("libraries", WITH_SHARED_BUILD, |_, build| build.needs().install_libraries()),
     SideBySide(&[
         InOrder(&[
