@@ -3,12 +3,14 @@
 mod build;
 mod part;
 mod steps;
+mod times;
 
 use anyhow::bail;
 use clap::{Args, ValueEnum};
 
 pub(crate) use build::SharedBuild;
 pub(crate) use part::CiPart;
+use times::StepTimes;
 
 /// Run what must hold before a change lands. Each part installs only what it needs, and asks first unless CI is set.
 #[derive(Args)]
@@ -46,9 +48,14 @@ impl CiArgs {
         if names.contains(&"libraries") || names.contains(&"install") {
             build.needs().confirm(self.yes)?;
         }
-        steps::ALL.run(&build, &names)?;
-        eprintln!("=== passed: {}", names.join(", "));
-        Ok(())
+
+        let times = StepTimes::default();
+        let result = steps::ALL.run(&build, &names, &times);
+        if result.is_ok() {
+            eprintln!("=== passed: {}", names.join(", "));
+        }
+        eprint!("=== the time of each step; some run side by side\n{}", times.table());
+        result
     }
 }
 

@@ -2,7 +2,7 @@
 
 use self::StepTree::{InOrder, SideBySide, Step};
 use super::CiPart::{self, Cluster, Fabric, Lab, Lint, Packages, Searches, Test};
-use super::SharedBuild;
+use super::{SharedBuild, StepTimes};
 use crate::step::{cargo, linting, run, side_by_side};
 use crate::{book, judges, lint, package, stack};
 
@@ -73,17 +73,19 @@ impl StepTree {
         }
     }
 
-    /// Runs the steps that have these names.
-    pub(super) fn run(&self, build: &SharedBuild, names: &[&str]) -> anyhow::Result<()> {
+    /// Runs the steps that have these names, and adds their times to `times`.
+    pub(super) fn run(&self, build: &SharedBuild, names: &[&str], times: &StepTimes) -> anyhow::Result<()> {
         match self {
-            Step(name, _, step) if names.contains(name) => step(name, build).map_err(|error| {
-                error.context(format!(
-                    "the step `{name}` failed; add `--only '{name}'` to run it again by itself"
-                ))
-            }),
+            Step(name, _, step) if names.contains(name) => {
+                times.measure(name, || step(name, build)).map_err(|error| {
+                    error.context(format!(
+                        "the step `{name}` failed; add `--only '{name}'` to run it again by itself"
+                    ))
+                })
+            }
             Step(..) => Ok(()),
-            InOrder(all) => all.iter().try_for_each(|work| work.run(build, names)),
-            SideBySide(all) => side_by_side(all.iter().map(|work| || work.run(build, names))),
+            InOrder(all) => all.iter().try_for_each(|work| work.run(build, names, times)),
+            SideBySide(all) => side_by_side(all.iter().map(|work| || work.run(build, names, times))),
         }
     }
 }
