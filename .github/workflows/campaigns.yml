@@ -5,6 +5,11 @@ on:
   schedule:
     - cron: "17 2 * * 6"
   workflow_dispatch:
+    inputs:
+      due:
+        description: Those of each week or of a release, or the one whose code has changed
+        type: choice
+        options: [release, weekly, long, devices, daemons]
 
 permissions:
   contents: read
@@ -14,10 +19,13 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        # `recordings` is missing, because it needs files that this repository may not contain.
-        campaign:
-          [agents, agreement, benches, check, checkouts, cited-lines, clocks, clouds, cts, docs, drill, fencing, fuzz, history, hunts,
-           known-bugs, logs, long, matrix, platforms, quorum, safety, servers, signatures, slips, storage, tickets, user-mode, variants]
+        # `devices` leaves out its part `recordings`, which needs files that this repository may not contain.
+        campaign: >-
+          ${{ fromJSON('{
+            "weekly": ["matrix", "agreement", "fuzz", "hunts"],
+            "release": ["survey", "upstream", "virtual-time", "clusters", "comparisons", "measurements"],
+            "long": ["long"], "devices": ["devices"], "daemons": ["daemons"]
+          }')[inputs.due || 'weekly'] }}
     runs-on: ubuntu-latest
     timeout-minutes: 360
     container:
@@ -27,11 +35,11 @@ jobs:
       - uses: actions/checkout@v5
         with:
           persist-credentials: false
-      - if: matrix.campaign == 'platforms'
+      - if: matrix.campaign == 'virtual-time'
         uses: mamba-org/setup-micromamba@v2
         with:
           init-shell: none
-      - if: matrix.campaign == 'history'
+      - if: matrix.campaign == 'comparisons'
         run: |
           git clone --quiet https://github.com/ClusterLabs/fence-agents "$RUNNER_TEMP/fence-agents"
           echo "FENCELAB_UPSTREAM=$RUNNER_TEMP/fence-agents" >>"$GITHUB_ENV"
@@ -46,6 +54,9 @@ jobs:
           name: ${{ matrix.campaign }}
           if-no-files-found: ignore
           path: |
+            docs/safety.md
+            stack/cluster/check/unsafe-bugs.jsonl
+            transcripts/corpus/expected.toml
             target/fuzz/runs
             !target/fuzz/runs/*/corpus
             target/history

@@ -1,31 +1,26 @@
 //! `cargo xtask campaign`: the checks that take too long for CI.
 
-use std::path::PathBuf;
-use std::process::Command;
-use std::time::UNIX_EPOCH;
+mod part;
+mod table;
 
-use anyhow::bail;
+use clap::builder::{PossibleValue, PossibleValuesParser};
 use clap::{Args, ValueEnum};
 
-use crate::ci::{CiPart, SharedBuild};
-use crate::comparisons::{self, UPSTREAM};
-use crate::feature::CargoFeature;
-use crate::fuzz::{self, FuzzArgs};
-use crate::host::as_root;
+use self::part::{CampaignPart, all_of};
+use self::table::{CAMPAIGNS, Due};
+use crate::benches;
+use crate::fuzz::FuzzArgs;
 use crate::needs::Prerequisites;
-use crate::recordings::RECORDINGS;
-use crate::step::{OPTIMIZED, cargo, cargo_test, linting, run, workspace_root};
-use crate::{
-    benches, checkouts, clouds, newest, peers, platforms, recordings, signatures, stack, survey, tools,
-    variants,
-};
 
 /// Run the checks that take too long for CI. All of them together take hours.
 #[derive(Args)]
 pub(crate) struct CampaignArgs {
-    /// The campaigns to run. Without any, all of them run.
-    #[arg(value_enum, value_name = "CAMPAIGN")]
-    campaigns: Vec<Campaign>,
+    /// The campaigns to run, or single parts of them. Without any, all of them run.
+    #[arg(value_name = "NAME", value_parser = known_names())]
+    names: Vec<String>,
+    /// Run the campaigns that are due at this time.
+    #[arg(long, value_enum, value_name = "WHEN", conflicts_with = "names")]
+    due: Option<Due>,
     /// Of the benches, run only the one of this name, or those whose name contains this word.
     #[arg(long, value_name = "BENCH")]
     only: Option<String>,
@@ -35,387 +30,107 @@ pub(crate) struct CampaignArgs {
     /// Install what is missing without asking.
     #[arg(long, short)]
     yes: bool,
-    /// Print what would be installed, and do nothing.
+    /// Print the parts and what would be installed, and do nothing.
     #[arg(long)]
     dry_run: bool,
     #[command(flatten)]
     fuzz: FuzzArgs,
 }
 
-#[derive(Clone, Copy, Debug, ValueEnum)]
-enum Campaign {
-    /// The searches and the tests with peers that CI leaves out, because they take long.
-    Long,
-    /// All tests, with every action, version, state, transport and planted defect.
-    Matrix,
-    /// 2,000 generated clusters with corosync, corosync-qdevice and qnetd, compared with `fencelab quorum`. It needs root.
-    Quorum,
-    /// Pacemaker's own tests of its fencing daemon and of cibadmin, run against ours. It needs root.
-    Cts,
-    /// `fencelab check` beside pacemaker-fenced, and its fixes and readers with pcs and crmsh. It needs root.
-    Check,
-    /// Real Pacemaker 2 and 3 fence for planted causes, which `fencelab check` must name from their logs. It needs root.
-    Logs,
-    /// Seeded setups are drilled, and `fencelab check` must agree with what really happens.
-    Drill,
-    /// 2,000 generated fencing configurations, played against Pacemaker's daemon and ours.
-    Fencing,
-    /// Long searches for faults in our agents and daemons.
-    Hunts,
-    /// Each fuzz target of our parsers, for five minutes.
-    Fuzz,
-    /// Drawn cases of ClusterLabs' agents and the documented findings, in virtual and in real time.
-    Clocks,
-    /// Agents of five protocols on Debian 11, 12 and unstable, and with Python 3.6. It needs root and micromamba.
-    Platforms,
-    /// 200 seeded slips in ClusterLabs' agents and their library, each compared with the original.
-    Slips,
-    /// The check of pull requests on the history of the clone of fence-agents that FENCELAB_UPSTREAM names.
-    History,
-    /// Debian's source of fence-agents, or the trees in FENCELAB_TREES (with colons): as they are, and with a broken library.
-    Checkouts,
-    /// The newest fence-agents with the SDKs of the clouds: the conformance suite for each, and docs/findings/newest.
-    Agents,
-    /// The complete set for each of the newest fence-agents. It writes docs/safety.md, and the bugs that `check` knows.
-    Safety,
-    /// The same, and also for the installed fence-agents on all their devices. It writes the built-in list of known bugs.
-    KnownBugs,
-    /// The emulated clouds against the API models of their providers, and the hunts of the sound agents and their lies.
-    Clouds,
-    /// The emulated sbd, sg_persist and mpathpersist beside the real ones, on loop devices and in a guest. It needs root.
-    Storage,
-    /// The newest fence-agents at each variant of a device.
-    Variants,
-    /// The newest fence-agents without each line that a variant cites: each must then fail at that variant.
-    CitedLines,
-    /// The newest fence-agents under each cause of a failure. It writes the signatures of `fencelab check`.
-    Signatures,
-    /// Each device, recorded with its agent and then verified, imported or learnt, contributed and switched.
-    Agreement,
-    /// The devices against the published recordings in the folder that FENCELAB_RECORDINGS names.
-    Recordings,
-    /// The devices against Podman, Nova, Ironic and govmomi's simulator of vCenter, with the real agents. It needs root.
-    Servers,
-    /// 2,100 generated histories of a ticket, with boothd alone and with our daemon among boothds. It needs root.
-    Tickets,
-    /// The tests of guests with User-Mode Linux, whose kernel takes minutes to build.
-    UserMode,
-    /// The documentation of all programs and libraries.
-    Docs,
-    /// The measurements of benches/README.md, each of which fails if it misses a target.
-    Benches,
-}
-
 impl CampaignArgs {
-    /// Runs each campaign, also after one has failed.
+    /// Runs each part, also after one has failed.
     ///
     /// # Errors
     /// When one of them has failed.
     pub(crate) fn run(&self) -> anyhow::Result<()> {
-        let campaigns = if self.campaigns.is_empty() { Campaign::value_variants() } else { &self.campaigns };
-        let mut campaigns = campaigns.to_vec();
-        if self.campaigns.is_empty() && std::env::var_os(RECORDINGS).is_none() {
-            eprintln!("The campaign `recordings` is left out, because {RECORDINGS} names no folder.");
-            campaigns.retain(|campaign| !matches!(campaign, Campaign::Recordings));
+        let mut parts = Vec::new();
+        let mut left_out = String::new();
+        for part in select(&self.names, self.due) {
+            match self.reason_to_leave_out(part) {
+                Some(reason) => left_out += &format!("=== left out: {part}, because {reason}\n"),
+                None => parts.push(part),
+            }
         }
-        if self.campaigns.is_empty() && std::env::var_os(UPSTREAM).is_none() {
-            eprintln!("The campaign `history` is left out, because {UPSTREAM} names no clone.");
-            campaigns.retain(|campaign| !matches!(campaign, Campaign::History));
-        }
+        eprint!("{left_out}");
+
         let benches = benches::select(self.only.as_deref())?;
-        let needs = campaigns
-            .iter()
-            .map(|campaign| campaign.needs(&benches))
-            .fold(Prerequisites::default(), Prerequisites::and);
+        let needs =
+            parts.iter().map(|part| part.needs(&benches)).fold(Prerequisites::default(), Prerequisites::and);
         if self.dry_run {
-            print!("{}", needs.missing());
+            print!("Parts: {}\n{}", list(&parts), needs.missing());
             return Ok(());
         }
+
         needs.confirm(self.yes)?;
         needs.install()?;
-        all_of(campaigns.iter().map(|campaign| campaign.run(&benches, self)))
+        all_of(parts.iter().map(|part| part.run(&benches, self)))?;
+        eprint!("=== passed: {}\n{left_out}", list(&parts));
+        Ok(())
     }
-}
 
-impl Campaign {
-    fn needs(self, benches: &[&benches::BenchRun]) -> Prerequisites {
-        match self {
-            Self::Long => long_tests().needs(),
-            Self::Matrix => matrix().needs(),
-            Self::Quorum => Prerequisites { programs: QUORUM_PEERS.to_vec(), ..Prerequisites::default() },
-            Self::Cts => stack::cts_needs(),
-            Self::Check => stack::check_needs(),
-            Self::Logs => stack::logs_needs(),
-            Self::Drill => {
-                Prerequisites { programs: [peers::LAB, peers::CLUSTER].concat(), ..Prerequisites::default() }
-            }
-            Self::Fencing => stack::fencing_needs(),
-            Self::Hunts => Prerequisites::default(),
-            Self::Clocks | Self::Slips | Self::Servers => {
-                Prerequisites { programs: peers::LAB.to_vec(), ..Prerequisites::default() }
-            }
-            Self::History => comparisons::history_needs(),
-            Self::Checkouts => checkouts::needs(),
-            Self::Platforms => platforms::needs(),
-            Self::Fuzz => fuzz::needs(),
-            Self::Agents | Self::Agreement | Self::CitedLines | Self::Signatures | Self::Variants => {
-                newest::needs()
-            }
-            Self::Safety | Self::KnownBugs => newest::needs(),
-            Self::Clouds => clouds::needs(),
-            Self::Storage => Prerequisites { programs: STORAGE_PEERS.to_vec(), ..Prerequisites::default() },
-            Self::Tickets => Prerequisites { programs: TICKET_PEERS.to_vec(), ..Prerequisites::default() },
-            Self::UserMode => CiPart::Fabric
-                .needs()
-                .and(Prerequisites { programs: peers::KERNEL_TOOLS.to_vec(), ..Prerequisites::default() }),
-            Self::Docs | Self::Recordings => {
-                Prerequisites { libraries: CiPart::Lint.needs().libraries, ..Prerequisites::default() }
-            }
-            Self::Benches => {
-                benches.iter().map(|bench| bench.needs()).fold(Prerequisites::default(), Prerequisites::and)
-            }
+    /// A part that was asked for by its own name is never left out. It fails without its files.
+    fn reason_to_leave_out(&self, part: CampaignPart) -> Option<String> {
+        let variable = part.outside_files()?;
+        if std::env::var_os(variable).is_some() || self.names.contains(&part.to_string()) {
+            return None;
         }
+        Some(format!("{variable} is not set"))
     }
+}
 
-    fn run(self, benches: &[&benches::BenchRun], args: &CampaignArgs) -> anyhow::Result<()> {
-        match self {
-            Self::Long => run_long_tests(),
-            Self::Matrix => run_matrix(),
-            Self::Quorum => quorum_scenarios(),
-            Self::Cts => all_of([stack::cts_with_known_failure(), stack::cts_cli()]),
-            Self::Logs => stack::logs_campaign(),
-            Self::Drill => stack::drill_campaign(),
-            Self::Check => {
-                all_of([stack::check_fixes(), stack::check_readers(), stack::check_scheduler_inputs()])
-            }
-            Self::Fencing => stack::fencing_campaign(),
-            Self::Hunts => hunts(),
-            Self::Fuzz => all_of(args.fuzz.run()?),
-            Self::Platforms => platforms::compare(&program()?),
-            Self::Clocks => both_clocks(),
-            Self::Slips => comparisons::slips(&program()?),
-            Self::History => comparisons::history(&program()?),
-            Self::Checkouts => all_of(checkouts::check_all(&program()?)),
-            Self::Agents => {
-                let program = program()?;
-                all_of([newest::conformance(&program), newest::findings()])
-            }
-            Self::Clouds => {
-                let program = program()?;
-                all_of(clouds::check_models(&program)?.into_iter().chain([clouds::hunt_sound_agents()]))
-            }
-            Self::Safety => survey::safety(release_program),
-            Self::KnownBugs => survey::known_bugs(release_program),
-            Self::Storage => storage_tools(),
-            Self::Variants => all_of(variants::check_all(&program()?)?),
-            Self::Signatures => {
-                signatures::generate(&program()?)?;
-                signatures::measure(&program()?)
-            }
-            Self::CitedLines => newest::cited_lines(&program()?),
-            Self::Agreement => all_of([newest::agreement(), newest::round_trips(&program()?)]),
-            Self::Recordings => published_recordings(),
-            Self::Servers => {
-                let mut script = as_root(workspace_root().join("xtask/servers/run.sh"));
-                run("servers", script.arg(program()?).arg(tools::own_root().join("servers")))
-            }
-            Self::Tickets => ticket_histories(),
-            Self::UserMode => user_mode_tests(),
-            Self::Docs => {
-                let mut doc = cargo();
-                doc.args(["doc", "--workspace", "--no-deps", "--locked"]).env("RUSTDOCFLAGS", "-D warnings");
-                run("docs", doc.args(CargoFeature::ALL.iter().map(|feature| feature.option())))
-            }
-            Self::Benches => {
-                build_release()?;
-                all_of(benches.iter().map(|bench| bench.run(args.write)))
-            }
+/// Returns the parts that the names or the time choose, each once and in the order of the campaigns.
+fn select(names: &[String], due: Option<Due>) -> Vec<CampaignPart> {
+    let mut parts = Vec::new();
+    for campaign in CAMPAIGNS {
+        let is_chosen = match due {
+            Some(due) => campaign.due == due,
+            None => names.is_empty() || names.iter().any(|name| name == campaign.name),
+        };
+        parts.extend(campaign.parts.iter().filter(|part| is_chosen || names.contains(&part.to_string())));
+    }
+    parts
+}
+
+/// Accepts the names of the campaigns and of their parts.
+fn known_names() -> PossibleValuesParser {
+    let mut values = Vec::new();
+    for campaign in CAMPAIGNS {
+        if let [part] = campaign.parts {
+            values.extend(part.to_possible_value());
+            continue;
         }
+
+        values.push(PossibleValue::new(campaign.name).help(format!("The parts {}", list(campaign.parts))));
+        values.extend(campaign.parts.iter().filter_map(ValueEnum::to_possible_value));
     }
+    PossibleValuesParser::new(values)
 }
 
-const QUORUM_PEERS: [(&str, &str); 6] = [
-    ("corosync", "corosync"),
-    ("corosync-qdevice", "corosync-qdevice"),
-    ("corosync-qnetd", "corosync-qnetd"),
-    ("ip", "iproute2"),
-    ("nft", "nftables"),
-    ("python3", "python3"),
-];
-
-fn quorum_scenarios() -> anyhow::Result<()> {
-    let mut script = as_root(format!("PROGRAMS={}", tools::build_for_tests(&[])?.display()));
-    script
-        .arg(workspace_root().join("suites/cluster/scripts/qnetd.py"))
-        .args(["--scenarios=2000", "--jobs=12"]);
-    // What corosync did does not depend on our code, so an interrupted or a later run goes on with it.
-    std::fs::create_dir_all(tools::own_root())?;
-    let records = tools::own_root().join("quorum.jsonl");
-    eprintln!("Each scenario that has been played adds a line to {}.", records.display());
-    run("quorum", script.arg("--records").arg(records))
-}
-
-fn long_tests() -> SharedBuild {
-    SharedBuild::new([CiPart::Searches, CiPart::Lab, CiPart::Fabric])
-}
-
-fn run_long_tests() -> anyhow::Result<()> {
-    let build = long_tests();
-    build.compile("long: build")?;
-    build.list_tests("long: list")?;
-    let selection = ["--profile=long", "--ignore-default-filter", "--filterset=not default()"];
-    run("long: tests", SharedBuild::nextest()?.args(selection))
-}
-
-fn matrix() -> SharedBuild {
-    SharedBuild::new([CiPart::Searches, CiPart::Lab, CiPart::Fabric])
-}
-
-/// Runs all tests in full, in the two builds that CI uses too.
-fn run_matrix() -> anyhow::Result<()> {
-    // CI always draws the same cases for the property tests, so new ones are only tried here.
-    let seed = UNIX_EPOCH.elapsed()?.as_secs().to_string();
-    let run_in_full = |name: &str, tests: &mut Command| {
-        tests.env("FENCELAB_CAMPAIGN", "1").env("PROPTEST_RNG_SEED", &seed);
-        run(&format!("matrix: {name} with PROPTEST_RNG_SEED={seed}"), tests)
-    };
-
-    let mut quick_tests = linting(cargo());
-    quick_tests.args(["test", "--locked", "--no-fail-fast"]);
-    // In full, this test needs the newest agents. It is the campaign `agreement`.
-    quick_tests.args(["--", "--skip=every_device_is_recorded_verified_made_again"]);
-    let quick = run_in_full("quick tests", &mut quick_tests);
-
-    let build = matrix();
-    build.compile("matrix: build")?;
-    build.list_tests("matrix: list")?;
-    let selection = ["--profile=campaign", "--run-ignored=all"];
-    all_of([quick, run_in_full("other tests", SharedBuild::nextest()?.args(selection))])
-}
-
-/// Runs the tests of the guests that CI leaves out, one at a time, because guests take every processor that they get.
-fn user_mode_tests() -> anyhow::Result<()> {
-    let mut test = cargo();
-    test.args([
-        "test",
-        "--locked",
-        OPTIMIZED,
-        "--package=fencelab-guest",
-        "--features=user-mode-linux",
-        "--test=fabric",
-    ]);
-    run("user-mode", test.args(["--", "--test-threads=1", "user_mode"]))
-}
-
-const STORAGE_PEERS: [(&str, &str); 5] = [
-    ("losetup", "mount"),
-    ("qemu-system-x86_64", "qemu-system-x86"),
-    ("sbd", "sbd"),
-    ("setpriv", "util-linux"),
-    ("xz", "xz-utils"),
-];
-
-fn storage_tools() -> anyhow::Result<()> {
-    all_of(["sbd", "reservations"].map(|name| run(name, &mut cargo_test(name))))
-}
-
-/// Builds the programs with the features and the profile of `cargo install`.
-fn build_release() -> anyhow::Result<()> {
-    run("release build", cargo().args(["build", "--release", "--locked"]))
-}
-
-/// Builds the program as users install it, and returns its path.
-fn release_program() -> anyhow::Result<PathBuf> {
-    build_release()?;
-    Ok(tools::target().join("release/fencelab"))
-}
-
-/// Builds the program with optimization, and returns its path.
-fn program() -> anyhow::Result<PathBuf> {
-    Ok(tools::build_for_tests(&[])?.join("fencelab"))
-}
-
-const HUNTS: &[&str] = &[
-    "hunt builtin --cases 2000000",
-    "stack search --scenarios 200000",
-    "stack search quorum --scenarios 200000",
-    "stack search tickets --scenarios 200000",
-];
-
-fn hunts() -> anyhow::Result<()> {
-    let program = release_program()?;
-    all_of(
-        HUNTS.iter().map(|hunt| {
-            run(hunt, Command::new(&program).args(hunt.split(' ')).current_dir(workspace_root()))
-        }),
-    )
-}
-
-fn both_clocks() -> anyhow::Result<()> {
-    let mut test = cargo_test("peers");
-    test.args(["--", "--nocapture", "under_both_clocks"]);
-    let mut findings = cargo_test("peers");
-    findings.args(["--", "--ignored", "shows_its_finding_in_real_time"]);
-    all_of([run("clocks", test.env("FENCELAB_CAMPAIGN", "1")), run("clocks: findings", &mut findings)])
-}
-
-fn published_recordings() -> anyhow::Result<()> {
-    let Some(folder) = std::env::var_os(RECORDINGS) else {
-        bail!(
-            "set {RECORDINGS} to the folder with the recordings that `checked` names (docs/internals/verifying.md)"
-        );
-    };
-    let folder = std::path::absolute(folder)?;
-    all_of(recordings::check_all(&program()?, &folder)?)
-}
-
-const TICKET_PEERS: [(&str, &str); 4] = [
-    // This package makes the user hacluster, as which both daemons run.
-    ("/usr/share/pacemaker/pacemaker.rng", "pacemaker-common"),
-    ("boothd", "booth"),
-    ("ip", "iproute2"),
-    ("python3", "python3"),
-];
-
-/// The histories are divided, because a script may run for 10 minutes.
-fn ticket_histories() -> anyhow::Result<()> {
-    tools::build_for_tests(&[])?;
-    all_of(
-        (0..2100)
-            .step_by(210)
-            .map(|seed| stack::script("ticket-histories", &format!("--seed {seed} --count 210"))),
-    )
-}
-
-/// Takes every result, and fails with all errors among them.
-fn all_of(results: impl IntoIterator<Item = anyhow::Result<()>>) -> anyhow::Result<()> {
-    let errors: Vec<String> =
-        results.into_iter().filter_map(Result::err).map(|error| format!("{error:#}")).collect();
-    if errors.is_empty() {
-        return Ok(());
-    }
-    bail!("{}", errors.join("\n"))
+fn list(parts: &[CampaignPart]) -> String {
+    Vec::from_iter(parts.iter().map(CampaignPart::to_string)).join(", ")
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
+    fn selected(names: &[&str], due: Option<Due>) -> String {
+        list(&select(&Vec::from_iter(names.iter().copied().map(String::from)), due))
+    }
+
     #[test]
-    fn each_campaign_is_in_the_table_and_in_the_workflow() {
-        let read = |file: &str| std::fs::read_to_string(workspace_root().join(file)).unwrap();
-        let table = read("docs/internals/campaigns.md");
-        let rows: Vec<&str> = table.lines().filter(|line| line.starts_with("| `")).collect();
-        let workflow = read(".github/workflows/campaigns.yml");
-        let scheduled: Vec<&str> =
-            workflow.split(['[', ']']).nth(1).unwrap().split(',').map(str::trim).collect();
-        for campaign in Campaign::value_variants() {
-            let value = campaign.to_possible_value().unwrap();
-            let name = value.get_name();
-            assert!(rows.iter().any(|row| row.starts_with(&format!("| `{name}` |"))), "{name} has no row");
-            let needs_outside_files = matches!(campaign, Campaign::Recordings);
-            assert_eq!(scheduled.contains(&name), !needs_outside_files, "{name}");
-        }
-        assert_eq!(rows.len(), Campaign::value_variants().len());
+    fn a_name_selects_a_campaign_or_one_part() {
+        assert_eq!(selected(&["clusters"], None), "check, logs, drill");
+        assert_eq!(selected(&["logs"], None), "logs");
+    }
+
+    #[test]
+    fn a_part_runs_once_even_if_two_names_select_it() {
+        assert_eq!(selected(&["known-bugs", "survey"], None), "safety, known-bugs");
+    }
+
+    #[test]
+    fn a_time_selects_only_what_is_due_then() {
+        assert_eq!(selected(&[], Some(Due::Weekly)), "matrix, agreement, fuzz, hunts");
     }
 }

@@ -1,4 +1,4 @@
-//! The campaign `checkouts`: tests source trees of fence-agents, as their developers would.
+//! The part `checkouts` of a campaign: tests source trees of fence-agents, as their developers would.
 
 use std::path::{Path, PathBuf};
 use std::process::Command;

@@ -1,4 +1,4 @@
-//! The campaigns `history` and `slips`, which measure what `--against` catches and what it costs.
+//! The campaign `comparisons`, whose parts `history` and `slips` measure what `--against` catches and what it costs.
 
 use std::path::Path;
 use std::process::Command;

@@ -103,7 +103,6 @@ pub(crate) fn scripts() -> anyhow::Result<()> {
         "benches/compare/drill.py",
         "stack/cluster/cib/agents.py",
         "xtask/book",
-        "xtask/cited-lines.py",
         "xtask/history.py",
         "xtask/provision.py",
         "xtask/servers",
@@ -125,7 +124,7 @@ pub(crate) fn scripts() -> anyhow::Result<()> {
         "suites/exec/src/warm/plan.py suites/exec/src/warm/shortcuts.py suites/exec/src/warm/server.py \
          suites/exec/src/lines/follow.py",
         "suites/exec/src/lines/instrument.py suites/exec/src/flaws suites/exec/src/stubs",
-        "--python-version=3.11 xtask/history.py xtask/slips.py xtask/cited-lines.py xtask/round-trips.py",
+        "--python-version=3.11 xtask/history.py xtask/slips.py xtask/round-trips.py",
         "stack/cluster/cib/agents.py suites/cluster/scripts/check.py suites/cluster/scripts/qnetd.py suites/drill/scripts/fencing",
         "--python-version=3.11 suites/cluster/scripts/ticket-histories",
         "--python-version=3.11 suites/drill/scripts/calls",

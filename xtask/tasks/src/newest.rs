@@ -137,9 +137,3 @@ pub(crate) fn agreement() -> anyhow::Result<()> {
 pub(crate) fn round_trips(program: &Path) -> anyhow::Result<()> {
     run("round trips", Command::new(workspace_root().join("xtask/round-trips.py")).arg(program))
 }
-
-/// Checks that each variant which cites a line of an agent makes that agent fail without the line.
-pub(crate) fn cited_lines(program: &Path) -> anyhow::Result<()> {
-    let mut script = Command::new(workspace_root().join("xtask/cited-lines.py"));
-    run("cited lines", script.arg(program).arg(folder()))
-}

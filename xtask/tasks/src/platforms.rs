@@ -1,4 +1,4 @@
-//! The campaign `platforms`, which `xtask/platforms/run.sh` carries out.
+//! The part `platforms` of a campaign, which `xtask/platforms/run.sh` carries out.
 
 use std::path::{Path, PathBuf};
 use std::process::Command;

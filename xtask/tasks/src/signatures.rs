@@ -1,4 +1,4 @@
-//! The campaign `signatures`, which teaches `fencelab check` what the errors of agents mean.
+//! The part `signatures` of a campaign, which teaches `fencelab check` what the errors of agents mean.
 
 use std::path::Path;
 use std::process::Command;

@@ -1,4 +1,4 @@
-//! The campaigns that play the complete set for each agent of a release of fence-agents.
+//! The campaign that runs the complete set for each agent of a release of fence-agents.
 //!
 //! Each agent's report is kept in `target/survey`, together with the build of fencelab that has made it. An interrupted campaign
 //! goes on with that build, for the agents whose reports are missing.
@@ -13,7 +13,7 @@ mod tracker_pages;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use anyhow::Context;
+use anyhow::{Context, ensure};
 use fencelab_base::parallel;
 use serde_json::Value;
 
@@ -84,7 +84,7 @@ enum MissingReports<'a> {
     Make,
 }
 
-/// Writes docs/safety.md, the pages for upstream's tracker, and the records that `check` reads.
+/// Writes docs/safety.md, the pages for upstream's tracker, and the records that `check` reads. It fails if they have changed.
 pub(crate) fn safety(build: fn() -> anyhow::Result<PathBuf>) -> anyhow::Result<()> {
     let program = kept_program(build)?;
     let newest = Release::newest()?;
@@ -105,10 +105,11 @@ pub(crate) fn safety(build: fn() -> anyhow::Result<PathBuf>) -> anyhow::Result<(
         write(TABLE, &safety_table::render(&newest.version, &agents, (&bugs, &pages), &old_page))?;
         write(RECORDS, &records::render(&bugs)?)?;
     }
-    Ok(())
+    // The pages for the tracker hold addresses and times, which differ in each run.
+    ensure_as_committed(&[TABLE, RECORDS])
 }
 
-/// Writes the built-in list of known bugs. An agent keeps its old entries until its run has ended.
+/// Writes the built-in list of known bugs, and fails if it has changed. An agent keeps its old entries until its run has ended.
 pub(crate) fn known_bugs(build: fn() -> anyhow::Result<PathBuf>) -> anyhow::Result<()> {
     let program = kept_program(build)?;
     let releases = [Release::installed()?, Release::newest()?];
@@ -123,6 +124,19 @@ pub(crate) fn known_bugs(build: fn() -> anyhow::Result<PathBuf>) -> anyhow::Resu
         }
         write(KNOWN_BUGS, &list.render())?;
     }
+    ensure_as_committed(&[KNOWN_BUGS])
+}
+
+/// Fails if a result has changed. It asks git, because an interrupted run has already written a part of its results.
+fn ensure_as_committed(paths: &[&str]) -> anyhow::Result<()> {
+    let mut git = Command::new("git");
+    git.current_dir(workspace_root()).args(["diff", "--stat", "HEAD", "--"]).args(paths);
+    let changes = String::from_utf8(output(&mut git)?)?;
+
+    ensure!(
+        changes.is_empty(),
+        "the results differ from the committed ones; read `git diff`, and commit them if they are right:\n{changes}"
+    );
     Ok(())
 }
 
