@@ -12,7 +12,7 @@ use crate::verb::{
 /// The text below the options of `fencelab --help`.
 const NOTES: &str = "\
 Examples:
-  fencelab demo                                      # record, learn and hunt
+  fencelab demo                                      # record, learn and test
   fencelab test ./fence_mine apc/rpdu-cli            # find your agent's bugs
   fencelab emulate dell/idrac9 --port 6230           # a BMC for any client
   fencelab help test                                 # all options of a verb

@@ -1,4 +1,4 @@
-//! `fencelab demo`: records, learns and hunts by running the commands that it prints.
+//! `fencelab demo`: records, learns and tests by running the commands that it prints.
 
 mod commands;
 mod folder;
@@ -24,8 +24,8 @@ const DEVICE: &str = "apc/rpdu-cli";
 /// The actions that are recorded. The learner needs `status` to tell a question from a command.
 const RECORDED: [&str; 4] = ["monitor", "status", "off", "on"];
 
-/// A search would first meet a silent device, and the demo would wait for the timeout of the agent to confirm that.
-const HUNT: &str = "hunt ./fence_mine --device my/pdu --action off --property no-false-off \
+/// The complete set would first meet a silent device, and the demo would wait for the timeout of the agent to confirm that.
+const TEST: &str = "test ./fence_mine my/pdu --action off --property no-false-off \
                     --power on --fault state-unknown --html report.html --json report.json";
 
 const STEPS: usize = 4;
@@ -84,11 +84,11 @@ impl DemoRun {
         let learn = format!("learn {recordings} --vendor my --model pdu -o my/pdu --force");
         self.runner.run(&folder, &learn, &[ExitKind::Success]).await?;
 
-        self.title(4, "Hunt: inject a fault into the learned device, and check the \"off\" of the agent.")?;
-        self.runner.run(&folder, HUNT, &[ExitKind::Success, ExitKind::Findings]).await?;
+        self.title(4, "Test the \"off\" of the agent, with a fault in the learned device.")?;
+        self.runner.run(&folder, TEST, &[ExitKind::Success, ExitKind::Findings]).await?;
         let outcome = report::json::load(&folder.join("report.json"))?;
         let finding = planted_bug(&outcome).ok_or_else(|| {
-            let words = "the hunt did not find the bug of the sample agent; please report this, with the output above";
+            let words = "the test did not find the bug of the sample agent; please report this, with the output above";
             VerbError::new(ExitKind::Findings, words)
         })?;
         self.conclude(finding)

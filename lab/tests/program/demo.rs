@@ -60,7 +60,7 @@ fn an_interrupted_recording_leaves_nothing() {
 }
 
 #[test]
-fn an_interrupted_hunt_leaves_only_its_report() {
+fn an_interrupted_test_leaves_only_its_report() {
     let before = r#"[[ -e login.txt ]] && exec /bin/bash "$@"
         [[ $(cat) == action=metadata ]] && exec /bin/bash "$1" -o metadata"#;
     assert_eq!(left_behind(&interrupt(before)).unwrap(), ["report.html"]);

@@ -39,18 +39,18 @@ fn the_printed_commands_work_in_the_kept_folder_and_the_fixed_agent_passes() {
     }
 
     let commands = page::commands(&format!("```console\n{}", &printed[printed.find("$ cd ").unwrap()..]));
-    let hunt = &commands.iter().find(|command| command.typed.starts_with("fencelab hunt ")).unwrap().typed;
+    let test = &commands.iter().find(|command| command.typed.starts_with("fencelab test ")).unwrap().typed;
     let mut shell = PageShell::start(&[]);
     shell.succeed("PATH=/usr/bin:/bin");
     for page::PageCommand { typed, .. } in &commands {
         let (code, printed) = shell.run(typed);
-        assert_eq!(code, i32::from(typed == hunt), "`{typed}`:\n{printed}");
+        assert_eq!(code, i32::from(typed == test), "`{typed}`:\n{printed}");
     }
 
     let before = fixture.read_json("my files/report.json");
     fixture.write("fixed", fixed_agent());
     shell.succeed("cp ../fixed fence_mine");
-    shell.succeed(hunt);
+    shell.succeed(test);
     let after = fixture.read_json("my files/report.json");
     assert_eq!((&before["holds"], &after["holds"]), (&Value::Bool(false), &Value::Bool(true)));
 }

@@ -110,7 +110,7 @@ impl CommandRunner {
         arguments: &str,
         accepted: &[ExitKind],
     ) -> Result<(), VerbError> {
-        // In a group of its own, the command gets one signal for Ctrl-C and not two. A second one would end a hunt before
+        // In a group of its own, the command gets one signal for Ctrl-C and not two. A second one would end a test before
         // it has stopped its agents.
         let mut process = ChildProcess::start(self.command(folder, arguments).process_group(0))?;
         let ended = tokio::select! {
@@ -120,7 +120,7 @@ impl CommandRunner {
         };
         if ended.is_err() {
             let _ = GroupId::from_leader(process.pid.as_raw().cast_unsigned()).signal(Signal::SIGTERM);
-            // A hunt still reports what it has found.
+            // A test still reports what it has found.
             let _ = process.print_output().await;
         }
         // A negative id stands for the whole process group.

@@ -79,7 +79,7 @@ impl DemoFolder {
         self.is_kept
     }
 
-    /// Returns the path to which the hunt writes the HTML report.
+    /// Returns the path to which the test writes the HTML report.
     pub(super) fn report(&self) -> PathBuf {
         self.path.join(REPORT)
     }
