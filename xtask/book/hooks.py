@@ -26,7 +26,9 @@ SEARCH_WEIGHTS = {
     "internals/": 0.3,
     "design.md": 0.3,
     "safety.md": 0.5,
-    "reference/catalogue.md": 0.5,
+    # These two have so many words that they match almost any question.
+    "reference/catalogue.md": 0.1,
+    "reference/commands.md": 0.5,
     "reference/environment.md": 0.5,
     "reference/fabric-report.md": 0.5,
     "reference/report-format.md": 0.5,
