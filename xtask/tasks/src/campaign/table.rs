@@ -76,9 +76,8 @@ mod tests {
     #[test]
     fn the_manual_has_each_campaign_with_its_parts() {
         let page = read("docs/internals/campaigns.md");
-        let rows = page.lines().filter(|line| line.starts_with("| `") || line.starts_with("| | `"));
-        let documented =
-            Vec::from_iter(rows.map(|row| row.split(['|', '`', ' ']).find(|word| !word.is_empty())));
+        let rows = page.lines().filter(|line| line.starts_with("| `") || line.starts_with("| **`"));
+        let documented = Vec::from_iter(rows.map(|row| row.split('`').nth(1)));
 
         let mut expected = Vec::new();
         for campaign in CAMPAIGNS {
