@@ -4,53 +4,62 @@
 
 use std::path::Path;
 
-use fencelab_check::FindingKind::{
-    self, BrokenLevel, BrokenSbd, CrossedNames, FenceLoop, FenceRace, FencingDisabled, IdleAgent,
-    InvalidValue, LyingOption, MissingOption, NoQuorum, SbdSetting, SharedPlug, ShortTimeout, SingleFailure,
-    SplitFeeds, UnfenceableNode, UnknownNode, UnsafeOption, UnsafeSbd, UnusableDevice, VictimOnly,
-};
-use fencelab_check::{CheckFinding, InputReader, Severity};
+use fencelab_check::{CheckFinding, FindingKind as Kind, InputReader, Severity};
 
 use crate::state::ClusterState;
 use crate::{DrillAnswer, DrillSetup, EventKind, ProblemKind, RunReport, ScenarioReport};
 
-/// Returns the kinds of findings that can cause a problem, from the most direct.
-fn causes_of(problem: ProblemKind) -> &'static [FindingKind] {
-    match problem {
-        ProblemKind::RunsTwice | ProblemKind::FalseFencing => &[
-            FencingDisabled,
-            UnsafeSbd,
-            SplitFeeds,
-            SharedPlug,
-            IdleAgent,
-            LyingOption,
-            CrossedNames,
-            UnsafeOption,
-            SbdSetting,
-        ],
-        ProblemKind::NobodySurvives => {
-            &[BrokenSbd, SharedPlug, FenceRace, FenceLoop, UnsafeOption, SbdSetting]
-        }
-        ProblemKind::WrongNodeOff => {
-            &[SharedPlug, CrossedNames, BrokenSbd, UnsafeOption, FenceLoop, SbdSetting]
-        }
-        ProblemKind::FenceLoop => &[FenceLoop, UnsafeOption, BrokenSbd],
-        ProblemKind::NotFenced => &[
-            FencingDisabled,
-            UnknownNode,
-            BrokenLevel,
-            VictimOnly,
-            UnusableDevice,
-            MissingOption,
-            InvalidValue,
-            ShortTimeout,
-            NoQuorum,
-            BrokenSbd,
-            UnfenceableNode,
-            SingleFailure,
-            SbdSetting,
-        ],
-        ProblemKind::ServiceDown => &[NoQuorum],
+/// Returns the problems that a kind of finding can cause in a drill.
+fn effects_of(kind: Kind) -> &'static [ProblemKind] {
+    use ProblemKind::{
+        FalseFencing, FenceLoop, NobodySurvives, NotFenced, RunsTwice, ServiceDown, WrongNodeOff,
+    };
+    match kind {
+        Kind::FencingDisabled | Kind::IdleAgent => &[RunsTwice, FalseFencing, NotFenced],
+        Kind::UnsafeSbd | Kind::SplitFeeds | Kind::LyingOption => &[RunsTwice, FalseFencing],
+        Kind::SharedPlug | Kind::CrossedNames => &[RunsTwice, FalseFencing, NobodySurvives, WrongNodeOff],
+        Kind::UnsafeOption => &[RunsTwice, NobodySurvives, WrongNodeOff, FenceLoop],
+        Kind::BrokenSbd => &[NobodySurvives, WrongNodeOff, FenceLoop, NotFenced],
+        Kind::SbdSetting => &[RunsTwice, FalseFencing, NobodySurvives, WrongNodeOff, NotFenced],
+        Kind::FenceRace => &[NobodySurvives],
+        Kind::FenceLoop => &[NobodySurvives, WrongNodeOff, FenceLoop],
+        Kind::NoQuorum => &[NotFenced, ServiceDown],
+        Kind::UnfenceableNode
+        | Kind::UnknownNode
+        | Kind::BrokenLevel
+        | Kind::VictimOnly
+        | Kind::UnusableDevice
+        | Kind::MissingOption
+        | Kind::InvalidValue
+        | Kind::ShortTimeout
+        | Kind::SingleFailure => &[NotFenced],
+        // These are about the real devices, the past of the cluster, or what the input lacks.
+        Kind::FencingFailed
+        | Kind::RehearsalLied
+        | Kind::RehearsalFailed
+        | Kind::PlugOff
+        | Kind::PlugUnknown
+        | Kind::ProbeFailed
+        | Kind::NoLogin
+        | Kind::UnusableAddress
+        | Kind::FencingTrouble
+        | Kind::UnknownOption
+        | Kind::InvalidOption
+        | Kind::IgnoredOption
+        | Kind::NoUnfencing
+        | Kind::ReservationSetting
+        | Kind::FailedDevice
+        | Kind::UnknownVersion
+        | Kind::UnknownTargets
+        | Kind::LogIncomplete
+        | Kind::UnknownAgent
+        | Kind::NotEvaluated
+        | Kind::LyingAgent
+        | Kind::OldProtocol
+        | Kind::ReservationOnly
+        | Kind::RecommendedValue
+        | Kind::SbdNotChecked
+        | Kind::SharedPower => &[],
     }
 }
 
@@ -114,14 +123,15 @@ fn find_finding<'a>(
         let concerns_loser =
             finding.nodes.is_empty() || finding.nodes.iter().any(|it| losers.contains(&it.as_str()));
         match finding.kind {
-            _ if finding.severity > Severity::Warning => false,
-            FenceRace | FenceLoop => failed.scenario.event == EventKind::Split,
-            SingleFailure => concerns_loser && failed.scenario.leaves_no_route(setup),
+            kind if finding.severity > Severity::Warning || !effects_of(kind).contains(&problem) => false,
+            Kind::FenceRace | Kind::FenceLoop => failed.scenario.event == EventKind::Split,
+            Kind::SingleFailure => concerns_loser && failed.scenario.leaves_no_route(setup),
             _ => concerns_loser,
         }
     };
-    let fitting = Vec::from_iter(setup.check.findings.iter().filter(fits));
-    causes_of(problem).iter().find_map(|kind| fitting.iter().copied().find(|finding| finding.kind == *kind))
+    // These kinds only say that something else is wrong, or that it may be.
+    let is_general = |it: &&CheckFinding| [Kind::UnfenceableNode, Kind::SbdSetting].contains(&it.kind);
+    setup.check.findings.iter().filter(fits).min_by_key(is_general)
 }
 
 /// Returns what `check` says about a fencing in the logs of a run, if it finds a cause.

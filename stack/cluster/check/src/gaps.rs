@@ -237,6 +237,44 @@ fn needed_parts(cib: &FencingCib, finding: &CheckFinding) -> &'static [ConfigPar
         FindingKind::FenceRace | FindingKind::FenceLoop | FindingKind::NoQuorum => &[Nodes, Properties],
         FindingKind::ShortTimeout if !has_timeout(cib, &resources) => &[Properties],
         FindingKind::SbdSetting if finding.devices == [crate::sbd::WATCHDOG_ID] => &[Properties],
-        _ => &[],
+        FindingKind::FencingFailed
+        | FindingKind::FencingDisabled
+        | FindingKind::BrokenLevel
+        | FindingKind::SharedPlug
+        | FindingKind::SplitFeeds
+        | FindingKind::UnusableDevice
+        | FindingKind::MissingOption
+        | FindingKind::InvalidValue
+        | FindingKind::LyingOption
+        | FindingKind::UnsafeSbd
+        | FindingKind::BrokenSbd
+        | FindingKind::RehearsalLied
+        | FindingKind::RehearsalFailed
+        | FindingKind::PlugOff
+        | FindingKind::PlugUnknown
+        | FindingKind::ProbeFailed
+        | FindingKind::NoLogin
+        | FindingKind::UnusableAddress
+        | FindingKind::CrossedNames
+        | FindingKind::FencingTrouble
+        | FindingKind::ShortTimeout
+        | FindingKind::UnknownOption
+        | FindingKind::InvalidOption
+        | FindingKind::IgnoredOption
+        | FindingKind::UnsafeOption
+        | FindingKind::SbdSetting
+        | FindingKind::NoUnfencing
+        | FindingKind::ReservationSetting
+        | FindingKind::FailedDevice
+        | FindingKind::UnknownVersion
+        | FindingKind::UnknownTargets
+        | FindingKind::LogIncomplete
+        | FindingKind::UnknownAgent
+        | FindingKind::NotEvaluated
+        | FindingKind::LyingAgent
+        | FindingKind::OldProtocol
+        | FindingKind::ReservationOnly
+        | FindingKind::RecommendedValue
+        | FindingKind::SbdNotChecked => &[],
     }
 }
