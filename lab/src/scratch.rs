@@ -12,7 +12,7 @@ use std::sync::Mutex;
 
 use anyhow::Context;
 use fencelab_base::process::ProcessGroup;
-use fencelab_base::process::leftovers::LeftoverGuard;
+use fencelab_base::process::leftovers::{self, LeftoverGuard};
 use fencelab_base::process::orphans::OrphanGuard;
 use fencelab_base::sync::lock;
 use fencelab_exec::programs;
@@ -33,6 +33,13 @@ impl ScratchFolder {
             |error: &io::Error| tracing::warn!(%error, "this run may leave processes of its agents behind");
         let owner = start_owner(&programs::temp_dir()).inspect_err(warn).ok();
         Self { owner, orphans: OrphanGuard::adopt().inspect_err(warn).ok() }
+    }
+
+    /// Has the owner kill the processes of a command, wherever they work, when this program ends.
+    pub(crate) fn mark(&self, command: &mut Command) {
+        if self.owner.is_some() {
+            command.env(leftovers::VARIABLE, tempfile::env::temp_dir());
+        }
     }
 
     /// Lets a child of this process outlive the run.

@@ -1,14 +1,17 @@
 //! `fencelab check`: whether the fencing of a Pacemaker cluster is set up right.
 
+mod built_in;
+mod contact;
 mod probe;
 mod rehearsal;
 
+use std::cell::LazyCell;
 use std::io::IsTerminal;
 use std::path::{Path, PathBuf};
 
 use anyhow::Context;
 use fencelab_check::{CheckAnswer, CheckInput, CheckReport, CheckVerdict, InputReader, ProbeHost, Rehearser};
-use fencelab_exec::testability;
+use fencelab_exec::library;
 use fencelab_host::terminal::harmless;
 use fencelab_suites::StopHandle;
 
@@ -17,6 +20,7 @@ use crate::corpus::CorpusArgs;
 use crate::exit::{ExitKind, OrExit, VerbError};
 use crate::report::check as page;
 use crate::report::envelope::{Envelope, ReportKind};
+use crate::scratch::ScratchFolder;
 use crate::{output, signals};
 
 /// Unpacking a file of this size takes some seconds, so the user is told.
@@ -73,12 +77,14 @@ pub(crate) fn run(args: &CheckArgs) -> Result<ExitKind, VerbError> {
     let input = read_files(&args.files, args.corosync.as_deref(), &source).or_exit(ExitKind::Input)?;
     let corpus = args.corpus.all()?;
     let stop = StopHandle::default();
-    let machine = probe::ThisMachine::new(stop.clone());
+    // A program can have only one such folder, so the rehearsal and the probe share it.
+    let scratch: LazyCell<ScratchFolder> = LazyCell::new(ScratchFolder::start);
+    let machine = probe::ThisMachine::new(stop.clone(), &scratch);
     if args.probe || !args.no_rehearsal {
         signals::ask_to_stop(stop.clone())?;
     }
     let probe = args.probe.then_some(&machine as &dyn ProbeHost);
-    let rehearse: &Rehearser<'_> = &|calls| rehearsal::rehearse(&corpus, calls, &stop);
+    let rehearse: &Rehearser<'_> = &|calls| rehearsal::rehearse(&corpus, calls, &stop, &scratch);
     let rehearse = (!args.no_rehearsal).then_some(rehearse);
     let mut report =
         fencelab_check::check_and_probe(input, &describe_agent, rehearse, probe, &jiff::Zoned::now())
@@ -142,15 +148,11 @@ pub(super) fn read_files(
     reader.finish().with_context(|| format!("cannot read {source}"))
 }
 
-/// Returns the metadata of an agent. A confined one is asked in a sandbox, or not at all.
+/// Returns the metadata of an agent. The installed one is asked in a sandbox, or not at all.
 pub(super) fn describe_agent(name: &str) -> Option<fencelab_check::DescribedAgent> {
-    let path = Path::new(fencelab_check::AGENT_FOLDER).join(name);
-    // The name comes from a document, which must not be able to choose another program.
-    if name.starts_with("fence_") && !name.contains('/') && testability::is_confined(&path) {
-        return fencelab_check::printed_or_known(
-            name,
-            &fencelab_exec::library::confined_metadata(&path).unwrap_or_default(),
-        );
+    let program = fencelab_check::agent_program(fencelab_check::AGENT_FOLDER.as_ref(), name);
+    match program.as_deref().and_then(library::confined_metadata) {
+        Some(printed) => fencelab_check::printed_or_known(name, &printed),
+        None => fencelab_check::known_agent(name),
     }
-    fencelab_check::installed_or_known(name)
 }

@@ -2,9 +2,13 @@
 
 use std::collections::BTreeMap;
 use std::fs;
+use std::io::Read;
+use std::net::TcpListener;
+use std::process::Stdio;
 use std::sync::Arc;
 
 use fencelab_devices::{Credentials, Device, DeviceSpec, Power};
+use fencelab_peers::HANG_LIMIT;
 use fencelab_serve::{BoundEndpoint, DeviceHandle};
 use fencelab_suites::model::metadata::AgentMetadata;
 use fencelab_suites::rehearsal::FittedDevice;
@@ -115,11 +119,55 @@ fn a_missing_option_is_found_by_trying_it() {
 }
 
 #[test]
-fn a_wrong_password_is_named_by_the_verbose_repetition() {
+fn a_wrong_password_is_named_by_the_built_in_agent() {
     let device = ServedDevice::start(&find("dell/idrac9"), "fence_ipmilan");
 
     let report = device.probe(&[("password", WRONG_PASSWORD)]);
     assert_eq!(report["probe"]["plugs"][0]["cause"], "login-refused", "{report:#}");
+}
+
+#[test]
+fn a_password_that_ipmitool_refuses_is_no_refused_login() {
+    let device = ServedDevice::start(&find("dell/idrac9"), "fence_ipmilan");
+
+    let report = device.probe(&[("password", &WRONG_PASSWORD.repeat(3))]);
+    let reason = finding(&report, "probe-failed")["reason"].as_str().unwrap();
+    assert!(reason.contains("at most 20 bytes"), "{reason}");
+}
+
+#[test]
+fn the_systems_of_a_redfish_service_are_treated_as_plugs() {
+    let device = ServedDevice::start(&find("openbmc/redfish-multi-host"), "fence_redfish");
+    assert_eq!(state(&device.probe(&[("systems_uri", "/redfish/v1/Systems/system1")])), "on");
+
+    for path in ["", "/redfish/v1/Systems/replaced"] {
+        let report = device.probe(&[("systems_uri", path)]);
+        let unknown = finding(&report, "plug-unknown");
+        assert!(unknown["reason"].as_str().unwrap().contains("/redfish/v1/Systems/system4"), "{unknown}");
+        assert_eq!(unknown["fix"]["pcs"], serde_json::json!([]));
+    }
+}
+
+#[test]
+fn the_agent_of_a_killed_probe_ends() {
+    // The agent waits on this connection without a time limit, so only its end closes it.
+    let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+    let commands = format!(
+        "pcs cluster setup c alder birch\npcs stonith create d fence_redfish ip=127.0.0.1 ipport={} username=u password=p pcmk_host_list=alder",
+        listener.local_addr().unwrap().port()
+    );
+    let folder = tempfile::tempdir().unwrap();
+    fs::write(folder.path().join("commands"), commands).unwrap();
+    let mut command = fencelab();
+    command.args(["check", "commands", "--probe", "--no-rehearsal"]).current_dir(&folder);
+    let mut running = command.stdout(Stdio::null()).stderr(Stdio::null()).spawn().unwrap();
+
+    let (mut connection, _) = listener.accept().unwrap();
+    running.kill().unwrap();
+    running.wait().unwrap();
+
+    connection.set_read_timeout(Some(HANG_LIMIT)).unwrap();
+    connection.read_to_end(&mut Vec::new()).unwrap();
 }
 
 #[test]

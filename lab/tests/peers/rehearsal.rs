@@ -79,6 +79,17 @@ fn an_option_that_the_agent_needs_on_any_device_is_not_supplied() {
 }
 
 #[test]
+fn the_files_that_an_agent_needs_to_verify_a_certificate_are_not_supplied() {
+    let docker = "ip=192.0.2.1 pcmk_host_list=alder";
+    let report = check("fence_docker", &format!("{docker} ssl=1 tlscacert=/etc/ca.pem"), &[]);
+    let fix = &finding(&report, "missing-option")["fix"]["pcs"];
+    assert_eq!(*fix, json!(["pcs stonith update d tlscert=VALUE tlskey=VALUE"]));
+
+    let report = check("fence_docker", &format!("{docker} ssl=1 tlscacert=/a tlscert=/b tlskey=/c"), &[]);
+    assert_eq!(report["rehearsals"][0]["nodes"], json!(["alder"]), "{report:#}");
+}
+
+#[test]
 fn a_timeout_that_ends_before_the_device_has_switched_is_found() {
     let map = "pcmk_host_map=alder:1;birch:2;cedar:3";
     let report =

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use fencelab_link::{DatagramLink, LinkError, LinkTarget, LogLevel, StreamLink, StreamTransport, World};
 
-use crate::{log::AgentLog, timing::RunTimeouts};
+use crate::{failure::AgentFailure, log::AgentLog, timing::RunTimeouts};
 
 /// The time limit of a plain TCP connection that only tests whether a device is there.
 const PROBE_TIMEOUT: Duration = Duration::from_millis(500);
@@ -19,11 +19,13 @@ pub(crate) struct RunContext<'a> {
     pub(crate) deadline: Option<Duration>,
     /// The time at which the run gives up. It is cleared when the device first responds.
     pub(crate) first_response_deadline: Option<Duration>,
+    /// Whether a failure ends the run at once. A device then refuses at most one login.
+    pub(crate) is_single_try: bool,
 }
 
 impl<'a> RunContext<'a> {
     pub(crate) fn new(world: &'a mut dyn World, log: AgentLog<'a>, timing: RunTimeouts) -> Self {
-        Self { world, log, timing, deadline: None, first_response_deadline: None }
+        Self { world, log, timing, deadline: None, first_response_deadline: None, is_single_try: false }
     }
 
     /// Returns the log, at the end of the run.
@@ -87,6 +89,16 @@ impl<'a> RunContext<'a> {
 
     pub(crate) fn is_cancelled(&self) -> bool {
         self.world.cancelled() || self.first_response_deadline.is_some_and(|limit| self.now() >= limit)
+    }
+
+    /// Returns whether a login or a query that has failed in this way may be repeated.
+    pub(crate) fn may_retry(&self, failure: &AgentFailure) -> bool {
+        failure.is_transient() && !self.is_single_try && !self.is_cancelled()
+    }
+
+    /// Returns a text as one line, with all secrets masked.
+    pub(crate) fn mask(&self, text: &str) -> String {
+        self.log.clean(text)
     }
 
     /// Returns the time `limit` from now, or the deadline of the action if that is earlier.

@@ -6,7 +6,7 @@ use fencelab_link::LinkError;
 
 /// The step of a run at which an agent failed.
 #[derive(Clone, Copy, Debug, Eq, Hash, PartialEq)]
-pub(crate) enum FailedStep {
+pub enum FailedStep {
     /// Parsing the options, before any contact.
     Options,
     /// Getting any answer at all.
@@ -37,13 +37,36 @@ impl FailedStep {
 
 /// A failure of an agent. Its text never contains a secret.
 #[derive(Clone, Debug, Eq, PartialEq, thiserror::Error)]
-pub(crate) struct AgentFailure {
+pub struct AgentFailure {
     /// The step that failed.
-    pub(crate) step: FailedStep,
+    pub step: FailedStep,
     /// What was observed.
-    pub(crate) message: String,
+    pub message: String,
+    /// What the device has answered, if its protocol gives that a meaning.
+    pub code: Option<FailureCode>,
     /// Whether a retry may help.
     pub(crate) kind: FailureKind,
+}
+
+/// The answer of a device that has caused a failure.
+#[derive(Clone, Copy, Debug, Eq, Hash, PartialEq)]
+pub enum FailureCode {
+    /// This status of HTTP.
+    HttpStatus(u16),
+    /// It refuses the user, the password or a key.
+    Login,
+    /// It refuses the level of privilege or of security.
+    Privilege,
+    /// It lacks the version or the algorithms of the protocol.
+    Protocol,
+    /// It is busy, or has no free session.
+    Busy,
+    /// It has not answered in time.
+    Silence,
+    /// It shows a prompt that the agent does not expect.
+    Prompt,
+    /// It has no such plug, or none that can be switched.
+    NoSuchPlug,
 }
 
 /// The kind of a failure, which decides whether a retry may help.
@@ -60,12 +83,17 @@ pub(crate) enum FailureKind {
 impl AgentFailure {
     /// Returns a permanent failure.
     pub(crate) fn permanent(step: FailedStep, message: impl Into<String>) -> Self {
-        Self { step, message: message.into(), kind: FailureKind::Permanent }
+        Self { step, message: message.into(), code: None, kind: FailureKind::Permanent }
     }
 
     /// Returns a transient failure.
     pub(crate) fn transient(step: FailedStep, message: impl Into<String>) -> Self {
-        Self { step, message: message.into(), kind: FailureKind::Transient }
+        Self { step, message: message.into(), code: None, kind: FailureKind::Transient }
+    }
+
+    /// Adds the answer of the device.
+    pub(crate) fn with_code(self, code: impl Into<Option<FailureCode>>) -> Self {
+        Self { code: code.into(), ..self }
     }
 
     /// Returns whether a retry may succeed.
@@ -80,7 +108,9 @@ pub(crate) fn link_failure(error: &LinkError) -> AgentFailure {
         LinkError::File { .. } | LinkError::Name { .. } | LinkError::Unsupported { .. } => {
             AgentFailure::permanent(FailedStep::Reach, error.to_string())
         }
-        LinkError::Denied { .. } => AgentFailure::permanent(FailedStep::Login, error.to_string()),
+        LinkError::Denied { .. } => {
+            AgentFailure::permanent(FailedStep::Login, error.to_string()).with_code(FailureCode::Login)
+        }
         _ => AgentFailure::transient(FailedStep::Reach, error.to_string()),
     }
 }

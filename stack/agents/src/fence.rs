@@ -62,6 +62,15 @@ pub(crate) struct ListedOutlet {
     pub(crate) state: PowerState,
 }
 
+/// A system of a Redfish service.
+#[derive(Clone, Debug, Eq, PartialEq)]
+pub struct ListedSystem {
+    /// The value for the option `systems_uri`.
+    pub path: String,
+    /// The name of its host, or its own name.
+    pub name: Option<String>,
+}
+
 /// The queries and orders of one kind of fencing device.
 ///
 /// Each call is one query or one command, and keeps the time limit of a single exchange (see
@@ -104,6 +113,17 @@ pub(crate) trait Fence {
         _states: bool,
     ) -> Result<Option<Vec<ListedOutlet>>, AgentFailure> {
         Ok(None)
+    }
+
+    /// Returns the path of the system that [`power`](Self::power) has read, if the device is a service with
+    /// systems. It fails if that resource cannot be switched.
+    fn chosen_system(&mut self, _plug: &str) -> Result<Option<String>, AgentFailure> {
+        Ok(None)
+    }
+
+    /// Lists the systems of such a service. Unlike plugs, they are not the output of the action `list`.
+    fn systems(&mut self, _context: &mut RunContext<'_>, _plug: &str) -> Option<Vec<ListedSystem>> {
+        None
     }
 
     /// Ends the session. It is called once, even after a failure, and ignores errors.

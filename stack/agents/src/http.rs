@@ -10,7 +10,7 @@ use fencelab_wire::{
 
 use crate::{
     context::RunContext,
-    failure::{AgentFailure, FailedStep, link_failure},
+    failure::{AgentFailure, FailedStep, FailureCode, link_failure},
     uri::{self, LinkDestination},
 };
 
@@ -77,7 +77,7 @@ impl HttpClient {
                 Err(failure) => failure,
             };
             let wake = context.now().saturating_add(BACK_OFF);
-            if !failure.is_transient() || wake >= until || context.is_cancelled() {
+            if !context.may_retry(&failure) || wake >= until {
                 return Err(failure);
             }
             context.info(&format!("{failure}; asking again"));
@@ -131,7 +131,12 @@ impl HttpClient {
                 // The command was accepted, and its result can be read elsewhere (RFC 9110 §15.4.4).
                 303 if request.method == "POST" => return Ok((request.target, response)),
                 301..=303 | 307 | 308 => {}
-                _ => return Ok((request.target, self.check_status(&request_line, response)?)),
+                status => {
+                    let checked = self.check_status(&request_line, response);
+                    let checked =
+                        checked.map_err(|failure| failure.with_code(FailureCode::HttpStatus(status)));
+                    return Ok((request.target, checked?));
+                }
             }
             let Some(location) = response.headers.get("location").filter(|location| !location.is_empty())
             else {
@@ -194,7 +199,8 @@ impl HttpClient {
             match connection.stream.receive(until).map_err(|error| link_failure(&error))? {
                 ReadResult::Bytes(bytes) => connection.answers.feed(&bytes),
                 ReadResult::Silence => {
-                    return Err(AgentFailure::transient(FailedStep::Command, "no answer in time"));
+                    let failure = AgentFailure::transient(FailedStep::Command, "no answer in time");
+                    return Err(failure.with_code(FailureCode::Silence));
                 }
                 ReadResult::End => {
                     return match connection.answers.take_last() {

@@ -19,6 +19,7 @@ mod failure;
 mod fence;
 mod http;
 mod ilo;
+mod inspect;
 mod invocation;
 mod ipmilan;
 mod line;
@@ -35,5 +36,8 @@ mod usage;
 mod virt;
 
 pub use catalogue::names;
+pub use failure::{AgentFailure, FailedStep, FailureCode};
+pub use fence::ListedSystem;
+pub use inspect::{Inspection, inspect};
 pub use invocation::{AgentName, Invocation, Outcome};
 pub use run::{run, run_streaming};

@@ -7,11 +7,14 @@ use fencelab_link::{DatagramLink, LinkError, LinkTarget};
 
 use crate::{
     context::RunContext,
-    failure::{AgentFailure, FailedStep, link_failure},
+    failure::{AgentFailure, FailedStep, FailureCode, link_failure},
 };
 
 /// The timeout of the first try. Each further try waits this much longer.
 pub(crate) const FIRST_TRY: Duration = Duration::from_secs(1);
+
+/// The timeout of a request that is sent only once, because a device may count each copy as a refused login.
+pub(crate) const SINGLE_TRY: Duration = Duration::from_secs(5);
 
 /// The client side of a protocol of datagrams.
 pub(crate) trait DatagramProtocol {
@@ -138,6 +141,6 @@ impl RetryingLink {
             let target = self.target.clone();
             return AgentFailure::transient(FailedStep::Reach, LinkError::Refused { target }.to_string());
         }
-        AgentFailure::transient(step, otherwise)
+        AgentFailure::transient(step, otherwise).with_code(FailureCode::Silence)
     }
 }

@@ -90,7 +90,7 @@ impl<'a> AgentLog<'a> {
     }
 
     /// Returns a text as one line, with all secrets masked.
-    fn clean(&self, text: &str) -> String {
+    pub(crate) fn clean(&self, text: &str) -> String {
         if let Some(start) = text.strip_suffix(COMMUNITY_HINT) {
             return self.clean(start) + COMMUNITY_HINT;
         }

@@ -64,7 +64,7 @@ pub fn run_streaming(
 }
 
 /// The result of parsing and checking the options.
-enum PreparedRun {
+pub(crate) enum PreparedRun {
     /// The action needs no device, and is finished.
     Done(ActionOutput),
     /// The action needs the device.
@@ -72,13 +72,13 @@ enum PreparedRun {
 }
 
 /// An action with its checked options.
-struct CheckedRequest {
-    values: OptionValues,
+pub(crate) struct CheckedRequest {
+    pub(crate) values: OptionValues,
     action: FenceAction,
 }
 
 /// Parses and checks the options. `Err` has the messages about invalid ones.
-fn prepare(
+pub(crate) fn prepare(
     invocation: &Invocation,
     agent: &AgentDescription,
     world: &mut dyn World,
@@ -195,7 +195,7 @@ fn verbose_level(values: &OptionValues, from_stdin: bool, warnings: &mut Vec<Str
 }
 
 /// Returns the named plugs, or the only plug of the device.
-fn plugs(agent: &AgentDescription, values: &OptionValues) -> Vec<String> {
+pub(crate) fn plugs(agent: &AgentDescription, values: &OptionValues) -> Vec<String> {
     let takes_plugs = agent.abilities.many_plugs || values.flag("port_as_ip");
     let separator = values.non_empty("plug_separator").unwrap_or(",");
     match values.non_empty("plug") {

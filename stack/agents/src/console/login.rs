@@ -16,7 +16,7 @@ use super::{
 };
 use crate::{
     context::RunContext,
-    failure::{AgentFailure, FailedStep},
+    failure::{AgentFailure, FailedStep, FailureCode},
 };
 
 /// A line that asks for the user's name.
@@ -62,6 +62,7 @@ pub(crate) fn log_in(
                 settings,
                 names_sent: 0,
                 passwords_sent: 0,
+                passwords_max: if context.is_single_try { 1 } else { PASSWORD_TRIES },
                 may_be_stale_login,
                 transcript: String::new(),
             }
@@ -77,6 +78,7 @@ struct InteractiveLogin<'l> {
     settings: &'l ConsoleSettings,
     names_sent: u32,
     passwords_sent: u32,
+    passwords_max: u32,
     /// Whether a question for a password may belong to a login that somebody else began on the serial line.
     may_be_stale_login: bool,
     transcript: String,
@@ -144,7 +146,7 @@ impl InteractiveLogin<'_> {
     /// Returns whether `text`, the output before a new question, refuses the password, or no try is left.
     fn has_password_failed(&self, text: &str) -> bool {
         let is_refused = self.passwords_sent > 0 && contains_pattern(REFUSED, text);
-        is_refused || self.passwords_sent >= PASSWORD_TRIES
+        is_refused || self.passwords_sent >= self.passwords_max
     }
 
     fn send_name(&mut self, context: &mut RunContext<'_>, text: &str) -> Result<(), AgentFailure> {
@@ -232,5 +234,5 @@ fn log_in_to_netio(
 }
 
 fn login_failure(message: impl Into<String>) -> AgentFailure {
-    AgentFailure::permanent(FailedStep::Login, message)
+    AgentFailure::permanent(FailedStep::Login, message).with_code(FailureCode::Login)
 }

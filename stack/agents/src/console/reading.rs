@@ -259,6 +259,7 @@ pub(crate) fn absent(plug: &str, message: &str) -> AgentFailure {
     AgentFailure {
         step: FailedStep::Command,
         message: format!("plug {plug}: {message}"),
+        code: None,
         kind: FailureKind::Absent,
     }
 }

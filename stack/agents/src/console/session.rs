@@ -39,7 +39,7 @@ impl ConsoleSession {
                 Err(failure) => failure,
             };
             let wake = context.now().saturating_add(BACK_OFF);
-            if !failure.is_transient() || wake >= until || context.is_cancelled() {
+            if !context.may_retry(&failure) || wake >= until {
                 return Err(failure);
             }
             context.info(&format!("{failure}; trying again"));

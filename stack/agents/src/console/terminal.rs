@@ -24,7 +24,7 @@ use super::{
 };
 use crate::{
     context::RunContext,
-    failure::{AgentFailure, FailedStep, link_failure},
+    failure::{AgentFailure, FailedStep, FailureCode, link_failure},
 };
 
 /// The maximum size of the output before a prompt, in bytes.
@@ -411,7 +411,9 @@ impl Terminal {
         let target = &self.target;
         let after = command.map(|line| format!(" after {:?}", one_line(line))).unwrap_or_default();
         let tail = self.text.tail(TAIL_BYTES);
-        let message = match tail.lines().rev().map(one_line).find(|line| !line.is_empty()) {
+        let last_line = tail.lines().rev().map(one_line).find(|line| !line.is_empty());
+        let is_at_prompt = last_line.as_ref().is_some_and(|line| line.trim_end().ends_with(['>', '#', '$']));
+        let message = match last_line {
             Some(line) => format!("{target} {problem}{after}; the last line was {line:?}"),
             None => format!("{target} {problem}{after}; it said nothing"),
         };
@@ -419,6 +421,7 @@ impl Terminal {
             if command.is_some() { FailedStep::Command } else { FailedStep::Login },
             message,
         )
+        .with_code(is_at_prompt.then_some(FailureCode::Prompt))
     }
 }
 

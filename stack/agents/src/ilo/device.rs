@@ -7,7 +7,7 @@ use fencelab_wire::ribcl::{RibclTag, TAG_LIMIT};
 
 use crate::{
     context::RunContext,
-    failure::{AgentFailure, FailedStep, link_failure},
+    failure::{AgentFailure, FailedStep, FailureCode, link_failure},
     fence::{Fence, PowerState, WantedState},
     options::OptionValues,
     target::{target, with_address},
@@ -187,7 +187,9 @@ fn check_status(tag: &RibclTag) -> Result<(), AgentFailure> {
     let message = format!("status {status:?}: {:?}", tag.get("MESSAGE").unwrap_or_default());
     match u32::from_str_radix(status.trim_start_matches("0x"), 16) {
         Ok(0) => Ok(()),
-        Ok(code) if LOGIN_FAILED.contains(&code) => Err(AgentFailure::permanent(FailedStep::Login, message)),
+        Ok(code) if LOGIN_FAILED.contains(&code) => {
+            Err(AgentFailure::permanent(FailedStep::Login, message).with_code(FailureCode::Login))
+        }
         _ => Err(AgentFailure::transient(FailedStep::Command, message)),
     }
 }

@@ -92,7 +92,7 @@ impl IpmiFence {
             let retry_at = context.now().saturating_add(RETRY_PAUSE);
             let has_session = self.sessions.contains_key(&session_key);
             let retry_deadline = if has_session { deadline } else { login_deadline };
-            if !failure.is_transient() || retry_at >= retry_deadline || context.is_cancelled() {
+            if !context.may_retry(&failure) || retry_at >= retry_deadline {
                 return Err(failure);
             }
             context.info(&format!("{failure}; trying again"));

@@ -12,8 +12,8 @@ use fencelab_wire::ipmi::{
 use super::refusal::{bridging_failure, refusal};
 use crate::{
     context::RunContext,
-    failure::{AgentFailure, FailedStep},
-    line::{DatagramProtocol, ExchangeResult, RetryingLink},
+    failure::{AgentFailure, FailedStep, FailureCode},
+    line::{DatagramProtocol, ExchangeResult, RetryingLink, SINGLE_TRY},
 };
 
 /// The time limit for closing a session.
@@ -29,6 +29,11 @@ const IGNORED_REQUEST_TIMEOUT: Duration = Duration::from_millis(100);
 /// second one would interrupt the node again.
 pub(super) fn is_power_cycle(request: &Request) -> bool {
     *request == Request::new(NetFn::CHASSIS, CHASSIS_CONTROL, [u8::from(ControlAction::PowerCycle)])
+}
+
+/// Returns whether a BMC may count a step of the login against the account.
+fn names_account(step: &str) -> bool {
+    step.contains("activate") || step.starts_with("rakp")
 }
 
 /// An open session with a BMC.
@@ -73,7 +78,11 @@ impl IpmiSession {
         let mut datagram = session.client.start(&mut |buf| context.random(buf));
         loop {
             // Until the BMC first answers, the first request is repeated without a limit on the tries.
-            let tries = if has_answered { LOGIN_TRIES } else { u32::MAX };
+            let mut tries = if has_answered { LOGIN_TRIES } else { u32::MAX };
+            if context.is_single_try && names_account(session.client.waits_for()) {
+                tries = 1;
+                session.line.first_try = SINGLE_TRY;
+            }
             if !lists_cipher_suites && session.client.waits_for().ends_with("cipher suites") {
                 session.line.first_try = IGNORED_REQUEST_TIMEOUT;
             }
@@ -97,10 +106,16 @@ impl IpmiSession {
                     // An IPMI 1.5 BMC silently drops unauthenticated messages (IPMI 2.0 §6.11.4). With RMCP+,
                     // it reports the reason.
                     let lan = matches!(login.interface, Interface::Lan { .. });
-                    let hint =
-                        if lan && step.contains("activate") { "; a wrong password looks so" } else { "" };
+                    let (hint, code) = match step {
+                        _ if lan && step.contains("activate") => {
+                            ("; a wrong password looks so", FailureCode::Login)
+                        }
+                        "get session challenge" | "open session" => ("", FailureCode::Protocol),
+                        _ => ("", FailureCode::Silence),
+                    };
                     let message = format!("{target} does not answer to {step}{hint}");
-                    return Err(session.line.timeout_failure(silence, FailedStep::Login, message));
+                    let failure = session.line.timeout_failure(silence, FailedStep::Login, message);
+                    return Err(if silence.refused { failure } else { failure.with_code(code) });
                 }
                 ExchangeResult::Silence(silence) => {
                     return Err(session.line.timeout_failure(

@@ -5,7 +5,7 @@ use fencelab_wire::ipmi::{
     command::number::SEND_MESSAGE,
 };
 
-use crate::failure::{AgentFailure, FailedStep};
+use crate::failure::{AgentFailure, FailedStep, FailureCode};
 
 /// The transient status codes of RMCP+ (IPMI 2.0 table 13-15). The BMC has no room for a session, or none at
 /// this privilege level, or has forgotten the session during the login.
@@ -43,11 +43,39 @@ pub(crate) fn refusal(refused: &Refused) -> AgentFailure {
         }
         _ => refused.to_string(),
     };
-    if is_transient {
+    let failure = if is_transient {
         AgentFailure::transient(FailedStep::Login, message)
     } else {
         AgentFailure::permanent(FailedStep::Login, message)
-    }
+    };
+    failure.with_code(code_of(refused))
+}
+
+/// Returns the meaning of a refusal (IPMI 2.0 table 13-15, and §22.16 to §22.18).
+fn code_of(refused: &Refused) -> Option<FailureCode> {
+    Some(match refused {
+        Refused::Status { status, .. } => match status {
+            0x01 | 0x0b => FailureCode::Busy,
+            0x04..=0x07 | 0x10 | 0x11 => FailureCode::Protocol,
+            0x09 | 0x0a => FailureCode::Privilege,
+            0x0c | 0x0d | 0x0f => FailureCode::Login,
+            _ => return None,
+        },
+        Refused::Completion { step, completion, .. } => match (*step, completion.0) {
+            _ if is_busy(*completion) => FailureCode::Busy,
+            _ if *completion == CompletionCode::INSUFFICIENT_PRIVILEGE => FailureCode::Privilege,
+            ("get session challenge", 0x81 | 0x82) => FailureCode::Login,
+            ("activate session", code) if NO_SLOT.contains(&code) => FailureCode::Busy,
+            ("activate session", 0x86) | ("set session privilege level", 0x80 | 0x81) => {
+                FailureCode::Privilege
+            }
+            _ => return None,
+        },
+        Refused::Authentication { .. } => FailureCode::Login,
+        Refused::Privilege { .. } => FailureCode::Privilege,
+        Refused::AuthType { .. } | Refused::Version(_) | Refused::CipherSuite(_) => FailureCode::Protocol,
+        _ => return None,
+    })
 }
 
 /// The transient completion codes of Send Message: lost arbitration and bus error (IPMI 2.0 §22.7).

@@ -10,8 +10,8 @@ use super::{
 };
 use crate::{
     context::RunContext,
-    failure::{AgentFailure, FailedStep},
-    fence::{Fence, PowerState, WantedState},
+    failure::{AgentFailure, FailedStep, FailureCode},
+    fence::{Fence, ListedSystem, PowerState, WantedState},
     http::HttpClient,
     uri,
 };
@@ -66,16 +66,16 @@ impl RedfishFence {
             service.reset = service.system(settings, context, until)?.reset_path();
         }
         let system = service.system.as_deref().unwrap_or_default();
-        let Some(target) = &service.reset else {
-            return Err(AgentFailure::permanent(
-                FailedStep::Command,
-                format!("{system} takes no orders for its power"),
-            ));
-        };
+        let Some(target) = &service.reset else { return Err(takes_no_orders(system)) };
         let order = json!({"ResetType": kind}).to_string();
         let may_redirect = |path: &str| stays_in_service(target, path) && !is_of_other_system(path, system);
         service.client.post(context, target, &order, &may_redirect, until)
     }
+}
+
+fn takes_no_orders(system: &str) -> AgentFailure {
+    AgentFailure::permanent(FailedStep::Command, format!("{system} takes no orders for its power"))
+        .with_code(FailureCode::NoSuchPlug)
 }
 
 /// Returns the path of the list of which a resource would be a member.
@@ -306,6 +306,27 @@ impl Fence for RedfishFence {
 
     fn diag(&mut self, context: &mut RunContext<'_>, plug: &str) -> Result<(), AgentFailure> {
         self.reset(context, plug, "Nmi")
+    }
+
+    fn chosen_system(&mut self, plug: &str) -> Result<Option<String>, AgentFailure> {
+        let (_, service) = self.service(plug);
+        match (&service.system, &service.reset) {
+            (Some(system), None) => Err(takes_no_orders(system)),
+            (system, _) => Ok(system.clone()),
+        }
+    }
+
+    fn systems(&mut self, context: &mut RunContext<'_>, plug: &str) -> Option<Vec<ListedSystem>> {
+        let until = query_deadline(context);
+        let (settings, service) = self.service(plug);
+        let list = service.get(context, &settings.root, until).ok()?.systems().ok()?;
+
+        let mut systems = Vec::new();
+        for path in service.members(context, &list, until).ok()? {
+            let system = (systems.len() < SYSTEMS_MAX).then(|| service.get(context, &path, until).ok());
+            systems.push(ListedSystem { path, name: system.flatten().and_then(|system| system.name()) });
+        }
+        Some(systems)
     }
 
     fn close(&mut self, _: &mut RunContext<'_>) {

@@ -115,6 +115,12 @@ impl RedfishResource {
         names.into_iter().find_map(|name| self.json.get(name).filter(is_filled))
     }
 
+    /// Returns the name by which an administrator can tell a system from the others.
+    pub(super) fn name(&self) -> Option<String> {
+        let mut names = ["/HostName", "/Name"].into_iter().filter_map(|pointer| self.text(pointer));
+        names.find(|name| !name.is_empty()).map(str::to_owned)
+    }
+
     pub(super) fn has_power_state(&self) -> bool {
         self.json.get("PowerState").is_some()
     }

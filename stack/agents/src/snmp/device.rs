@@ -125,6 +125,7 @@ impl SnmpFence {
         Ok(AgentFailure {
             step: FailedStep::Command,
             message: format!("{message}: the device has no such plug"),
+            code: None,
             kind,
         })
     }
@@ -190,7 +191,12 @@ impl Fence for SnmpFence {
         match self.session(context)?.get(context, &object)? {
             ObjectReading::Value(Value::Integer(code)) if dialect.absent.map(i64::from) == Some(code) => {
                 let message = format!("plug {plug}: the device has no such plug ({name} {object} is {code})");
-                Err(AgentFailure { step: FailedStep::Command, message, kind: FailureKind::Absent })
+                Err(AgentFailure {
+                    step: FailedStep::Command,
+                    message,
+                    code: None,
+                    kind: FailureKind::Absent,
+                })
             }
             ObjectReading::Value(value) => {
                 if dialect.range.is_some_and(|range| range.contains(&value)) {

@@ -244,7 +244,12 @@ impl Fence for LindyFence {
             Some(false) => Ok(PowerState::Off),
             None => {
                 let message = out_of_range(plug, switch, states.len());
-                Err(AgentFailure { step: FailedStep::Command, message, kind: FailureKind::Absent })
+                Err(AgentFailure {
+                    step: FailedStep::Command,
+                    message,
+                    code: None,
+                    kind: FailureKind::Absent,
+                })
             }
         }
     }

@@ -92,7 +92,12 @@ fn outcome(plug: &str, reading: OutletReading) -> Result<PowerState, AgentFailur
             (format!("the outlet is only metered, and cannot be switched ({why})"), FailureKind::Permanent)
         }
     };
-    Err(AgentFailure { step: FailedStep::Command, message: format!("plug {plug}: {message}"), kind })
+    Err(AgentFailure {
+        step: FailedStep::Command,
+        message: format!("plug {plug}: {message}"),
+        code: None,
+        kind,
+    })
 }
 
 /// Returns the list of states to write: the present one, with the orders of this run.

@@ -10,8 +10,8 @@ use fencelab_wire::snmp::{
 use super::{dialect::type_name, refusal::refusal, settings::SnmpSettings};
 use crate::{
     context::RunContext,
-    failure::{AgentFailure, FailedStep},
-    line::{DatagramProtocol, ExchangeResult, RetryingLink},
+    failure::{AgentFailure, FailedStep, FailureCode},
+    line::{DatagramProtocol, ExchangeResult, RetryingLink, SINGLE_TRY},
 };
 
 /// The maximum number of rounds for one request, in which the device may correct its engine id or its time.
@@ -55,7 +55,7 @@ impl DatagramProtocol for ProtocolState {
                 Ok(None)
             }
             Ok(progress) => Ok(Some(progress)),
-            Err(refused) if self.refusals < REFUSALS_TOLERATED => {
+            Err(refused) if self.refusals < REFUSALS_TOLERATED && !context.is_single_try => {
                 self.refusals += 1;
                 context.info(&format!("{refused}; asking again"));
                 Ok(Some(ManagerProgress::Send(self.retransmission(context))))
@@ -160,8 +160,19 @@ impl SnmpSession {
         until: Duration,
     ) -> Result<Pdu, AgentFailure> {
         self.protocol.refusals = 0;
+        let tries = if context.is_single_try { 1 } else { u32::MAX };
         for _ in 0..ROUNDS_MAX {
-            match self.line.exchange(context, &mut self.protocol, &datagram, until, u32::MAX)? {
+            if context.is_single_try {
+                self.line.first_try = SINGLE_TRY;
+            }
+            match self.line.exchange(context, &mut self.protocol, &datagram, until, tries)? {
+                ExchangeResult::Progress(ManagerProgress::Answer(pdu))
+                    if context.is_single_try && pdu.error == ErrorStatus::AUTHORIZATION_ERROR =>
+                {
+                    let message = format!("the device answers {}", describe_error(pdu.error));
+                    return Err(AgentFailure::permanent(FailedStep::Command, message)
+                        .with_code(FailureCode::Privilege));
+                }
                 ExchangeResult::Progress(ManagerProgress::Answer(pdu)) => return Ok(pdu),
                 ExchangeResult::Progress(ManagerProgress::Send(next)) => datagram = next,
                 ExchangeResult::Progress(ManagerProgress::Ready | ManagerProgress::Ignored(_)) => break,

@@ -35,15 +35,6 @@ pub fn known_agent(name: &str) -> Option<DescribedAgent> {
     metadata.map(|metadata| DescribedAgent { metadata, origin: MetadataOrigin::BuiltIn })
 }
 
-/// Asks the agent on this machine for its metadata. If it is missing or fails, the built-in table is used.
-#[must_use]
-pub fn installed_or_known(name: &str) -> Option<DescribedAgent> {
-    match load::installed_agent(load::AGENT_FOLDER.as_ref(), name) {
-        Ok(Some(metadata)) => Some(DescribedAgent { metadata, origin: MetadataOrigin::Installed }),
-        Ok(None) | Err(_) => known_agent(name),
-    }
-}
-
 /// Reads the metadata that the installed agent has printed. If it is not valid, the built-in table is used.
 #[must_use]
 pub fn printed_or_known(name: &str, printed: &str) -> Option<DescribedAgent> {

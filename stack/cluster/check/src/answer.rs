@@ -100,7 +100,7 @@ impl CheckReport {
         let (condition, advice) = match probe {
             Some(_) => (
                 "switch what they report",
-                "Fence each node once, when it may reboot. Only that shows a wrong plug that is on.",
+                "Fence each node once, when it may reboot. The right to switch was not tested: only fencing shows an account or community that may only read, or a wrong plug that is on.",
             ),
             None => (
                 "work as they are configured",

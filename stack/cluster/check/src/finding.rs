@@ -116,7 +116,7 @@ kinds! {
     FencingTrouble "fencing-trouble" Warning,
     /// Two nodes fence each other at the same time.
     FenceRace "fence-race" Warning,
-    /// Two nodes fence each other in turn, because each has quorum when it boots alone.
+    /// Two nodes fence each other in turn, because each fences when it boots alone.
     FenceLoop "fence-loop" Warning,
     /// One of two nodes has no quorum alone, so it does not fence.
     NoQuorum "no-quorum" Warning,

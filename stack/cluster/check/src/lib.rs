@@ -1,7 +1,7 @@
 //! Finds mistakes in the fencing of a Pacemaker cluster; `docs/cluster/README.md` describes `fencelab check`.
 //!
-//! The CIB is read by the code of `fencelab-fenced`, and each node is fenced by that daemon's core in virtual time. Only [`InputReader`] and
-//! [`installed_or_known`] do I/O.
+//! The CIB is read by the code of `fencelab-fenced`, and each node is fenced by that daemon's core in virtual time. Only
+//! [`InputReader`] does I/O.
 
 /// Returns a regular expression that is compiled once.
 macro_rules! pattern {
@@ -39,10 +39,10 @@ mod version;
 mod wiring;
 
 pub use acceptance::{Acceptance, AcceptanceError};
-pub use agents::{DescribedAgent, MetadataOrigin, installed_or_known, known_agent, printed_or_known};
+pub use agents::{DescribedAgent, MetadataOrigin, known_agent, printed_or_known};
 pub use answer::CheckAnswer;
 pub use check::{CheckError, check, check_and_probe, check_and_rehearse};
-pub use fencelab_cib::load::AGENT_FOLDER;
+pub use fencelab_cib::load::{AGENT_FOLDER, agent_program};
 pub use finding::{CheckFinding, FindingKind, Severity};
 pub use fix::FixCommands;
 pub use gaps::InputGaps;
@@ -50,7 +50,10 @@ pub use input::{CheckInput, ClusterText, FileStart, InputError, InputReader};
 pub use log::{
     CauseKind, FencingOutcome, FencingStep, LogCollector, LogLine, LoggedCause, LoggedFencing, StepKind,
 };
-pub use probe::{AgentAnswer, AgentRequest, ContactError, ProbeHost, Transport};
+pub use probe::{
+    AgentAnswer, AgentRequest, ContactError, DeviceAnswer, DeviceCode, DeviceFailure, FailedStage, ProbeHost,
+    Transport,
+};
 pub use rehearsal::{CallOutcome, MistakenSetting, PlannedCall, RehearsedMistake, Rehearser};
 pub use report::{
     AgentCall, CheckReport, CheckVerdict, DeviceRehearsal, FencingRoute, NodeFenceability, NodeReport,

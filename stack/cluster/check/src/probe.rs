@@ -1,14 +1,20 @@
-//! Asks the real devices of a cluster for the state of each node, and narrows a failure by experiment.
+//! Asks the real devices of a cluster for the state of each node, and asks for the cause of a failure.
 //!
 //! This crate starts no agent and opens no socket. The caller does that, as a [`ProbeHost`].
 
+mod connection;
+mod device;
 mod diagnosis;
-mod dialogue;
 mod endpoint;
 mod experiments;
+mod failures;
 mod findings;
 mod host;
+mod listing;
+mod outcome;
 mod session;
+mod ssh;
+mod systems;
 #[cfg(test)]
 mod tests;
 
@@ -16,10 +22,16 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use fencelab_cib::Element;
 
-use self::diagnosis::{PlugState, ProbeFailure};
-pub use self::host::{AgentAnswer, AgentRequest, ContactError, ProbeHost, Transport};
-use self::session::{DeviceSession, LoginBudget};
+use self::device::PlugReading;
+use self::endpoint::Endpoint;
+pub use self::host::{
+    AgentAnswer, AgentRequest, ContactError, DeviceAnswer, DeviceCode, DeviceFailure, FailedStage, ProbeHost,
+    Transport,
+};
+use self::outcome::{PlugState, ProbeFailure};
+use self::session::{DeviceSession, LoginBudget, ReadAction};
 use crate::finding::{CheckFinding, FindingKind, join_with_and};
+use crate::log::CauseKind;
 use crate::plan::NodePlan;
 use crate::report::{NodeFenceability, NodeReport, ProbeReport, ProbedPlug};
 use crate::rules::RuleContext;
@@ -34,7 +46,7 @@ struct ProbeTarget<'a> {
 /// The results of a probe, before they become a part of the report.
 pub(crate) struct Probe<'a> {
     from: String,
-    results: Vec<(ProbeTarget<'a>, Result<PlugState, ProbeFailure>)>,
+    results: Vec<(ProbeTarget<'a>, PlugReading)>,
 }
 
 impl<'a> Probe<'a> {
@@ -47,7 +59,7 @@ impl<'a> Probe<'a> {
         let mut results = Vec::new();
         for targets in devices {
             let mut session = DeviceSession::new(context, host, &mut budget);
-            let states = diagnosis::probe_device(&mut session, &targets);
+            let states = device::probe(&mut session, &targets);
             results.extend(targets.into_iter().zip(states));
         }
         Self { from: host.name(), results }
@@ -64,7 +76,7 @@ impl<'a> Probe<'a> {
             finding.kind != FindingKind::UnknownTargets
                 || !finding.devices.iter().all(|id| self.has_answered(id))
         });
-        findings.extend(findings::from_probe(self, context));
+        findings.extend(findings::from_probe(self, context, findings));
 
         for (plan, node) in context.plans.iter().zip(nodes) {
             let has_route = plan.routes.iter().any(|route| route.iter().all(|id| self.knows(id, plan.name)));
@@ -93,39 +105,67 @@ impl<'a> Probe<'a> {
     fn has_answered(&self, id: &str) -> bool {
         let mut results = self.results.iter().filter(|(target, _)| target.candidate.id() == id).peekable();
         // A device that switches one machine for all nodes cannot say which one that is.
-        results.peek().is_some() && results.all(|(target, result)| result.is_ok() && target.nodes.len() == 1)
+        results.peek().is_some()
+            && results.all(|(target, reading)| {
+                reading.result.is_ok() && reading.change.is_none() && target.nodes.len() == 1
+            })
     }
 
     /// Returns whether a device has reported a state for a node.
     fn knows(&self, id: &str, node: &str) -> bool {
-        self.results.iter().any(|(target, result)| {
+        self.results.iter().any(|(target, reading)| {
             target.candidate.id() == id
                 && target.nodes == [node]
-                && matches!(result, Ok(PlugState::On | PlugState::Off(_)))
+                && reading.change.is_none()
+                && matches!(reading.result, Ok(PlugState::On { .. } | PlugState::Off { .. }))
         })
     }
 
     pub(crate) fn report(&self) -> ProbeReport {
-        let to_plug = |(target, result): &(ProbeTarget<'_>, Result<PlugState, ProbeFailure>)| ProbedPlug {
-            device: target.candidate.id().to_owned(),
-            nodes: target.nodes.iter().map(|node| (*node).to_owned()).collect(),
-            state: match result {
-                Ok(PlugState::On) => "on",
-                Ok(PlugState::Off(_)) => "off",
-                Ok(PlugState::Unknown(_)) => "unknown-plug",
-                Err(ProbeFailure::NotAsked(_)) => "not-asked",
-                Err(_) => "failed",
-            },
-            cause: result.as_ref().err().and_then(ProbeFailure::cause),
-        };
-        ProbeReport { from: self.from.clone(), plugs: self.results.iter().map(to_plug).collect() }
+        let plugs = self.results.iter().map(|(target, reading)| probed_plug(target, reading));
+        ProbeReport { from: self.from.clone(), plugs: plugs.collect() }
     }
+}
+
+fn probed_plug(target: &ProbeTarget<'_>, reading: &PlugReading) -> ProbedPlug {
+    let (state, cause) = match &reading.result {
+        _ if reading.change.is_some() => ("failed", Some(CauseKind::BadOption.name())),
+        Ok(PlugState::On { .. }) => ("on", None),
+        Ok(PlugState::Off { .. }) => ("off", None),
+        Ok(PlugState::Unknown { .. }) => ("unknown-plug", None),
+        Err(
+            failure @ (ProbeFailure::NoPlugs
+            | ProbeFailure::SeveralSystems(_)
+            | ProbeFailure::UnconfirmedSystem(_)),
+        ) => ("unknown-plug", failure.cause()),
+        Err(ProbeFailure::NotAsked(_)) => ("not-asked", None),
+        Err(failure) => ("failed", failure.cause()),
+    };
+    let nodes = target.nodes.iter().map(|node| (*node).to_owned()).collect();
+    ProbedPlug { device: target.candidate.id().to_owned(), nodes, state, cause }
 }
 
 impl ProbeTarget<'_> {
     /// Returns whether Pacemaker asks the device before it uses it for a node.
     fn is_asked(&self) -> bool {
         self.candidate.claim == TargetClaim::Asked
+    }
+
+    fn has_action(&self, action: ReadAction) -> bool {
+        let candidate = self.candidate;
+        candidate.plugin.is_none()
+            && candidate.options.metadata.is_some_and(|it| it.has_action(action.name()))
+    }
+
+    fn endpoint(&self) -> Option<Endpoint> {
+        Endpoint::new(self.candidate.address?, self.candidate.options)
+    }
+
+    /// Returns whether the agents of two targets contact the same host and port.
+    fn is_at_service_of(&self, other: &Self) -> bool {
+        let endpoints = self.endpoint().zip(other.endpoint());
+        endpoints
+            .is_some_and(|(own, other)| own.host.eq_ignore_ascii_case(&other.host) && own.port == other.port)
     }
 }
 
@@ -183,7 +223,7 @@ fn announcement(devices: &[Vec<ProbeTarget<'_>>], from: &str) -> String {
         }
         text.push('\n');
     }
-    text
+    text + "The built-in agents, and ssh without a login, may ask the same hosts.\n"
 }
 
 /// Returns whether a node is online, or `None` if the CIB does not say.

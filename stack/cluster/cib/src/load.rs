@@ -1,7 +1,7 @@
 //! Reads documents and the metadata of agents from this machine. No other part of the library does I/O.
 
 use std::io::{BufRead, BufReader, Read};
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::time::Duration;
 
@@ -58,14 +58,7 @@ pub fn document(stream: impl Read) -> Result<Element> {
 /// # Errors
 /// The agent fails, or prints something else.
 pub fn installed_agent(folder: &Path, name: &str) -> Result<Option<AgentMetadata>> {
-    // The name comes from a document, which must not be able to choose another program.
-    let is_agent = name.strip_prefix("fence_").is_some_and(|rest| {
-        rest.chars().all(|c| c.is_ascii_alphanumeric() || "_-.".contains(c)) && !NO_AGENTS.contains(&rest)
-    });
-    let path = folder.join(name);
-    if !is_agent || !path.is_file() {
-        return Ok(None);
-    }
+    let Some(path) = agent_program(folder, name) else { return Ok(None) };
     let running = command::start(&mut Command::new(&path), b"action=metadata\n");
     let ended = running.map_err(|error| CibErrorKind::Failed.because(error))?.end(METADATA_LIMIT);
     if ended.code != Some(0) {
@@ -73,6 +66,16 @@ pub fn installed_agent(folder: &Path, name: &str) -> Result<Option<AgentMetadata
     }
     let metadata = document(&ended.output[..]).and_then(|root| AgentMetadata::from_xml(&root));
     metadata.map(Some).map_err(|error| CibErrorKind::Invalid.because(format!("{}: {error}", path.display())))
+}
+
+/// Returns the program of the agent with this name in a folder, if there is one.
+#[must_use]
+pub fn agent_program(folder: &Path, name: &str) -> Option<PathBuf> {
+    // The name comes from a document, which must not be able to choose another program.
+    let is_agent = name.strip_prefix("fence_").is_some_and(|rest| {
+        rest.chars().all(|c| c.is_ascii_alphanumeric() || "_-.".contains(c)) && !NO_AGENTS.contains(&rest)
+    });
+    Some(folder.join(name)).filter(|path| is_agent && path.is_file())
 }
 
 /// The programs whose names start with `fence_`, but that are not agents.

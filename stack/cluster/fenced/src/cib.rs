@@ -8,6 +8,7 @@ mod document;
 mod location;
 mod model;
 mod nodes;
+mod operations;
 mod options;
 mod resources;
 mod rules;

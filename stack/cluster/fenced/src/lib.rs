@@ -19,6 +19,7 @@ mod outcome;
 pub mod pattern;
 mod release;
 mod runner;
+pub mod secrets;
 pub mod topology;
 
 pub use action::{FenceAction, UnknownAction};

@@ -30,6 +30,7 @@ use crate::exec::parallel::run_queues;
 use crate::exec::stop::StopHandle;
 use crate::model::call_detail::PacemakerVersion;
 use crate::model::case::Action;
+use crate::model::connection::SSL_INSECURE;
 use crate::model::protocol::standard_options;
 
 /// The number of models of one agent that are tried.
@@ -160,6 +161,7 @@ pub fn rehearse_calls(
             shared.get_or_init(|| validation::validate(call, stage.metadata())).clone()?;
             let rehearsal = rehearse(&stage, call)?;
             confirm_without_supplied(&mut stage, call, &rehearsal)?;
+            confirm_with_verification(&mut stage, call, &rehearsal)?;
             confirm_with_given_login(stage, call, rehearsal)
         });
         // An agent that was stopped looks like one that has failed.
@@ -198,11 +200,40 @@ fn confirm_without_supplied(
     }
 
     for name in rehearsal.supplied.iter().filter(is_of_agent) {
-        if let Some(said) = stage.refusal_without(name, &FittedPlugs::usual(model), &options.behaviour)? {
+        let refusal = stage.refusal_without(name, &FittedPlugs::usual(model), &options.behaviour)?;
+        // An agent that tries another address makes no contact either, but it does not name the option.
+        if let Some(said) = refusal.filter(|said| said.replace('-', "_").contains(name)) {
             return Err(RehearsalObstacle::Refused { names: vec![name.clone()], said });
         }
     }
     Ok(())
+}
+
+/// Fails if the cluster has the agent verify the certificate, and the agent needs further options for that.
+///
+/// The other runs have `ssl_insecure`, because the cluster's files do not trust an emulated device.
+fn confirm_with_verification(
+    stage: &mut RehearsalStage<'_>,
+    call: &ClusterCall,
+    rehearsal: &Rehearsal,
+) -> Result<(), RehearsalObstacle> {
+    let Some(options) = options::verifying_options(&call.options, stage.metadata()) else { return Ok(()) };
+
+    let model =
+        call.models.iter().find(|model| model.id == rehearsal.model).ok_or(RehearsalObstacle::NoModel)?;
+    let Some(said) = stage.refusal_without(SSL_INSECURE, &FittedPlugs::usual(model), &options)? else {
+        return Ok(());
+    };
+
+    // A refused certificate is no mistake of the cluster. The agent then asks for no option, or for a flag.
+    let words = said.split(|letter: char| !letter.is_alphanumeric() && !"-_".contains(letter));
+    let named = words.filter_map(|word| word.strip_prefix("--")).map(|name| name.replace('-', "_"));
+    let names = Vec::from_iter(named.filter(|name| {
+        stage.metadata().parameters.get(name).is_some_and(|parameter| parameter.kind == "string")
+            && !options::is_given(name, &call.options, stage.metadata())
+            && !validation::FROM_NODE.contains(&name.as_str())
+    }));
+    if names.is_empty() { Ok(()) } else { Err(RehearsalObstacle::Refused { names, said }) }
 }
 
 /// Keeps a success only if the agent also fences without the parts of a login that the cluster lacks.

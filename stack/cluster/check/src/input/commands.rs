@@ -175,10 +175,10 @@ fn crm_attribute(draft: &mut InputDraft, options: &ToolOptions<'_>) -> CommandOu
     };
     let is_transient = options.value("-l", "--lifetime") == Some("reboot");
     match (options.value("-t", "--type"), options.value("-N", "--node")) {
-        (Some("status" | "op_defaults" | "tickets"), _) => {}
+        (Some("status" | "tickets"), _) => {}
         _ if is_transient => {}
-        (Some("rsc_defaults"), _) => {
-            set_value(draft.cib.section_mut("rsc_defaults"), "meta_attributes", name, value)
+        (Some(section @ ("rsc_defaults" | "op_defaults")), _) => {
+            set_value(draft.cib.section_mut(section), "meta_attributes", name, value)
         }
         (Some("nodes") | None, Some(node)) => {
             set_value(draft.cib.node_mut(node), "instance_attributes", name, value)

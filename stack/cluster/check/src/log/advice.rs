@@ -35,6 +35,9 @@ pub(super) fn for_case(proof: &Proof<'_>, setup: &KnownSetup) -> Option<String> 
         CauseKind::BadOption if pattern!("cipher type|SSH protocol").is_match(proof.detail) => {
             "The node's ssh lacks what ssh_options, or the agent's default for it, asks for. Set ssh_options to what both sides support."
         }
+        CauseKind::NotPermitted if proof.detail.contains(" role") => {
+            "The account is below the level in privlvl, whose default is administrator. For an operator's account, set privlvl=operator."
+        }
         CauseKind::LoginRefused if pattern!("Signature (?:expired|not yet)").is_match(proof.detail) => {
             "Check the clock of the node."
         }

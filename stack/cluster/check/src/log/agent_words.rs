@@ -64,7 +64,7 @@ const NOT_EMULATED: &[(CauseKind, &str)] = &[
     ),
     (
         CauseKind::NotPermitted,
-        r"correct privileges|sufficient rights|AuthorizationFailed|UnauthorizedOperation|does not have authorization|403 Forbidden|HttpError 403|insufficient authentication scopes|Permission to perform this operation was denied|is forbidden: User",
+        r"(?:unauthorized|invalid) role|correct privileges|sufficient rights|AuthorizationFailed|UnauthorizedOperation|does not have authorization|403 Forbidden|HttpError 403|insufficient authentication scopes|Permission to perform this operation was denied|is forbidden: User",
     ),
     (
         CauseKind::LoginRefused,

@@ -18,7 +18,7 @@ pub(super) struct Endpoint {
 impl Endpoint {
     /// Returns the place for these options, or `None` if they do not show it.
     pub(super) fn new(address: &str, options: AgentOptions<'_>) -> Option<Self> {
-        if options.explicit("proxy").is_some() || options.takes("multicast_address") {
+        if address.is_empty() || options.explicit("proxy").is_some() || options.takes("multicast_address") {
             return None;
         }
         let with_port =

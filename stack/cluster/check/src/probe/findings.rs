@@ -1,23 +1,42 @@
 //! Turns the results of a probe into findings.
 
-use super::diagnosis::{ListedPlug, PlugState, ProbeFailure};
-use super::{ContactError, Probe, ProbeTarget, is_online};
+use std::collections::BTreeSet;
+
+use super::device::PlugReading;
+use super::experiments::OptionChange;
+use super::outcome::{ListedPlug, PlugState};
+use super::{Probe, ProbeTarget, failures, is_online, systems};
 use crate::finding::{CheckFinding, FindingKind, Severity, join_with_and};
 use crate::fix::ConfigChange;
-use crate::log::{self, CauseKind};
+use crate::log;
 use crate::rules::RuleContext;
 
 /// The number of a device's plugs that a finding shows.
 const PLUGS_SHOWN: usize = 12;
+/// The findings with which a device that answers would switch the wrong machine, or report a success without switching.
+const HARMFUL: [FindingKind; 5] = [
+    FindingKind::SharedPlug,
+    FindingKind::CrossedNames,
+    FindingKind::LyingOption,
+    FindingKind::RehearsalLied,
+    FindingKind::PlugOff,
+];
 
-pub(super) fn from_probe(probe: &Probe<'_>, context: &RuleContext<'_>) -> Vec<CheckFinding> {
+/// Returns the findings of a probe. `known` has those of the rules and of the rehearsal.
+pub(super) fn from_probe(
+    probe: &Probe<'_>,
+    context: &RuleContext<'_>,
+    known: &[CheckFinding],
+) -> Vec<CheckFinding> {
     let mut findings: Vec<CheckFinding> = Vec::new();
-    for (target, result) in &probe.results {
-        let finding = match result {
-            Ok(PlugState::On) => None,
-            Ok(PlugState::Off(listed)) => plug_is_off(target, listed, context),
-            Ok(PlugState::Unknown(listed)) => plug_is_unknown(probe, target, listed, context),
-            Err(failure) => Some(failed(target, failure, &probe.from, context)),
+    for (target, reading) in &probe.results {
+        let finding = match &reading.result {
+            Ok(PlugState::On { .. }) => None,
+            Ok(PlugState::Off { listed, objection }) => {
+                plug_is_off(target, listed, objection.as_deref(), context)
+            }
+            Ok(PlugState::Unknown { plug, listed }) => plug_is_unknown(probe, target, plug, listed, context),
+            Err(failure) => Some(failures::finding(target, failure, &probe.from, context)),
         };
         let Some(finding) = finding else { continue };
 
@@ -27,12 +46,91 @@ pub(super) fn from_probe(probe: &Probe<'_>, context: &RuleContext<'_>) -> Vec<Ch
             None => findings.push(finding.nodes(&target.nodes).devices([target.candidate.id()])),
         }
     }
+    findings.extend(shared_systems(probe, known));
+
+    let mut changed = Vec::from_iter(
+        probe.results.iter().filter_map(|(target, reading)| Some((target.candidate.id(), reading.change?))),
+    );
+    changed.dedup();
+    let fixes = Vec::from_iter(
+        changed.into_iter().map(|(id, change)| works_with(probe, id, change, known, &findings)),
+    );
+    findings.extend(fixes);
     findings
+}
+
+/// Returns the finding for a device that answers only with a change.
+///
+/// A device that fails does no harm. So the command is given only if the device then works for each node, and has no finding
+/// that the change would turn into a wrong fencing.
+fn works_with(
+    probe: &Probe<'_>,
+    id: &str,
+    (name, value): OptionChange,
+    known: &[CheckFinding],
+    probed: &[CheckFinding],
+) -> CheckFinding {
+    let harmful =
+        known.iter().filter(|finding| HARMFUL.contains(&finding.kind) && finding.severity != Severity::Note);
+    let obstacles = harmful.chain(probed).filter(|finding| finding.devices.iter().any(|other| other == id));
+    let obstacles = BTreeSet::from_iter(obstacles.map(|finding| finding.kind.name()));
+
+    let targets = probe.results.iter().map(|(target, _)| target).filter(|target| target.candidate.id() == id);
+    let start = format!("{id} fails as it is configured.");
+    let finding = if obstacles.is_empty() {
+        CheckFinding::new(FindingKind::ProbeFailed, format!("{start} It works with {name}={value}."))
+            .fixed_by([ConfigChange::option(id, name, value)])
+    } else {
+        let reason =
+            format!("{start} It answers with {name}={value}, but may then not fence the right machine.");
+        CheckFinding::new(FindingKind::ProbeFailed, reason)
+            .remedy(format!("Fix its {} first, and run the probe again.", join_with_and(obstacles)))
+    };
+    finding.nodes(targets.flat_map(|target| &target.nodes)).devices([id])
+}
+
+/// Finds the nodes whose options differ, and lead to one system of a Redfish service.
+fn shared_systems(probe: &Probe<'_>, known: &[CheckFinding]) -> Vec<CheckFinding> {
+    let mut findings = Vec::new();
+    for (position, (first, reading)) in probe.results.iter().enumerate() {
+        let Some(system) = system_of(reading) else { continue };
+        for (second, other) in &probe.results[position + 1..] {
+            let is_same = first.is_at_service_of(second)
+                && system_of(other).is_some_and(|other| systems::is_same_path(system, other));
+            let nodes = BTreeSet::from_iter(first.nodes.iter().chain(&second.nodes).copied());
+            let is_known = known.iter().any(|finding| {
+                finding.kind == FindingKind::SharedPlug
+                    && nodes.iter().all(|node| finding.nodes.iter().any(|other| other == node))
+            });
+            if !is_same || nodes.len() < 2 || is_known {
+                continue;
+            }
+
+            let devices = BTreeSet::from_iter([first.candidate.id(), second.candidate.id()]);
+            let reason = format!(
+                "{} are fenced through the same system, {system}, by {}.",
+                join_with_and(&nodes),
+                join_with_and(&devices)
+            );
+            let finding = CheckFinding::new(FindingKind::SharedPlug, reason)
+                .remedy("Give each node the address and the systems_uri of its own machine.");
+            findings.push(finding.nodes(nodes).devices(devices));
+        }
+    }
+    findings
+}
+
+fn system_of(reading: &PlugReading) -> Option<&str> {
+    match &reading.result {
+        Ok(PlugState::On { system }) => system.as_deref(),
+        _ => None,
+    }
 }
 
 fn plug_is_off(
     target: &ProbeTarget<'_>,
     listed: &[ListedPlug],
+    objection: Option<&str>,
     context: &RuleContext<'_>,
 ) -> Option<CheckFinding> {
     let states = Vec::from_iter(target.nodes.iter().map(|node| is_online(context.root, node)));
@@ -45,6 +143,12 @@ fn plug_is_off(
         target.candidate.plug.map_or_else(|| "its machine".to_owned(), |plug| format!("the plug {plug}"));
     let effect =
         format!("The cluster would count {nodes} as fenced while it runs.{}", describe_list(listed, context));
+    if let Some(objection) = objection {
+        let reason = format!("{id} says that {subject} is off, but the built-in agent {objection}. {effect}");
+        return Some(CheckFinding::new(FindingKind::PlugOff, reason).remedy(
+            "The plug may be right, because agents take an answer that they do not know for off. Make the device answer as the agent expects: a hypervisor must have its tools, and answer in English for this account.",
+        ));
+    }
     let remedy = "Correct the plug or the address";
     if states.contains(&None) {
         let reason = format!(
@@ -63,6 +167,7 @@ fn plug_is_off(
 fn plug_is_unknown(
     probe: &Probe<'_>,
     target: &ProbeTarget<'_>,
+    plug: &str,
     listed: &[ListedPlug],
     context: &RuleContext<'_>,
 ) -> Option<CheckFinding> {
@@ -77,13 +182,20 @@ fn plug_is_unknown(
         return None;
     }
 
-    let (id, plug, nodes) =
-        (target.candidate.id(), target.candidate.plug.unwrap_or_default(), join_with_and(&target.nodes));
+    let (id, nodes) = (target.candidate.id(), join_with_and(&target.nodes));
+    if target.candidate.options.takes(systems::OPTION) {
+        let plug = log::quote_agent(plug, context.root);
+        let reason =
+            format!("{id} does not list {plug}, the system of {nodes}.{}", describe_list(listed, context));
+        return Some(CheckFinding::new(FindingKind::PlugUnknown, reason).remedy(format!(
+            "Set systems_uri to the system of {nodes}. Do not remove it: the agent would take the last system, whichever machine that is."
+        )));
+    }
     let reason = format!("{id} does not list {plug}, the plug of {nodes}.{}", describe_list(listed, context));
     Some(CheckFinding::new(FindingKind::PlugUnknown, reason))
 }
 
-fn describe_list(listed: &[ListedPlug], context: &RuleContext<'_>) -> String {
+pub(super) fn describe_list(listed: &[ListedPlug], context: &RuleContext<'_>) -> String {
     let describe = |row: &ListedPlug| {
         let text = row
             .get(1)
@@ -96,115 +208,5 @@ fn describe_list(listed: &[ListedPlug], context: &RuleContext<'_>) -> String {
     match join_with_and(listed.iter().take(PLUGS_SHOWN).map(describe).chain(more)) {
         names if names.is_empty() => names,
         names => format!(" The device has {names}."),
-    }
-}
-
-fn failed(
-    target: &ProbeTarget<'_>,
-    failure: &ProbeFailure,
-    from: &str,
-    context: &RuleContext<'_>,
-) -> CheckFinding {
-    let id = target.candidate.id();
-    let error =
-        |reason: String, remedy: &str| CheckFinding::new(FindingKind::ProbeFailed, reason).remedy(remedy);
-    match failure {
-        ProbeFailure::NotAsked(why) => {
-            CheckFinding::new(FindingKind::NotEvaluated, format!("{id} was not asked: {why}."))
-                .remedy("Remove that obstacle, and run the probe again on a node.")
-        }
-        ProbeFailure::UnusableFile { option, path, defect } => error(
-            format!("{id} fails, and its {option}, {path}, {defect} on {from}."),
-            "Correct the file on each node, or the option.",
-        ),
-        ProbeFailure::UnknownPrompt(prompt) => error(
-            format!("{id} logs in, but its agent does not go on at the prompt \"{prompt}\"."),
-            "Correct cmd_prompt, or use the agent for this device.",
-        ),
-        ProbeFailure::NotSsh(port) => error(
-            format!("{id} fails, because it uses SSH, and port {port} of the device does not."),
-            "Correct ipport, or enable SSH on the device.",
-        ),
-        ProbeFailure::IgnoredLogin => error(
-            format!("{id} fails, because the device answers SNMP but ignores this login."),
-            "Check the community, or the keys and their protocols, and from which addresses the device accepts them.",
-        ),
-        ProbeFailure::Unreachable { host, port, error: contact } => {
-            let finding = error(
-                format!("{id} fails, because {}.", describe_contact(host, *port, contact, from)),
-                "Check the address, the port and the firewall.",
-            );
-            // A server often cannot reach its own BMC.
-            let is_member = context.setup.members().any(|member| member == from);
-            match target.candidate.runners.first() {
-                Some(runner)
-                    if is_member
-                        && !target.candidate.runners.contains(&from)
-                        && *contact == ContactError::Silent =>
-                {
-                    CheckFinding {
-                        severity: Severity::Unknown,
-                        ..finding.remedy(format!("Run the probe on {runner}, which would use this device."))
-                    }
-                }
-                _ => finding,
-            }
-        }
-        ProbeFailure::Certificate(why) => error(
-            format!("{id} fails, because {from} does not trust the certificate of the device ({why})."),
-            "Install the authority of the certificate on each node, and use the name that it is for. ssl_insecure=1 turns the check off.",
-        ),
-        ProbeFailure::WorksWith((name, value)) => {
-            let change =
-                if value.is_empty() { format!("without {name}") } else { format!("with {name}={value}") };
-            CheckFinding::new(
-                FindingKind::ProbeFailed,
-                format!("{id} fails as it is configured. It works {change}."),
-            )
-            .fixed_by([ConfigChange::option(id, name, value)])
-        }
-        ProbeFailure::Said { action, words, cause, is_reachable, obstacle } => {
-            let said =
-                if words.is_empty() { "did not end in time".to_owned() } else { format!("said \"{words}\"") };
-            let meaning =
-                cause.and_then(describe_cause).map(|name| format!(" That means {name}.")).unwrap_or_default();
-            let contact = match is_reachable {
-                Some(true) if cause.is_none() => " The device does answer at its address.",
-                _ => "",
-            };
-            let limit = obstacle
-                .as_ref()
-                .map(|why| format!(" No further option was tried: {why}."))
-                .unwrap_or_default();
-            let remedy = if meaning.is_empty() {
-                "Compare the options with the settings of the device."
-            } else {
-                "Correct that, and run the probe again."
-            };
-            error(
-                format!("The {action} of {id} fails, and its agent {said}.{meaning}{contact}{limit}"),
-                remedy,
-            )
-        }
-    }
-}
-
-fn describe_contact(host: &str, port: u16, error: &ContactError, from: &str) -> String {
-    match error {
-        ContactError::UnknownName => format!("{from} finds no address for the name {host}"),
-        ContactError::Refused => format!("nothing listens on port {port} of {host}"),
-        ContactError::Silent | ContactError::Certificate(_) => {
-            format!("port {port} of {host} does not answer {from}")
-        }
-    }
-}
-
-fn describe_cause(cause: CauseKind) -> Option<&'static str> {
-    match cause {
-        CauseKind::LoginRefused => Some("that the device refuses the user, the password or a key"),
-        CauseKind::NotPermitted => {
-            Some("that the account lacks a right, or needs a higher level of security")
-        }
-        _ => log::cause_in_words(cause),
     }
 }

@@ -1,5 +1,7 @@
 //! What a probe needs of the machine on which it runs.
 
+use std::io;
+use std::path::Path;
 use std::time::Duration;
 
 /// The machine that contacts the devices.
@@ -16,31 +18,42 @@ pub trait ProbeHost {
     /// It was not run to its end for this reason, such as an interruption or the time limit of the whole probe.
     fn run_agent(&self, request: &AgentRequest) -> Result<AgentAnswer, String>;
 
+    /// Reads the state once with the built-in agent of the same name. Returns `None` if there is no such agent.
+    ///
+    /// # Errors
+    /// As for [`run_agent`](Self::run_agent).
+    fn ask_device(&self, request: &AgentRequest) -> Result<Option<DeviceAnswer>, String>;
+
+    /// Runs a program with its arguments, in the environment of an agent and without input.
+    ///
+    /// # Errors
+    /// As for [`run_agent`](Self::run_agent).
+    fn run_program(&self, words: &[String], limit: Duration) -> Result<AgentAnswer, String>;
+
     /// Returns the mode of a file, or `None` if there is no such file.
     fn file_mode(&self, path: &str) -> Option<u32>;
 
-    /// Returns an option of a device that `cibsecret` has stored.
-    fn stored_secret(&self, device: &str, option: &str) -> Option<String>;
+    /// Reads a file of `cibsecret`.
+    ///
+    /// # Errors
+    /// It cannot be read.
+    fn read_file(&self, path: &Path) -> io::Result<String>;
 
     /// Finds out whether something answers at an address. It sends no login.
     ///
     /// # Errors
-    /// Nothing does, or the certificate of [`Transport::Tls`] is not trusted.
+    /// Nothing does, or the handshake of [`Transport::Tls`] fails.
     fn contact(&self, host: &str, port: u16, transport: Transport) -> Result<(), ContactError>;
 }
 
 /// One run of an agent. It holds secrets, so it cannot be printed.
 pub struct AgentRequest {
-    /// The id of the device.
-    pub device: String,
     /// The name of the agent.
     pub agent: String,
     /// Its standard input.
     pub input: String,
     /// The time after which it is killed.
     pub limit: Duration,
-    /// Whether it is verbose. It then keeps its own timeouts, and must not reach the system's log with its passwords.
-    pub is_verbose: bool,
 }
 
 /// The result of an agent.
@@ -52,6 +65,74 @@ pub struct AgentAnswer {
     pub output: String,
     /// Its standard error.
     pub errors: String,
+    /// The time that it has taken.
+    pub took: Duration,
+}
+
+/// What a device has answered to the built-in agent.
+#[derive(Clone, Debug)]
+pub struct DeviceAnswer {
+    /// Whether the plug is on.
+    pub is_on: Result<bool, DeviceFailure>,
+    /// The path of the Redfish system that was read, after all redirects.
+    pub system: Option<String>,
+    /// The path of each system of a Redfish service, and often its name. They need not be read if the named one is on.
+    pub systems: Option<Vec<Vec<String>>>,
+}
+
+/// The reason why the built-in agent has got no state.
+#[derive(Clone, Debug, Eq, PartialEq)]
+pub struct DeviceFailure {
+    /// How far it has come.
+    pub stage: FailedStage,
+    /// The answer of the device, if it has a known meaning.
+    pub code: Option<DeviceCode>,
+    /// What it has observed. The secrets that it knows are masked.
+    pub words: String,
+}
+
+/// The stages of a query.
+#[derive(Clone, Copy, Debug, Eq, PartialEq)]
+pub enum FailedStage {
+    /// Reading the options.
+    Options,
+    /// Getting any answer.
+    Reach,
+    /// Logging in.
+    Login,
+    /// Asking for the state.
+    Command,
+    /// Understanding the answer.
+    Parse,
+}
+
+/// The answers of a device that have a known meaning.
+#[derive(Clone, Copy, Debug, Eq, PartialEq)]
+pub enum DeviceCode {
+    /// This status of HTTP.
+    HttpStatus(u16),
+    /// It refuses the user, the password or a key.
+    Login,
+    /// It refuses the level of privilege or of security.
+    Privilege,
+    /// It lacks the version or the algorithms of the protocol.
+    Protocol,
+    /// It is busy, or has no free session.
+    Busy,
+    /// It has not answered in time.
+    Silence,
+    /// It shows a prompt that the agent does not expect.
+    Prompt,
+    /// It has no such plug, or none that can be switched.
+    NoSuchPlug,
+}
+
+impl DeviceFailure {
+    /// Returns whether the device may have counted it against the account.
+    pub(super) fn is_refused_login(&self) -> bool {
+        self.stage == FailedStage::Login
+            && !matches!(self.code, Some(DeviceCode::Protocol | DeviceCode::Busy | DeviceCode::Prompt))
+    }
 }
 
 /// The way in which an address is tried.
@@ -74,8 +155,12 @@ pub enum Transport {
 pub enum ContactError {
     /// The name of the host has no address.
     UnknownName,
-    /// Nothing listens on the port, or something else greets in place of SSH.
+    /// Nothing listens on the port.
     Refused,
+    /// Something else answers in place of SSH or TLS.
+    OtherProtocol,
+    /// The handshake of TLS fails, for this reason.
+    Handshake(String),
     /// There is no route, or no answer in the expected protocol.
     Silent,
     /// The certificate is not trusted, for this reason.

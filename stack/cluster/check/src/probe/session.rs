@@ -1,27 +1,41 @@
-//! Runs the agent of one device. All calls of a probe go through here, so its rules for safety are in one place.
+//! Runs the agents for one device. All logins of a probe go through here, so its rules for safety are in one place.
 
 use std::collections::BTreeMap;
+use std::io::ErrorKind;
 use std::time::Duration;
 
 use fencelab_fenced::FenceAction;
 use fencelab_fenced::device::AgentCapabilities;
+use fencelab_fenced::secrets::{self, SecretError};
 
 use super::endpoint::usual_spelling;
-use super::experiments::OptionChange;
-use super::{AgentAnswer, AgentRequest, ProbeHost, ProbeTarget};
-use crate::log;
+use super::experiments::{OptionChange, with_change};
+use super::outcome::{ProbeFailure, UnexplainedCall};
+use super::{AgentAnswer, AgentRequest, DeviceAnswer, DeviceCode, ProbeHost, ProbeTarget};
+use crate::log::{self, CauseKind};
 use crate::rules::RuleContext;
 
 /// The number of logins that may be refused for one account. Many devices lock it at the third.
 const REFUSALS_MAX: usize = 2;
-/// The time limit of one call if the device has none, and the longest one.
-const CALL_SECONDS: std::ops::RangeInclusive<u32> = 60..=120;
+/// Pacemaker's time limit for `status` and `list` if the device has none, in seconds.
+pub(super) const USUAL_SECONDS: u32 = 60;
+/// The longest time limit for these two actions.
+const SECONDS_MAX: u32 = 120;
 /// The names under which some agent takes its action.
 const ACTION_OPTIONS: [&str; 3] = ["action", "option", "operation"];
 /// The options with which an agent writes its dialogue to a file, or keeps its errors from us.
 const LOG_OPTIONS: [&str; 3] = ["debug", "debug_file", "quiet"];
-/// The value of an option that `cibsecret` has stored.
-const STORED: &str = "lrm://";
+/// The causes with which an agent fails before the device can refuse a login, or after it has accepted one.
+const WITHOUT_REFUSAL: [CauseKind; 8] = [
+    CauseKind::BadOption,
+    CauseKind::ToolMissing,
+    CauseKind::BlockedLocally,
+    CauseKind::DeviceUnreachable,
+    CauseKind::HandshakeFailed,
+    CauseKind::CertificateRefused,
+    CauseKind::WrongProtocol,
+    CauseKind::PlugUnknown,
+];
 
 /// The only actions that a probe can ask for.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
@@ -32,6 +46,8 @@ pub(super) enum ReadAction {
 }
 
 impl ReadAction {
+    pub(super) const ALL: [Self; 3] = [Self::Status, Self::List, Self::Monitor];
+
     pub(super) fn name(self) -> &'static str {
         match self {
             Self::Status => "status",
@@ -41,30 +57,26 @@ impl ReadAction {
     }
 }
 
-/// How a call differs from that of Pacemaker.
-#[derive(Clone, Copy, Debug, Default)]
-pub(super) struct CallVariation {
-    pub(super) is_verbose: bool,
-    pub(super) change: Option<OptionChange>,
-}
-
 /// An account by its host and its user. One of a directory has no host, because all devices share it.
 type Account = (String, String);
+/// An account, and the secrets with which a call logs in.
+type Login = (Account, Vec<String>);
 
 /// The failed calls that may have been refused logins, and the logins that have worked.
 #[derive(Default)]
 pub(super) struct LoginBudget {
     refusals: BTreeMap<Account, usize>,
-    /// Each account with the secrets that it has accepted.
-    accepted: Vec<(Account, Vec<String>)>,
+    accepted: Vec<Login>,
 }
 
 /// The calls to one device.
 pub(super) struct DeviceSession<'a> {
-    context: &'a RuleContext<'a>,
+    pub(super) context: &'a RuleContext<'a>,
     pub(super) host: &'a dyn ProbeHost,
+    /// The change that all calls have, while a fix is being proved.
+    pub(super) change: Option<OptionChange>,
     budget: &'a mut LoginBudget,
-    /// The accounts that the calls since the last refund were charged to.
+    /// The accounts that the failures for the current plug were charged to.
     charges: Vec<Account>,
     stored_secrets: Vec<String>,
 }
@@ -75,105 +87,179 @@ impl<'a> DeviceSession<'a> {
         host: &'a dyn ProbeHost,
         budget: &'a mut LoginBudget,
     ) -> Self {
-        Self { context, host, budget, charges: Vec::new(), stored_secrets: Vec::new() }
+        Self { context, host, change: None, budget, charges: Vec::new(), stored_secrets: Vec::new() }
     }
 
-    /// Runs the agent, or returns why it may not be run.
+    /// Runs the installed agent for `status` or `list`, with the time limit of that action.
     pub(super) fn call(
         &mut self,
         target: &ProbeTarget<'_>,
         action: ReadAction,
-        variation: CallVariation,
-    ) -> Result<AgentAnswer, String> {
-        let candidate = target.candidate;
-        let options = self.options(target, action, variation)?;
-        let login = login_of(target, &options);
-        let is_proven = self.budget.accepted.contains(&login);
-        if !is_proven && self.budget.refusals.get(&login.0).is_some_and(|count| *count >= REFUSALS_MAX) {
-            return Err(format!(
-                "its account may have refused {REFUSALS_MAX} logins, and could be locked by another"
-            ));
-        }
+        change: Option<OptionChange>,
+    ) -> Result<AgentAnswer, ProbeFailure> {
+        let is_status = action == ReadAction::Status;
+        let limit =
+            target.candidate.device.timeout(if is_status { FenceAction::Status } else { FenceAction::List });
+        let options = with_change(&self.options(target, is_status)?, change);
+        self.run(target, action, &options, limit.unwrap_or(USUAL_SECONDS).min(SECONDS_MAX))
+    }
 
-        // Agents take the last line for an option, so nothing can override the action.
-        let lines = options.iter().map(|(name, value)| format!("{name}={value}\n"));
-        let seconds = candidate.device.timeout(FenceAction::Status).unwrap_or(*CALL_SECONDS.start());
-        let answer = self.host.run_agent(&AgentRequest {
-            device: candidate.id().to_owned(),
-            agent: candidate.device.agent.clone(),
-            input: String::from_iter(lines) + &format!("action={}\n", action.name()),
-            limit: Duration::from_secs(seconds.min(*CALL_SECONDS.end()).into()),
-            is_verbose: variation.is_verbose,
-        })?;
+    /// Runs the installed agent with these options, for at most this number of seconds.
+    pub(super) fn run(
+        &mut self,
+        target: &ProbeTarget<'_>,
+        action: ReadAction,
+        options: &BTreeMap<String, String>,
+        seconds: u32,
+    ) -> Result<AgentAnswer, ProbeFailure> {
+        let login = self.permit_login(target, options)?;
+        let request = request(target, action, options, seconds);
+        let answer = self.host.run_agent(&request).map_err(ProbeFailure::NotAsked)?;
 
         // Some monitors do not log in, and some agents say "off" after any error.
         if answer.code == Some(0) && action != ReadAction::Monitor {
             self.refund();
             self.budget.accepted.push(login);
-        } else if answer.code != Some(0) && !is_proven {
-            *self.budget.refusals.entry(login.0.clone()).or_default() += 1;
-            self.charges.push(login.0);
+        } else if answer.code != Some(0) && may_be_refusal(&self.describe(target, action, &answer).causes) {
+            self.charge(login);
         }
         Ok(answer)
     }
 
-    /// Takes back the last failures, which are now known not to have been refused logins.
+    /// Asks the device once with the built-in agent. Returns `None` if there is no such agent.
+    pub(super) fn ask_device(
+        &mut self,
+        target: &ProbeTarget<'_>,
+        change: Option<OptionChange>,
+    ) -> Result<Option<DeviceAnswer>, ProbeFailure> {
+        let options = with_change(&self.options(target, true)?, change);
+        let login = self.permit_login(target, &options)?;
+        let request = request(target, ReadAction::Status, &options, USUAL_SECONDS);
+        let mut answer = self.host.ask_device(&request).map_err(ProbeFailure::NotAsked)?;
+
+        if let Some(DeviceAnswer { is_on: Err(failure), .. }) = &mut answer {
+            if failure.is_refused_login() || may_ignore_login(target, failure.code) {
+                self.charge(login);
+            }
+            // A page or a screen of the device may repeat a secret in a form that the agent has not masked.
+            if matches!(failure.code, Some(DeviceCode::HttpStatus(_))) || failure.words.contains('"') {
+                failure.words = self.quote(&failure.words);
+            }
+        }
+        Ok(answer)
+    }
+
+    fn permit_login(
+        &self,
+        target: &ProbeTarget<'_>,
+        options: &BTreeMap<String, String>,
+    ) -> Result<Login, ProbeFailure> {
+        let login = login_of(target, options);
+        let is_used_up = self.budget.refusals.get(&login.0).is_some_and(|count| *count >= REFUSALS_MAX);
+        if is_used_up && !self.budget.accepted.contains(&login) {
+            return Err(ProbeFailure::NotAsked(format!(
+                "its account may have refused {REFUSALS_MAX} logins, and could be locked by another"
+            )));
+        }
+        Ok(login)
+    }
+
+    fn charge(&mut self, login: Login) {
+        if !self.budget.accepted.contains(&login) {
+            *self.budget.refusals.entry(login.0.clone()).or_default() += 1;
+            self.charges.push(login.0);
+        }
+    }
+
+    /// Takes back the failures for the current plug, which are now known not to have been refused logins.
     pub(super) fn refund(&mut self) {
         for account in self.charges.drain(..) {
             self.budget.refusals.entry(account).and_modify(|count| *count -= 1);
         }
     }
 
-    /// Makes the last failures final.
+    /// Makes the failures for the current plug final.
     pub(super) fn keep_charges(&mut self) {
         self.charges.clear();
     }
 
-    /// Returns the options that Pacemaker passes, without the action.
-    fn options(
+    /// Returns the options that Pacemaker passes, without the action. Only `status` is about a node.
+    pub(super) fn options(
         &mut self,
         target: &ProbeTarget<'_>,
-        action: ReadAction,
-        variation: CallVariation,
-    ) -> Result<BTreeMap<String, String>, String> {
-        let candidate = target.candidate;
-        let device = candidate.device;
-        let capabilities = AgentCapabilities::parse(self.context.setup.metadata_text(&device.agent));
-        let mut options = device.parameters.clone();
-        if action == ReadAction::Status {
+        is_about_node: bool,
+    ) -> Result<BTreeMap<String, String>, ProbeFailure> {
+        let device = target.candidate.device;
+        let mut options = with_change(&device.parameters, self.change);
+        if is_about_node {
             let node = target.nodes[0];
+            let capabilities = AgentCapabilities::parse(self.context.setup.metadata_text(&device.agent));
+            let parameter = device.plug_parameter(capabilities.as_ref());
             options.entry("nodename".to_owned()).or_insert_with(|| node.to_owned());
-            options.extend(
-                device
-                    .plug_parameter(capabilities.as_ref())
-                    .map(|name| (name.to_owned(), device.plug(node).to_owned())),
-            );
+            options.extend(parameter.map(|name| (name.to_owned(), device.plug(node).to_owned())));
         }
-
-        if variation.is_verbose {
-            options.retain(|name, _| !LOG_OPTIONS.contains(&usual_spelling(name).as_str()));
-            let levels = [("verbose", "1"), ("verbose_level", "2")]
-                .into_iter()
-                .filter(|(name, _)| candidate.options.takes(name));
-            options.extend(levels.map(|(name, value)| (name.to_owned(), value.to_owned())));
-        }
-        if let Some((name, value)) = variation.change {
-            options = with_change(&options, (name, value));
-        }
-        options.retain(|name, _| !ACTION_OPTIONS.contains(&usual_spelling(name).as_str()));
+        options.retain(|name, _| {
+            let name = usual_spelling(name);
+            !ACTION_OPTIONS.contains(&name.as_str()) && !LOG_OPTIONS.contains(&name.as_str())
+        });
 
         for (name, value) in &mut options {
-            if value.eq_ignore_ascii_case(STORED) {
-                let missing = || format!("its {name} is stored by cibsecret, and cannot be read here");
-                *value = self.host.stored_secret(candidate.id(), name).ok_or_else(missing)?;
-                self.stored_secrets.push(value.clone());
+            if secrets::is_stored(value) {
+                *value = self.stored_secret(target, name)?;
             }
             let is_name = name.chars().all(|letter| letter.is_ascii_alphanumeric() || "_-".contains(letter));
             if !is_name || value.contains(|letter: char| letter.is_control() && letter != '\t') {
-                return Err("one of its options is more than one line, and could hide an action".to_owned());
+                let why = "one of its options is more than one line, and could hide an action";
+                return Err(ProbeFailure::NotAsked(why.to_owned()));
             }
         }
         Ok(options)
+    }
+
+    fn stored_secret(&mut self, target: &ProbeTarget<'_>, option: &str) -> Result<String, ProbeFailure> {
+        let error = match secrets::read(target.candidate.id(), option, &|path| self.host.read_file(path)) {
+            Ok(secret) => {
+                self.stored_secrets.push(secret.clone());
+                return Ok(secret);
+            }
+            Err(error) => error,
+        };
+
+        // Pacemaker runs as root, and only its nodes have the files.
+        let host = self.host.name();
+        let is_node = self.context.setup.members().any(|member| member == host);
+        let is_refused = match &error {
+            SecretError::Unreadable(_, error) => is_node && error.kind() == ErrorKind::NotFound,
+            SecretError::NoChecksum(_, error) => error.kind() == ErrorKind::NotFound,
+            SecretError::WrongChecksum(_) => true,
+            SecretError::NotOneLine | SecretError::NoFileName => false,
+        };
+        Err(if is_refused {
+            ProbeFailure::Secret { option: option.to_owned(), why: error.to_string() }
+        } else {
+            ProbeFailure::NotAsked(format!(
+                "its {option} is stored by cibsecret, and cannot be read here ({error})"
+            ))
+        })
+    }
+
+    /// Returns the words of a failed call, and the causes that they would have in a log.
+    pub(super) fn describe(
+        &self,
+        target: &ProbeTarget<'_>,
+        action: ReadAction,
+        answer: &AgentAnswer,
+    ) -> UnexplainedCall {
+        let lines = answer.errors.lines().chain(answer.output.lines());
+        let (causes, line) = log::agent_causes(&target.candidate.device.agent, lines);
+        let last_line =
+            answer.errors.lines().rfind(|line| !line.trim().is_empty() && !line.contains("Please use '-h"));
+        let words = match (line.or(last_line), answer.code) {
+            (_, None) => String::new(),
+            (Some(line), _) => self.quote(line),
+            (None, Some(code)) => format!("exit code {code}"),
+        };
+        UnexplainedCall { action: action.name(), words, causes, ..UnexplainedCall::default() }
     }
 
     /// Returns a line of an agent as a report may quote it.
@@ -184,27 +270,39 @@ impl<'a> DeviceSession<'a> {
     }
 }
 
-pub(super) fn with_change(
-    options: &BTreeMap<String, String>,
-    (name, value): OptionChange,
-) -> BTreeMap<String, String> {
-    let mut options = options.clone();
-    options.remove(name);
-    if !value.is_empty() {
-        options.insert(name.to_owned(), value.to_owned());
-    }
-    options
+/// Returns whether a call with these possible causes may have been a refused login.
+pub(super) fn may_be_refusal(causes: &[CauseKind]) -> bool {
+    causes.is_empty() || causes.iter().any(|cause| !WITHOUT_REFUSAL.contains(cause))
 }
 
-/// Returns the account of a call, and the secrets that it logs in with.
-fn login_of(target: &ProbeTarget<'_>, options: &BTreeMap<String, String>) -> (Account, Vec<String>) {
+/// Returns whether a device may have refused a login by silence, as SNMP agents do.
+pub(super) fn may_ignore_login(target: &ProbeTarget<'_>, code: Option<DeviceCode>) -> bool {
+    code == Some(DeviceCode::Silence) && target.candidate.options.takes("community")
+}
+
+fn request(
+    target: &ProbeTarget<'_>,
+    action: ReadAction,
+    options: &BTreeMap<String, String>,
+    seconds: u32,
+) -> AgentRequest {
+    // Agents take the last line for an option, so nothing can override the action.
+    let lines = options.iter().map(|(name, value)| format!("{name}={value}\n"));
+    AgentRequest {
+        agent: target.candidate.device.agent.clone(),
+        input: String::from_iter(lines) + &format!("action={}\n", action.name()),
+        limit: Duration::from_secs(seconds.into()),
+    }
+}
+
+fn login_of(target: &ProbeTarget<'_>, options: &BTreeMap<String, String>) -> Login {
     let user = target.candidate.options.explicit("username").unwrap_or_default();
     let place = target.candidate.address.unwrap_or(&target.candidate.device.agent);
     let host = if user.contains(['@', '\\']) { "" } else { place };
 
-    let is_login =
-        |name: &str| fencelab_cib::is_secret(name) || name.ends_with("_script") || name.ends_with("_file");
-    let secrets = options.iter().filter(|(name, _)| is_login(name) && !LOG_OPTIONS.contains(&name.as_str()));
+    let secrets = options.iter().filter(|(name, _)| {
+        fencelab_cib::is_secret(name) || name.ends_with("_script") || name.ends_with("_file")
+    });
     let secrets = secrets.map(|(_, value)| value.clone()).chain([place.to_owned()]);
     ((host.to_lowercase(), user.to_lowercase()), secrets.collect())
 }

@@ -1,12 +1,77 @@
 use std::cell::RefCell;
+use std::io;
+use std::path::Path;
+use std::time::Duration;
 
 use super::*;
 use crate::{CheckInput, CheckReport, CheckVerdict, check_and_probe, known_agent};
 
-/// A machine whose agents answer as a function says. Each address answers, without SSH or TLS, and only text files exist.
+/// The exit code and the text of an agent, for its input.
+type Script = fn(&str) -> (i32, &'static str);
+
+/// A machine whose agents and devices answer as its fields say. Each address answers, and only text files exist.
 struct ScriptedHost {
-    answer: fn(&str) -> (i32, &'static str),
+    agent: Script,
+    /// The time that a monitor takes.
+    monitor_seconds: u64,
+    /// What the built-in agent gets from each device. Without it, there is no built-in agent.
+    device: Option<DeviceAnswer>,
+    /// The last line of `ssh`, for its arguments.
+    ssh: fn(&str) -> &'static str,
+    tls: Result<(), ContactError>,
+    /// The checksum beside each stored secret.
+    checksum: &'static str,
+    /// The input of each installed agent, and of each built-in one.
     inputs: RefCell<Vec<String>>,
+    built_in_inputs: RefCell<Vec<String>>,
+}
+
+impl ScriptedHost {
+    fn new(agent: Script) -> Self {
+        Self {
+            agent,
+            monitor_seconds: 1,
+            device: None,
+            ssh: |_| "",
+            tls: Err(ContactError::Silent),
+            checksum: "f34f4a6c38212435136c4cfa7e46c83e",
+            inputs: RefCell::default(),
+            built_in_inputs: RefCell::default(),
+        }
+    }
+
+    /// Returns a machine on which each agent fails without a reason, and the built-in one with this stage and code.
+    fn failing(stage: FailedStage, code: Option<DeviceCode>) -> Self {
+        let failure = DeviceFailure { stage, code, words: "its words".to_owned() };
+        let device = DeviceAnswer { is_on: Err(failure), system: None, systems: None };
+        Self { device: Some(device), tls: Ok(()), ..Self::new(|_| (1, "The moon is wrong")) }
+    }
+
+    /// Returns a machine on which the built-in agent reads that the plug is on.
+    fn with_working_device(agent: Script) -> Self {
+        Self {
+            device: Some(DeviceAnswer { is_on: Ok(true), system: None, systems: None }),
+            ..Self::new(agent)
+        }
+    }
+
+    /// Probes three online nodes with these devices. `more` is further XML for the configuration.
+    fn probe(&self, devices: &[&str], more: &str) -> CheckReport {
+        let resources = String::from_iter(devices.iter().enumerate().map(primitive));
+        let each_node =
+            |text: &str| String::from_iter(["1", "2", "3"].map(|number| text.replace('#', number)));
+        self.probe_text(&format!(
+            "<cib crm_feature_set='3.16.2'><configuration><nodes>{}</nodes><resources>{resources}</resources>{more}\
+             </configuration><status>{}</status></cib>",
+            each_node("<node id='#' uname='n#'/>"),
+            each_node("<node_state id='#' uname='n#' in_ccm='true' crmd='online' expected='member'/>"),
+        ))
+    }
+
+    fn probe_text(&self, text: &str) -> CheckReport {
+        let input = CheckInput::read(text.as_bytes()).unwrap();
+        check_and_probe(input, &known_agent, None, Some(self), &jiff::Zoned::now()).unwrap()
+    }
 }
 
 impl ProbeHost for ScriptedHost {
@@ -20,47 +85,79 @@ impl ProbeHost for ScriptedHost {
 
     fn run_agent(&self, request: &AgentRequest) -> Result<AgentAnswer, String> {
         self.inputs.borrow_mut().push(request.input.clone());
-        let (code, text) = (self.answer)(&request.input);
+        let (code, text) = (self.agent)(&request.input);
         let (output, errors) = if code == 1 { ("", text) } else { (text, "") };
-        Ok(AgentAnswer { code: Some(code), output: output.to_owned(), errors: errors.to_owned() })
+        let took =
+            Duration::from_secs(if request.input.ends_with("=monitor\n") { self.monitor_seconds } else { 1 });
+        Ok(AgentAnswer { code: Some(code), output: output.to_owned(), errors: errors.to_owned(), took })
+    }
+
+    fn ask_device(&self, request: &AgentRequest) -> Result<Option<DeviceAnswer>, String> {
+        self.built_in_inputs.borrow_mut().push(request.input.clone());
+        Ok(self.device.clone())
+    }
+
+    fn run_program(&self, words: &[String], _: Duration) -> Result<AgentAnswer, String> {
+        assert!(words.contains(&"-oPreferredAuthentications=none".to_owned()), "{words:?}");
+        let errors = (self.ssh)(&words.join(" ")).to_owned();
+        Ok(AgentAnswer { code: Some(255), errors, ..AgentAnswer::default() })
     }
 
     fn file_mode(&self, path: &str) -> Option<u32> {
         path.ends_with(".txt").then_some(0o644)
     }
 
-    fn stored_secret(&self, _: &str, _: &str) -> Option<String> {
-        Some("Stored-Pw-3".to_owned())
+    fn read_file(&self, path: &Path) -> io::Result<String> {
+        Ok(if path.extension().is_some() { self.checksum } else { "Stored-Pw-3" }.to_owned())
     }
 
     fn contact(&self, _: &str, _: u16, transport: Transport) -> Result<(), ContactError> {
-        if [Transport::Ssh, Transport::Tls].contains(&transport) { Err(ContactError::Silent) } else { Ok(()) }
+        match transport {
+            Transport::Ssh => Err(ContactError::Silent),
+            Transport::Tls => self.tls.clone(),
+            _ => Ok(()),
+        }
     }
 }
 
 const PDU: &str = "fence_apc ip=192.0.2.9 username=u password=Secret-Pw-7 pcmk_host_map=n1:1;n2:2;n3:3";
 const BMC: &str = "fence_ipmilan ip=192.0.2.9 username=u password=Secret-Pw-7 lanplus=1 pcmk_host_list=n3";
+const HYPERVISOR: &str =
+    "fence_virsh ip=192.0.2.9 ssh=1 ipport=22 username=u password=Secret-Pw-7 pcmk_host_map=n1:a;n2:b;n3:c";
 
-/// Probes three online nodes with one device, and returns the report and the input of each call.
-fn probe(device: &str, answer: fn(&str) -> (i32, &'static str)) -> (CheckReport, Vec<String>) {
+/// Returns the resource for an agent and its options. The first is called `fence`.
+fn primitive((number, device): (usize, &&str)) -> String {
     let (agent, options) = device.split_once(' ').unwrap();
+    let id = format!("fence{}", "x".repeat(number));
     let pairs = options.split(' ').filter_map(|word| word.split_once('='));
-    let pairs = String::from_iter(
-        pairs.map(|(name, value)| format!("<nvpair id='{name}' name='{name}' value='{value}'/>")),
-    );
-    let each_node = |text: &str| String::from_iter(["1", "2", "3"].map(|number| text.replace('#', number)));
-    let cib = format!(
-        "<cib crm_feature_set='3.16.2'><configuration><nodes>{}</nodes><resources><primitive id='fence' class='stonith' \
-         type='{agent}'><instance_attributes id='o'>{pairs}</instance_attributes></primitive></resources></configuration>\
-         <status>{}</status></cib>",
-        each_node("<node id='#' uname='n#'/>"),
-        each_node("<node_state id='#' uname='n#' in_ccm='true' crmd='online' expected='member'/>"),
-    );
+    let pairs =
+        String::from_iter(pairs.map(|(name, value)| format!("<nvpair name='{name}' value='{value}'/>")));
+    format!(
+        "<primitive id='{id}' class='stonith' type='{agent}'><instance_attributes>{pairs}</instance_attributes></primitive>"
+    )
+}
 
-    let host = ScriptedHost { answer, inputs: RefCell::default() };
-    let input = CheckInput::read(cib.as_bytes()).unwrap();
-    let report = check_and_probe(input, &known_agent, None, Some(&host), &jiff::Zoned::now()).unwrap();
-    (report, host.inputs.into_inner())
+/// Probes one device without a built-in agent, and returns the report and the input of each call.
+fn probe(device: &str, agent: Script) -> (CheckReport, Vec<String>) {
+    let host = ScriptedHost::new(agent);
+    (host.probe(&[device], ""), host.inputs.into_inner())
+}
+
+/// Probes three systems of one Redfish service, which share an account.
+fn probe_service(host: &ScriptedHost) -> CheckReport {
+    let devices = ["n1", "n2", "n3"].map(|node| {
+        format!("fence_redfish ip=192.0.2.9 ssl_insecure=1 username=u password=p systems_uri=/s/{node} pcmk_host_list={node}")
+    });
+    host.probe(&devices.each_ref().map(String::as_str), "")
+}
+
+fn causes(report: &CheckReport) -> Vec<&'static str> {
+    report.probe.as_ref().unwrap().plugs.iter().map(|plug| plug.cause.unwrap_or(plug.state)).collect()
+}
+
+fn fixes(report: &CheckReport) -> Vec<&str> {
+    let failures = report.findings.iter().filter(|finding| finding.kind == FindingKind::ProbeFailed);
+    failures.flat_map(|finding| &finding.fix.pcs).map(String::as_str).collect()
 }
 
 /// Returns what a finding says, without its remedy.
@@ -76,6 +173,7 @@ fn a_pass_says_that_it_rests_on_the_real_devices() {
 
     assert_eq!(report.verdict, CheckVerdict::Passed, "{report}");
     assert!(report.answer().why.contains("the real devices, asked from n1"), "{report}");
+    assert!(report.answer().advice.contains("The right to switch was not tested"), "{report}");
 }
 
 #[test]
@@ -124,15 +222,17 @@ fn an_unexplained_failure_costs_two_logins_for_all_plugs() {
     assert_eq!(inputs.len(), 2);
     assert_eq!(
         reason(&report, FindingKind::ProbeFailed),
-        "The status of fence fails, and its agent said \"The moon is wrong\". The device does answer at its address. No further option was tried: its account may have refused 2 logins, and could be locked by another."
+        "The status of fence fails, and its agent said \"The moon is wrong\". The device does answer at its address. Nothing further was tried: its account may have refused 2 logins, and could be locked by another."
     );
 }
 
 #[test]
 fn no_experiment_weakens_the_cipher() {
-    let (_, inputs) = probe(&format!("{BMC} cipher=17"), |_| (1, "Unknown cipher type 'x'"));
+    let host = ScriptedHost::with_working_device(|_| (1, ""));
+    host.probe(&[&format!("{BMC} cipher=17")], "");
 
-    assert!(inputs.len() > 2);
+    let inputs = host.inputs.into_inner();
+    assert!(inputs.len() > 1);
     assert!(
         inputs.iter().all(|input| input.contains("cipher=17\n") && input.contains("lanplus=1\n")),
         "{inputs:?}"
@@ -153,7 +253,7 @@ fn a_missing_script_is_named() {
 
     assert_eq!(
         reason(&report, FindingKind::ProbeFailed),
-        "fence fails, and its password_script, /opt/login.sh, is missing on n1."
+        "fence fails, and on n1 its password_script, /opt/login.sh, is missing."
     );
 }
 
@@ -162,39 +262,198 @@ fn a_script_that_cannot_run_is_not_called_a_wrong_login() {
     let (report, _) =
         probe(&format!("{BMC} password_script=/opt/login.txt"), |_| (1, "> RAKP 2 HMAC is invalid"));
 
-    assert!(reason(&report, FindingKind::ProbeFailed).ends_with("is not executable on n1."), "{report}");
-}
-
-#[test]
-fn no_spelling_of_a_debug_file_gets_the_verbose_dialogue() {
-    let (_, inputs) = probe(&format!("{PDU} debug-file=/tmp/a debug_file=/tmp/b debug=/tmp/c"), |_| (1, ""));
-
-    assert!(inputs[1].contains("verbose=1") && !inputs[1].contains("/tmp/"), "{inputs:?}");
-}
-
-#[test]
-fn the_last_status_of_http_decides_between_the_causes_of_a_vague_message() {
-    let device = "fence_vmware_rest ip=192.0.2.9 username=u password=p ssl_insecure=1 pcmk_host_list=n3";
-    let (report, _) = probe(device, |_| {
-        (1, "< HTTP/1.1 401 Unauthorized\nERROR: Unable to connect/login to fencing device")
-    });
-
-    assert_eq!(report.probe.unwrap().plugs[0].cause, Some("login-refused"));
-}
-
-#[test]
-fn the_last_screen_of_a_console_shows_whether_the_login_has_worked() {
-    let (refused, _) =
-        probe(PDU, |_| (1, "DEBUG: Sent: x\nbefore (last 100 chars): ' *****\\r\\n\\rUser Name : '"));
-    let (accepted, _) = probe(PDU, |_| (1, "DEBUG: Sent: x\nbefore (last 100 chars): 'Welcome\\r\\napc>'"));
-
-    assert_eq!(refused.probe.unwrap().plugs[0].cause, Some("login-refused"));
-    assert!(reason(&accepted, FindingKind::ProbeFailed).ends_with("at the prompt \"apc>\"."), "{accepted}");
+    assert!(reason(&report, FindingKind::ProbeFailed).ends_with("is not executable."), "{report}");
 }
 
 #[test]
 fn a_list_may_have_blanks_between_its_columns_and_a_sentence_is_no_plug() {
-    assert_eq!(dialogue::listed_plug("n1    6f1c-22 on", ",").unwrap(), ["n1", "6f1c-22"]);
-    assert_eq!(dialogue::listed_plug("3,db node", ",").unwrap(), ["3", "db node"]);
-    assert_eq!(dialogue::listed_plug("This device cannot list its plugs yet.", ","), None);
+    assert_eq!(listing::listed_plug("n1    6f1c-22 on", ",").unwrap(), ["n1", "6f1c-22"]);
+    assert_eq!(listing::listed_plug("3,db node", ",").unwrap(), ["3", "db node"]);
+    assert_eq!(listing::listed_plug("This device cannot list its plugs yet.", ","), None);
+}
+
+#[test]
+fn no_call_is_verbose_or_writes_a_debug_file() {
+    let (_, inputs) = probe(&format!("{PDU} debug-file=/tmp/a debug_file=/tmp/b debug=/tmp/c"), |_| (1, ""));
+
+    assert!(inputs.iter().all(|input| !input.contains("verbose") && !input.contains("/tmp/")), "{inputs:?}");
+}
+
+#[test]
+fn only_a_refused_login_uses_up_the_account() {
+    for (stage, code, expected) in [
+        (FailedStage::Login, Some(DeviceCode::HttpStatus(401)), ["login-refused", "not-asked", "not-asked"]),
+        (FailedStage::Command, Some(DeviceCode::HttpStatus(403)), ["not-permitted"; 3]),
+        (FailedStage::Command, Some(DeviceCode::HttpStatus(503)), ["device-error"; 3]),
+        (FailedStage::Options, None, ["bad-option"; 3]),
+        (FailedStage::Reach, None, ["failed"; 3]),
+    ] {
+        assert_eq!(causes(&probe_service(&ScriptedHost::failing(stage, code))), expected);
+    }
+}
+
+#[test]
+fn a_failed_handshake_is_named_and_gets_no_further_login() {
+    for error in [ContactError::OtherProtocol, ContactError::Handshake("too old".to_owned())] {
+        let host = ScriptedHost { tls: Err(error), ..ScriptedHost::new(|_| (1, "")) };
+
+        assert_eq!(causes(&probe_service(&host)), ["handshake-failed"; 3]);
+        assert_eq!(host.built_in_inputs.into_inner(), [""; 0]);
+    }
+}
+
+#[test]
+fn the_answer_has_the_status_of_http() {
+    let report =
+        probe_service(&ScriptedHost::failing(FailedStage::Command, Some(DeviceCode::HttpStatus(400))));
+
+    assert!(report.answer().why.ends_with("refuses the request (HTTP status 400)."), "{report}");
+}
+
+#[test]
+fn an_unknown_prompt_is_no_refused_login() {
+    let report = ScriptedHost::failing(FailedStage::Login, Some(DeviceCode::Prompt)).probe(&[PDU], "");
+
+    assert_eq!(causes(&report), ["prompt-unknown"; 3]);
+}
+
+#[test]
+fn the_account_of_an_operator_is_refused_once() {
+    let host =
+        ScriptedHost::with_working_device(|input| (i32::from(!input.contains("privlvl=operator")), ""));
+    let report = host.probe(&[BMC], "");
+
+    assert_eq!(fixes(&report), ["pcs stonith update fence privlvl=operator"]);
+    let inputs = [host.inputs.into_inner(), host.built_in_inputs.into_inner()].concat();
+    assert_eq!(inputs.iter().filter(|input| !input.contains("privlvl=operator")).count(), 1);
+}
+
+#[test]
+fn no_fix_makes_a_device_work_that_would_then_do_harm() {
+    let device = BMC.replace(" lanplus=1", "");
+    let twin = BMC.replace("n3", "n2");
+    let cycling = format!("{device} method=cycle");
+    let needs_lanplus: Script = |input| (i32::from(!input.contains("lanplus=1")), "");
+    let is_off: Script = |input| if input.contains("lanplus=1") { (2, "Status: OFF") } else { (1, "") };
+
+    for (devices, agent, expected) in [
+        (&[device.as_str()][..], needs_lanplus, "It works with lanplus=1."),
+        (&[&device, &twin], needs_lanplus, "Fix its shared-plug first"),
+        (&[&cycling], needs_lanplus, "Fix its lying-option first"),
+        (&[&device], is_off, "Fix its plug-off first"),
+    ] {
+        let host =
+            ScriptedHost { agent, ..ScriptedHost::failing(FailedStage::Login, Some(DeviceCode::Protocol)) };
+        let report = host.probe(devices, "");
+
+        assert!(report.findings.iter().any(|finding| finding.reason.contains(expected)), "{report}");
+        assert_eq!(fixes(&report).is_empty(), expected.starts_with("Fix"), "{report}");
+    }
+}
+
+#[test]
+fn two_names_of_one_system_are_a_shared_plug() {
+    let device = DeviceAnswer { is_on: Ok(true), system: Some("/s/n2".to_owned()), systems: None };
+    let report = probe_service(&ScriptedHost { device: Some(device), ..ScriptedHost::new(|_| (0, "")) });
+
+    assert!(
+        reason(&report, FindingKind::SharedPlug).starts_with("n1 and n2 are fenced through the same system")
+    );
+}
+
+#[test]
+fn a_service_whose_systems_cannot_be_read_passes_only_with_a_named_one() {
+    let host = || ScriptedHost { agent: |_| (0, ""), ..ScriptedHost::failing(FailedStage::Reach, None) };
+    let unnamed = "fence_redfish ip=192.0.2.9 username=u password=p pcmk_host_list=n3";
+
+    assert_eq!(causes(&probe_service(&host())), ["on"; 3]);
+    assert!(reason(&host().probe(&[unnamed], ""), FindingKind::NotEvaluated).contains("of which system"));
+}
+
+#[test]
+fn ssh_shows_what_fails_before_the_login() {
+    const DENIED: &str = "u@192.0.2.9: Permission denied (publickey,password).";
+    let answers: [(fn(&str) -> &'static str, _); 3] = [
+        (|_| "Unable to negotiate with 192.0.2.9 port 22: no matching cipher found.", "handshake-failed"),
+        (
+            |words| if words.contains("Checking=no") { DENIED } else { "Host key verification failed." },
+            "host-key-refused",
+        ),
+        (|_| DENIED, "login-refused"),
+    ];
+    for (ssh, expected) in answers {
+        let host = ScriptedHost { ssh, ..ScriptedHost::failing(FailedStage::Login, Some(DeviceCode::Login)) };
+
+        assert_eq!(causes(&host.probe(&[HYPERVISOR], "")), [expected; 3]);
+    }
+}
+
+#[test]
+fn an_empty_list_is_one_finding_about_the_account() {
+    let agent: Script = |input| (i32::from(!input.ends_with("=list\n")), "");
+    let host =
+        ScriptedHost { agent, ..ScriptedHost::failing(FailedStage::Command, Some(DeviceCode::NoSuchPlug)) };
+    let report = host.probe(&[HYPERVISOR], "");
+
+    let errors = Vec::from_iter(report.findings.iter().filter(|it| it.severity == crate::Severity::Error));
+    assert_eq!(errors.len(), 1, "{report}");
+    assert!(errors[0].reason.contains("is empty") && errors[0].reason.contains("use_sudo=1"), "{report}");
+}
+
+#[test]
+fn a_plug_is_not_blamed_for_an_answer_that_the_agent_misreads() {
+    let host =
+        ScriptedHost { agent: |_| (2, "Status: OFF"), ..ScriptedHost::failing(FailedStage::Parse, None) };
+
+    assert!(host.probe(&[HYPERVISOR], "").answer().advice.starts_with("The plug may be right"));
+}
+
+#[test]
+fn a_stored_secret_with_a_wrong_checksum_reaches_no_agent() {
+    let host = ScriptedHost { checksum: "0", ..ScriptedHost::new(|_| (0, "")) };
+    let report = host.probe(&[&BMC.replace("Secret-Pw-7", "lrm://")], "");
+
+    assert!(reason(&report, FindingKind::ProbeFailed).contains("does not match password.sign"));
+    assert_eq!(host.inputs.into_inner(), [""; 0]);
+}
+
+#[test]
+fn a_monitor_gets_the_time_that_pacemaker_allows() {
+    let create = format!("pcs stonith create fence {}", PDU.replace(';', "\\;"));
+    for (more, is_in_time) in [
+        ("", false),
+        (" pcmk_status_timeout=60", false),
+        (" pcmk_monitor_timeout=25", true),
+        (" pcmk_monitor_timeout=24 op start timeout=60", false),
+        (" op monitor interval=60 timeout=60", false),
+        (" op monitor interval=60 op start timeout=60", false),
+        (" op monitor interval=60 timeout=60 op start timeout=1min", true),
+        (
+            " op monitor interval=60 timeout=9 op start timeout=60\npcs stonith update fence op monitor timeout=60",
+            true,
+        ),
+        ("\npcs resource op defaults update timeout=60", true),
+        ("\ncrm configure op_defaults timeout=60", true),
+        (" op monitor interval=60 timeout=10\npcs resource op defaults timeout=60", false),
+        ("\npcs stonith op add fence start timeout=60", true),
+    ] {
+        let host = ScriptedHost { monitor_seconds: 25, ..ScriptedHost::new(|_| (0, "")) };
+        let report = host.probe_text(&format!("pcs cluster setup c n1 n2 n3\n{create}{more}\n"));
+
+        let fix = (!is_in_time).then_some("pcs stonith update fence pcmk_monitor_timeout=60s");
+        assert_eq!(fixes(&report), Vec::from_iter(fix), "{more}\n{report}");
+    }
+}
+
+#[test]
+fn a_default_timeout_applies_to_the_operations_of_its_rule() {
+    for (operation, is_in_time) in [("start", true), ("stop", false)] {
+        let defaults = format!(
+            "<op_defaults><meta_attributes><rule><op_expression name='{operation}'/></rule>\
+             <nvpair name='timeout' value='60'/></meta_attributes></op_defaults>"
+        );
+        let host = ScriptedHost { monitor_seconds: 25, ..ScriptedHost::new(|_| (0, "")) };
+
+        assert_eq!(fixes(&host.probe(&[PDU], &defaults)).is_empty(), is_in_time);
+    }
 }

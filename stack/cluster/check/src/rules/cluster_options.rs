@@ -26,7 +26,7 @@ pub(super) fn split_brain(context: &RuleContext<'_>) -> Vec<CheckFinding> {
     let unsafe_option = |reason: &str| CheckFinding::new(FindingKind::UnsafeOption, reason);
     let set = |name, value: &str| [ConfigChange::Property { name, value: value.to_owned() }];
     let mut findings = Vec::new();
-    // Two nodes have no majority to lose, so the rule about their race covers them.
+    // Two nodes have no majority to lose, so the rules about their race and their loop cover them.
     if options.no_quorum_policy() == Ok("ignore") && context.setup.members().count() > 2 {
         let reason = "no-quorum-policy is ignore, so a node that loses contact fences the healthy majority and starts its resources.";
         findings.push(unsafe_option(reason).fixed_by(set("no-quorum-policy", "stop")));

@@ -26,6 +26,8 @@ const ADVISED_DELAY: u64 = 15;
 /// The delay that is advised beside a longer `priority-fencing-delay`, which must still decide.
 const ADVISED_SHORT_DELAY: u64 = 5;
 
+const LOOP: &str = "While the network stays split, the two nodes reboot each other in turn.";
+
 /// Returns how many of two nodes have quorum after a split.
 pub(super) fn quorate_halves(rules: &QuorumRules) -> usize {
     if rules.device_votes > 0 {
@@ -113,24 +115,46 @@ pub(super) fn two_nodes(context: &RuleContext<'_>) -> Vec<CheckFinding> {
 pub(super) fn fence_loop(context: &RuleContext<'_>) -> Vec<CheckFinding> {
     let options = &context.setup.cib.options;
     let has_quorum_at_boot = context.quorum.is_some_and(|rules| rules.two_node && !rules.wait_for_all);
+    let ignores_quorum = options.no_quorum_policy() == Ok("ignore");
     let fences_unseen_nodes = options.flag("startup-fencing", true) == Ok(true);
     let members = || context.plans.iter().filter(|plan| context.setup.members().any(|it| it == plan.name));
     // A node that only loses its disks, or stays off, does not come back by itself.
     let comes_back = |plan: &NodePlan<'_>| {
         plan.best.is_fenced && plan.best.calls.iter().any(|call| ["reboot", "on"].contains(&&*call.command))
     };
-    if !has_quorum_at_boot || !fences_unseen_nodes || members().count() != 2 || !members().all(comes_back) {
+    if !fences_unseen_nodes || members().count() != 2 || !members().all(comes_back) {
         return Vec::new();
     }
 
-    let reason = "With wait_for_all: 0, a node that boots alone has quorum and fences the other. \
-                  While the network stays split, the two nodes reboot each other in turn.";
-    let remedy = "Remove wait_for_all: 0 from corosync.conf, or do not start the cluster at boot.";
-    vec![
-        CheckFinding::new(FindingKind::FenceLoop, reason)
-            .remedy(remedy)
-            .nodes(members().map(|plan| plan.name)),
-    ]
+    let mut findings = Vec::new();
+    if has_quorum_at_boot {
+        let reason =
+            format!("With wait_for_all: 0, a node that boots alone has quorum and fences the other. {LOOP}");
+        let remedy = "Remove wait_for_all: 0 from corosync.conf, or do not start the cluster at boot.";
+        findings.push(CheckFinding::new(FindingKind::FenceLoop, reason).remedy(remedy));
+    }
+    if ignores_quorum {
+        findings.push(loop_without_quorum(context));
+    }
+    findings.into_iter().map(|finding| finding.nodes(members().map(|plan| plan.name))).collect()
+}
+
+/// Returns the finding for two nodes that fence without quorum, which `wait_for_all` therefore cannot stop.
+fn loop_without_quorum(context: &RuleContext<'_>) -> CheckFinding {
+    let reason = format!(
+        "With no-quorum-policy=ignore, a node that boots alone fences the other without quorum. {LOOP}"
+    );
+    let finding = CheckFinding::new(FindingKind::FenceLoop, reason);
+    let stop = ConfigChange::Property { name: "no-quorum-policy", value: "stop".to_owned() };
+    match context.quorum.map(quorate_halves) {
+        // With the command alone, the survivor of a failure would no longer fence.
+        Some(0) => finding
+            .remedy("Set two_node: 1 in corosync.conf, or add a quorum device. Then set no-quorum-policy=stop."),
+        Some(_) => finding.remedy("Set no-quorum-policy=stop.").fixed_by([stop]),
+        None => finding
+            .remedy("Make sure that corosync.conf has two_node: 1 or a quorum device, and set no-quorum-policy=stop.")
+            .fixed_by([stop]),
+    }
 }
 
 /// Returns the finding for two nodes of which neither has quorum alone.

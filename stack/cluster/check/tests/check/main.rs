@@ -136,7 +136,7 @@ fn corosync_decides_whether_two_nodes_race() {
         ("bmc1-delay -", "two_node: 1", "fence-race"),
         ("bmc1-delay -", "auto_tie_breaker: 1", ""),
         ("bmc1-delay -", device, ""),
-        (ignore, device, "fence-race"),
+        (ignore, device, "fence-race fence-loop"),
         ("", "", "no-quorum"),
         ("", "two_node: 1\nwait_for_all: 0", "fence-loop"),
         ("", "two_node: maybe", "not-evaluated"),

@@ -77,7 +77,8 @@ fn options_that_allow_a_split_brain_are_warnings() {
     for (options, edits, expected) in [
         ("no-quorum-policy=Ignore", THIRD_NODE, "unsafe-option"),
         ("no-quorum-policy=freeze", THIRD_NODE, ""),
-        ("no-quorum-policy=ignore", "", ""),
+        ("no-quorum-policy=ignore", "", "fence-loop"),
+        ("no-quorum-policy=ignore stonith-action=off", "", ""),
         ("no-quorum-policy=carry-on", "", "not-evaluated"),
         ("startup-fencing=off", "", "unsafe-option"),
         ("", requires, "unsafe-option"),

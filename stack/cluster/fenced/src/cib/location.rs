@@ -332,7 +332,8 @@ impl<'a> LocationConstraint<'a> {
         let parameters = &resource.parameters(document, Some(&node.attributes));
         let location =
             LocationScope { parameters, meta: &resource.meta(document, None), groups: &self.groups };
-        let scope = RuleScope { node: Some(&node.attributes), agent: None, location: Some(&location) };
+        let scope =
+            RuleScope { node: Some(&node.attributes), location: Some(&location), ..RuleScope::default() };
         let mut scores = Vec::new();
         for rule in self.element.named("rule") {
             let rule = document.resolve(rule)?;

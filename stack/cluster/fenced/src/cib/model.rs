@@ -7,13 +7,14 @@ use jiff::Zoned;
 use super::document::CibDocument;
 use super::location::{LocationIndex, LocationVerdict};
 use super::nodes::{CibNode, NodeKind};
+use super::operations;
 use super::options::ClusterOptions;
 use super::resources::{self, CibResource};
 use super::values::AttributeValues;
 use crate::device::{Device, possible_targets};
 use crate::error::required_attribute;
 use crate::topology::FencingTopology;
-use crate::{ConfigError, ConfigProblem, Element, FencerConfig, UnreadableDevice};
+use crate::{ConfigError, ConfigProblem, Element, FenceAction, FencerConfig, UnreadableDevice};
 
 /// The fencing configuration of a CIB, evaluated at one point in time.
 #[derive(Clone, Debug)]
@@ -43,6 +44,18 @@ pub struct FenceResource {
     pub device: Result<Device, ConfigError>,
     /// Its placement on each cluster node, by the name of the node.
     pub placements: BTreeMap<String, DevicePlacement>,
+    /// The seconds that its operations allow for a monitor.
+    operation_timeout: Result<u32, ConfigError>,
+}
+
+impl FenceResource {
+    /// Returns the seconds within which the monitor of this device must end, for Pacemaker to start it and to keep it started.
+    ///
+    /// # Errors
+    /// The timeout depends on something that cannot be evaluated.
+    pub fn monitor_timeout(&self, device: &Device) -> Result<u32, ConfigError> {
+        device.timeout(FenceAction::Monitor).map_or_else(|| self.operation_timeout.clone(), Ok)
+    }
 }
 
 /// The answer to whether a node may use a device.
@@ -212,6 +225,7 @@ impl<'a> DeviceReader<'a, '_> {
             options: resource.parameters(self.document, None),
             device: self.device(resource, None),
             placements: self.runners.iter().map(placement).collect(),
+            operation_timeout: operations::monitor_timeout(self.document, resource),
         })
     }
 

@@ -95,7 +95,7 @@ impl<'a> CibResource<'a> {
         for (name, value) in &agent.attributes {
             values.fill(name, Ok(Some(value)));
         }
-        let scope = RuleScope { node: None, agent: Some(agent), location: None };
+        let scope = RuleScope { agent: Some(agent), ..RuleScope::default() };
         self.inherit(document, "meta_attributes", &scope, &mut values);
         if node.is_some() {
             self.inherit(document, "meta_attributes", &RuleScope { node, ..scope }, &mut values);

@@ -7,6 +7,7 @@ use std::cmp::Ordering;
 use super::dates;
 use super::document::CibDocument;
 use super::values::AttributeValues;
+use crate::device::parse_seconds;
 use crate::error::required_attribute;
 use crate::{ConfigError, ConfigProblem, Element};
 
@@ -26,6 +27,8 @@ pub(super) struct RuleScope<'a> {
     /// The element that has the class and type of the resource.
     pub(super) agent: Option<&'a Element>,
     pub(super) location: Option<&'a LocationScope<'a>>,
+    /// The `op` element whose values are read.
+    pub(super) operation: Option<&'a Element>,
 }
 
 /// The additional values that the rules of a location constraint can refer to.
@@ -127,8 +130,11 @@ fn evaluate<'a>(
             let fits = |name| part.attribute(name).is_none_or(|wanted| agent.attribute(name) == Some(wanted));
             fits("class") && fits("type") && part.attribute("provider") == agent.attribute("provider")
         })),
-        // The fencer never evaluates a rule for an operation.
-        "op_expression" => Ok(false),
+        "op_expression" => Ok(scope.operation.is_some_and(|operation| {
+            let interval = parse_seconds(operation.attribute("interval").unwrap_or("0"));
+            operation.get("name") == part.get("name")
+                && part.attribute("interval").is_none_or(|wanted| parse_seconds(wanted) == interval)
+        })),
         _ => Err(ConfigProblem::Unsupported("this kind of expression".to_owned()).in_element(part)),
     }
 }

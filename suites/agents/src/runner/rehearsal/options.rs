@@ -7,9 +7,10 @@ use std::collections::BTreeMap;
 
 use fencelab_devices::DeviceSpec;
 
+use crate::model::connection::SSL_INSECURE;
 use crate::model::flag;
 use crate::model::metadata::AgentMetadata;
-use crate::model::protocol::{self, AgentOptions};
+use crate::model::protocol::{self, AgentOptions, standard_options};
 use crate::model::required::are_alternatives;
 
 /// The options that decide which plug a word means.
@@ -103,6 +104,28 @@ pub(super) fn connection_options(
     let ways = protocol::for_device(spec).connection_options(metadata);
     // Of equal ways, `max_by_key` takes the last, and the usual way is the first.
     ways.into_iter().rev().max_by_key(agreement).unwrap_or_default()
+}
+
+/// Returns the options with which the agent verifies the certificate as it does in the cluster, or `None` if the cluster does not
+/// ask for that. An empty file stands for each text of the agent's own that is withheld, such as the path of a certificate.
+pub(super) fn verifying_options(
+    given: &BTreeMap<String, String>,
+    metadata: &AgentMetadata,
+) -> Option<AgentOptions> {
+    let flags = ["ssl", "ssl_secure"].into_iter().filter(|name| has_value(name, "1", given, metadata));
+    let mut options = AgentOptions::from_iter(flags.map(|name| (name.to_owned(), "1".to_owned())));
+    // ClusterLabs' library takes any value of `ssl_insecure` for yes.
+    if options.is_empty()
+        || given.contains_key(SSL_INSECURE)
+        || !metadata.parameters.contains_key(SSL_INSECURE)
+    {
+        return None;
+    }
+
+    let withheld = PassedOptions::new(given, metadata).withheld.into_iter();
+    let texts = withheld.filter(|name| !standard_options::is_standard(name) && !name.ends_with("_path"));
+    options.extend(texts.map(|name| (name, "/dev/null".to_owned())));
+    Some(options)
 }
 
 /// Returns whether an option has this value in the cluster's call, be it by default. All words for a flag that is set are alike.

@@ -155,7 +155,7 @@ impl<'a> RehearsalStage<'a> {
 
     /// Returns what the agent says if it gives up without a supplied option, before it contacts the device.
     ///
-    /// It then fails on any device. Pacemaker starts a device with `monitor`, which has no node.
+    /// Pacemaker starts a device with `monitor`, which has no node.
     pub(super) fn refusal_without(
         &mut self,
         name: &str,
@@ -167,11 +167,9 @@ impl<'a> RehearsalStage<'a> {
         let run = self.run(if has_monitor { Action::Monitor } else { self.call.action }, plugs, options);
         self.omitted.pop();
 
-        // An agent that tries another address makes no contact either, but it does not name the option.
         let run = run?;
-        let said = last_words(&run.stderr, &run.exit);
         let has_given_up = matches!(run.exit, AgentExit::Code(1..)) && !run.made_contact;
-        Ok((has_given_up && said.replace('-', "_").contains(name)).then_some(said))
+        Ok(has_given_up.then(|| last_words(&run.stderr, &run.exit)))
     }
 
     /// Takes the borrowed parts of the login away from all further runs, and returns their names.

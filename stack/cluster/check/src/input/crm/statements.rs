@@ -31,10 +31,10 @@ pub(super) fn read(draft: &mut InputDraft, words: &[&str]) -> Understood {
         }
         ["node", ref rest @ ..] => return read_node(draft, rest),
         ["property", ref rest @ ..] => return read_properties(draft, rest),
-        ["rsc_defaults", ref rest @ ..] if !rest.contains(&"rule") => {
+        [section @ ("rsc_defaults" | "op_defaults"), ref rest @ ..] if !rest.contains(&"rule") => {
             for (name, value) in rest.iter().filter_map(|word| pair(word)).filter(|(name, _)| *name != "$id")
             {
-                set_value(draft.cib.section_mut("rsc_defaults"), "meta_attributes", name, value);
+                set_value(draft.cib.section_mut(section), "meta_attributes", name, value);
             }
         }
         ["location", id, ref rest @ ..] => {

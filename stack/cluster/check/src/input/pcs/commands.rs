@@ -101,6 +101,10 @@ pub(in crate::input) fn run(draft: &mut InputDraft, arguments: &[&str]) -> Comma
             return CommandOutcome::unread_unless(file.is_some_and(|file| draft.cib_copies.contains(*file)));
         }
         ["cluster", "destroy"] if draft.cib.is_empty() => Ok(()),
+        ["stonith" | "resource", "op", ref rest @ ..] => {
+            change_operations(draft, rest);
+            return CommandOutcome::printed(&[]);
+        }
         _ if harmless::is_call("pcs", &call.words) => return CommandOutcome::printed(&[]),
         ["property", "unset", ..]
         | ["cluster", "node", ..]
@@ -254,6 +258,9 @@ fn change_resource(draft: &mut InputDraft, verb: &str, words: &[&str]) -> Unders
         ("update" | "meta", [id, rest @ ..]) => {
             let kind = if verb == "meta" { "meta_attributes" } else { "instance_attributes" };
             let Some(resource) = draft.cib.resource_mut(id) else { return require_no_device(draft, &[id]) };
+            // An operation replaces the one that has its name.
+            let operations = Vec::from_iter(rest.iter().skip_while(|word| **word != "op").copied());
+            remove_operations(resource, &operations);
             let is_read = add_options(resource, rest, kind);
             if !is_read && is_device(draft, id) {
                 return Err(UnreadSubject::Device((*id).to_owned()));
@@ -302,6 +309,29 @@ fn change_resource(draft: &mut InputDraft, verb: &str, words: &[&str]) -> Unders
         _ => return Err(UnreadSubject::Other),
     }
     Ok(())
+}
+
+/// Applies the words after `pcs resource op`. Only the time that a monitor may take depends on them.
+fn change_operations(draft: &mut InputDraft, words: &[&str]) {
+    match *words {
+        ["defaults", ref rest @ ..] if !rest.contains(&"rule") => {
+            for (name, value) in rest.iter().filter_map(|word| pair(word)).filter(|(name, _)| *name != "id") {
+                set_value(draft.cib.section_mut("op_defaults"), "meta_attributes", name, value);
+            }
+        }
+        [verb, id, ref rest @ ..] => match (verb, draft.cib.resource_mut(id)) {
+            ("add", Some(resource)) => _ = add_options(resource, rest, "operations"),
+            ("delete" | "remove", Some(resource)) => remove_operations(resource, rest),
+            _ => {}
+        },
+        _ => {}
+    }
+}
+
+fn remove_operations(resource: &mut Element, names: &[&str]) {
+    for list in resource.children.iter_mut().filter(|child| child.name == "operations") {
+        list.children.retain(|operation| !names.contains(&operation.get("name")));
+    }
 }
 
 fn set_properties(draft: &mut InputDraft, node: Option<&str>, words: &[&str]) -> Understood {

@@ -22,7 +22,8 @@ enum Section {
     /// The target of the levels that follow.
     Levels(Option<LevelNodes>),
     Locations(LocationListing),
-    Defaults,
+    /// The name of the section of the CIB.
+    Defaults(&'static str),
     /// The id of the set.
     Properties(String),
     NodeAttributes,
@@ -187,7 +188,8 @@ impl PcsListing {
             "Location Constraints" | "Location Set Constraints" => {
                 Section::Locations(LocationListing::default())
             }
-            "Resources Defaults" => Section::Defaults,
+            "Resources Defaults" => Section::Defaults("rsc_defaults"),
+            "Operations Defaults" => Section::Defaults("op_defaults"),
             "Cluster Properties" => {
                 Section::Properties(rest.split(' ').next().unwrap_or_default().to_owned())
             }
@@ -290,14 +292,14 @@ impl PcsListing {
                     draft.cib.set_property_in(id, name, &value);
                 }
             }
-            Section::Defaults if text.starts_with("Meta Attrs:") => {}
-            Section::Defaults if text.starts_with("Rule:") => {
+            Section::Defaults(_) if text.starts_with("Meta Attrs:") => {}
+            Section::Defaults(_) if text.starts_with("Rule:") => {
                 // Such defaults are for some agents only, and nearly always about where resources run.
                 self.section = Section::Ignored;
             }
-            Section::Defaults => {
+            Section::Defaults(section) => {
                 let (name, value) = setting(text)?;
-                set_value(draft.cib.section_mut("rsc_defaults"), "meta_attributes", name, &value);
+                set_value(draft.cib.section_mut(section), "meta_attributes", name, &value);
             }
             Section::NodeAttributes => return read_node_attributes(draft, text),
             Section::Tags(tag) => read_tag(draft, tag, text, indent > self.indent + 2)?,

@@ -62,3 +62,17 @@ fn plain_words_of_an_agent_for_disks_hold_for_no_other() {
     assert_eq!(cause("fence_sbd", words).unwrap().kind, CauseKind::DiskUnusable);
     assert!(cause("fence_aws", words).is_none());
 }
+
+#[test]
+fn a_refused_role_is_no_wrong_login() {
+    for (words, kind) in [
+        ("RAKP 2 message indicates an error : unauthorized role requested", CauseKind::NotPermitted),
+        ("Error in open session response message : invalid role", CauseKind::NotPermitted),
+        ("RAKP 2 message indicates an error : unauthorized name", CauseKind::LoginRefused),
+    ] {
+        let found = cause("fence_ipmilan", words).unwrap();
+
+        assert_eq!(found.kind, kind, "{words}");
+        assert_eq!(found.advice.contains("privlvl=operator"), kind == CauseKind::NotPermitted);
+    }
+}

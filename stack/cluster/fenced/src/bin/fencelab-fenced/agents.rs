@@ -24,7 +24,7 @@ pub(crate) fn start(folder: &Path, mut run: AgentRun, inbox: LoopInbox) {
     let program = folder.join(&run.agent);
     tokio::spawn(async move {
         tracing::debug!(agent = run.agent, device = run.device, action = run.input.get("action"), "starting");
-        let outcome = match secrets::substitute(Path::new(secrets::FOLDER), &mut run) {
+        let outcome = match secrets::substitute(&mut run) {
             Ok(secrets) => supervise(&program, &run, &secrets).await,
             Err(error) => ActionOutcome::failed(ExecutionStatus::NoSecrets, format!("{error:#}")),
         };

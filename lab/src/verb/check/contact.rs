@@ -1,0 +1,116 @@
+//! Finds out for `fencelab check --probe` whether something answers at an address. It sends no login.
+
+use std::io::{self, Read, Write};
+use std::net::{SocketAddr, TcpStream, ToSocketAddrs, UdpSocket};
+use std::time::Duration;
+
+use fencelab_check::{ContactError, Transport};
+use fencelab_link::live::LiveWorld;
+use fencelab_link::{LinkError, LinkTarget, StreamTransport, World};
+use fencelab_wire::tls;
+use rustls::pki_types::ServerName;
+
+/// How long an address may take to answer.
+const CONTACT_TIME: Duration = Duration::from_secs(5);
+
+/// Get Channel Authentication Capabilities, outside a session (IPMI 2.0, 22.13).
+const IPMI_QUESTION: &[u8] = b"\x06\x00\xff\x07\0\0\0\0\0\0\0\0\0\x09\x20\x18\xc8\x81\x00\x38\x0e\x04\x35";
+/// A request without a user, which an SNMPv3 agent answers with its engine (RFC 3414, section 4).
+const SNMP_QUESTION: &[u8] =
+    b"\x30\x38\x02\x01\x03\x30\x0e\x02\x01\x01\x02\x03\x00\xff\xe3\x04\x01\x04\x02\x01\x03\
+    \x04\x10\x30\x0e\x04\x00\x02\x01\x00\x02\x01\x00\x04\x00\x04\x00\x04\x00\
+    \x30\x11\x04\x00\x04\x00\xa0\x0b\x02\x01\x01\x02\x01\x00\x02\x01\x00\x30\x00";
+
+pub(super) fn contact(host: &str, port: u16, transport: Transport) -> Result<(), ContactError> {
+    let mut result = Err(ContactError::UnknownName);
+    for address in (host, port).to_socket_addrs().into_iter().flatten() {
+        result = match transport {
+            Transport::Tcp => connect(address).map(drop),
+            Transport::Tls => connect(address).and_then(|stream| check_tls(stream, host, address)),
+            Transport::Ssh => connect(address).and_then(read_ssh_greeting),
+            Transport::Ipmi => ask(address, IPMI_QUESTION),
+            Transport::Snmp => ask(address, SNMP_QUESTION),
+        };
+        if !matches!(result, Err(ContactError::Refused | ContactError::Silent)) {
+            break;
+        }
+    }
+    result
+}
+
+fn contact_error(error: &io::Error) -> ContactError {
+    if error.kind() == io::ErrorKind::ConnectionRefused {
+        ContactError::Refused
+    } else {
+        ContactError::Silent
+    }
+}
+
+fn connect(address: SocketAddr) -> Result<TcpStream, ContactError> {
+    TcpStream::connect_timeout(&address, CONTACT_TIME).map_err(|error| contact_error(&error))
+}
+
+/// Sends a datagram, and waits for any answer. It is sent twice, because one may be lost.
+fn ask(address: SocketAddr, question: &[u8]) -> Result<(), ContactError> {
+    let exchange = || -> io::Result<()> {
+        let socket = UdpSocket::bind(if address.is_ipv4() { "0.0.0.0:0" } else { "[::]:0" })?;
+        socket.connect(address)?;
+        socket.set_read_timeout(Some(CONTACT_TIME / 2))?;
+        socket.send(question)?;
+        socket.recv(&mut [0; 1500]).map(drop)
+    };
+    exchange().or_else(|_| exchange()).map_err(|error| contact_error(&error))
+}
+
+fn read_ssh_greeting(mut stream: TcpStream) -> Result<(), ContactError> {
+    let mut start = [0; 4];
+    let read = stream.set_read_timeout(Some(CONTACT_TIME)).and_then(|()| stream.read_exact(&mut start));
+    read.map_err(|_| ContactError::Silent)?;
+    if start == *b"SSH-" { Ok(()) } else { Err(ContactError::OtherProtocol) }
+}
+
+/// Makes a handshake without a check of the certificate, and then one with the check of the built-in agents.
+fn check_tls(stream: TcpStream, host: &str, address: SocketAddr) -> Result<(), ContactError> {
+    let name = ServerName::try_from(host.to_owned()).unwrap_or_else(|_| address.ip().into());
+    shake_hands(stream, name).map_err(|error| handshake_error(&error))?;
+
+    let target = LinkTarget::new(host, address.port());
+    match LiveWorld::quiet().stream(&target, &StreamTransport::Tls { is_checked: true }, CONTACT_TIME) {
+        Ok(_) => Ok(()),
+        Err(LinkError::Denied { why, .. }) => Err(ContactError::Certificate(certificate_defect(&why))),
+        Err(_) => Err(ContactError::Silent),
+    }
+}
+
+fn shake_hands(mut stream: TcpStream, name: ServerName<'static>) -> io::Result<()> {
+    let mut session = tls::connect(tls::unverified_client().map_err(io::Error::other)?, name)?;
+    stream.set_read_timeout(Some(CONTACT_TIME))?;
+
+    let mut buffer = [0; 4096];
+    while session.is_handshaking() {
+        stream.write_all(&session.output())?;
+        let length = stream.read(&mut buffer)?;
+        if length == 0 {
+            return Err(io::Error::other("the device closes the connection"));
+        }
+        session.receive(&buffer[..length], &mut Vec::new())?;
+    }
+    Ok(())
+}
+
+fn handshake_error(error: &io::Error) -> ContactError {
+    match error.get_ref().and_then(|inner| inner.downcast_ref()) {
+        Some(rustls::Error::InvalidMessage(_)) => ContactError::OtherProtocol,
+        _ if error.kind() == io::ErrorKind::WouldBlock => ContactError::Silent,
+        _ => ContactError::Handshake(error.to_string()),
+    }
+}
+
+/// Returns the reason in the parentheses of a link's message about a certificate.
+fn certificate_defect(message: &str) -> String {
+    let inner = message.split_once('(').and_then(|(_, rest)| rest.rsplit_once(')'));
+    match inner.map_or(message, |(reason, _)| reason) {
+        "UnknownIssuer" => "it has signed itself, or its authority is unknown".to_owned(),
+        reason => reason.to_owned(),
+    }
+}

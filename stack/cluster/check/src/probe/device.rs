@@ -1,0 +1,96 @@
+//! Asks one device for each of its plugs, runs its monitor, and proves a fix for all of them.
+
+use std::time::Duration;
+
+use fencelab_fenced::FenceAction;
+
+use super::diagnosis::Diagnosis;
+use super::experiments::OptionChange;
+use super::listing::PlugList;
+use super::outcome::{PlugResult, PlugState, ProbeFailure};
+use super::session::{DeviceSession, ReadAction, USUAL_SECONDS};
+use super::{ProbeTarget, is_online};
+
+/// The result for one plug.
+pub(super) struct PlugReading {
+    pub(super) result: PlugResult,
+    /// The change with which this result was obtained, because the device fails as it is configured.
+    pub(super) change: Option<OptionChange>,
+}
+
+/// Returns a reading for each target of one device.
+pub(super) fn probe(session: &mut DeviceSession<'_>, targets: &[ProbeTarget<'_>]) -> Vec<PlugReading> {
+    let mut results = ask_all(session, targets);
+    let change = results.iter().find_map(|result| match result {
+        Err(ProbeFailure::WorksWith(change)) => Some(*change),
+        _ => None,
+    });
+
+    // One call that works does not show what the change does for the other nodes, or to the monitor.
+    if change.is_some() {
+        session.change = change;
+        results = ask_all(session, targets);
+    }
+    results.into_iter().map(|result| PlugReading { result, change }).collect()
+}
+
+fn ask_all(session: &mut DeviceSession<'_>, targets: &[ProbeTarget<'_>]) -> Vec<PlugResult> {
+    let mut results: Vec<PlugResult> = Vec::new();
+    let mut list = PlugList::default();
+    for target in targets {
+        let mut earlier = targets.iter().zip(&results);
+        let first = earlier.find(|(other, _)| other.candidate.address == target.candidate.address);
+        let result = match first {
+            // A failure before the first answer is not about the plug, so the next one would only repeat it.
+            Some((_, Err(failure))) if list.rows().is_empty() && !is_about_plug(failure) => {
+                Err(failure.clone())
+            }
+            _ => Diagnosis::new(session, target, &mut list).run(),
+        };
+        session.keep_charges();
+        results.push(result);
+    }
+
+    // Pacemaker stops a device whose monitor fails, even if it could fence.
+    let working = targets.iter().zip(&mut results).find(|(target, result)| match result {
+        Ok(PlugState::On { .. }) => true,
+        Ok(PlugState::Off { .. }) => {
+            target.nodes.iter().any(|node| is_online(session.context.root, node) == Some(false))
+        }
+        _ => false,
+    });
+    if let Some((target, result)) = working
+        && let Err(failure) = check_monitor(session, target)
+    {
+        *result = Err(failure);
+    }
+    results
+}
+
+fn is_about_plug(failure: &ProbeFailure) -> bool {
+    matches!(failure, ProbeFailure::UnconfirmedSystem(_))
+}
+
+fn check_monitor(session: &mut DeviceSession<'_>, target: &ProbeTarget<'_>) -> Result<(), ProbeFailure> {
+    // `pcmk_monitor_action` may name an action that switches, or one that needs no device.
+    let candidate = target.candidate;
+    let command = candidate.device.command(FenceAction::Monitor);
+    let action =
+        ReadAction::ALL.into_iter().find(|action| action.name() == command && target.has_action(*action));
+    let Some(action) = action else { return Ok(()) };
+
+    let limit = candidate.resource.monitor_timeout(candidate.device).map_err(|error| {
+        ProbeFailure::NotAsked(format!("the timeout of its monitor is not known ({error})"))
+    })?;
+    // A monitor that is too slow may go on, so that the finding can say how long it takes.
+    let options = session.options(target, false)?;
+    let answer = session.run(target, action, &options, limit.max(USUAL_SECONDS))?;
+
+    let seconds = answer.took.as_secs_f64().ceil() as u64;
+    match answer.code {
+        Some(0) if answer.took <= Duration::from_secs(limit.into()) => Ok(()),
+        Some(0) => Err(ProbeFailure::SlowMonitor { seconds, has_ended: true, limit }),
+        None => Err(ProbeFailure::SlowMonitor { seconds: answer.took.as_secs(), has_ended: false, limit }),
+        Some(_) => Err(ProbeFailure::Said(session.describe(target, ReadAction::Monitor, &answer).into())),
+    }
+}
