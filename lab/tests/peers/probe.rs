@@ -140,7 +140,7 @@ fn the_systems_of_a_redfish_service_are_treated_as_plugs() {
     let device = ServedDevice::start(&find("openbmc/redfish-multi-host"), "fence_redfish");
     assert_eq!(state(&device.probe(&[("systems_uri", "/redfish/v1/Systems/system1")])), "on");
 
-    for path in ["", "/redfish/v1/Systems/replaced"] {
+    for path in ["", "/redfish/v1/Systems/replaced", "/redfish/v1/Managers/bmc"] {
         let report = device.probe(&[("systems_uri", path)]);
         let unknown = finding(&report, "plug-unknown");
         assert!(unknown["reason"].as_str().unwrap().contains("/redfish/v1/Systems/system4"), "{unknown}");

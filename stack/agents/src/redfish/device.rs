@@ -38,6 +38,8 @@ struct ServiceState {
     system: Option<String>,
     /// The path of that system's reset action.
     reset: Option<String>,
+    /// Whether what was read as that system is something else.
+    is_no_system: bool,
     /// Whether its chassis gives no evidence about its power, and need not be read.
     is_chassis_silent: bool,
 }
@@ -53,6 +55,7 @@ impl RedfishFence {
             client: settings.client(plug),
             system: None,
             reset: None,
+            is_no_system: false,
             is_chassis_silent: false,
         });
         (settings, service)
@@ -277,6 +280,7 @@ impl Fence for RedfishFence {
         let (settings, service) = self.service(plug);
         let system = service.system(settings, context, until)?;
         service.reset = system.reset_path();
+        service.is_no_system = system.is_no_system();
         let state = system.power();
         if state == PowerState::Off && service.is_contradicted(context, &system, until)? {
             let why = "the system is said to be off, but its chassis has power";
@@ -310,9 +314,9 @@ impl Fence for RedfishFence {
 
     fn chosen_system(&mut self, plug: &str) -> Result<Option<String>, AgentFailure> {
         let (_, service) = self.service(plug);
-        match (&service.system, &service.reset) {
-            (Some(system), None) => Err(takes_no_orders(system)),
-            (system, _) => Ok(system.clone()),
+        match &service.system {
+            Some(system) if service.is_no_system || service.reset.is_none() => Err(takes_no_orders(system)),
+            system => Ok(system.clone()),
         }
     }
 

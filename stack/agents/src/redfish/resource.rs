@@ -140,6 +140,12 @@ impl RedfishResource {
         self.text("/SystemType") != Some("OS")
     }
 
+    /// Returns whether it is of another type than a system and lacks the reset of one, as a manager with a power state is.
+    pub(super) fn is_no_system(&self) -> bool {
+        self.text("/@odata.type").is_some_and(|kind| !kind.contains("ComputerSystem"))
+            && self.json.pointer("/Actions/#ComputerSystem.Reset").is_none()
+    }
+
     /// Returns the path at which a system takes power commands. A system that lists only other actions has none.
     ///
     /// If its own target may reach another machine, the path that DSP0266 prescribes is used instead.

@@ -165,6 +165,7 @@ fn refused_by_device(target: &ProbeTarget<'_>, failure: &DeviceFailure) -> Check
 
     let id = target.candidate.id();
     let reason = match failure.code {
+        Some(DeviceCode::HttpStatus(401)) => format!("{id} fails, because {why} (HTTP status 401)."),
         Some(DeviceCode::HttpStatus(status)) => {
             format!(
                 "{id} fails, because {why} (HTTP status {status}). The built-in agent said \"{}\".",
@@ -208,35 +209,51 @@ fn slow_monitor(id: &str, seconds: u64, has_ended: bool, limit: u32) -> CheckFin
 }
 
 fn unexplained(target: &ProbeTarget<'_>, call: &UnexplainedCall) -> CheckFinding {
+    let start = format!("The {} of {} fails", call.action, target.candidate.id());
     let said = if call.words.is_empty() {
         "did not end in time".to_owned()
     } else {
         format!("said \"{}\"", call.words)
     };
-    let mut sentences =
-        vec![format!("The {} of {} fails, and its agent {said}.", call.action, target.candidate.id())];
+    let (mut reason, remedy) = match &call.built_in {
+        Some(Ok(_)) => (
+            format!(
+                "{start}, and its agent {said}. The built-in agent logs in and reads the state of this plug."
+            ),
+            "Check the installed agent and its tools, and options such as its prompt, its cipher and its timeouts.",
+        ),
+        Some(Err(words)) => {
+            (format!("{start}, also with the built-in agent ({words}). The installed one {said}."), COMPARE)
+        }
+        None => {
+            let (meaning, remedy) = interpret_words(call);
+            (format!("{start}, and its agent {said}.{meaning}"), remedy)
+        }
+    };
+    reason.extend(call.obstacle.as_ref().map(|why| format!(" Nothing further was tried: {why}.")));
+    error(reason, remedy)
+}
 
+/// Returns the sentences about what the words of an agent can mean, and what to do.
+fn interpret_words(call: &UnexplainedCall) -> (String, &'static str) {
     let meanings = Vec::from_iter(call.causes.iter().filter_map(|cause| describe_cause(*cause)));
-    let mut remedy = COMPARE;
-    match (&call.built_in, &meanings[..]) {
-        (Some(Ok(_)), _) => {
-            sentences.push("The built-in agent logs in and reads the state, so the address, the login and the plug are right.".to_owned());
-            remedy = "Check the installed agent and its tools, and options such as its prompt, its cipher and its timeouts.";
-        }
-        (Some(Err(words)), _) => sentences.push(format!("The built-in agent fails too ({words}).")),
-        (None, [meaning]) if call.causes.len() == 1 => {
-            sentences.push(format!("That means {meaning}."));
-            remedy = "Correct that, and run the probe again.";
-        }
-        (None, _) => {
-            sentences.extend(call.is_reachable.then(|| "The device does answer at its address.".to_owned()));
-            if !meanings.is_empty() {
-                sentences.push(format!("The possible causes are {}.", join_with_and(meanings)));
-            }
-        }
+    if let ([_], [meaning]) = (&call.causes[..], &meanings[..]) {
+        return (format!(" That means {meaning}."), "Correct that, and run the probe again.");
     }
-    sentences.extend(call.obstacle.as_ref().map(|why| format!("Nothing further was tried: {why}.")));
-    error(sentences.join(" "), remedy)
+
+    let mut text = if call.is_reachable { " The device does answer at its address." } else { "" }.to_owned();
+    if !meanings.is_empty() {
+        text += &format!(" The possible causes are {}.", join_with_and(meanings));
+    }
+    let suggests_login = call.is_reachable && call.causes.contains(&CauseKind::LoginRefused);
+    (
+        text,
+        if suggests_login {
+            "Check the user and the password first, and then the device's own log."
+        } else {
+            COMPARE
+        },
+    )
 }
 
 fn describe_cause(cause: CauseKind) -> Option<&'static str> {
