@@ -127,6 +127,15 @@ fn a_wrong_password_is_named_by_the_built_in_agent() {
 }
 
 #[test]
+fn a_device_sees_a_wrong_password_only_twice() {
+    let device = ServedDevice::start(&find("generic/redfish"), "fence_redfish");
+
+    let report = device.probe(&[("password", WRONG_PASSWORD), ("systems_uri", "/redfish/v1/Systems/1")]);
+    assert_eq!(report["probe"]["plugs"][0]["cause"], "login-refused", "{report:#}");
+    assert_eq!(device.endpoint.with(|device, _| device.requests().len()), 2);
+}
+
+#[test]
 fn a_password_that_ipmitool_refuses_is_no_refused_login() {
     let device = ServedDevice::start(&find("dell/idrac9"), "fence_ipmilan");
 

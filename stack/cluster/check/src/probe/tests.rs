@@ -8,6 +8,8 @@ use crate::{CheckInput, CheckReport, CheckVerdict, check_and_probe, known_agent}
 
 /// The exit code and the text of an agent, for its input.
 type Script = fn(&str) -> (i32, &'static str);
+/// The last line of `ssh`, for its arguments.
+type SshScript = fn(&str) -> &'static str;
 
 /// A machine whose agents and devices answer as its fields say. Each address answers, and only text files exist.
 struct ScriptedHost {
@@ -16,8 +18,7 @@ struct ScriptedHost {
     monitor_seconds: u64,
     /// What the built-in agent gets from each device. Without it, there is no built-in agent.
     device: Option<DeviceAnswer>,
-    /// The last line of `ssh`, for its arguments.
-    ssh: fn(&str) -> &'static str,
+    ssh: SshScript,
     tls: Result<(), ContactError>,
     /// The checksum beside each stored secret.
     checksum: &'static str,
@@ -373,7 +374,7 @@ fn a_service_whose_systems_cannot_be_read_passes_only_with_a_named_one() {
 #[test]
 fn ssh_shows_what_fails_before_the_login() {
     const DENIED: &str = "u@192.0.2.9: Permission denied (publickey,password).";
-    let answers: [(fn(&str) -> &'static str, _); 3] = [
+    let answers: [(SshScript, _); 3] = [
         (|_| "Unable to negotiate with 192.0.2.9 port 22: no matching cipher found.", "handshake-failed"),
         (
             |words| if words.contains("Checking=no") { DENIED } else { "Host key verification failed." },
