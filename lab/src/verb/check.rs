@@ -77,19 +77,22 @@ pub(crate) fn run(args: &CheckArgs) -> Result<ExitKind, VerbError> {
     let input = read_files(&args.files, args.corosync.as_deref(), &source).or_exit(ExitKind::Input)?;
     let corpus = args.corpus.all()?;
     let stop = StopHandle::default();
-    // A program can have only one such folder, so the rehearsal and the probe share it.
+    // A program can have only one such folder, so all runs of agents share it. The first is that for the metadata.
     let scratch: LazyCell<ScratchFolder> = LazyCell::new(ScratchFolder::start);
     let machine = probe::ThisMachine::new(stop.clone(), &scratch);
     if args.probe || !args.no_rehearsal {
         signals::ask_to_stop(stop.clone())?;
     }
     let probe = args.probe.then_some(&machine as &dyn ProbeHost);
-    let rehearse: &Rehearser<'_> = &|calls| rehearsal::rehearse(&corpus, calls, &stop, &scratch);
+    let rehearse: &Rehearser<'_> = &|calls| rehearsal::rehearse(&corpus, calls, &stop);
     let rehearse = (!args.no_rehearsal).then_some(rehearse);
-    let mut report =
-        fencelab_check::check_and_probe(input, &describe_agent, rehearse, probe, &jiff::Zoned::now())
-            .with_context(|| format!("cannot check {source}"))
-            .or_exit(ExitKind::Input)?;
+    let describe = |name: &str| {
+        LazyCell::force(&scratch);
+        describe_agent(name)
+    };
+    let mut report = fencelab_check::check_and_probe(input, &describe, rehearse, probe, &jiff::Zoned::now())
+        .with_context(|| format!("cannot check {source}"))
+        .or_exit(ExitKind::Input)?;
     for acceptance in &args.accept {
         report.accept(acceptance).context("cannot accept the finding").or_exit(ExitKind::Usage)?;
     }

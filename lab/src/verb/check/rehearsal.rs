@@ -1,6 +1,5 @@
 //! Plays the calls that a check has planned, with the installed agents and the devices of the corpus.
 
-use std::cell::LazyCell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::IsTerminal;
 use std::path::{Path, PathBuf};
@@ -16,17 +15,10 @@ use fencelab_suites::rehearsal::{
 use fencelab_suites::{Action, StopHandle};
 use indicatif::{ProgressBar, ProgressStyle};
 
-use crate::scratch::ScratchFolder;
-
 /// The number of different calls that one check rehearses.
 const CALLS_MAX: usize = 256;
 
-pub(super) fn rehearse(
-    corpus: &Corpus,
-    planned: &[PlannedCall],
-    stop: &StopHandle,
-    scratch: &LazyCell<ScratchFolder>,
-) -> Vec<CallOutcome> {
+pub(super) fn rehearse(corpus: &Corpus, planned: &[PlannedCall], stop: &StopHandle) -> Vec<CallOutcome> {
     let agents = planned.iter().map(|call| call.agent.as_str()).filter(|agent| installed(agent).is_some());
     let models = find_models(corpus, &agents.collect());
     let mut calls = Vec::new();
@@ -45,7 +37,7 @@ pub(super) fn rehearse(
     }
 
     // Each planned call without an obstacle takes the next result.
-    let mut played = play(&calls, stop, scratch).into_iter().map(outcome);
+    let mut played = play(&calls, stop).into_iter().map(outcome);
     obstacles
         .into_iter()
         .map_while(|obstacle| match obstacle {
@@ -100,15 +92,10 @@ fn prepare(call: &PlannedCall, models: &BTreeMap<&str, Vec<Arc<DeviceSpec>>>) ->
     })
 }
 
-fn play(
-    calls: &[ClusterCall],
-    stop: &StopHandle,
-    scratch: &LazyCell<ScratchFolder>,
-) -> Vec<Result<Rehearsal, RehearsalObstacle>> {
+fn play(calls: &[ClusterCall], stop: &StopHandle) -> Vec<Result<Rehearsal, RehearsalObstacle>> {
     if calls.is_empty() {
         return Vec::new();
     }
-    LazyCell::force(scratch);
     let bar = if std::io::stderr().is_terminal() { ProgressBar::new(100) } else { ProgressBar::hidden() };
     if let Ok(style) =
         ProgressStyle::with_template("Rehearsing with emulated devices [{bar:30}] {percent:>3}%")
