@@ -96,7 +96,6 @@ fn play(calls: &[ClusterCall], stop: &StopHandle) -> Vec<Result<Rehearsal, Rehea
     if calls.is_empty() {
         return Vec::new();
     }
-    let _scratch = crate::scratch::ScratchFolder::start();
     let bar = if std::io::stderr().is_terminal() { ProgressBar::new(100) } else { ProgressBar::hidden() };
     if let Ok(style) =
         ProgressStyle::with_template("Rehearsing with emulated devices [{bar:30}] {percent:>3}%")

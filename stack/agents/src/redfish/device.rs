@@ -10,8 +10,8 @@ use super::{
 };
 use crate::{
     context::RunContext,
-    failure::{AgentFailure, FailedStep},
-    fence::{Fence, PowerState, WantedState},
+    failure::{AgentFailure, FailedStep, FailureCode},
+    fence::{Fence, ListedSystem, PowerState, WantedState},
     http::HttpClient,
     uri,
 };
@@ -38,6 +38,8 @@ struct ServiceState {
     system: Option<String>,
     /// The path of that system's reset action.
     reset: Option<String>,
+    /// Whether what was read as that system is something else.
+    is_no_system: bool,
     /// Whether its chassis gives no evidence about its power, and need not be read.
     is_chassis_silent: bool,
 }
@@ -53,6 +55,7 @@ impl RedfishFence {
             client: settings.client(plug),
             system: None,
             reset: None,
+            is_no_system: false,
             is_chassis_silent: false,
         });
         (settings, service)
@@ -66,16 +69,16 @@ impl RedfishFence {
             service.reset = service.system(settings, context, until)?.reset_path();
         }
         let system = service.system.as_deref().unwrap_or_default();
-        let Some(target) = &service.reset else {
-            return Err(AgentFailure::permanent(
-                FailedStep::Command,
-                format!("{system} takes no orders for its power"),
-            ));
-        };
+        let Some(target) = &service.reset else { return Err(takes_no_orders(system)) };
         let order = json!({"ResetType": kind}).to_string();
         let may_redirect = |path: &str| stays_in_service(target, path) && !is_of_other_system(path, system);
         service.client.post(context, target, &order, &may_redirect, until)
     }
+}
+
+fn takes_no_orders(system: &str) -> AgentFailure {
+    AgentFailure::permanent(FailedStep::Command, format!("{system} takes no orders for its power"))
+        .with_code(FailureCode::NoSuchPlug)
 }
 
 /// Returns the path of the list of which a resource would be a member.
@@ -277,6 +280,7 @@ impl Fence for RedfishFence {
         let (settings, service) = self.service(plug);
         let system = service.system(settings, context, until)?;
         service.reset = system.reset_path();
+        service.is_no_system = system.is_no_system();
         let state = system.power();
         if state == PowerState::Off && service.is_contradicted(context, &system, until)? {
             let why = "the system is said to be off, but its chassis has power";
@@ -306,6 +310,27 @@ impl Fence for RedfishFence {
 
     fn diag(&mut self, context: &mut RunContext<'_>, plug: &str) -> Result<(), AgentFailure> {
         self.reset(context, plug, "Nmi")
+    }
+
+    fn chosen_system(&mut self, plug: &str) -> Result<Option<String>, AgentFailure> {
+        let (_, service) = self.service(plug);
+        match &service.system {
+            Some(system) if service.is_no_system || service.reset.is_none() => Err(takes_no_orders(system)),
+            system => Ok(system.clone()),
+        }
+    }
+
+    fn systems(&mut self, context: &mut RunContext<'_>, plug: &str) -> Option<Vec<ListedSystem>> {
+        let until = query_deadline(context);
+        let (settings, service) = self.service(plug);
+        let list = service.get(context, &settings.root, until).ok()?.systems().ok()?;
+
+        let mut systems = Vec::new();
+        for path in service.members(context, &list, until).ok()? {
+            let system = (systems.len() < SYSTEMS_MAX).then(|| service.get(context, &path, until).ok());
+            systems.push(ListedSystem { path, name: system.flatten().and_then(|system| system.name()) });
+        }
+        Some(systems)
     }
 
     fn close(&mut self, _: &mut RunContext<'_>) {

@@ -115,6 +115,12 @@ impl RedfishResource {
         names.into_iter().find_map(|name| self.json.get(name).filter(is_filled))
     }
 
+    /// Returns the name by which an administrator can tell a system from the others.
+    pub(super) fn name(&self) -> Option<String> {
+        let mut names = ["/HostName", "/Name"].into_iter().filter_map(|pointer| self.text(pointer));
+        names.find(|name| !name.is_empty()).map(str::to_owned)
+    }
+
     pub(super) fn has_power_state(&self) -> bool {
         self.json.get("PowerState").is_some()
     }
@@ -132,6 +138,12 @@ impl RedfishResource {
     /// Returns whether a system may be a machine. Services list the operating system of a machine as a system, too.
     pub(super) fn is_machine(&self) -> bool {
         self.text("/SystemType") != Some("OS")
+    }
+
+    /// Returns whether it is of another type than a system and lacks the reset of one, as a manager with a power state is.
+    pub(super) fn is_no_system(&self) -> bool {
+        self.text("/@odata.type").is_some_and(|kind| !kind.contains("ComputerSystem"))
+            && self.json.pointer("/Actions/#ComputerSystem.Reset").is_none()
     }
 
     /// Returns the path at which a system takes power commands. A system that lists only other actions has none.

@@ -15,15 +15,12 @@ const CALLS: &[(&str, &str)] = &[
     ("pcs qdevice", "setup status start enable"),
     ("pcs quorum", "status config"),
     ("pcs quorum device", "status"),
-    (
-        "pcs resource",
-        "show status config list describe standards providers agents cleanup refresh failcount op",
-    ),
+    ("pcs resource", "show status config list describe standards providers agents cleanup refresh failcount"),
     ("pcs resource", "restart manage unmanage utilization relations relocate bundle"),
     ("pcs resource", "debug-start debug-stop debug-monitor debug-promote debug-demote"),
     ("pcs resource defaults", "config"),
     ("pcs resource group", "list"),
-    ("pcs stonith", "show status config list describe cleanup refresh failcount history fence confirm op"),
+    ("pcs stonith", "show status config list describe cleanup refresh failcount history fence confirm"),
     ("pcs stonith level", "config verify"),
     ("pcs stonith sbd", "status config watchdog"),
     ("pcs tag", "config list"),
@@ -42,10 +39,9 @@ const CALLS: &[(&str, &str)] = &[
 
 /// The beginnings of those calls that change where services run.
 const SERVICE_CALLS: &str = "pcs cluster standby, pcs constraint ticket add, pcs constraint ticket set, \
-    pcs node maintenance, pcs node standby, pcs node utilization, pcs resource bundle, pcs resource op add, \
-    pcs resource op delete, pcs resource op remove, pcs resource relocate run, pcs resource unmanage, \
-    pcs resource utilization, crm maintenance, crm node maintenance, crm node standby, crm node utilization, \
-    crm resource maintenance, crm resource unmanage, crm resource utilization";
+    pcs node maintenance, pcs node standby, pcs node utilization, pcs resource bundle, pcs resource relocate run, \
+    pcs resource unmanage, pcs resource utilization, crm maintenance, crm node maintenance, crm node standby, \
+    crm node utilization, crm resource maintenance, crm resource unmanage, crm resource utilization";
 
 /// The statements of crmsh that have no bearing on fencing, and the commands of its prompt.
 const STATEMENTS: &str = "order colocation collocation rsc_ticket alert role user acl_target acl_group monitor \

@@ -294,7 +294,6 @@ mod tests {
             "pcs constraint ticket add site db",
             "pcs node standby n1",
             "pcs resource unmanage db",
-            "pcs resource op add db stop on-fail=block",
             "crm resource ban db n1",
             "crm configure rsc_ticket needs site: db",
             "Colocation Set Constraints:\n  Set Constraint: all\n    Resource Set: first",

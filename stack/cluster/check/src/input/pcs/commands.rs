@@ -102,6 +102,10 @@ pub(in crate::input) fn run(draft: &mut InputDraft, arguments: &[&str]) -> Comma
             return CommandOutcome::unread_unless(file.is_some_and(|file| draft.cib_copies.contains(*file)));
         }
         ["cluster", "destroy"] if draft.cib.is_empty() => Ok(()),
+        ["stonith" | "resource", "op", ref rest @ ..] => {
+            change_operations(draft, rest);
+            return CommandOutcome::printed(&[]);
+        }
         _ if harmless::is_call("pcs", &call.words) => {
             apply_to_services(draft, &call.words);
             return CommandOutcome::printed(&[]);
@@ -185,12 +189,6 @@ fn apply_to_services(draft: &mut InputDraft, words: &[&str]) {
     match *words {
         ["constraint", "colocation", ref rest @ ..] => Relation::Colocation.read_pcs(draft, rest),
         ["constraint", "order", ref rest @ ..] => Relation::Order.read_pcs(draft, rest),
-        ["resource", "op", "defaults", ref rest @ ..] if !rest.contains(&"rule") => {
-            for (name, value) in rest.iter().filter_map(|word| pair(word)).filter(|(name, _)| *name != "id") {
-                set_value(draft.cib.section_mut("op_defaults"), "meta_attributes", name, value);
-            }
-        }
-        ["resource", "op", "defaults", ..] => draft.note_skipped_placement(),
         _ if harmless::affects_services("pcs", words) => draft.note_skipped_placement(),
         _ => {}
     }
@@ -281,6 +279,9 @@ fn change_resource(draft: &mut InputDraft, verb: &str, words: &[&str]) -> Unders
                 draft.note_skipped_placement();
                 return require_no_device(draft, &[id]);
             };
+            // An operation replaces the one that has its name.
+            let operations = Vec::from_iter(rest.iter().skip_while(|word| **word != "op").copied());
+            remove_operations(resource, &operations);
             let is_read = add_options(resource, rest, kind);
             if !is_read && is_device(draft, id) {
                 return Err(UnreadSubject::Device((*id).to_owned()));
@@ -333,6 +334,29 @@ fn change_resource(draft: &mut InputDraft, verb: &str, words: &[&str]) -> Unders
         _ => return Err(UnreadSubject::Other),
     }
     Ok(())
+}
+
+/// Applies the words after `pcs resource op`.
+fn change_operations(draft: &mut InputDraft, words: &[&str]) {
+    match *words {
+        ["defaults", ref rest @ ..] if !rest.contains(&"rule") => {
+            for (name, value) in rest.iter().filter_map(|word| pair(word)).filter(|(name, _)| *name != "id") {
+                set_value(draft.cib.section_mut("op_defaults"), "meta_attributes", name, value);
+            }
+        }
+        [verb, id, ref rest @ ..] => match (verb, draft.cib.resource_mut(id)) {
+            ("add", Some(resource)) => _ = add_options(resource, rest, "operations"),
+            ("delete" | "remove", Some(resource)) => remove_operations(resource, rest),
+            _ => draft.note_skipped_placement(),
+        },
+        _ => {}
+    }
+}
+
+fn remove_operations(resource: &mut Element, names: &[&str]) {
+    for list in resource.children.iter_mut().filter(|child| child.name == "operations") {
+        list.children.retain(|operation| !names.contains(&operation.get("name")));
+    }
 }
 
 fn set_properties(draft: &mut InputDraft, node: Option<&str>, words: &[&str]) -> Understood {

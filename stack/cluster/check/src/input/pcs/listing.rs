@@ -24,7 +24,7 @@ enum Section {
     Levels(Option<LevelNodes>),
     Locations(LocationListing),
     Relations(Relation),
-    /// The section of the CIB.
+    /// The name of the section of the CIB.
     Defaults(&'static str),
     /// The id of the set.
     Properties(String),
