@@ -145,7 +145,35 @@ fn may_explain(finding: &CheckFinding, failure: &LoggedFencing) -> bool {
         | Kind::ReservationSetting
         | Kind::BrokenSbd
         | Kind::OldProtocol => true,
-        _ => finding.reason.starts_with(MENTIONED_ERROR),
+        Kind::LogIncomplete | Kind::NotEvaluated | Kind::FencingTrouble => {
+            finding.reason.starts_with(MENTIONED_ERROR)
+        }
+        Kind::FencingFailed
+        | Kind::FencingDisabled
+        | Kind::SharedPlug
+        | Kind::SplitFeeds
+        | Kind::LyingOption
+        | Kind::IdleAgent
+        | Kind::UnsafeSbd
+        | Kind::RehearsalLied
+        | Kind::PlugOff
+        | Kind::PlugUnknown
+        | Kind::ProbeFailed
+        | Kind::CrossedNames
+        | Kind::SingleFailure
+        | Kind::FenceRace
+        | Kind::FenceLoop
+        | Kind::NoQuorum
+        | Kind::IgnoredOption
+        | Kind::UnsafeOption
+        | Kind::SbdSetting
+        | Kind::UnknownVersion
+        | Kind::UnknownAgent
+        | Kind::LyingAgent
+        | Kind::ReservationOnly
+        | Kind::RecommendedValue
+        | Kind::SbdNotChecked
+        | Kind::SharedPower => false,
     };
     can_fail && is_about_it && !finding.accepted
 }

@@ -175,8 +175,8 @@ fn crm_attribute(draft: &mut InputDraft, options: &ToolOptions<'_>) -> CommandOu
     };
     let is_transient = options.value("-l", "--lifetime") == Some("reboot");
     match (options.value("-t", "--type"), options.value("-N", "--node")) {
-        (Some("status" | "tickets"), _) => {}
-        _ if is_transient => {}
+        (Some("status" | "tickets"), _) => draft.note_skipped_placement(),
+        _ if is_transient => draft.note_skipped_placement(),
         (Some(section @ ("rsc_defaults" | "op_defaults")), _) => {
             set_value(draft.cib.section_mut(section), "meta_attributes", name, value)
         }

@@ -5,3 +5,4 @@ pub(super) mod json;
 pub(super) mod listing;
 mod locations;
 mod resources;
+mod services;

@@ -2,11 +2,11 @@
 
 use fencelab_cib::Element;
 
+use super::services::{apply_to_services, change_operations, remove_operations};
 use crate::gaps::ConfigPart::{self, Constraints, Devices, Levels, NodeAttributes, Nodes, Properties};
 use crate::input::cib::{LevelNodes, child_mut, has_same_target, location, primitive, set_value};
 use crate::input::commands::{CommandOutcome, is_device, remove, require_no_device, update};
 use crate::input::draft::{InputDraft, Understood, UnreadSubject};
-use crate::input::relations::Relation;
 use crate::input::words::{is_computed, pair};
 use crate::input::{harmless, rule};
 
@@ -184,16 +184,6 @@ pub(in crate::input) fn run(draft: &mut InputDraft, arguments: &[&str]) -> Comma
     CommandOutcome::changed(result)
 }
 
-/// Applies a call that has no bearing on fencing, as far as a drill needs it.
-fn apply_to_services(draft: &mut InputDraft, words: &[&str]) {
-    match *words {
-        ["constraint", "colocation", ref rest @ ..] => Relation::Colocation.read_pcs(draft, rest),
-        ["constraint", "order", ref rest @ ..] => Relation::Order.read_pcs(draft, rest),
-        _ if harmless::affects_services("pcs", words) => draft.note_skipped_placement(),
-        _ => {}
-    }
-}
-
 /// Adds a new resource. `words` are its options, which a container such as `clone` or `group ID` may follow.
 fn create(draft: &mut InputDraft, call: &PcsCall<'_>, mut resource: Element, words: &[&str]) -> Understood {
     let id = resource.get("id").to_owned();
@@ -234,7 +224,7 @@ fn create(draft: &mut InputDraft, call: &PcsCall<'_>, mut resource: Element, wor
 }
 
 /// Applies `NAME=VALUE… [op NAME …]… [meta …]`, and returns whether all words were understood.
-fn add_options(resource: &mut Element, words: &[&str], first_kind: &str) -> bool {
+pub(super) fn add_options(resource: &mut Element, words: &[&str], first_kind: &str) -> bool {
     let mut kind = first_kind;
     let mut is_read = true;
     for word in words {
@@ -334,29 +324,6 @@ fn change_resource(draft: &mut InputDraft, verb: &str, words: &[&str]) -> Unders
         _ => return Err(UnreadSubject::Other),
     }
     Ok(())
-}
-
-/// Applies the words after `pcs resource op`.
-fn change_operations(draft: &mut InputDraft, words: &[&str]) {
-    match *words {
-        ["defaults", ref rest @ ..] if !rest.contains(&"rule") => {
-            for (name, value) in rest.iter().filter_map(|word| pair(word)).filter(|(name, _)| *name != "id") {
-                set_value(draft.cib.section_mut("op_defaults"), "meta_attributes", name, value);
-            }
-        }
-        [verb, id, ref rest @ ..] => match (verb, draft.cib.resource_mut(id)) {
-            ("add", Some(resource)) => _ = add_options(resource, rest, "operations"),
-            ("delete" | "remove", Some(resource)) => remove_operations(resource, rest),
-            _ => draft.note_skipped_placement(),
-        },
-        _ => {}
-    }
-}
-
-fn remove_operations(resource: &mut Element, names: &[&str]) {
-    for list in resource.children.iter_mut().filter(|child| child.name == "operations") {
-        list.children.retain(|operation| !names.contains(&operation.get("name")));
-    }
 }
 
 fn set_properties(draft: &mut InputDraft, node: Option<&str>, words: &[&str]) -> Understood {
