@@ -74,7 +74,11 @@ pub(crate) fn explain_failure(setup: &DrillSetup, failed: &ScenarioReport, logs:
         return advise(fix_of(finding));
     }
 
+    let has_only_watchdog = setup.blueprint.devices.is_empty() && setup.disk_watchdog_seconds.is_none();
     match problem {
+        ProblemKind::NobodySurvives if has_only_watchdog && setup.blueprint.nodes.len() == 2 => advise(
+            "Add a quorum device, a third node or a disk. Without disks, sbd resets each node that is alone.",
+        ),
         ProblemKind::NobodySurvives if failed.scenario.is_race(setup) => advise(
             "Give one node a head start that is longer than a whole fencing takes, with pcmk_delay_base on its device.",
         ),

@@ -145,10 +145,10 @@ fn may_explain(finding: &CheckFinding, failure: &LoggedFencing) -> bool {
         | Kind::ReservationSetting
         | Kind::BrokenSbd
         | Kind::OldProtocol => true,
-        Kind::LogIncomplete | Kind::NotEvaluated | Kind::FencingTrouble => {
-            finding.reason.starts_with(MENTIONED_ERROR)
-        }
+        Kind::LogIncomplete => finding.reason.starts_with(MENTIONED_ERROR),
         Kind::FencingFailed
+        | Kind::FencingTrouble
+        | Kind::NotEvaluated
         | Kind::FencingDisabled
         | Kind::SharedPlug
         | Kind::SplitFeeds

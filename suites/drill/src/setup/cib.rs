@@ -1,6 +1,6 @@
 //! Writes the CIB of the nodes. It has the user's properties, nodes, constraints and levels.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use fencelab_check::ClusterWiring;
 use fencelab_cib::{Element, is_secret};
@@ -42,7 +42,10 @@ pub(super) struct DrillCib {
 /// Returns the user's CIB in one form for all kinds of input. It has the properties that take effect, an id on each
 /// element that needs one, and the status. It still has secrets.
 pub(super) fn given_cib(wiring: &ClusterWiring) -> Element {
-    let properties = wiring.properties.iter().map(|(name, value)| (name.as_str(), value.as_str()));
+    let mut properties =
+        BTreeMap::from_iter(wiring.properties.iter().map(|(name, value)| (&**name, &**value)));
+    // Pacemaker sets this when it finds sbd. Without it, the scheduler would start nothing that needs fencing.
+    properties.extend(wiring.sbd.as_ref().map(|_| ("have-watchdog", "true")));
     let properties = ("crm_config", vec![pair_set("cluster_property_set", properties)]);
     let sections = [properties].into_iter().chain(SECTIONS.map(|name| (name, entries(&wiring.cib, name))));
     let mut configuration = configuration(sections);
