@@ -64,7 +64,7 @@ MISTAKES = [
     Mistake("pcs constraint location db-clone avoids {other}", ALL, "hang", "delete location-db-clone"),
     Mistake("pcs constraint location vip rule score=-INFINITY '#uname' ne alder", ALL, "hang", "delete location-vip"),
     Mistake("pcs resource update vip op stop on-fail=block", ALL, "stop-fails", "on-fail=fence"),
-    Mistake("pcs node attribute {other} standby=on", ALL, "hang", "standby="),
+    Mistake("pcs node attribute {other} standby=on", ALL, "hang", "unstandby"),
     Mistake(STATUS % ("fail-count-vip#start_0", "INFINITY"), ALL, "hang", "cleanup vip"),
     Mistake(STATUS % ("master-db", "-INFINITY"), ALL, "hang", "replication of db"),
     Mistake("pcs stonith update fence pcmk_delay_base=", "bmc disk", "split", "pcmk_delay_(base|max)="),

@@ -113,7 +113,7 @@ fn from_stop_policy(setup: &DrillSetup, failed: &ScenarioReport) -> Option<Drill
     let policy = service.stop_on_fail.as_ref().filter(|_| failed.scenario.event == EventKind::StopFails)?;
     Some(DrillAnswer {
         what: format!(" The cause is on-fail={policy} for the stop of {}.", service.id),
-        advice: Some(format!("pcs resource update {} op stop on-fail=fence", service.id)),
+        advice: Some(format!("Set on-fail=fence for the stop of {}, and keep its timeout.", service.id)),
     })
 }
 

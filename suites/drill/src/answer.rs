@@ -163,9 +163,7 @@ fn conclude(
 fn describe_survival(scenarios: &[ScenarioReport]) -> DrillAnswer {
     let times =
         scenarios.iter().flat_map(|scenario| &scenario.runs).filter_map(|run| run.outcome.recovered_seconds);
-    let mut what = times
-        .reduce(f64::max)
-        .map(|longest| format!("It recovers at most {longest:.0} s after the failure."));
+    let mut what = times.reduce(f64::max).map(|longest| format!("The slowest recovery took {longest:.0} s."));
     let mut advice = None;
     let blocked = Vec::from_iter(
         scenarios

@@ -1,5 +1,7 @@
 //! Judges a timeline by the true state.
 
+use std::collections::BTreeSet;
+
 use serde::{Deserialize, Serialize};
 
 use crate::scheduler::Forecast;
@@ -94,6 +96,7 @@ pub(crate) fn judge(timeline: &[TimelineEntry], expectation: &Expectation<'_>) -
         outcome: RunOutcome::default(),
         reported: None,
         has_rebooted: false,
+        recovered: BTreeSet::new(),
     };
     let first_state = judge.state.clone();
     after.iter().for_each(|entry| judge.follow(entry));
@@ -107,6 +110,8 @@ struct Judge<'a> {
     /// The first report of a successful fencing of a node that may lose.
     reported: Option<&'a TimelineEntry>,
     has_rebooted: bool,
+    /// The services that have been available on a surviving node since the fencing.
+    recovered: BTreeSet<&'a str>,
 }
 
 impl<'a> Judge<'a> {
@@ -125,7 +130,14 @@ impl<'a> Judge<'a> {
         if self.reported.is_some_and(|report| self.outcome.went_off.contains(&report.subject)) {
             self.outcome.fenced_seconds.get_or_insert(entry.seconds);
         }
-        if self.outcome.fenced_seconds.is_some() && self.unavailable().is_empty() {
+        if self.outcome.fenced_seconds.is_none() {
+            return;
+        }
+
+        let unavailable = self.unavailable();
+        let ids = self.expectation.services.iter().map(|service| service.id.as_str());
+        self.recovered.extend(ids.filter(|id| !unavailable.contains(id)));
+        if unavailable.is_empty() {
             self.outcome.recovered_seconds.get_or_insert(entry.seconds);
         }
     }
@@ -169,10 +181,10 @@ impl<'a> Judge<'a> {
 
     fn unavailable(&self) -> Vec<&'a str> {
         // The return of a failed node is no recovery. Afterwards, a service may move back to it.
-        let has_recovered = self.outcome.recovered_seconds.is_some();
-        let losers: &[String] = if has_recovered { &[] } else { &self.outcome.went_off };
-        let services =
-            self.expectation.services.iter().filter(|service| !self.state.is_available(service, losers));
+        let services = self.expectation.services.iter().filter(|service| {
+            let has_recovered = self.recovered.contains(service.id.as_str());
+            !self.state.is_available(service, if has_recovered { &[] } else { &self.outcome.went_off })
+        });
         services.map(|service| service.id.as_str()).collect()
     }
 
@@ -219,6 +231,11 @@ impl<'a> Judge<'a> {
         self.outcome.problems.sort_by_key(|problem| problem.kind);
         if self.outcome.problems.is_empty() {
             self.outcome.summary = self.describe_recovery(first_state, timeline);
+            // This happens to a node that boots before its fencing has ended.
+            if let Some(ended) = timeline.iter().find(|entry| entry.change == NodeChange::PacemakerEnded) {
+                self.outcome.summary +=
+                    &format!("; Pacemaker ends on {} after {:.0} s", ended.node, ended.seconds);
+            }
         } else {
             self.outcome.recovered_seconds = None;
             self.outcome.summary =

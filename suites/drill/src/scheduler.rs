@@ -121,9 +121,10 @@ impl Stranding {
         format!(" The cause is {}.", join_with_and(self.obstacles.iter().map(Obstacle::name)))
     }
 
-    /// Returns the commands that remove the obstacles.
+    /// Returns what to do about the obstacles, in a line for each.
     pub(crate) fn advice(&self) -> Option<String> {
-        let commands = Vec::from_iter(self.obstacles.iter().map(Obstacle::remedy));
+        let mut commands = Vec::from_iter(self.obstacles.iter().map(Obstacle::remedy));
+        commands.dedup();
         (!commands.is_empty()).then(|| commands.join("\n"))
     }
 }
@@ -155,13 +156,15 @@ impl<'a> Scheduler<'a> {
         let mut forecast = Forecast {
             attributes: document::start_attributes(given, &healthy.placement, &self.services),
             on_other_nodes: running.iter().filter(is_elsewhere).map(|service| service.id.clone()).collect(),
-            never_started: self.explain(given, None, &idle)?,
+            never_started: self.explain(given, None, &idle, &healthy.placement)?,
             stranded: BTreeMap::new(),
         };
         for node in self.members.clone() {
             let after = self.settle(healthy.cib.clone(), Some(node))?;
-            let down = Vec::from_iter(running.iter().copied().filter(|it| !after.placement.is_available(it)));
-            let stranding = self.explain(given, Some(node), &down)?;
+            let down = Vec::from_iter(
+                running.iter().copied().filter(|it| !after.placement.keeps(it, &healthy.placement)),
+            );
+            let stranding = self.explain(given, Some(node), &down, &healthy.placement)?;
             forecast.stranded.extend(stranding.map(|stranding| (node.to_owned(), stranding)));
         }
         Ok(forecast)
@@ -173,6 +176,7 @@ impl<'a> Scheduler<'a> {
         given: &Element,
         lost: Option<&str>,
         down: &[&Service],
+        healthy: &Placement,
     ) -> Result<Option<Stranding>, DrillError> {
         if down.is_empty() {
             return Ok(None);
@@ -186,7 +190,7 @@ impl<'a> Scheduler<'a> {
             if lost.is_some() {
                 cluster = self.settle(cluster.cib, lost)?;
             }
-            Ok::<_, DrillError>(down.iter().all(|service| cluster.placement.is_available(service)))
+            Ok::<_, DrillError>(down.iter().all(|service| cluster.placement.keeps(service, healthy)))
         })?;
         Ok(Some(Stranding { services: down.iter().map(|service| service.id.clone()).collect(), obstacles }))
     }

@@ -13,6 +13,8 @@ pub(crate) struct Service {
     pub(crate) running_max: Option<usize>,
     /// The number of nodes on which it may be promoted, or `None` if it has no such role.
     pub(crate) promoted_max: Option<usize>,
+    /// Whether it is a clone whose instances each do other work.
+    pub(crate) is_unique: bool,
     /// The `on-fail` of its stop, unless that is to fence the node.
     pub(crate) stop_on_fail: Option<String>,
     pub(crate) attributes: ServiceAttributes,
@@ -23,8 +25,17 @@ pub(crate) struct Service {
 pub(crate) struct ServiceAttributes {
     pub(crate) started: BTreeMap<String, String>,
     pub(crate) promoted: BTreeMap<String, String>,
-    /// Whether they show the state of a replication, and so change with the role.
+    pub(crate) stopped: BTreeMap<String, String>,
+    /// Whether they show the state of a replication.
     pub(crate) are_of_replication: bool,
+}
+
+impl ServiceAttributes {
+    /// Returns whether an attribute changes with the role of the service. Any other keeps its value in the status.
+    pub(crate) fn follows_role(&self, name: &str) -> bool {
+        let mut others = [&self.promoted, &self.stopped].into_iter().filter_map(|values| values.get(name));
+        others.any(|value| Some(value) != self.started.get(name))
+    }
 }
 
 impl Service {

@@ -325,7 +325,7 @@ fn guessed_cables(wiring: &ClusterWiring) -> Vec<Cable> {
 
 /// Plans sbd, and adds the options of the devices that use it.
 fn plan_sbd(wiring: &ClusterWiring, devices: &mut DeviceSetup) -> Option<SbdPlan> {
-    let mut plan = SbdPlan::new(wiring.sbd.as_ref()?, &wiring.devices);
+    let mut plan = SbdPlan::new(wiring.sbd.as_ref()?, &wiring.devices, &wiring.members);
     for device in wiring.devices.iter().filter(|device| device.is_of_sbd && device.options.is_some()) {
         devices.options.insert(device.id.clone(), plan.device_options(device));
     }

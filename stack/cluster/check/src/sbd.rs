@@ -54,13 +54,19 @@ pub(crate) struct SbdSetup {
     /// The flags in `SBD_OPTS`, with their values. They override the variables.
     pub(crate) flags: Vec<(char, String)>,
     pub(crate) headers: Vec<DiskHeader>,
+    /// The longest time between two reads of a disk, in seconds.
+    pub(crate) loop_seconds: Option<u32>,
 }
 
 impl SbdSetup {
     pub(crate) fn new(variables: Option<BTreeMap<String, String>>, dump: Option<&str>) -> Self {
         let variables = variables.unwrap_or_default();
         let flags = read_flags(variables.get("SBD_OPTS").map_or("", String::as_str));
-        Self { variables, flags, headers: read_headers(dump.unwrap_or_default()) }
+        let dump = dump.unwrap_or_default();
+        let timeouts = dump.lines().filter_map(|line| line.split_once(':'));
+        let loops = timeouts.filter(|(label, _)| label.trim() == "Timeout (loop)");
+        let loop_seconds = loops.filter_map(|(_, value)| parse_seconds(value)).max();
+        Self { variables, flags, headers: read_headers(dump), loop_seconds }
     }
 
     pub(crate) fn has_settings(&self) -> bool {

@@ -93,3 +93,14 @@ fn after_the_loss_of_the_disks_no_node_may_go_off() {
     assert_eq!(summary(&[], "0 a disks-lost, 0 b disks-lost"), "all nodes and services keep running");
     assert_eq!(summary(&[], "0 a disks-lost, 6 b power-off watchdog"), "b goes off after 6 s");
 }
+
+#[test]
+fn a_service_that_has_recovered_may_move_back_while_another_is_down() {
+    let lines = "a booted, b booted, b started web, a power-off, b fencing-succeeded a, a booted, b stopped web, a started web";
+    let timeline = Vec::from_iter(lines.split(", ").map(|line| TimelineEntry::parse(1.0, line).unwrap()));
+    let services = ["db", "web"].map(Service::single);
+    assert_eq!(
+        judge(&timeline, &Expectation { services: &services, losers: vec!["a"] }).summary,
+        "db stays down"
+    );
+}

@@ -58,13 +58,11 @@ impl GivenCib {
         grant_tickets(&mut cib);
 
         for service in services {
-            let replication =
-                service.attributes.started.keys().filter(|_| service.attributes.are_of_replication);
-            for name in replication {
-                members.iter().for_each(|node| remove_attributes(&mut cib, node, |other| other == name));
+            for node in members {
+                remove_attributes(&mut cib, node, |name| service.attributes.follows_role(name));
             }
-            if service.promoted_max.is_some() && !has_live_scores(&cib, service) {
-                members.iter().for_each(|node| _ = add_score(&mut cib, node, service));
+            if service.promoted_max.is_some() {
+                complete_scores(&mut cib, members, service);
             }
         }
         cib
@@ -103,12 +101,32 @@ fn grant_tickets(cib: &mut Element) {
     }
 }
 
-/// Returns whether the real agent has set the promotion scores that the CIB has.
-fn has_live_scores(cib: &Element, service: &Service) -> bool {
-    let has_run =
-        cib.all("lrm_resource").iter().any(|it| it.get("id").split(':').next() == Some(&service.id));
+/// Gives a promotion score to each member that lacks one, unless the real agent runs there and has set none.
+fn complete_scores(cib: &mut Element, members: &[&str], service: &Service) {
+    // Old versions added the number of the instance to the name.
     let name = service.score_attribute();
-    has_run && cib.all("nvpair").iter().any(|pair| pair.get("name").split(':').next() == Some(&name))
+    let mut has_any = false;
+    cib.visit(&mut |pair| {
+        if pair.name == "nvpair" && pair.get("name").split(':').next() == Some(&name) {
+            pair.set("name", &name);
+            has_any = true;
+        }
+    });
+
+    for node in members {
+        if !has_any || !node_state(cib, node).is_some_and(|state| is_running(state, service)) {
+            add_score(cib, node, service);
+        }
+    }
+}
+
+/// Returns whether the last action in the status of a node has left a service running.
+fn is_running(state: &Element, service: &Service) -> bool {
+    let histories = state.all("lrm_resource").into_iter();
+    let own = histories.filter(|it| it.get("id").split(':').next() == Some(&service.id));
+    let last = own.flat_map(|it| it.named("lrm_rsc_op")).max_by_key(|it| it.number::<i64>("call-id"));
+    // These are the exit codes for a service that runs, and for one that is promoted.
+    last.is_some_and(|it| it.get("operation") != "stop" && ["0", "8"].contains(&it.get("rc-code")))
 }
 
 /// Gives a node the score of a healthy instance, unless it has one. Returns whether it had none.
@@ -120,13 +138,18 @@ fn add_score(cib: &mut Element, node: &str, service: &Service) -> bool {
 /// Sets the attributes that the agents of the running services would. Returns whether any has changed.
 pub(super) fn set_agent_attributes(cib: &mut Element, placement: &Placement, services: &[&Service]) -> bool {
     let mut has_changed = false;
+    let nodes = Vec::from_iter(cib.all("node_state").iter().map(|state| state.get("uname").to_owned()));
     for service in services {
+        for node in nodes.iter().filter(|node| !placement.runs_on_any(service, &[node])) {
+            for (name, value) in &service.attributes.stopped {
+                has_changed |= attribute(cib, node, name).is_some() && set_attribute(cib, node, name, value);
+            }
+        }
         for (node, is_promoted) in placement.instances(service) {
             let attributes = &service.attributes;
             let values = if is_promoted { &attributes.promoted } else { &attributes.started };
             for (name, value) in values {
-                // What the user's status says about the network stays true.
-                if attributes.are_of_replication || attribute(cib, node, name).is_none() {
+                if attributes.follows_role(name) || attribute(cib, node, name).is_none() {
                     has_changed |= set_attribute(cib, node, name, value);
                 }
             }

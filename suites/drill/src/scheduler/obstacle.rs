@@ -10,8 +10,9 @@ use crate::service::{PROMOTION_SCORE, Service};
 use crate::setup::entries;
 
 const BLOCKING_ATTRIBUTES: [&str; 2] = ["maintenance", "standby"];
-const BLOCKING_META_ATTRIBUTES: [&str; 5] =
-    ["clone-max", "is-managed", "maintenance", "requires", "target-role"];
+const BLOCKING_META_ATTRIBUTES: [&str; 4] = ["clone-max", "is-managed", "maintenance", "target-role"];
+/// DRBD makes such a constraint while the data of the other nodes is outdated.
+const DRBD_FENCE: &str = "drbd-fence-by-handler";
 const BLOCKING_PROPERTIES: [&str; 4] =
     ["maintenance-mode", "placement-strategy", "stop-all-resources", "symmetric-cluster"];
 
@@ -37,13 +38,15 @@ pub(crate) enum Obstacle {
         name: String,
         node: String,
     },
-    Location(String),
-    /// A colocation, an order, or the dependency on a ticket.
-    Relation(String),
+    /// A ticket that is not granted.
+    Ticket(String),
     MetaAttribute {
         name: String,
         resource: String,
     },
+    Location(String),
+    /// A colocation or an order.
+    Relation(String),
     Property(String),
 }
 
@@ -82,6 +85,9 @@ impl Obstacle {
         match self {
             Self::Leftover(id) | Self::Location(id) | Self::Relation(id) => {
                 remove_children(cib, |it| it.name == "constraints", |it| it.get("id") == id);
+            }
+            Self::Ticket(name) => {
+                remove_children(cib, |it| it.name == "constraints", |it| it.get("ticket") == name);
             }
             Self::Failure { service, node } => {
                 remove_attributes(cib, node, |name| counts_failures(name, service));
@@ -126,44 +132,63 @@ impl Obstacle {
                 format!("the attribute {name} of {node}")
             }
             Self::MetaAttribute { name, resource } => format!("the meta attribute {name} of {resource}"),
+            Self::Ticket(name) => format!("the ticket {name}"),
             Self::Property(name) => format!("the property {name}"),
         }
     }
 
-    /// Returns the command that removes it, or else a sentence.
+    /// Returns what to do. It is a bare command only for what is left behind, because all else may protect data.
     pub(super) fn remedy(&self) -> String {
-        let words = match self {
-            Self::Leftover(id) | Self::Location(id) | Self::Relation(id) => {
-                ["pcs constraint delete", id, ""].map(String::from)
-            }
+        match self {
+            Self::Leftover(id) => command("pcs constraint delete", &[id]),
             Self::Failure { service, node } => {
-                ["pcs resource cleanup".into(), service.clone(), format!("node={node}")]
+                command("pcs resource cleanup", &[service, &format!("node={node}")])
             }
             Self::Score { service, node } => {
-                return format!(
+                format!(
                     "Repair the replication of {service} to {node}, so that its agent allows a promotion."
-                );
+                )
             }
-            Self::StatusAttribute { name, node } if !BLOCKING_ATTRIBUTES.contains(&name.as_str()) => {
-                return format!("Find out why the agent that sets {name} reports a problem on {node}.");
+            Self::StatusAttribute { name, node } | Self::NodeAttribute { name, node } => {
+                match name.as_str() {
+                    "maintenance" | "standby" => {
+                        format!(
+                            "When {node} is ready, run `{}`.",
+                            command(&format!("pcs node un{name}"), &[node])
+                        )
+                    }
+                    _ => format!("Find out why the agent that sets {name} reports a problem on {node}."),
+                }
             }
-            Self::StatusAttribute { name, node } => {
-                ["attrd_updater --delete".into(), format!("--name={name}"), format!("--node={node}")]
-            }
-            Self::NodeAttribute { name, node } => {
-                ["pcs node attribute".into(), node.clone(), format!("{name}=")]
-            }
+            Self::Ticket(name) => format!("Drill the site that holds the ticket {name}."),
             Self::MetaAttribute { name, resource } => {
-                ["pcs resource meta".into(), resource.clone(), format!("{name}=")]
+                format!("Find out why {resource} has this {name}, before you change it.")
             }
-            Self::Property(name) => ["pcs property unset", name, ""].map(String::from),
-        };
-        let [command, arguments @ ..] = words;
-        arguments
-            .iter()
-            .filter(|word| !word.is_empty())
-            .fold(command, |line, word| format!("{line} {}", shell_quote(word)))
+            Self::Location(id) if id.starts_with(DRBD_FENCE) => {
+                "Repair the replication. DRBD removes this constraint when the data is current.".to_owned()
+            }
+            Self::Location(id) => format!(
+                "If the service can safely run on the nodes that {id} excludes, run `{}`.",
+                command("pcs constraint delete", &[id])
+            ),
+            Self::Relation(id) => {
+                format!(
+                    "If {id} is intended, the service needs another node that fits it. Otherwise correct it."
+                )
+            }
+            Self::Property(name) => match name.as_str() {
+                "symmetric-cluster" => {
+                    "Allow the service on a second node, with a location constraint.".to_owned()
+                }
+                "placement-strategy" => "Give another node the capacity for the service.".to_owned(),
+                _ => format!("When the cluster is ready, run `pcs property unset {name}`."),
+            },
+        }
     }
+}
+
+fn command(start: &str, arguments: &[&str]) -> String {
+    arguments.iter().fold(start.to_owned(), |line, word| format!("{line} {}", shell_quote(word)))
 }
 
 /// Returns the fewest candidates whose removal helps, and prefers the earlier ones. It is empty if not even all do.
@@ -195,6 +220,9 @@ pub(super) fn fewest<T: Clone, E>(
 
 fn of_constraint(constraint: &Element) -> Option<Obstacle> {
     let id = constraint.get("id").to_owned();
+    if let Some(ticket) = constraint.attribute("ticket") {
+        return Some(Obstacle::Ticket(ticket.to_owned()));
+    }
     if constraint.name != "rsc_location" {
         return Some(Obstacle::Relation(id));
     }

@@ -1,6 +1,6 @@
 //! Where the scheduler has put the services.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use fencelab_cib::Element;
 
@@ -11,7 +11,7 @@ const CONTAINERS: [&str; 3] = [":docker", ":podman", ":rkt"];
 
 /// The nodes of each active resource, each with whether it is promoted there.
 #[derive(Debug, Default, Eq, PartialEq)]
-pub(super) struct Placement(BTreeMap<String, BTreeSet<(String, bool)>>);
+pub(super) struct Placement(BTreeMap<String, Vec<(String, bool)>>);
 
 impl Placement {
     /// Reads the XML of `crm_mon`. A bundle counts as a resource that runs where its containers do.
@@ -52,6 +52,12 @@ impl Placement {
     /// Returns whether a service runs. For a promotable one, only its promoted role counts.
     pub(super) fn is_available(&self, service: &Service) -> bool {
         self.instances(service).any(|(_, is_promoted)| is_promoted || service.promoted_max.is_none())
+    }
+
+    /// Returns whether a service is available. No instance of a unique clone can stand in for another.
+    pub(super) fn keeps(&self, service: &Service, before: &Self) -> bool {
+        let has_lost_instance = self.instances(service).count() < before.instances(service).count();
+        self.is_available(service) && !(service.is_unique && has_lost_instance)
     }
 
     pub(super) fn runs_on_any(&self, service: &Service, nodes: &[&str]) -> bool {

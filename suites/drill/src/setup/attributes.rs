@@ -28,6 +28,13 @@ pub(super) fn of_service(given: &Element, primitive: &Element, agent: &str) -> S
             let usual = format!("ethmonitor-{}", option("interface").unwrap_or_default());
             return of_monitor(option("name").unwrap_or(&usual), 1);
         }
+        "attribute" => {
+            let name = option("name").map_or_else(|| format!("opa-{}", primitive.get("id")), str::to_owned);
+            let [started, stopped] =
+                [option("active_value").unwrap_or("1"), option("inactive_value").unwrap_or("0")]
+                    .map(|value| BTreeMap::from([(name.clone(), value.to_owned())]));
+            return ServiceAttributes { started, stopped, ..ServiceAttributes::default() };
+        }
         "SAPHana" | "SAPHanaController" => {
             format!("hana_{}", option("SID").unwrap_or_default().to_lowercase())
         }
@@ -62,6 +69,7 @@ fn of_replication(given: &Element, prefix: &str) -> ServiceAttributes {
     ServiceAttributes {
         started: values_for(&UNPROMOTED_MARKS, &PROMOTED_MARKS),
         promoted: values_for(&PROMOTED_MARKS, &UNPROMOTED_MARKS),
+        stopped: BTreeMap::new(),
         are_of_replication: !wanted.is_empty(),
     }
 }

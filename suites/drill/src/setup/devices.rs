@@ -65,6 +65,12 @@ impl<'a> DeviceUser<'a> {
         Ok(Self { device, given, metadata })
     }
 
+    /// Returns the options that were changed for an emulated device: the harmless ones, and the others.
+    fn sort_changes(&self, fitted: &FittedOptions) -> (Vec<String>, Vec<String>) {
+        let changed = fitted.changed.iter().filter(|name| !device_options::is_kept(name, self.device));
+        changed.cloned().partition(|name| comparison::is_access_option(name) || self.has_synonym(name))
+    }
+
     /// Returns whether the resource has another option that does what this one does.
     fn has_synonym(&self, name: &str) -> bool {
         let mut old_names =
@@ -151,8 +157,15 @@ impl DeviceSetup {
 
         let first = users[0];
         let models = models_for(users, options)?;
-        let fitted =
-            models.iter().find_map(|model| FittedDevice::new(model, &words, first.given, &first.metadata));
+        let mut fitting =
+            models.iter().filter_map(|model| FittedDevice::new(model, &words, first.given, &first.metadata));
+        let takes_options = |fitted: &FittedDevice| {
+            first
+                .sort_changes(&fitted.options(first.given, &first.metadata, &Credentials::default()))
+                .1
+                .is_empty()
+        };
+        let fitted = fitting.clone().find(takes_options).or_else(|| fitting.next());
         let fitted = fitted.ok_or_else(|| {
             let id = &first.device.id;
             DrillError::Unsupported(format!(
@@ -272,10 +285,7 @@ impl DeviceSetup {
     /// Notes the options with which the agent runs otherwise than in the cluster.
     fn add_changes(&mut self, user: &DeviceUser<'_>, fitted: &FittedOptions) {
         let id = &user.device.id;
-        let changed = fitted.changed.iter().filter(|name| !device_options::is_kept(name, user.device));
-        let (harmless, others): (Vec<String>, Vec<String>) =
-            changed.cloned().partition(|name| comparison::is_access_option(name) || user.has_synonym(name));
-
+        let (harmless, others) = user.sort_changes(fitted);
         if !fitted.supplied_login.is_empty() {
             self.differences.push(comparison::of_login(id, &fitted.supplied_login));
         }

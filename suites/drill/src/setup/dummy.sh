@@ -28,6 +28,7 @@ case $1 in
     [ -e "$state" ] || exit 0
     rm "$state"
     record stopped
+    publish "${OCF_RESKEY_when_stopped:-}"
     ;;
   promote)
     echo 8 >"$state"

@@ -109,8 +109,8 @@ impl<'a> ResourceConverter<'a> {
         let is_kept_unpromoted = ["slave", "unpromoted"].map(Some).contains(&target_role(clone).as_deref());
 
         // The instances of a unique clone differ, so several may run on one node.
-        inherited.limits.running_max =
-            number("clone-max").filter(|_| !meta(clone, "globally-unique").is_some_and(is_true));
+        inherited.limits.is_unique = meta(clone, "globally-unique").is_some_and(is_true);
+        inherited.limits.running_max = number("clone-max").filter(|_| !inherited.limits.is_unique);
         inherited.limits.promoted_max = (is_promotable && !is_kept_unpromoted).then_some(promoted_max);
         self.convert_members(clone, &inherited)
     }
@@ -231,6 +231,7 @@ fn dummy_options(service: &Service) -> BTreeMap<String, String> {
     let options = [
         ("when_started", list(&service.attributes.started)),
         ("when_promoted", list(&service.attributes.promoted)),
+        ("when_stopped", list(&service.attributes.stopped)),
         ("score", score.unwrap_or_default()),
     ];
     options

@@ -37,13 +37,14 @@ pub(super) struct SbdPlan {
     /// The number of disks to make. A device may write to some although the daemon reads none.
     disk_count: usize,
     headers: Vec<(u32, u32)>,
+    loop_seconds: u32,
     /// The content of the file of settings.
     pub(super) settings: String,
     pub(super) differences: Vec<Difference>,
 }
 
 impl SbdPlan {
-    pub(super) fn new(sbd: &WiredSbd, devices: &[WiredDevice]) -> Self {
+    pub(super) fn new(sbd: &WiredSbd, devices: &[WiredDevice], members: &[String]) -> Self {
         let of_devices = devices.iter().map(named_disks).max_by_key(Vec::len).unwrap_or_default();
         let has_writer = devices.iter().any(|device| device.disk_option.is_some());
         let disks = match &sbd.disks {
@@ -56,11 +57,12 @@ impl SbdPlan {
             disk_count: disks.len().max(of_devices.len()),
             disks,
             headers: sbd.headers.clone(),
+            loop_seconds: sbd.loop_seconds,
             settings: String::new(),
             differences: Vec::new(),
         };
         plan.add_assumptions(sbd);
-        plan.write_settings(sbd);
+        plan.write_settings(sbd, members);
         plan
     }
 
@@ -92,7 +94,7 @@ impl SbdPlan {
         }
     }
 
-    fn write_settings(&mut self, sbd: &WiredSbd) {
+    fn write_settings(&mut self, sbd: &WiredSbd, members: &[String]) {
         let mut dropped = Vec::new();
         for (name, value) in &sbd.variables {
             if KEPT_VARIABLES.contains(&name.as_str()) && is_word(value) {
@@ -104,6 +106,10 @@ impl SbdPlan {
 
         let mut flags = Vec::new();
         for (flag, value) in &sbd.flags {
+            // pcs gives each node its own name, which is also its host name in a drill.
+            if *flag == 'n' && members.contains(value) {
+                continue;
+            }
             if KEPT_FLAGS.contains(*flag) && is_word(value) {
                 flags.push(format!("-{flag}{value}"));
             } else if !REPLACED_FLAGS.contains(*flag) {
@@ -172,12 +178,14 @@ impl SbdPlan {
 
     /// Returns the commands that read the settings. The first node that runs them also makes the disks.
     pub(super) fn preparation(&self) -> String {
-        let mut create = String::new();
+        let (mut create, pause) = (String::new(), self.loop_seconds);
         // A dump often shows only one of several disks.
         for (number, (watchdog, msgwait)) in (0..self.disk_count).zip(self.headers.iter().cycle()) {
             let disk = disk_list([number], "");
-            let _ =
-                write!(create, "truncate -s 1M {disk}; sbd -d {disk} -1 {watchdog} -4 {msgwait} create; ");
+            let _ = write!(
+                create,
+                "truncate -s 1M {disk}; sbd -d {disk} -1 {watchdog} -3 {pause} -4 {msgwait} create; "
+            );
         }
         format!(
             "if mkdir {DISKS}/taken 2>/dev/null; then {create}mkdir {DISKS}/ready; fi >/dev/null

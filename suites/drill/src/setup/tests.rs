@@ -113,7 +113,7 @@ fn a_device_that_names_no_member_is_kept_and_a_guessed_cable_is_known() {
 
 #[test]
 fn sbd_passes_only_with_the_users_settings_and_headers() {
-    assert_eq!(sbd_differences(&format!("{WITH_DISK}{SETTINGS}{DUMP}")), [""; 0]);
+    assert_eq!(sbd_differences(&format!("{WITH_DISK}{SETTINGS}{DUMP}SBD_OPTS='-n birch'\n")), [""; 0]);
     for (input, expected) in [
         (format!("{WITH_DISK}{DUMP}"), "The settings of sbd are assumed."),
         (format!("{WITH_DISK}{SETTINGS}"), "a watchdog timeout of 5 s and a msgwait of 10 s."),

@@ -152,10 +152,21 @@ impl Relation {
         let (options, resources): (Vec<&str>, Vec<&str>) =
             rest[usize::from(score.is_some())..].iter().partition(|word| pair(word).is_some());
 
+        let is_of_set = |word: &&str| word.starts_with("sequential=") || word.starts_with("require-all=");
+        let (set_options, options): (Vec<&str>, Vec<&str>) = options.into_iter().partition(is_of_set);
+
         let constraint = match resources[..] {
             [] | [_] => return None,
-            [first, second] => self.between(self.crm_participant(first)?, self.crm_participant(second)?),
-            _ => self.element().with_children(self.crm_sets(&resources)?),
+            // Two resources are sequential anyway.
+            [first, second] if set_options.iter().all(|option| *option == "sequential=true") => {
+                self.between(self.crm_participant(first)?, self.crm_participant(second)?)
+            }
+            _ => {
+                // With several sets, the place of an option would decide which one it is for.
+                let mut sets = self.crm_sets(&resources)?;
+                let last = sets.pop().filter(|_| sets.is_empty() || set_options.is_empty())?;
+                self.element().with_children(sets).with_children([with_options(last, &set_options)?])
+            }
         };
         let constraint = with_options(constraint.with("id", id), &Vec::from_iter(score))?;
         with_options(constraint, &options)
@@ -274,6 +285,7 @@ mod tests {
         for text in [
             "pcs constraint order promote db then ip kind=Optional",
             "crm configure order first 0: db:promote ip:start",
+            "crm configure order first Optional: db:promote ip:start sequential=true",
             "Ordering Constraints:\n  promote db then start ip (kind:Optional) (id:first)",
         ] {
             assert_eq!(read(text), (vec![expected.to_owned()], false), "{text}");

@@ -270,6 +270,10 @@ impl StatusDraft {
             state.set("crmd", if is_up { "online" } else { "offline" });
             state.set("join", if is_up { "member" } else { "down" });
             state.set("expected", if is_expected { "member" } else { "down" });
+            for name in ["maintenance", "standby"].into_iter().filter(|name| node.state.contains(name)) {
+                let attributes = child_mut(child_mut(state, "transient_attributes"), "instance_attributes");
+                attributes.children.push(nvpair(name, "true"));
+            }
         }
         for FailedAction { resource: id, node, record } in &self.failures {
             let mut new = Element::new("lrm_resource").with("id", id);

@@ -6,6 +6,8 @@ use fencelab_fenced::cib::FencingCib;
 
 use crate::sbd::{DEFAULT_MSGWAIT, DEFAULT_WATCHDOG, SbdAgent, SbdSetup};
 
+const DEFAULT_LOOP: u32 = 1;
+
 /// The settings of sbd, and the headers of its disks.
 #[derive(Clone, Debug, Default)]
 pub struct WiredSbd {
@@ -17,6 +19,8 @@ pub struct WiredSbd {
     pub disks: Option<Vec<String>>,
     /// The watchdog timeout and the `msgwait` of each disk, in seconds. There is at least one pair.
     pub headers: Vec<(u32, u32)>,
+    /// The time between two reads of a disk, in seconds.
+    pub loop_seconds: u32,
     /// Whether the input has the whole file of settings.
     pub has_settings: bool,
     /// Whether the input has the timeouts of the disks. Otherwise `headers` has sbd's defaults.
@@ -46,6 +50,7 @@ impl WiredSbd {
             flags: sbd.flags.clone(),
             disks: sbd.disks().map(|disks| disks.into_iter().map(str::to_owned).collect()),
             headers: if has_headers { known } else { vec![assumed] },
+            loop_seconds: sbd.loop_seconds.unwrap_or(DEFAULT_LOOP),
             has_settings: sbd.is_whole(),
             has_headers,
             is_stopped: cib.options.flag("have-watchdog", true) == Ok(false),
