@@ -68,7 +68,8 @@ fn a_node_without_power_is_not_fenced_until_the_cluster_knows() {
 
 #[test]
 fn only_the_promoted_role_of_a_promotable_clone_is_limited() {
-    let clone = || Service { id: "db".to_owned(), running_max: None, promoted_max: Some(1) };
+    let clone =
+        || Service { id: "db".to_owned(), running_max: None, promoted_max: Some(1), ..Service::default() };
     let start = "-4 b started db, -3 a promoted db, 0 a hangs";
 
     let fenced = format!("{start}, 9 a power-off, 10 b fencing-succeeded a, 11 b promoted db");

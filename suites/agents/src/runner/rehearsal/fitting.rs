@@ -87,6 +87,14 @@ impl FittedDevice {
         // A shortcut would make the agent faster than it is in the cluster. An address is the caller's to set.
         let mut needed = connection_options(&self.spec, given, metadata);
         needed.retain(|name, value| !protocol.shortcuts().contains(&name.as_str()) && value != "{host}");
+        // A device that speaks two versions of its protocol also takes the cluster's own choice.
+        for variant in protocol.variants(metadata) {
+            if let [(name, Some(value))] = &variant[..]
+                && has_value(name, value, given, metadata)
+            {
+                needed.remove(*name);
+            }
+        }
         fitted.changed.extend(needed.keys().cloned());
         fitted.changed.retain(|name| {
             let is_kept = needed.get(name).is_some_and(|value| has_value(name, value, given, metadata));
