@@ -132,6 +132,7 @@ impl<'a, 's> Diagnosis<'a, 's> {
         if let Some(result) = self.find_wrong_plug(answer.as_ref()) {
             return result;
         }
+        call.has_empty_list = matches!(self.list, PlugList::Empty);
         self.conclude(call, answer.map(|answer| answer.is_on))
     }
 
@@ -220,7 +221,8 @@ impl<'a, 's> Diagnosis<'a, 's> {
 
         self.read_list().ok()?;
         let is_missing = failure.is_some_and(|failure| failure.code == Some(DeviceCode::NoSuchPlug));
-        if matches!(self.list, PlugList::Empty) && (is_missing || answer.is_none()) {
+        // Some agents also print an empty list after a refused login, so the built-in agent must agree.
+        if matches!(self.list, PlugList::Empty) && is_missing {
             return Some(Err(ProbeFailure::NoPlugs));
         }
         self.list.unknown_plug(self.target).map(Ok)

@@ -230,6 +230,9 @@ fn unexplained(target: &ProbeTarget<'_>, call: &UnexplainedCall) -> CheckFinding
             (format!("{start}, and its agent {said}.{meaning}"), remedy)
         }
     };
+    if call.has_empty_list {
+        reason += " Its list of plugs is empty.";
+    }
     reason.extend(call.obstacle.as_ref().map(|why| format!(" Nothing further was tried: {why}.")));
     error(reason, remedy)
 }

@@ -96,6 +96,8 @@ pub(super) struct UnexplainedCall {
     pub(super) causes: Vec<CauseKind>,
     /// Whether something is known to answer at the address.
     pub(super) is_reachable: bool,
+    /// Whether the agent's `list` has printed nothing.
+    pub(super) has_empty_list: bool,
     /// The result of the built-in agent, if it was asked: whether the plug is on, or its words.
     pub(super) built_in: Option<Result<bool, String>>,
     /// The reason why further calls were left out.

@@ -116,8 +116,10 @@ impl<'a> DeviceSession<'a> {
         let request = request(target, action, options, seconds);
         let answer = self.host.run_agent(&request).map_err(ProbeFailure::NotAsked)?;
 
-        // Some monitors do not log in, and some agents say "off" after any error.
-        if answer.code == Some(0) && action != ReadAction::Monitor {
+        // Some monitors do not log in, and some agents say "off" or print an empty list after any error.
+        if answer.code == Some(0) && action == ReadAction::List && answer.output.trim().is_empty() {
+            self.charge(login);
+        } else if answer.code == Some(0) && action != ReadAction::Monitor {
             self.refund();
             self.budget.accepted.push(login);
         } else if answer.code != Some(0) && may_be_refusal(&self.describe(target, action, &answer).causes) {

@@ -402,6 +402,14 @@ fn an_empty_list_is_one_finding_about_the_account() {
 }
 
 #[test]
+fn an_empty_list_alone_does_not_show_that_the_login_works() {
+    let (report, inputs) = probe(PDU, |input| (i32::from(!input.ends_with("=list\n")), ""));
+
+    assert!(reason(&report, FindingKind::ProbeFailed).contains("Its list of plugs is empty."), "{report}");
+    assert_eq!(inputs.len(), 2);
+}
+
+#[test]
 fn a_plug_is_not_blamed_for_an_answer_that_the_agent_misreads() {
     let host =
         ScriptedHost { agent: |_| (2, "Status: OFF"), ..ScriptedHost::failing(FailedStage::Parse, None) };
