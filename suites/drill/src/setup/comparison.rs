@@ -36,7 +36,7 @@ const AGENT_ATTRIBUTES: [&str; 5] =
 const ACCESS_OPTIONS: &str = "api_path cipher cmd_prompt community hexadecimal_kg identity_file inet4_only \
     inet6_only ip_family ipmitool ipport key_file multicast_address notls passwd_method pve_node pve_node_auto \
     redfish-uri redfish_uri snmp_auth_prot snmp_priv_prot snmp_sec_level ssh_options ssl_insecure ssl_secure \
-    systems-uri systems_uri tls1.0 use_sudo userid";
+    sudo systems-uri systems_uri tls1.0 use_sudo userid";
 /// The sections of corosync.conf that decide who is a member and who has quorum.
 const COROSYNC_SECTIONS: [&str; 5] =
     ["totem", "totem.interface", "quorum", "quorum.device", "quorum.device.net"];

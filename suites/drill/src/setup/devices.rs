@@ -24,6 +24,7 @@ use crate::wording::join_with_and;
 
 /// A race depends on how long a device takes to switch. These models are common, and are not instant as generic ones are.
 const PREFERRED: [&str; 4] = ["dell/idrac9", "dell/idrac9-redfish", "apc/rpdu", "apc/rpdu-cli"];
+const FLAG_VALUES: [&str; 8] = ["0", "1", "false", "no", "off", "on", "true", "yes"];
 
 /// The emulated devices of a cluster.
 #[derive(Default)]
@@ -60,24 +61,41 @@ impl<'a> DeviceUser<'a> {
             refuse("an option is malformed, which `fencelab check` would show, or depends on a rule")
         })?;
         let named = Element::parse(&device.metadata).unwrap_or_default().with("name", &device.agent);
-        let metadata =
+        let mut metadata =
             AgentMetadata::parse(&named.to_string()).map_err(|error| refuse(&error.to_string()))?;
+
+        // The metadata of `check` takes flags for texts, which would not be passed on.
+        for (name, parameter) in &mut metadata.parameters {
+            let is_flag = given.get(name).is_some_and(|value| FLAG_VALUES.contains(&&*value.to_lowercase()));
+            if is_flag && !comparison::is_access_option(name) {
+                "boolean".clone_into(&mut parameter.kind);
+            }
+        }
         Ok(Self { device, given, metadata })
     }
 
     /// Returns the options that were changed for an emulated device: the harmless ones, and the others.
     fn sort_changes(&self, fitted: &FittedOptions) -> (Vec<String>, Vec<String>) {
         let changed = fitted.changed.iter().filter(|name| !device_options::is_kept(name, self.device));
-        changed.cloned().partition(|name| comparison::is_access_option(name) || self.has_synonym(name))
+        changed.cloned().partition(|name| self.may_change(name))
     }
 
-    /// Returns whether the resource has another option that does what this one does.
-    fn has_synonym(&self, name: &str) -> bool {
+    /// Returns whether it is harmless to set or remove an option.
+    fn may_change(&self, name: &str) -> bool {
+        if ["ssl", "ssl_insecure"].contains(&name) {
+            return self.uses_tls();
+        }
         let mut old_names =
             self.given.keys().filter_map(|own| self.metadata.parameters.get(own)?.obsoletes.as_deref());
-        // Each of these switches TLS on.
-        let has_tls = ["ssl", "ssl_insecure", "ssl_secure"].iter().any(|own| self.given.contains_key(*own));
-        name == "ssl" && has_tls || old_names.any(|old| old == name)
+        comparison::is_access_option(name) || old_names.any(|old| old == name)
+    }
+
+    /// Returns whether the cluster's agent uses TLS. Either option for the certificate switches it on.
+    fn uses_tls(&self) -> bool {
+        let Some(ssl) = self.metadata.parameters.get("ssl") else { return true };
+        let certificate = ["ssl_insecure", "ssl_secure"].map(|name| self.given.get(name));
+        let mut values = certificate.into_iter().chain([self.given.get("ssl").or(ssl.default.as_ref())]);
+        values.any(|value| value.is_some_and(|value| fencelab_cib::is_true(value)))
     }
 
     fn outlets_on(&self, unit: usize) -> impl Iterator<Item = &'a WiredOutlet> {
@@ -355,4 +373,47 @@ fn hardware_of(model: &DeviceSpec, of_agent: HardwareKind) -> HardwareKind {
 fn is_on_network(model: &DeviceSpec) -> bool {
     let needs_surroundings = model.sandbox.as_ref().is_some_and(|sandbox| *sandbox != Default::default());
     !needs_surroundings && model.faces.iter().all(|face| face.programs().is_empty())
+}
+
+#[cfg(test)]
+mod tests {
+    use fencelab_check::known_agent;
+
+    use super::*;
+
+    fn device(agent: &str, options: &[(&str, &str)]) -> WiredDevice {
+        WiredDevice {
+            id: "fence".to_owned(),
+            agent: agent.to_owned(),
+            hardware: HardwareKind::Other,
+            metadata: known_agent(agent).unwrap().metadata.to_xml().to_string(),
+            options: Some(options.iter().map(|(name, value)| ((*name).into(), (*value).into())).collect()),
+            outlets: Vec::new(),
+            is_of_sbd: false,
+            disk_option: None,
+            host_option: None,
+        }
+    }
+
+    #[test]
+    fn a_flag_reaches_the_agent_and_a_program_does_not() {
+        let device = device("fence_virsh", &[("missing_as_off", "True"), ("ssh_path", "yes")]);
+        let user = DeviceUser::new(&device).unwrap();
+        assert_eq!(
+            Vec::from_iter(harmless_options(user.given, &user.metadata).values.keys()),
+            ["missing_as_off"]
+        );
+    }
+
+    #[test]
+    fn trusting_the_emulated_certificate_is_harmless_only_if_the_cluster_uses_tls() {
+        for (options, is_harmless) in [(&[("ssl", "1")][..], true), (&[("ssl", "0")], false), (&[], false)] {
+            let device = device("fence_vmware_rest", options);
+            assert_eq!(
+                DeviceUser::new(&device).unwrap().may_change("ssl_insecure"),
+                is_harmless,
+                "{options:?}"
+            );
+        }
+    }
 }
