@@ -7,7 +7,7 @@ use std::path::Path;
 use fencelab_check::{CheckFinding, FindingKind as Kind, InputReader, Severity};
 
 use crate::state::ClusterState;
-use crate::{DrillAnswer, DrillSetup, EventKind, ProblemKind, RunReport, ScenarioReport};
+use crate::{DrillAnswer, DrillSetup, EventKind, NodeChange, ProblemKind, RunReport, ScenarioReport};
 
 /// Returns the problems that a kind of finding can cause in a drill.
 fn effects_of(kind: Kind) -> &'static [ProblemKind] {
@@ -70,6 +70,9 @@ pub(crate) fn explain_failure(setup: &DrillSetup, failed: &ScenarioReport, logs:
     if let Some(answer) = from_scheduler(setup, run, problem).or_else(|| from_stop_policy(setup, failed)) {
         return answer;
     }
+    if let Some(answer) = from_early_boot(setup, run).filter(|_| problem == ProblemKind::ServiceDown) {
+        return answer;
+    }
     if let Some(finding) = find_finding(setup, failed, problem) {
         return advise(fix_of(finding));
     }
@@ -114,6 +117,19 @@ fn from_stop_policy(setup: &DrillSetup, failed: &ScenarioReport) -> Option<Drill
     Some(DrillAnswer {
         what: format!(" The cause is on-fail={policy} for the stop of {}.", service.id),
         advice: Some(format!("Set on-fail=fence for the stop of {}, and keep its timeout.", service.id)),
+    })
+}
+
+/// Explains a node with SBD that has booted before its fencing had ended. It joins corosync, but not Pacemaker.
+fn from_early_boot(setup: &DrillSetup, run: &RunReport) -> Option<DrillAnswer> {
+    let entries = run.timeline.iter().filter(|entry| entry.seconds > 0.0);
+    let mut before_report = entries.take_while(|entry| entry.change != NodeChange::FencingSucceeded);
+    let boot = before_report.find(|entry| entry.change == NodeChange::Booted)?;
+    setup.blueprint.nodes[0].has_sbd.then(|| DrillAnswer {
+        what: format!(" {} has booted again before its fencing had ended.", boot.node),
+        advice: Some(
+            "Keep a node from joining that early. SBD_DELAY_START delays sbd, but not corosync. If your nodes boot more slowly, say so with --boot.".to_owned(),
+        ),
     })
 }
 

@@ -70,9 +70,9 @@ fn explain_start(setup: &DrillSetup, answer: &mut DrillAnswer) {
     if let Some(stranding) = setup.forecast.never_started.as_ref().filter(|it| !it.obstacles.is_empty()) {
         answer.what += &stranding.cause();
         answer.advice = stranding.advice();
-    } else if let Some(error) = check_error(setup) {
-        answer.what += &format!(" {}", error.what);
-        answer.advice = error.advice;
+    } else if let Some(cause) = setup.given.maintenance(setup.node_names()).or_else(|| check_error(setup)) {
+        answer.what += &format!(" {}", cause.what);
+        answer.advice = cause.advice;
     }
 }
 

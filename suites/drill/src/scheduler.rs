@@ -88,6 +88,7 @@ impl DrillSetup {
             );
             self.differences.push(Difference::in_input(what));
         }
+        self.differences.extend(self.given.maintenance(self.node_names()));
         if let Some(stranding) = &self.forecast.never_started {
             let what = format!("Pacemaker would not start {}.{}", stranding.names(), stranding.cause());
             self.differences.push(Difference { what, advice: stranding.advice() });
@@ -182,7 +183,7 @@ impl<'a> Scheduler<'a> {
             return Ok(None);
         }
 
-        let candidates = Obstacle::candidates(given, &self.services);
+        let candidates = Obstacle::candidates(given, &self.services, lost);
         let obstacles = obstacle::fewest(&candidates, |removed| {
             let mut cib = given.clone();
             removed.iter().for_each(|obstacle| obstacle.remove_from(&mut cib));

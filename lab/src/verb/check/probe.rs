@@ -2,6 +2,7 @@
 
 use std::cell::{LazyCell, OnceCell};
 use std::io;
+use std::net::{IpAddr, ToSocketAddrs};
 use std::os::unix::fs::MetadataExt;
 use std::path::Path;
 use std::process::Command;
@@ -114,6 +115,10 @@ impl ProbeHost for ThisMachine<'_> {
 
     fn read_file(&self, path: &Path) -> io::Result<String> {
         std::fs::read_to_string(path)
+    }
+
+    fn resolve(&self, host: &str) -> Option<IpAddr> {
+        (host, 0).to_socket_addrs().ok()?.map(|address| address.ip()).min()
     }
 
     fn contact(&self, host: &str, port: u16, transport: Transport) -> Result<(), ContactError> {

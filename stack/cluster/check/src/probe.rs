@@ -19,6 +19,7 @@ mod systems;
 mod tests;
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::net::IpAddr;
 
 use fencelab_cib::Element;
 
@@ -41,6 +42,8 @@ use crate::setup::{DeviceCandidate, TargetClaim};
 struct ProbeTarget<'a> {
     candidate: &'a DeviceCandidate<'a>,
     nodes: Vec<&'a str>,
+    /// The address of its host, which is the same under each of that host's names.
+    resolved: Option<IpAddr>,
 }
 
 /// The results of a probe, before they become a part of the report.
@@ -57,7 +60,10 @@ impl<'a> Probe<'a> {
 
         let mut budget = LoginBudget::default();
         let mut results = Vec::new();
-        for targets in devices {
+        for mut targets in devices {
+            for target in &mut targets {
+                target.resolved = target.endpoint().and_then(|endpoint| host.resolve(&endpoint.host));
+            }
             let mut session = DeviceSession::new(context, host, &mut budget);
             let states = device::probe(&mut session, &targets);
             results.extend(targets.into_iter().zip(states));
@@ -77,6 +83,7 @@ impl<'a> Probe<'a> {
                 || !finding.devices.iter().all(|id| self.has_answered(id))
         });
         findings.extend(findings::from_probe(self, context, findings));
+        findings::withhold_harmful_fixes(findings);
 
         for (plan, node) in context.plans.iter().zip(nodes) {
             let has_route = plan.routes.iter().any(|route| route.iter().all(|id| self.knows(id, plan.name)));
@@ -163,9 +170,16 @@ impl ProbeTarget<'_> {
 
     /// Returns whether the agents of two targets contact the same host and port.
     fn is_at_service_of(&self, other: &Self) -> bool {
-        let endpoints = self.endpoint().zip(other.endpoint());
-        endpoints
-            .is_some_and(|(own, other)| own.host.eq_ignore_ascii_case(&other.host) && own.port == other.port)
+        let Some((own, theirs)) = self.endpoint().zip(other.endpoint()) else { return false };
+        let has_same_address = self.resolved.is_some() && self.resolved == other.resolved;
+        (has_same_address || own.host.eq_ignore_ascii_case(&theirs.host)) && own.port == theirs.port
+    }
+
+    /// Returns whether the options of two targets at one service select the same machine.
+    fn has_plug_of(&self, other: &Self) -> bool {
+        let (own, theirs) = (self.candidate.plugs(), other.candidate.plugs());
+        let shares_plug = own.is_empty() && theirs.is_empty() || own.iter().any(|plug| theirs.contains(plug));
+        shares_plug && self.candidate.unit().selects_like(&other.candidate.unit())
     }
 }
 
@@ -190,7 +204,7 @@ fn list_targets<'a>(plans: &'a [NodePlan<'a>]) -> Vec<Vec<ProbeTarget<'a>>> {
             };
             match targets.iter_mut().find(is_same) {
                 Some(target) => target.nodes.push(plan.name),
-                None => targets.push(ProbeTarget { candidate, nodes: vec![plan.name] }),
+                None => targets.push(ProbeTarget { candidate, nodes: vec![plan.name], resolved: None }),
             }
         }
     }

@@ -123,6 +123,13 @@ pub(crate) struct HardwareUnit<'a> {
     selectors: [Option<&'a str>; SELECTORS.len()],
 }
 
+impl HardwareUnit<'_> {
+    /// Returns whether two units would be one if they had the same address.
+    pub(crate) fn selects_like(&self, other: &Self) -> bool {
+        self.selectors == other.selectors
+    }
+}
+
 impl ClusterSetup {
     pub(crate) fn new(mut cib: FencingCib, find_agent: &dyn Fn(&str) -> Option<DescribedAgent>) -> Self {
         let mut agents = BTreeMap::new();

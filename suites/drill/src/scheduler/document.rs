@@ -3,11 +3,13 @@
 use std::collections::BTreeMap;
 use std::fmt;
 
-use fencelab_cib::{Element, is_secret};
+use fencelab_cib::{Element, is_secret, is_true};
 
 use super::placement::Placement;
+use crate::difference::Difference;
 use crate::service::{PROMOTION_SCORE, Service};
 use crate::setup::{entries, is_plain};
+use crate::wording::join_with_and;
 
 /// The attributes of Pacemaker itself, which would stop or fence a node of the drill.
 const OWN_ATTRIBUTES: [&str; 4] = ["#feature-set", "probe_complete", "shutdown", "terminate"];
@@ -47,6 +49,18 @@ impl GivenCib {
     pub(super) fn offline_nodes<'a>(&self, members: impl Iterator<Item = &'a str>) -> Vec<&'a str> {
         let is_offline = |state: &Element| ["offline", "0"].contains(&state.get("crmd"));
         members.filter(|node| node_state(&self.0, node).is_some_and(is_offline)).collect()
+    }
+
+    /// Returns the difference for the members that are in maintenance, on which no dummy service starts.
+    pub(crate) fn maintenance<'a>(&self, members: impl Iterator<Item = &'a str>) -> Option<Difference> {
+        let nodes = Vec::from_iter(
+            members.filter(|node| attribute(&self.0, node, "maintenance").is_some_and(is_true)),
+        );
+        let what = format!(
+            "Pacemaker manages nothing on {}, because of the attribute maintenance.",
+            join_with_and(&nodes)
+        );
+        (!nodes.is_empty()).then(|| Difference::in_input(what))
     }
 
     /// Returns the CIB with all members online, its tickets granted, and promotion scores for each service without any.

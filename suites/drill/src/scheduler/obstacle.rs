@@ -52,8 +52,11 @@ pub(crate) enum Obstacle {
 
 impl Obstacle {
     /// Returns all that a CIB has. Removing one of them never stops a service.
-    pub(super) fn candidates(cib: &Element, services: &[&Service]) -> Vec<Self> {
-        let mut found = BTreeSet::from_iter(entries(cib, "constraints").iter().filter_map(of_constraint));
+    pub(super) fn candidates(cib: &Element, services: &[&Service], lost: Option<&str>) -> Vec<Self> {
+        // A ban from the lost node only changes where things ran before.
+        let mut constraints = entries(cib, "constraints");
+        constraints.retain(|constraint| lost.is_none() || constraint.attribute("node") != lost);
+        let mut found = BTreeSet::from_iter(constraints.iter().filter_map(of_constraint));
         for state in cib.all("node_state") {
             found.extend(services.iter().flat_map(|service| of_status(cib, state, service)));
             let names = status_attributes(state).filter(|(name, value)| is_blocking(name, value));

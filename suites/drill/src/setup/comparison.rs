@@ -127,7 +127,8 @@ impl<'a> CibComparison<'a> {
         // The scheduler answers for a service that is not booted, and for the constraints on it.
         let is_service = |it: &&&Element| {
             let agent = agent_of(given, it);
-            agent.get("class") != "stonith" && !is_remote_node(agent)
+            let is_empty = ["clone", "group"].contains(&it.name.as_str()) && it.all("primitive").is_empty();
+            agent.get("class") != "stonith" && !is_remote_node(agent) && !is_empty
         };
         let mut covered = BTreeSet::from_iter(left_out.iter().filter(is_service).map(|it| it.get("id")));
         let constraints = given.all("constraints").into_iter().flat_map(|section| &section.children);

@@ -67,6 +67,7 @@ fn whatever_else_is_dropped_is_a_difference() {
             service(r#"<operations><op id="o" name="start" interval="0" requires="nothing"/></operations>"#),
             "The drill ran without requires of the resource db.",
         ),
+        (service("") + r#"<clone id="misspelt"/>"#, "The drill ran without the resource misspelt."),
         (service(r#"<operations id-ref="others"/>"#), "The drill ran without id-ref of the resource db."),
         (
             service("") + r#"<primitive id="cloud" class="stonith" type="fence_aws"/>"#,

@@ -68,6 +68,14 @@ impl<'a, 's> Diagnosis<'a, 's> {
             }
         }
 
+        // An agent says "on" if one of several plugs is, even if another does not exist.
+        if self.target.candidate.plugs().len() > 1
+            && self.read_list()?.is_none()
+            && let Some(state) = self.list.unknown_plug(self.target)
+        {
+            return Ok(state);
+        }
+
         if self.options().takes(systems::OPTION)
             && let Some(answer) = self.session.ask_device(self.target, None)?
         {

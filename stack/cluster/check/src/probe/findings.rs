@@ -7,7 +7,7 @@ use super::experiments::OptionChange;
 use super::outcome::{ListedPlug, PlugState};
 use super::{Probe, ProbeTarget, failures, is_online, systems};
 use crate::finding::{CheckFinding, FindingKind, Severity, join_with_and};
-use crate::fix::ConfigChange;
+use crate::fix::{ConfigChange, FixCommands};
 use crate::log;
 use crate::rules::RuleContext;
 
@@ -21,6 +21,28 @@ const HARMFUL: [FindingKind; 5] = [
     FindingKind::RehearsalLied,
     FindingKind::PlugOff,
 ];
+
+/// The findings whose fix makes a device answer that has failed so far.
+const ENABLING: [FindingKind; 7] = [
+    FindingKind::InvalidValue,
+    FindingKind::MissingOption,
+    FindingKind::NoLogin,
+    FindingKind::OldProtocol,
+    FindingKind::ProbeFailed,
+    FindingKind::RehearsalFailed,
+    FindingKind::UnusableAddress,
+];
+
+/// Removes the commands that would make a device work while it would then switch the wrong machine.
+pub(super) fn withhold_harmful_fixes(findings: &mut [CheckFinding]) {
+    let harmful = findings.iter().filter(|it| HARMFUL.contains(&it.kind) && it.severity != Severity::Note);
+    let devices = BTreeSet::from_iter(harmful.flat_map(|finding| finding.devices.clone()));
+    for finding in findings.iter_mut().filter(|finding| ENABLING.contains(&finding.kind)) {
+        if finding.devices.iter().any(|id| devices.contains(id)) {
+            finding.fix = FixCommands::default();
+        }
+    }
+}
 
 /// Returns the findings of a probe. `known` has those of the rules and of the rehearsal.
 pub(super) fn from_probe(
@@ -46,7 +68,7 @@ pub(super) fn from_probe(
             None => findings.push(finding.nodes(&target.nodes).devices([target.candidate.id()])),
         }
     }
-    findings.extend(shared_systems(probe, known));
+    findings.extend(shared_machines(probe, known));
 
     let mut changed = Vec::from_iter(
         probe.results.iter().filter_map(|(target, reading)| Some((target.candidate.id(), reading.change?))),
@@ -89,14 +111,16 @@ fn works_with(
     finding.nodes(targets.flat_map(|target| &target.nodes)).devices([id])
 }
 
-/// Finds the nodes whose options differ, and lead to one system of a Redfish service.
-fn shared_systems(probe: &Probe<'_>, known: &[CheckFinding]) -> Vec<CheckFinding> {
+/// Finds the nodes whose options differ, and lead to one machine: by two names of a host, or two paths of a Redfish system.
+fn shared_machines(probe: &Probe<'_>, known: &[CheckFinding]) -> Vec<CheckFinding> {
     let mut findings = Vec::new();
     for (position, (first, reading)) in probe.results.iter().enumerate() {
-        let Some(system) = system_of(reading) else { continue };
         for (second, other) in &probe.results[position + 1..] {
-            let is_same = first.is_at_service_of(second)
-                && system_of(other).is_some_and(|other| systems::is_same_path(system, other));
+            let system = system_of(reading)
+                .filter(|own| system_of(other).is_some_and(|theirs| systems::is_same_path(own, theirs)));
+            // The rules have compared the addresses that are spelt alike.
+            let is_alias = first.candidate.address != second.candidate.address && first.has_plug_of(second);
+            let is_same = first.is_at_service_of(second) && (system.is_some() || is_alias);
             let nodes = BTreeSet::from_iter(first.nodes.iter().chain(&second.nodes).copied());
             let is_known = known.iter().any(|finding| {
                 finding.kind == FindingKind::SharedPlug
@@ -107,13 +131,20 @@ fn shared_systems(probe: &Probe<'_>, known: &[CheckFinding]) -> Vec<CheckFinding
             }
 
             let devices = BTreeSet::from_iter([first.candidate.id(), second.candidate.id()]);
-            let reason = format!(
-                "{} are fenced through the same system, {system}, by {}.",
-                join_with_and(&nodes),
-                join_with_and(&devices)
-            );
-            let finding = CheckFinding::new(FindingKind::SharedPlug, reason)
-                .remedy("Give each node the address and the systems_uri of its own machine.");
+            let (nodes_text, devices_text) = (join_with_and(&nodes), join_with_and(&devices));
+            let (reason, remedy) = match system {
+                Some(system) => (
+                    format!("{nodes_text} are fenced through the same system, {system}, by {devices_text}."),
+                    "Give each node the address and the systems_uri of its own machine.",
+                ),
+                None => (
+                    format!(
+                        "{nodes_text} are fenced through the same machine by {devices_text}, whose hosts have one address."
+                    ),
+                    "Give each node the address or the plug of its own machine.",
+                ),
+            };
+            let finding = CheckFinding::new(FindingKind::SharedPlug, reason).remedy(remedy);
             findings.push(finding.nodes(nodes).devices(devices));
         }
     }

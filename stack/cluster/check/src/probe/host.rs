@@ -1,6 +1,7 @@
 //! What a probe needs of the machine on which it runs.
 
 use std::io;
+use std::net::IpAddr;
 use std::path::Path;
 use std::time::Duration;
 
@@ -38,6 +39,9 @@ pub trait ProbeHost {
     /// # Errors
     /// It cannot be read.
     fn read_file(&self, path: &Path) -> io::Result<String>;
+
+    /// Returns the lowest address of a host name, if it has any.
+    fn resolve(&self, host: &str) -> Option<IpAddr>;
 
     /// Finds out whether something answers at an address. It sends no login.
     ///

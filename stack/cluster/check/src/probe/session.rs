@@ -300,11 +300,12 @@ fn request(
 fn login_of(target: &ProbeTarget<'_>, options: &BTreeMap<String, String>) -> Login {
     let user = target.candidate.options.explicit("username").unwrap_or_default();
     let place = target.candidate.address.unwrap_or(&target.candidate.device.agent);
+    let place = &target.resolved.map_or_else(|| place.to_owned(), |address| address.to_string());
     let host = if user.contains(['@', '\\']) { "" } else { place };
 
     let secrets = options.iter().filter(|(name, _)| {
         fencelab_cib::is_secret(name) || name.ends_with("_script") || name.ends_with("_file")
     });
-    let secrets = secrets.map(|(_, value)| value.clone()).chain([place.to_owned()]);
+    let secrets = secrets.map(|(_, value)| value.clone()).chain([place.clone()]);
     ((host.to_lowercase(), user.to_lowercase()), secrets.collect())
 }

@@ -112,6 +112,11 @@ impl ProbeHost for ScriptedHost {
         Ok(if path.extension().is_some() { self.checksum } else { "Stored-Pw-3" }.to_owned())
     }
 
+    /// Each name that begins with `twin` has one address.
+    fn resolve(&self, host: &str) -> Option<IpAddr> {
+        host.starts_with("twin").then_some([192, 0, 2, 77].into())
+    }
+
     fn contact(&self, _: &str, _: u16, transport: Transport) -> Result<(), ContactError> {
         match transport {
             Transport::Ssh => Err(ContactError::Silent),
@@ -465,4 +470,39 @@ fn a_default_timeout_applies_to_the_operations_of_its_rule() {
 
         assert_eq!(fixes(&host.probe(&[PDU], &defaults)).is_empty(), is_in_time);
     }
+}
+
+const TWINS: [&str; 2] = [
+    "fence_ipmilan ip=twin username=u password=Secret-Pw-7 lanplus=1 pcmk_host_list=n1",
+    "fence_ipmilan ip=twin.example.org username=u password=Secret-Pw-7 pcmk_host_list=n2",
+];
+
+#[test]
+fn one_machine_under_two_names_is_shared_and_no_command_makes_its_device_work() {
+    let host =
+        ScriptedHost::new(
+            |input| if input.contains("lanplus=1") { (0, "") } else { (1, "The moon is wrong") },
+        );
+    let report = host.probe(&TWINS, "");
+
+    let shared = report.findings.iter().find(|finding| finding.kind == FindingKind::SharedPlug).unwrap();
+    assert_eq!(shared.nodes, ["n1", "n2"]);
+    assert!(!report.to_string().contains("update fencex lanplus"), "{report}");
+}
+
+#[test]
+fn an_account_has_one_limit_under_all_names_of_its_host() {
+    let host = ScriptedHost::failing(FailedStage::Login, Some(DeviceCode::Login));
+    host.probe(&TWINS, "");
+    assert_eq!(host.inputs.borrow().len() + host.built_in_inputs.borrow().len(), 2);
+}
+
+#[test]
+fn a_second_feed_that_the_device_lacks_is_unknown() {
+    let host =
+        ScriptedHost::new(|input| (0, if input.ends_with("=list\n") { "1,a\n2,b\n3,c\n" } else { "" }));
+    let report = host.probe(&[&PDU.replace("n2:2", "n2:2,9")], "");
+
+    let unknown = report.findings.iter().find(|finding| finding.kind == FindingKind::PlugUnknown).unwrap();
+    assert_eq!(unknown.nodes, ["n2"]);
 }
