@@ -185,12 +185,16 @@ impl Watch<'_, '_> {
             self.wait_until(limit, has_ended)?;
         }
 
-        if has_change(&self.timeline(), NodeChange::FencingSucceeded)
+        let has_recovered = has_change(&self.timeline(), NodeChange::FencingSucceeded)
             && self.wait_until(LATE_POWER_SECONDS, |outcome, _| outcome.fenced_seconds.is_some())?
-        {
-            self.wait_until(RECOVERY_SECONDS, |outcome, _| outcome.recovered_seconds.is_some())?;
-        }
-        self.settle()
+            && self.wait_until(RECOVERY_SECONDS, |outcome, _| outcome.recovered_seconds.is_some())?;
+        self.settle()?;
+        if has_recovered { self.wait_for_moves() } else { Ok(()) }
+    }
+
+    /// Waits for the services that are on their way back to the loser, which has booted again.
+    fn wait_for_moves(&mut self) -> Result<(), DrillError> {
+        self.wait_until(RECOVERY_SECONDS, |outcome, _| outcome.problems.is_empty()).map(drop)
     }
 
     /// Waits until a watchdog with this timeout would have reset each node that sbd gives up.
@@ -217,8 +221,7 @@ impl Watch<'_, '_> {
         })?;
         self.cluster.wait(SETTLE_SECONDS)?;
         self.settle()?;
-        // A service may be on its way back to the loser.
-        self.wait_until(RECOVERY_SECONDS, |outcome, _| outcome.problems.is_empty()).map(drop)
+        self.wait_for_moves()
     }
 
     fn settle(&mut self) -> Result<(), DrillError> {
