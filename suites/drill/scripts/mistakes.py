@@ -79,7 +79,7 @@ MISTAKES = [
         "create the header again",
     ),
     Mistake("pcs property set stonith-watchdog-timeout={seconds}s", "watchdog", "hang", "stonith-watchdog-timeout=10"),
-    Mistake("SBD_OPTS=-PP\nSBD_SYNC_RESOURCE_STARTUP=no", "disk", "disk-loss", "SBD_PACEMAKER=yes"),
+    Mistake("SBD_PACEMAKER=no\nSBD_SYNC_RESOURCE_STARTUP=no", "disk", "disk-loss", "SBD_PACEMAKER=yes"),
     Mistake("pcs property set stonith-watchdog-timeout=0", "watchdog", "hang", "stonith-watchdog-timeout"),
 ]
 
