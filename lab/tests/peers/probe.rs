@@ -32,7 +32,9 @@ impl ServedDevice {
         let printed = run(std::process::Command::new(format!("/usr/sbin/{agent}")).args(["-o", "metadata"]));
         let metadata = AgentMetadata::parse(&String::from_utf8_lossy(&printed.stdout)).unwrap();
         let fitted = FittedDevice { spec: Arc::clone(spec), plugs: Vec::new() };
-        let fitted = fitted.options(&BTreeMap::new(), &metadata, &Credentials::default());
+        // A BMC that speaks both versions of IPMI would otherwise get the agent's default, 1.5.
+        let given = BTreeMap::from([("lanplus".to_owned(), "1".to_owned())]);
+        let fitted = fitted.options(&given, &metadata, &Credentials::default());
 
         let runtime = Runtime::new().unwrap();
         let _entered = runtime.enter();
