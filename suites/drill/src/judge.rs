@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 use crate::scheduler::Forecast;
 use crate::service::Service;
 use crate::state::ClusterState;
-use crate::wording::join_with_and;
+use crate::wording::{join_with_and, name_some};
 use crate::{NodeChange, TimelineEntry};
 
 /// The number of times after which a node that goes off again and again is in a loop.
@@ -279,16 +279,6 @@ impl<'a> Judge<'a> {
 fn describe_place(service: &Service, state: &ClusterState<'_>) -> String {
     let verb = if service.promoted_max.is_some() { "is promoted" } else { "runs" };
     format!("{} {verb} on {}", service.id, join_with_and(state.places(service)))
-}
-
-/// Names the first few of many services.
-pub(crate) fn name_some(services: &[&str]) -> String {
-    match services {
-        [first, second, others @ ..] if others.len() > 1 => {
-            format!("{first}, {second} and {} more", others.len())
-        }
-        _ => join_with_and(services),
-    }
 }
 
 #[cfg(test)]

@@ -4,6 +4,7 @@
 mod advice;
 mod answer;
 mod baseline;
+mod cib_parts;
 mod difference;
 mod error;
 pub mod harness;

@@ -17,12 +17,10 @@ use fencelab_suites::StopHandle;
 pub(crate) use self::document::GivenCib;
 pub(crate) use self::obstacle::Obstacle;
 use self::placement::Placement;
-use crate::difference::Difference;
+use crate::DrillError;
 use crate::harness::{Cluster, ClusterBlueprint, MachinePlan, pacemaker};
-use crate::judge::name_some;
 use crate::service::Service;
-use crate::wording::join_with_and;
-use crate::{DrillError, DrillSetup};
+use crate::wording::{join_with_and, name_some};
 
 /// The number of transitions after which a cluster counts as settled. Each can only start what the last has allowed.
 const TRANSITIONS_MAX: usize = 12;
@@ -38,7 +36,7 @@ pub(crate) struct Forecast {
     /// What stays down after the loss of a node, by that node.
     pub(crate) stranded: BTreeMap<String, Stranding>,
     /// The ids of the services that run only on guests or remote nodes.
-    on_other_nodes: Vec<String>,
+    pub(crate) on_other_nodes: Vec<String>,
 }
 
 /// Services that no node may run.
@@ -59,54 +57,6 @@ struct Scheduler<'a> {
     machine: Cluster<'a>,
     services: Vec<&'a Service>,
     members: Vec<&'a str>,
-}
-
-impl DrillSetup {
-    /// Returns the same setup with the answers of the scheduler.
-    pub(crate) fn with_forecast(&self, logs: &Path, stop: &StopHandle) -> Result<Self, DrillError> {
-        let mut setup = self.clone();
-        match ask(self, logs, stop) {
-            Ok(forecast) => setup.forecast = forecast,
-            Err(DrillError::Unsupported(reason)) => setup.differences.push(Difference::new(format!(
-                "Pacemaker's scheduler cannot read the CIB ({reason}), so it was not asked what a loss strands."
-            ))),
-            Err(error) => return Err(error),
-        }
-
-        let elsewhere = setup.services.extract_if(.., |it| setup.forecast.on_other_nodes.contains(&it.id));
-        setup.simulated.extend(elsewhere);
-        setup.describe_forecast();
-        Ok(setup)
-    }
-
-    fn describe_forecast(&mut self) {
-        let offline = self.given.offline_nodes(self.node_names());
-        if !offline.is_empty() {
-            let what = format!(
-                "The status shows {} as offline, and the drill boots all nodes.",
-                join_with_and(offline)
-            );
-            self.differences.push(Difference::in_input(what));
-        }
-        self.differences.extend(self.given.maintenance(self.node_names()));
-        if let Some(stranding) = &self.forecast.never_started {
-            let what = format!("Pacemaker would not start {}.{}", stranding.names(), stranding.cause());
-            self.differences.push(Difference { what, advice: stranding.advice() });
-        }
-
-        if !self.simulated.is_empty() {
-            let ids = Vec::from_iter(self.simulated.iter().map(|service| service.id.as_str()));
-            self.remarks.push(format!(
-                "Bundles and guests are not booted, so only Pacemaker's scheduler has answered for {}.",
-                name_some(&ids)
-            ));
-        }
-        let mut services = self.services.iter().chain(&self.simulated);
-        if services.any(|it| it.promoted_max.is_some() || it.attributes.are_of_replication) {
-            self.remarks
-                .push("Replication counts as healthy, unless a promotion score says otherwise.".to_owned());
-        }
-    }
 }
 
 impl Stranding {
@@ -130,21 +80,27 @@ impl Stranding {
     }
 }
 
-fn ask(setup: &DrillSetup, logs: &Path, stop: &StopHandle) -> Result<Forecast, DrillError> {
+/// Asks about a cluster. It fails with [`DrillError::Unsupported`] if the scheduler refuses the CIB.
+pub(crate) fn ask(
+    cluster: &ClusterBlueprint,
+    given: &GivenCib,
+    services: &[&Service],
+    logs: &Path,
+    stop: &StopHandle,
+) -> Result<Forecast, DrillError> {
     let blueprint = ClusterBlueprint {
         nodes: vec![MachinePlan { name: "scheduler".to_owned(), ..MachinePlan::default() }],
         arbiter: None,
         devices: Vec::new(),
         files: pacemaker::cluster_files(None, ""),
-        ..setup.blueprint.clone()
+        ..cluster.clone()
     };
-    let services = setup.services.iter().chain(&setup.simulated);
     let mut scheduler = Scheduler {
         machine: Cluster::boot(&blueprint, logs, stop)?,
-        services: services.filter(|service| setup.given.has_resource(&service.id)).collect(),
-        members: setup.node_names().collect(),
+        services: services.iter().copied().filter(|service| given.has_resource(&service.id)).collect(),
+        members: cluster.nodes.iter().map(|node| node.name.as_str()).collect(),
     };
-    scheduler.forecast(&setup.given.while_all_is_well(&scheduler.members, &scheduler.services))
+    scheduler.forecast(&given.while_all_is_well(&scheduler.members, &scheduler.services))
 }
 
 impl<'a> Scheduler<'a> {

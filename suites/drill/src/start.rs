@@ -6,8 +6,8 @@ use fencelab_base::shell::shell_quote;
 use fencelab_cib::Element;
 
 use crate::harness::Cluster;
-use crate::judge::name_some;
 use crate::state::ClusterState;
+use crate::wording::name_some;
 use crate::{DrillError, DrillSetup, NodeChange, TimelineEntry};
 
 /// How long a start may take after the nodes have stopped waiting for each other.

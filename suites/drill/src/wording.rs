@@ -8,3 +8,13 @@ pub(crate) fn join_with_and(words: impl IntoIterator<Item = impl AsRef<str>>) ->
         _ => words.concat(),
     }
 }
+
+/// Names the first few of many services.
+pub(crate) fn name_some(services: &[&str]) -> String {
+    match services {
+        [first, second, others @ ..] if others.len() > 1 => {
+            format!("{first}, {second} and {} more", others.len())
+        }
+        _ => join_with_and(services),
+    }
+}

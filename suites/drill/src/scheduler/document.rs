@@ -6,9 +6,9 @@ use std::fmt;
 use fencelab_cib::{Element, is_secret, is_true};
 
 use super::placement::Placement;
+use crate::cib_parts::{entries, is_plain};
 use crate::difference::Difference;
 use crate::service::{PROMOTION_SCORE, Service};
-use crate::setup::{entries, is_plain};
 use crate::wording::join_with_and;
 
 /// The attributes of Pacemaker itself, which would stop or fence a node of the drill.
@@ -46,7 +46,7 @@ impl GivenCib {
     }
 
     /// Returns the members that the status shows as offline.
-    pub(super) fn offline_nodes<'a>(&self, members: impl Iterator<Item = &'a str>) -> Vec<&'a str> {
+    pub(crate) fn offline_nodes<'a>(&self, members: impl Iterator<Item = &'a str>) -> Vec<&'a str> {
         let is_offline = |state: &Element| ["offline", "0"].contains(&state.get("crmd"));
         members.filter(|node| node_state(&self.0, node).is_some_and(is_offline)).collect()
     }

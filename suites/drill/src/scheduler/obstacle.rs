@@ -6,8 +6,8 @@ use fencelab_base::shell::shell_quote;
 use fencelab_cib::{Element, is_true};
 
 use super::document::{attribute, remove_attributes, set_attribute, status_attributes};
+use crate::cib_parts::entries;
 use crate::service::{PROMOTION_SCORE, Service};
-use crate::setup::entries;
 
 const BLOCKING_ATTRIBUTES: [&str; 2] = ["maintenance", "standby"];
 const BLOCKING_META_ATTRIBUTES: [&str; 4] = ["clone-max", "is-managed", "maintenance", "target-role"];

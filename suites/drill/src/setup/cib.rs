@@ -3,10 +3,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use fencelab_check::ClusterWiring;
-use fencelab_cib::{Element, is_secret};
+use fencelab_cib::Element;
 
 use super::corosync::Member;
 use super::resources::{DeviceOptions, ResourceConverter, pair_set};
+use crate::cib_parts::{entries, is_plain};
 use crate::difference::Difference;
 use crate::service::Service;
 use crate::wording::join_with_and;
@@ -131,12 +132,6 @@ fn describe_unjudged(converter: &ResourceConverter<'_>) -> (Vec<String>, Vec<Dif
     (remarks, differences)
 }
 
-/// Returns the children of all sections of this name.
-pub(crate) fn entries(cib: &Element, section: &str) -> Vec<Element> {
-    let sections = cib.named("configuration").flat_map(|configuration| configuration.named(section));
-    sections.flat_map(|section| &section.children).filter(|entry| !entry.is_comment()).cloned().collect()
-}
-
 fn node(original: &Element, member: &Member) -> Element {
     let old = entries(original, "nodes").into_iter().find(|node| node.get("uname") == member.name);
     let new = Element::new("node").with("id", &member.id).with("uname", &member.name);
@@ -188,12 +183,6 @@ fn remove_unwanted(element: &mut Element) {
         let name = child.get("name");
         child.name != "nvpair" || is_plain(name, child.get("value")) && !DROPPED_PROPERTIES.contains(&name)
     });
-}
-
-/// Returns whether a pair may be one of Pacemaker's own, whose values are words and numbers. Any other value may be
-/// a path, a URL or a login.
-pub(crate) fn is_plain(name: &str, value: &str) -> bool {
-    !value.contains(['/', '@', '=']) && !["description", "comment"].contains(&name) && !is_secret(name)
 }
 
 /// Gives an id to each element that needs one and has none of its own. A CIB that was made from a text lacks most.

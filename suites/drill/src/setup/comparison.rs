@@ -8,8 +8,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use fencelab_cib::{Element, is_secret};
 use fencelab_quorum::conf::ConfSection;
 
-use super::cib::{DROPPED_PROPERTIES, REFERENCES, is_plain};
+use super::cib::{DROPPED_PROPERTIES, REFERENCES};
 use super::resources::{agent_of, is_remote_node};
+use crate::cib_parts::is_plain;
 use crate::difference::Difference;
 use crate::wording::join_with_and;
 
