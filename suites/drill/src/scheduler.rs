@@ -22,7 +22,7 @@ use crate::harness::{Cluster, ClusterBlueprint, MachinePlan, pacemaker};
 use crate::service::Service;
 use crate::wording::{join_with_and, name_some};
 
-/// The number of transitions after which a cluster counts as settled. Each can only start what the last has allowed.
+/// The number of transitions within which a cluster must settle. Each can only start what the last has allowed.
 const TRANSITIONS_MAX: usize = 12;
 const INPUT_FILE: &str = "/tmp/before.xml";
 
@@ -161,10 +161,10 @@ impl<'a> Scheduler<'a> {
             let is_settled = !has_set && next.placement == cluster.placement;
             cluster = next;
             if is_settled {
-                break;
+                return Ok(cluster);
             }
         }
-        Ok(cluster)
+        Err(DrillError::Unsupported(format!("services still move after {TRANSITIONS_MAX} transitions")))
     }
 
     fn run_transition(&mut self, cib: &Element, lost: Option<&str>) -> Result<SettledCluster, DrillError> {

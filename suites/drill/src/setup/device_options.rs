@@ -115,7 +115,7 @@ pub(super) fn complete(
 }
 
 /// Returns whether an option of Pacemaker, or a plug, has only words that no agent takes for an option or a command.
-fn is_harmless(name: &str, value: &str) -> bool {
+pub(super) fn is_harmless(name: &str, value: &str) -> bool {
     if name == "pcmk_host_argument" {
         return HOST_ARGUMENTS.contains(&value);
     }

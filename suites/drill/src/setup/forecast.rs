@@ -17,7 +17,7 @@ impl DrillSetup {
         match scheduler::ask(&self.blueprint, &self.given, &services, logs, stop) {
             Ok(forecast) => setup.forecast = forecast,
             Err(DrillError::Unsupported(reason)) => setup.differences.push(Difference::new(format!(
-                "Pacemaker's scheduler cannot read the CIB ({reason}), so it was not asked what a loss strands."
+                "Pacemaker's scheduler has not said what the loss of a node strands ({reason})."
             ))),
             Err(error) => return Err(error),
         }

@@ -4,8 +4,9 @@ use std::collections::BTreeMap;
 use std::fmt::Write;
 
 use fencelab_check::{WiredDevice, WiredSbd};
-use fencelab_suites::rehearsal::is_harmless_plug;
+use fencelab_cib::is_secret;
 
+use super::device_options::is_harmless;
 use crate::difference::Difference;
 use crate::inside::{DISKS, WATCHDOG};
 use crate::wording::join_with_and;
@@ -141,7 +142,7 @@ impl SbdPlan {
         });
 
         let is_dropped = |name: &String, value: &mut String| {
-            !name.starts_with("pcmk_") && (value.contains('/') || !is_harmless_plug(value))
+            is_secret(name) || value.contains('/') || !is_harmless(name, value)
         };
         let dropped = Vec::from_iter(options.extract_if(.., is_dropped).map(|(name, _)| name));
         if !dropped.is_empty() {

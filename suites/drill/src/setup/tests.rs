@@ -116,6 +116,14 @@ fn a_device_that_names_no_member_is_kept_and_a_guessed_cable_is_known() {
 fn sbd_passes_only_with_the_users_settings_and_headers() {
     assert_eq!(sbd_differences(&format!("{WITH_DISK}{SETTINGS}{DUMP}SBD_OPTS='-n birch'\n")), [""; 0]);
     for (input, expected) in [
+        (
+            format!("{WITH_DISK}{SETTINGS}{DUMP}pcs stonith update disk password=stray\n"),
+            "disk ran without password.",
+        ),
+        (
+            format!("{WITH_DISK}{SETTINGS}{DUMP}pcs stonith update disk pcmk_host_argument=sbd_path\n"),
+            "disk ran without pcmk_host_argument.",
+        ),
         (format!("{WITH_DISK}{DUMP}"), "The settings of sbd are assumed."),
         (format!("{WITH_DISK}{SETTINGS}"), "a watchdog timeout of 5 s and a msgwait of 10 s."),
         (format!("{WITH_DISK}{SETTINGS}{DUMP}SBD_OPTS=\"-T -v\"\n"), "sbd ran without -T."),
