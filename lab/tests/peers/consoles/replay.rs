@@ -20,33 +20,35 @@ fn agent(host: &str, port: &str, action: &str, script: &Path) -> Vec<String> {
 }
 
 #[test]
-fn a_console_is_replayed_and_another_action_is_reported_by_its_line() {
+fn a_console_is_replayed_and_another_command_is_reported_by_its_line() {
     let folder = tempfile::tempdir().unwrap();
     let script = script(folder.path(), "fencelab");
-    let recording = folder.path().join("status.jsonl");
+    let recording = folder.path().join("off.jsonl");
     let mut emulate = fencelab();
     emulate.args(["emulate", "apc/rpdu-cli", "--port", "0", "--corpus"]);
     emulate.arg(workspace().join("transcripts/corpus")).arg("--record").arg(&recording);
     let mut emulation = ServingProgram::start(&mut emulate);
     let face = emulation.ready();
-    let words = agent("127.0.0.1", &face["port"].to_string(), "status", &script);
+    let words = agent("127.0.0.1", &face["port"].to_string(), "off", &script);
     let (program, args) = words.split_first().unwrap();
-    let status = run(std::process::Command::new(program).args(args).args(LONG_TIMEOUTS));
-    assert_eq!(status.status.code(), Some(0), "{}", all_output(&status));
+    let off = run(std::process::Command::new(program).args(args).args(LONG_TIMEOUTS));
+    assert_eq!(off.status.code(), Some(0), "{}", all_output(&off));
     assert_eq!(emulation.end(Signal::SIGINT), Some(0));
 
-    let replay = |action: &str, timeouts: &[&str]| {
-        let words = agent("{host}", "{port}", action, &script);
-        run(fencelab().arg("replay").arg(&recording).arg("--").args(words).args(timeouts))
+    let replay = |options: &[&str]| {
+        let words = agent("{host}", "{port}", "off", &script);
+        run(fencelab().arg("replay").arg(&recording).arg("--").args(words).args(options))
     };
-    let same = replay("status", &LONG_TIMEOUTS);
+    let same = replay(&LONG_TIMEOUTS);
     assert_eq!(same.status.code(), Some(0), "{}", all_output(&same));
-    assert!(all_output(&same).contains("Status: ON"), "{}", all_output(&same));
-    let other = replay("off", &[]);
+    assert!(all_output(&same).contains("Success: Powered OFF"), "{}", all_output(&same));
+
+    // The difference must not be at the agent's last command, `exit`, which it may lose by ending its telnet.
+    let other = replay(&["--plug=4"]);
     let text = all_output(&other);
     assert_eq!(other.status.code(), Some(1), "{text}");
-    let line = text.lines().find(|line| line.contains("got `olOff 3`")).unwrap_or_else(|| panic!("{text}"));
-    assert!(line.starts_with("  line ") && text.contains("differs: status.jsonl"), "{text}");
+    let line = text.lines().find(|line| line.contains("got `olOff 4`")).unwrap_or_else(|| panic!("{text}"));
+    assert!(line.starts_with("  line ") && text.contains("differs: off.jsonl"), "{text}");
     assert!(!text.contains("fencelab\n"), "{text}");
 }
 
