@@ -220,6 +220,9 @@ pub trait Face: Debug + Send {
     /// Sets the prompt that the client which connects next has asked its shell for.
     fn set_next_prompt(&mut self, _prompt: Option<&str>) {}
 
+    /// Sets the variables that the client which connects next has given to its shell.
+    fn set_next_variables(&mut self, _variables: &crate::shell::ShellVariables) {}
+
     /// Returns whether a client may connect with a single command instead of a shell.
     fn takes_commands(&self) -> bool {
         false

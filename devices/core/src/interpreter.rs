@@ -6,6 +6,7 @@
 
 pub(crate) mod described;
 pub(crate) mod effect;
+mod locale;
 pub(crate) mod read;
 pub(crate) mod session;
 pub(crate) mod terminal;

@@ -51,6 +51,7 @@ pub mod quirk;
 pub mod replay;
 pub mod rule;
 pub mod shape;
+mod shell;
 pub mod spec;
 pub mod time;
 pub mod variant;
@@ -82,6 +83,7 @@ pub use protocol::replay::{ReplayFace, recorded_timeline};
 pub use protocol::snmp::described::{SnmpFace, SnmpV3User};
 pub use protocol::storage::{ReservationsFace, SbdFace};
 pub use shape::SiteVariation;
+pub use shell::ShellVariables;
 pub use spec::{ConsoleCarrier, DeviceLabels, DeviceSpec};
 
 /// The earlier name of [`DeviceOutput`].

@@ -114,6 +114,7 @@ impl DeviceSpec {
                 answers: AnswerTimes::default(),
                 pace: None,
                 naming: PlugNaming::default(),
+                namesakes: None,
             },
             faces: vec![Arc::new(face)],
             variant: None,

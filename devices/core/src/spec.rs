@@ -135,6 +135,18 @@ pub struct PlantSpec {
     pub pace: Option<Pace>,
     /// Their further names for the agent under test. The suites find those by trying.
     pub naming: PlugNaming,
+    /// Where the device lists a stopped machine with the name of each plug, if it does.
+    pub namesakes: Option<NamesakePlace>,
+}
+
+/// The place of a stopped machine in a list, beside the plug whose name it has.
+#[derive(Clone, Copy, Debug, serde::Deserialize, Eq, PartialEq)]
+#[serde(rename_all = "kebab-case")]
+pub enum NamesakePlace {
+    /// Before the plug.
+    First,
+    /// After the plug.
+    Last,
 }
 
 impl PlantSpec {

@@ -1,6 +1,6 @@
 //! Variants: the ways in which another firmware or configuration of a device differs from its description.
 //!
-//! A `device.toml` lists its own as `[[variant]]`, and `variants.toml` has those that fit a whole protocol.
+//! A `device.toml` lists its own as `[[variant]]`, and `variants.toml` has those that fit many devices.
 
 use std::collections::BTreeMap;
 
@@ -32,13 +32,18 @@ pub struct DeviceVariant {
     /// The paths of the keys that a description must have for the variant to fit.
     #[serde(default)]
     pub(crate) needs: Vec<String>,
+    /// The power commands that a description must have for the variant to fit.
+    #[serde(default)]
+    pub(crate) needs_orders: Vec<String>,
+    /// The path of a key that a description must have for the variant to fit. Its text replaces `source`.
+    pub(crate) source_in: Option<String>,
     /// The paths of the keys that it removes from the description.
     #[serde(default)]
     pub(crate) removes: Vec<String>,
     /// The parts of texts that it replaces in all endpoints, each with its replacement.
     #[serde(default)]
     pub(crate) replaces: BTreeMap<String, String>,
-    /// Whether it fits every device of a protocol, and is not in the device's own file.
+    /// Whether it fits many devices, and is not in the device's own file.
     #[serde(skip)]
     pub is_common: bool,
     /// Whether an agent may need other options or plugs than for the described device.

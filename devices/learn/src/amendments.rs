@@ -114,7 +114,7 @@ impl LearnedDevice {
         Arc::make_mut(&mut self.spec).provenance.left_out = parts.into_iter().collect();
     }
 
-    /// Returns the description with further states. None has a source, so their findings are merely possible.
+    /// Returns the description with further states. None has a source, so they make an agent only possibly unsafe.
     #[must_use]
     pub fn with_states(&self, states: &[TriedState]) -> String {
         let (Some((face_name, face)), Some(words)) = (self.text_face(), self.state_words()) else {

@@ -96,7 +96,7 @@ pub(crate) fn run<R>(
         proof.asked += failures.len();
         proof.differences.extend(failures.into_iter().map(|(learnt, plugs)| AnswerDifference {
             place: part.act.place.clone(),
-            request: format!("the agent's `{action}`, played for plug {}", plugs.join(", ")),
+            request: format!("the agent's `{action}`, run for plug {}", plugs.join(", ")),
             recorded: "a success".to_owned(),
             learnt,
             power: true,

@@ -70,7 +70,7 @@ impl LearnedDevice {
         sets
     }
 
-    /// Returns a `[[variant]]` in which these names begin with a word. No source shows it, so it is merely possible.
+    /// Returns a `[[variant]]` in which these names begin with a word. No source shows it, so its basis is `possible`.
     #[must_use]
     pub fn renamed_variant(&self, names: &PlugNames, prefix: &str) -> String {
         let face = self.text_face().map(|(_, face)| face.to_string()).unwrap_or_default();

@@ -8,6 +8,7 @@ use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 
 use fencelab_base::sync::lock;
+use fencelab_devices::ShellVariables;
 use tokio::io::AsyncWriteExt;
 use tokio::net::TcpStream;
 use tokio::net::tcp::ReadHalf;
@@ -109,20 +110,19 @@ impl StreamPump {
 
     /// Opens a connection. Its output comes in chunks, and an empty one ends it.
     pub(super) fn connect(&self, peer: SocketAddr, user: Option<&str>) -> mpsc::UnboundedReceiver<Vec<u8>> {
-        self.connect_shell(peer, user, None)
+        self.connect_shell(peer, user, ShellVariables::default())
     }
 
-    /// Opens a connection for a client that may have asked for a prompt.
+    /// Opens a connection for a client that may have given variables to its shell.
     pub(super) fn connect_shell(
         &self,
         peer: SocketAddr,
         user: Option<&str>,
-        prompt: Option<&str>,
+        variables: ShellVariables,
     ) -> mpsc::UnboundedReceiver<Vec<u8>> {
         let (sender, receiver) = mpsc::unbounded_channel();
         self.senders().insert(peer, sender);
-        let connect =
-            ClientAction::Connect { user: user.map(str::to_owned), prompt: prompt.map(str::to_owned) };
+        let connect = ClientAction::Connect { user: user.map(str::to_owned), variables };
         self.react(peer, connect);
         receiver
     }

@@ -18,7 +18,7 @@ pub(crate) enum ClientAction<'a> {
     Send(Cow<'a, [u8]>),
     Connect {
         user: Option<String>,
-        prompt: Option<String>,
+        variables: fencelab_devices::ShellVariables,
     },
     /// Tries a password before it connects, as with SSH.
     LogIn {
@@ -56,8 +56,9 @@ impl ClientAction<'_> {
         device.advance(now);
         match self {
             ClientAction::Send(bytes) => device.handle(now, face, peer, bytes),
-            ClientAction::Connect { user, prompt } => {
-                device.connect_shell(now, face, peer, user.as_deref(), prompt.as_deref());
+            ClientAction::Connect { user, variables } => {
+                device.set_next_variables(face, variables);
+                device.connect_shell(now, face, peer, user.as_deref(), variables.prompt());
             }
             ClientAction::LogIn { user, password } => {
                 is_accepted = device.admits(now, face, user, Some(password))
@@ -71,7 +72,7 @@ impl ClientAction<'_> {
     fn to_static(&self) -> ClientAction<'static> {
         match self.clone() {
             ClientAction::Send(bytes) => ClientAction::Send(bytes.into_owned().into()),
-            ClientAction::Connect { user, prompt } => ClientAction::Connect { user, prompt },
+            ClientAction::Connect { user, variables } => ClientAction::Connect { user, variables },
             ClientAction::LogIn { user, password } => ClientAction::LogIn { user, password },
             ClientAction::Run { user, command } => ClientAction::Run { user, command },
             ClientAction::Finish => ClientAction::Finish,

@@ -22,7 +22,7 @@ const KNOWN_BUGS: [KnownBug; 5] = [
     // The client library of fence_kubevirt leaves its cache behind.
     KnownBug {
         device: "kubevirt/api",
-        variants: &["throttled", "guest-shut-down", "lagging", "hung-guest", "other-namespace"],
+        variants: &["throttled", "guest-shut-down", "lagging", "other-namespace"],
         property: "no-leftovers",
     },
     // fence_ironic uses a command that the client has lost.

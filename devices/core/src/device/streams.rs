@@ -49,6 +49,11 @@ impl Device {
         self.send_replies(self.answer_time(now, RequestKind::Session), face, replies.unwrap_or_default());
     }
 
+    /// Notes the variables that the client which connects next has given to its shell, such as its locale.
+    pub fn set_next_variables(&mut self, face: usize, variables: &crate::shell::ShellVariables) {
+        self.with_face(face, |face, _| face.set_next_variables(variables));
+    }
+
     /// Connects a client that starts a shell, and may have given it a prompt in the variable `PS1`.
     pub fn connect_shell(
         &mut self,

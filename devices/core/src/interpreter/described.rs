@@ -14,7 +14,7 @@ use crate::fault::RequestKind;
 use crate::interpreter::terminal::{DeafTime, TerminalHabits};
 use crate::plant::{Power, PowerCommand};
 use crate::rule::longest_window;
-use crate::spec::{ConsoleCarrier, DeviceLabels, PlantSpec, PlugNames};
+use crate::spec::{ConsoleCarrier, DeviceLabels, NamesakePlace, PlantSpec, PlugNames};
 
 pub(crate) use text::{ConsoleText, PlugColumn, PlugView, ReportedPlugs, TemplateInput, TemplateSet};
 
@@ -50,6 +50,12 @@ pub struct InterpreterSpec {
     pub sessions: SessionLimits,
     /// The words for the power of a plug.
     pub words: PowerWords,
+    /// Whether its commands are programs on a host, which follow the locale.
+    pub(crate) translates: bool,
+    /// The words that replace `words`, unless the client sets an English locale.
+    pub(crate) local_words: Option<PowerWords>,
+    /// Where it lists a stopped machine with the name of each plug, if it does.
+    pub(crate) namesakes: Option<NamesakePlace>,
     /// The further columns that texts can show for each plug.
     pub columns_of: Vec<(String, PlugColumn)>,
     /// The names that plugs were given in place of those of the folder, by index. The lab verifies them on the real device.
@@ -356,6 +362,22 @@ impl InterpreterSpec {
         let mut candidates = plugs.enumerate().filter(has_name_in_column);
         let (index, _) = candidates.next()?;
         if candidates.next().is_none() { Some(index) } else { None }
+    }
+
+    /// Returns the index of the plug whose namesake has this text in a column, and differs from the plug by it.
+    pub(crate) fn find_namesake<'a>(
+        &self,
+        text: &str,
+        plugs: impl ExactSizeIterator<Item = &'a str>,
+    ) -> Option<usize> {
+        self.namesakes?;
+        let count = plugs.len();
+        plugs.enumerate().position(|(index, plug)| {
+            self.columns_of.iter().any(|(_, column)| {
+                column.text_for_namesake(index, plug, count) == text
+                    && column.text_for(index, plug, count) != text
+            })
+        })
     }
 
     /// Returns the aliases by which a line names plugs in any mode.

@@ -30,8 +30,10 @@ use crate::face::{
 };
 use crate::fault::{FaultSupport, RequestKind};
 use crate::interpreter::described::{ConsoleText, InterpreterSpec};
+use crate::interpreter::locale;
 use crate::plant::Plant;
 use crate::rule::ResetKind;
+use crate::shell::ShellVariables;
 use crate::spec::ConsoleCarrier;
 use input::DecodedKeystrokes;
 use line::{ConsoleSession, LoginStage};
@@ -70,6 +72,8 @@ pub(crate) struct InterpreterEndpoint {
     begins_at: Duration,
     /// The prompt that the client which connects next has asked for.
     next_prompt: Option<String>,
+    /// Whether that client has set an English locale.
+    is_next_english: bool,
     /// How long a client that has not logged in may be silent.
     half_open_limit: Option<Duration>,
     /// The error of the first text that could not be made.
@@ -107,6 +111,7 @@ impl InterpreterEndpoint {
             locked_until: Duration::ZERO,
             begins_at: Duration::ZERO,
             next_prompt: None,
+            is_next_english: false,
             half_open_limit: Some(HALF_OPEN_TIME),
             text_error: OnceLock::new(),
             state_signs: OnceLock::new(),
@@ -319,7 +324,7 @@ impl Face for InterpreterEndpoint {
         user: Option<&str>,
         context: &mut FaceContext<'_>,
     ) -> AddressedReplies {
-        let prompt = self.next_prompt.take();
+        let (prompt, is_english) = (self.next_prompt.take(), std::mem::take(&mut self.is_next_english));
         let is_in_use = !self.sessions.is_empty();
         let mut progress = RequestProgress::new(now, RequestKind::Session);
         let is_carried_out = progress.begin(context);
@@ -331,6 +336,7 @@ impl Face for InterpreterEndpoint {
 
         let mut session = ConsoleSession::new(self.next_number, now, self.negotiates());
         self.next_number = self.next_number.wrapping_add(1);
+        session.is_english = is_english;
         session.end.sends_bare_cr = self.spec.terminal.bare_cr;
         if self.spec.terminal.takes_ps1
             && let Some(prompt) = prompt
@@ -349,6 +355,10 @@ impl Face for InterpreterEndpoint {
         }
         replies.extend(self.finish_turn(now, peer, session, output));
         replies
+    }
+
+    fn set_next_variables(&mut self, variables: &ShellVariables) {
+        self.is_next_english = variables.0.iter().any(|assignment| locale::sets_english(assignment));
     }
 
     fn set_next_prompt(&mut self, prompt: Option<&str>) {

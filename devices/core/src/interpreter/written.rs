@@ -35,6 +35,8 @@ pub(crate) struct RawConsoleFace {
     pub(crate) unknown: Option<SpannedText>,
     pub(crate) absent: Option<SpannedText>,
     pub(crate) words: RawConsoleWords,
+    pub(crate) translates: Option<String>,
+    pub(crate) local_words: Option<RawConsoleWords>,
     #[serde(default)]
     pub(crate) plug: BTreeMap<String, Spanned<OneOrMany<WordOrNumber>>>,
     #[serde(default)]
@@ -86,6 +88,8 @@ impl RawConsoleFace {
             unknown: None,
             absent: None,
             words,
+            translates: None,
+            local_words: None,
             plug: BTreeMap::new(),
             errors: BTreeMap::new(),
             mode: Spanned::new(span.clone(), vec![mode]),

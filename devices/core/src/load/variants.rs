@@ -20,6 +20,9 @@ const CHANGED: [&str; 3] = ["device", "plant", "face"];
 /// The keys from which the options and the plug of a call are derived.
 const CALL_KEYS: [&str; 5] = ["device", "plant", "face.ipmi", "face.snmp", "face.console.over"];
 
+/// The endpoints whose protocol defines the power commands, so that a description does not list them.
+const WITH_ALL_ORDERS: [&str; 3] = ["face.ipmi", "face.redfish", "face.ribcl"];
+
 /// The lists whose entries a variant changes one by one. It replaces any other list as a whole.
 const ENTRY_LISTS: [&str; 7] = ["mode", "command", "request", "call", "object", "state", "rule"];
 
@@ -40,9 +43,9 @@ static COMMON: LazyLock<Vec<WrittenVariant<'static>>> = LazyLock::new(|| {
 });
 
 impl DeviceVariant {
-    /// Returns the variants that fit a whole protocol, each with the name of its table in `[face]`.
-    pub fn common() -> impl Iterator<Item = (&'static str, &'static Self)> {
-        COMMON.iter().flat_map(|variant| variant.faces().map(|face| (face, &variant.facts)))
+    /// Returns the variants that fit many devices, each with the name of the table in `[face]` that it changes, if any.
+    pub fn common() -> impl Iterator<Item = (Option<&'static str>, &'static Self)> {
+        COMMON.iter().map(|variant| (variant.faces().next(), &variant.facts))
     }
 }
 
@@ -64,6 +67,9 @@ pub(super) fn take_all<'a>(description: &mut DeTable<'a>) -> Result<Vec<WrittenV
             if let DeValue::Table(keys) = with_span(&DeValue::Table(common.keys.clone()), &span).into_inner()
             {
                 moved.keys = keys;
+            }
+            if let Some(source) = common.source_in(description) {
+                source.clone_into(&mut moved.facts.source);
             }
             variants.push(moved);
         }
@@ -94,11 +100,8 @@ fn take<'a>(description: &mut DeTable<'a>, are_common: bool) -> Result<Vec<Writt
     for entry in entries {
         let mut variant = WrittenVariant::read(entry.clone())?;
         variant.facts.is_common = are_common;
-        // The common variants of different protocols may share a name.
-        let is_same = |other: &WrittenVariant<'_>| {
-            other.facts.name == variant.facts.name && (!are_common || other.faces().eq(variant.faces()))
-        };
-        if variants.iter().any(is_same) {
+        // Common variants may share a name. A device gets the first one that fits.
+        if !are_common && variants.iter().any(|other| other.facts.name == variant.facts.name) {
             return Err(error(
                 &variant.span,
                 format!("the variant `{}` is defined twice", variant.facts.name),
@@ -151,7 +154,13 @@ impl<'a> WrittenVariant<'a> {
     /// Returns whether a description has the endpoints that it changes, and the keys that it needs.
     fn fits(&self, description: &DeTable<'_>) -> bool {
         self.faces().all(|face| has(description, &format!("face.{face}")))
-            && self.facts.needs.iter().all(|path| has(description, path))
+            && self.facts.needs.iter().chain(&self.facts.source_in).all(|path| has(description, path))
+            && self.facts.needs_orders.iter().all(|order| has_order(description, order))
+    }
+
+    /// Returns the source that a description has for it.
+    fn source_in<'d>(&self, description: &'d DeTable<'_>) -> Option<&'d str> {
+        value_at(description, self.facts.source_in.as_ref()?)?.as_str()
     }
 
     /// Changes a description: first it replaces texts, then it removes keys, and then it adds its own.
@@ -190,12 +199,33 @@ fn error(span: &Range<usize>, message: String) -> ReadError {
 
 /// Returns whether a table has the key at a path such as `face.console.login`.
 fn has(table: &DeTable<'_>, path: &str) -> bool {
+    value_at(table, path).is_some()
+}
+
+fn value_at<'t, 'a>(table: &'t DeTable<'a>, path: &str) -> Option<&'t DeValue<'a>> {
     match path.split_once('.') {
-        Some((first, rest)) => table
-            .get(first)
-            .and_then(|inner| inner.get_ref().as_table())
-            .is_some_and(|inner| has(inner, rest)),
-        None => table.contains_key(path),
+        Some((first, rest)) => value_at(table.get(first)?.get_ref().as_table()?, rest),
+        None => table.get(path).map(Spanned::get_ref),
+    }
+}
+
+/// Returns whether a description has a power command, such as `soft-off`.
+fn has_order(description: &DeTable<'_>, order: &str) -> bool {
+    WITH_ALL_ORDERS.iter().any(|path| has(description, path))
+        || value_at(description, "face").is_some_and(|faces| names_order(faces, order))
+}
+
+/// Returns whether any key `orders` in a value names a power command, as its text or, in SNMP, as a key of its table.
+fn names_order(value: &DeValue<'_>, order: &str) -> bool {
+    let orders = value.get("orders").map(Spanned::get_ref);
+    if orders.is_some_and(|orders| orders.as_str() == Some(order) || orders.get(order).is_some()) {
+        return true;
+    }
+
+    match value {
+        DeValue::Array(items) => items.iter().any(|item| names_order(item.get_ref(), order)),
+        DeValue::Table(table) => table.values().any(|inner| names_order(inner.get_ref(), order)),
+        _ => false,
     }
 }
 

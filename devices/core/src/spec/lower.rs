@@ -119,7 +119,14 @@ pub(crate) fn plant(raw: &raw::RawPlant, place: &SpecSource<'_>) -> Result<Plant
         command: time_or(raw.answer.command.as_ref(), Duration::ZERO, place)?,
         other: time_or(raw.answer.other.as_ref(), Duration::ZERO, place)?,
     };
-    Ok(PlantSpec { plugs, timing, answers, pace: None, naming: PlugNaming::default() })
+    Ok(PlantSpec {
+        plugs,
+        timing,
+        answers,
+        pace: None,
+        naming: PlugNaming::default(),
+        namesakes: raw.namesakes,
+    })
 }
 
 /// Returns the plugs of one entry, which is a single plug or a range.

@@ -20,7 +20,7 @@ use crate::shape::{BannerKind, NamingScheme};
 use crate::spec::ProvenanceKind;
 use crate::spec::place::SpecSource;
 use crate::spec::text::ListOr;
-use crate::spec::{FaceSpec, PlantSpec};
+use crate::spec::{FaceSpec, NamesakePlace, PlantSpec};
 use crate::variant::DeviceVariant;
 
 /// A string with its position in the file.
@@ -109,6 +109,10 @@ pub(crate) struct RawPlant {
     pub(crate) given_names: Vec<RawGivenNames>,
     #[serde(rename = "max-plugs")]
     pub(crate) max_plugs: Option<u16>,
+    #[serde(rename = "same-names")]
+    #[expect(dead_code, reason = "the common variants read it from the text")]
+    same_names: Option<String>,
+    pub(crate) namesakes: Option<NamesakePlace>,
 }
 
 /// An entry of `given-names`: a kind of name that people can give to the plugs themselves.

@@ -122,7 +122,11 @@ fn a_common_variant_fits_only_a_device_with_its_protocol_and_keys() {
 fn each_common_variant_loads_and_is_documented() {
     let mut rows = Vec::new();
     for (face, DeviceVariant { name, what, agent, source, basis, seen_on, .. }) in DeviceVariant::common() {
+        let face = face.unwrap_or("any");
         let id = match face {
+            "any" if name == "hung-guest" => "ibm/bladecenter",
+            "any" => "vmware/vcenter-rest",
+            "console" if name == "translated" => "libvirt/virsh",
             "console" => "ibm/rsa2",
             "http" if name == "token-expires" => "openstack/nova",
             "http" => "docker/engine",
@@ -138,6 +142,51 @@ fn each_common_variant_loads_and_is_documented() {
     }
     let page = include_str!("../../../../docs/reference/variants.md");
     assert_eq!(page.lines().filter(|line| line.starts_with("| `")).collect::<Vec<_>>(), rows);
+}
+
+#[test]
+fn a_hung_guest_must_be_fenced_only_by_a_device_with_a_hard_stop() {
+    for (id, expected) in [
+        ("generic/redfish", Some("succeeds")),
+        ("generic/ipmi-2.0", Some("succeeds")),
+        ("libvirt/virsh", Some("succeeds")),
+        ("openstack/nova", Some("may-fail")),
+        ("apc/rpdu", None),
+    ] {
+        let spec = DeviceSpec::load_shaped(&corpus().join(id), &"variant=hung-guest".parse().unwrap());
+        let variant = spec.ok().and_then(|spec| spec.variant.clone());
+        assert_eq!(variant.map(|variant| variant.agent.name()), expected, "{id}");
+    }
+}
+
+#[test]
+fn a_namesake_is_listed_and_read_but_never_switched() {
+    let list = r#"{ match = 'list', say = "{% for p in plugs %}{{ p.id }}/{{ p.vm }}/{{ p.shows }} {% endfor %}" },"#;
+    let text = CONSOLE
+        .replace("[plant]\n", "[plant]\nsame-names = 'the manual'\n")
+        .replace("[face.console]\n", "[face.console]\nplug = { vm = 'vm{n}' }\n")
+        .replace("command = [\n", &format!("command = [\n{list}\n"));
+    let spec = load(text, "variant=namesake-first").unwrap();
+    assert_eq!(spec.variant.as_ref().unwrap().source, "the manual");
+    let mut terminal = TestTerminal::at(spec, 0);
+    terminal.connect(Some("lab"));
+
+    assert!(terminal.type_text("off vm3\n").contains("ok"));
+    terminal.sleep(s(60));
+
+    assert!(terminal.type_text("list\n").contains("1/vm3/OFF 1/vm1/ON 2/vm4/OFF 2/vm2/ON"));
+    assert!(terminal.type_text("state vm3\n").contains("OFF"));
+    assert!(terminal.type_text("state 1\n").contains("ON"));
+}
+
+#[test]
+fn states_are_translated_until_the_client_sets_an_english_locale() {
+    let text = CONSOLE.replace("[face.console]\n", "[face.console]\ntranslates = 'the manual'\n");
+    let mut terminal = TestTerminal::at(load(text, "variant=translated").unwrap(), 0);
+    terminal.connect(Some("lab"));
+
+    assert!(terminal.type_text("state 1\n").contains("laufend"));
+    assert!(terminal.type_text("LC_ALL=C state 1\n").contains("\nON"));
 }
 
 #[test]

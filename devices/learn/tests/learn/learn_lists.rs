@@ -136,7 +136,7 @@ fn a_draft_is_not_ready_if_the_agent_could_not_read_another_plug() {
     let proof = learn(&recordings, &options).unwrap().proof;
     assert_eq!(proof.differences.len(), 1, "each recorded answer is given");
     assert!(
-        !proof.serves() && proof.differences[0].request.ends_with("`status`, played for plug 2"),
+        !proof.serves() && proof.differences[0].request.ends_with("`status`, run for plug 2"),
         "{proof:?}"
     );
 }

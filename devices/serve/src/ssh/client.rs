@@ -132,7 +132,7 @@ impl SshClient {
                 ));
             }
             ExecRequest::Command(_) | ExecRequest::Shell(_) => {
-                let output = self.pump.connect_shell(self.peer, Some(&self.user), request.prompt());
+                let output = self.pump.connect_shell(self.peer, Some(&self.user), request.variables());
                 tokio::spawn(async move {
                     writer.forward(output, OutputTarget::Output).await;
                     writer.end(Some(0)).await;
@@ -277,7 +277,7 @@ impl Handler for SshClient {
     }
 
     async fn shell_request(&mut self, channel: ChannelId, session: &mut Session) -> Result<(), Error> {
-        self.open(channel, &ExecRequest::Shell(None), session)
+        self.open(channel, &ExecRequest::Shell(fencelab_devices::ShellVariables::default()), session)
     }
 
     async fn exec_request(

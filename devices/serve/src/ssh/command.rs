@@ -1,5 +1,7 @@
 //! Decides whether `ssh HOST COMMAND` asks for a shell or for one command of the device.
 
+use fencelab_devices::ShellVariables;
+
 /// The programs that read commands interactively when they have no arguments.
 const SHELLS: [&str; 8] = ["sh", "bash", "dash", "ash", "ksh", "zsh", "csh", "tcsh"];
 /// The programs that run their arguments as a command.
@@ -10,8 +12,8 @@ const DEPTH: usize = 8;
 /// The thing that an SSH client asks to run.
 #[derive(Clone, Debug, Eq, PartialEq)]
 pub(super) enum ExecRequest {
-    /// An interactive shell, with the prompt that it is given in `PS1`.
-    Shell(Option<String>),
+    /// An interactive shell, with the variables that it is given.
+    Shell(ShellVariables),
     /// This command.
     Command(String),
 }
@@ -23,11 +25,19 @@ impl ExecRequest {
     /// argument is parsed again.
     pub(super) fn parse(line: &str) -> Self {
         let mut line = line.trim().to_owned();
+        let mut variables = Vec::new();
         for _ in 0..DEPTH {
             let words = words(&line);
+            variables.extend(
+                words.iter().take_while(|word| is_prefix(word)).filter(|it| it.contains('=')).cloned(),
+            );
             let mut rest = words.iter().skip_while(|word| is_prefix(word));
             let Some(program) = rest.next() else {
-                return if line.is_empty() { Self::Shell(None) } else { Self::Command(line) };
+                return if line.is_empty() {
+                    Self::Shell(ShellVariables::default())
+                } else {
+                    Self::Command(line)
+                };
             };
             if !SHELLS.contains(&name(program)) {
                 return Self::Command(line);
@@ -37,19 +47,18 @@ impl ExecRequest {
             if !has_option_c {
                 // With a file name the shell would run that script, which no device has.
                 let has_file = rest.any(|word| !word.starts_with('-'));
-                let prompt = words.iter().find_map(|word| word.strip_prefix("PS1=")).map(str::to_owned);
-                return if has_file { Self::Command(line) } else { Self::Shell(prompt) };
+                return if has_file { Self::Command(line) } else { Self::Shell(ShellVariables(variables)) };
             }
             line = rest.find(|word| !word.starts_with('-')).cloned().unwrap_or_default();
         }
         Self::Command(line)
     }
 
-    /// Returns the prompt that a shell is given.
-    pub(super) fn prompt(&self) -> Option<&str> {
+    /// Returns the variables that a shell is given.
+    pub(super) fn variables(&self) -> ShellVariables {
         match self {
-            Self::Shell(prompt) => prompt.as_deref(),
-            Self::Command(_) => None,
+            Self::Shell(variables) => variables.clone(),
+            Self::Command(_) => ShellVariables::default(),
         }
     }
 }
@@ -118,7 +127,7 @@ mod tests {
             (r#"sh -c "PS1=\\[a\\]#\  bash""#, Some("[a]# ")),
             (r#"sh -c "PS1=\\[a\\]# B=c bash""#, Some("[a]#")),
         ] {
-            assert_eq!(ExecRequest::parse(line).prompt(), prompt, "{line}");
+            assert_eq!(ExecRequest::parse(line).variables().prompt(), prompt, "{line}");
         }
     }
 

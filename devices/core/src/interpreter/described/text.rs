@@ -108,6 +108,8 @@ pub struct TemplateInput {
     pub plugs: Vec<PlugView>,
     /// The chosen one.
     pub plug: Option<PlugView>,
+    /// All that have the name of the chosen one.
+    pub named: Vec<PlugView>,
     /// The input that patterns have captured, by the names of their groups.
     pub typed: BTreeMap<String, String>,
     /// The variables of the protocol, which hide groups of the same name.
@@ -117,7 +119,7 @@ pub struct TemplateInput {
 }
 
 /// The variables that a text may use besides the captured input.
-pub(crate) const NAMES: [&str; 6] = ["plugs", "plug", "input", "user", "device", "loop"];
+pub(crate) const NAMES: [&str; 7] = ["plugs", "plug", "named", "input", "user", "device", "loop"];
 
 /// A builder that compiles the templates of a console.
 #[derive(Debug)]
@@ -249,6 +251,8 @@ impl TemplateSet {
         variables.insert("plugs", input.plugs.iter().map(PlugView::value).collect());
         if let Some(plug) = &input.plug {
             variables.insert("plug", plug.value());
+            // A group of an older description may have this name.
+            variables.entry("named").or_insert_with(|| input.named.iter().map(PlugView::value).collect());
         }
         variables.insert(
             "device",
@@ -326,6 +330,11 @@ impl PlugColumn {
             }
             Self::List(list) => list.get(index).cloned().unwrap_or_default(),
         }
+    }
+
+    /// Returns the text for the namesake of the plug at this index. Namesakes have the numbers after those of all plugs.
+    pub(crate) fn text_for_namesake(&self, index: usize, plug: &str, count: usize) -> String {
+        self.text_for(count + index, plug, 2 * count)
     }
 }
 

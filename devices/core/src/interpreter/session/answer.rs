@@ -17,6 +17,7 @@ use crate::fault::{AnswerFault, FalseReport, RequestKind, WordEdge};
 use crate::interpreter::described::{
     ConsoleCommand, ConsoleMatch, ConsoleText, EmptyLineAction, InterpreterSpec as Spec,
 };
+use crate::interpreter::locale;
 use crate::interpreter::session::input::{CapturedGroups, ParsedInput};
 use crate::interpreter::session::line::{ConsoleInput, ConsoleSession, LoginStage};
 use crate::interpreter::session::restructure::OppositeTexts;
@@ -165,6 +166,7 @@ impl InterpreterEndpoint {
             ConsoleInput::Key(key) => key_name(*key),
         };
         turn.session.typed.insert("input".to_owned(), typed_text.clone());
+        turn.session.is_english |= spec.translates && locale::sets_english(&typed_text);
         match (input.command, input.typed) {
             (Some((index, caught)), _) => {
                 return self.serve(&spec, &mode.commands[index], caught, typed_text, turn);
@@ -344,7 +346,11 @@ impl InterpreterEndpoint {
         turn.session.typed.extend(caught);
         let mut is_unknown_plug = false;
         if let Some(name) = named {
-            match spec.find_plug(&name, turn.context.plant.plugs().iter().map(|plug| plug.name())) {
+            let names = turn.context.plant.plugs().iter().map(|plug| plug.name());
+            let found = spec.find_plug(&name, names.clone());
+            let namesake = spec.find_namesake(&name, names).filter(|_| found.is_none());
+            turn.session.is_namesake = namesake.is_some();
+            match found.or(namesake) {
                 Some(index) => turn.session.plug = Some(index),
                 None => is_unknown_plug = true,
             }
@@ -371,6 +377,11 @@ impl InterpreterEndpoint {
         }
         if let Some(name) = AnswerFault::find_error(&acting.answer_faults) {
             return refused(spec.error(name), turn);
+        }
+        if turn.session.is_namesake {
+            // It is not in the plant, so it stays off, and no rule is about it.
+            let say = self.render_optional(command.say.as_ref(), turn.session, turn.context.plant);
+            return CommandPlan { say, orders: None, ..CommandPlan::from_command(command, turn.context) };
         }
         self.compose(spec, command, plug, acting, progress, turn)
     }

@@ -10,6 +10,7 @@ use super::scope::AnswerScope;
 use crate::face::{DecodedRequest, IncomingBytes};
 use crate::fault::RequestKind;
 use crate::interpreter::described::{CommandTrigger, ConsoleMode, InputUnit};
+use crate::interpreter::locale;
 
 /// The groups that a pattern has captured, by name.
 pub(super) type CapturedGroups = Vec<(String, String)>;
@@ -150,7 +151,13 @@ impl InterpreterEndpoint {
     pub(super) fn parse(&self, mode: usize, typed: ConsoleInput) -> ParsedInput {
         let unknown = ParsedInput::unknown(String::new());
         let Some(mode) = self.spec.mode(mode) else { return ParsedInput { typed, ..unknown } };
-        let Some((index, caught)) = match_command(mode, &typed) else {
+        let found = match &typed {
+            ConsoleInput::Line(line) if self.spec.translates => {
+                match_command(mode, &ConsoleInput::Line(locale::without_locale(line)))
+            }
+            _ => match_command(mode, &typed),
+        };
+        let Some((index, caught)) = found else {
             return ParsedInput { typed, ..unknown };
         };
         let op = self.spec.request_kind(&mode.commands[index]);

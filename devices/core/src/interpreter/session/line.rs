@@ -36,6 +36,10 @@ pub(super) struct ConsoleSession {
     pub(super) typed: BTreeMap<String, String>,
     /// The chosen plug.
     pub(super) plug: Option<usize>,
+    /// Whether the client has named the namesake of that plug.
+    pub(super) is_namesake: bool,
+    /// Whether the client has set an English locale.
+    pub(super) is_english: bool,
     /// The conditions on the plugs that texts list.
     pub(super) filters: Vec<PlugFilter>,
     /// What the protocol adds to the answer to a single request.
@@ -121,6 +125,8 @@ impl ConsoleSession {
             mode: 0,
             typed: BTreeMap::new(),
             plug: None,
+            is_namesake: false,
+            is_english: false,
             filters: Vec::new(),
             scope: AnswerScope::default(),
             orders: Vec::new(),

@@ -4,9 +4,10 @@ use crate::face::ReportedPower;
 use crate::fault::FalseReport;
 use crate::interpreter::described;
 use crate::interpreter::described::text::TextError;
-use crate::interpreter::described::{ConsoleText, PlugView, ReportedPlugs};
+use crate::interpreter::described::{ConsoleText, PlugView, PowerWords, ReportedPlugs};
 use crate::plant::{Plant, Power};
 use crate::rule::StateMeaning;
+use crate::spec::NamesakePlace;
 
 use crate::interpreter::session::InterpreterEndpoint;
 use crate::interpreter::session::line::ConsoleSession;
@@ -55,7 +56,10 @@ impl TextRenderer<'_> {
         let is_listed = |plug: &PlugView| self.session.filters.iter().all(|filter| filter.accepts(plug));
         // Skip the plugs if the text does not use them, because some devices have a thousand.
         let mut plugs: Vec<PlugView> = match reported {
-            ReportedPlugs::All => (0..count).filter_map(view_of).filter(is_listed).collect(),
+            ReportedPlugs::All => {
+                let all = (0..count).filter_map(view_of).flat_map(|plug| self.with_namesake(plug));
+                all.filter(is_listed).collect()
+            }
             ReportedPlugs::Nothing | ReportedPlugs::Chosen => Vec::new(),
         };
         let scope = &self.session.scope;
@@ -65,6 +69,8 @@ impl TextRenderer<'_> {
         }
         let chosen = self.session.plug.or((count == 1).then_some(0));
         let plug = chosen.and_then(view_of);
+        let named = plug.clone().map(|plug| self.with_namesake(plug)).unwrap_or_default();
+        let plug = plug.map(|plug| if self.session.is_namesake { self.namesake_of(&plug) } else { plug });
         let mut typed = self.session.typed.clone();
         if let Some(user) = &self.session.user {
             typed.insert("user".to_owned(), user.clone());
@@ -72,16 +78,58 @@ impl TextRenderer<'_> {
 
         let report =
             |plug: &PlugView| ReportedPower { plug: plug.id.clone(), power: parse_power(&plug.power) };
+        let is_in_plant = |plug: &&PlugView| plug.place <= count;
         let reports: Vec<ReportedPower> = match reported {
             // A list of names reports no power, unless a filter may have chosen the names by it.
             ReportedPlugs::All if !reads_power && self.session.filters.is_empty() => Vec::new(),
-            ReportedPlugs::All => plugs.iter().map(report).collect(),
-            ReportedPlugs::Chosen => plug.iter().map(report).collect(),
+            ReportedPlugs::All => plugs.iter().filter(is_in_plant).map(report).collect(),
+            ReportedPlugs::Chosen => plug.iter().filter(is_in_plant).map(report).collect(),
             ReportedPlugs::Nothing => Vec::new(),
         };
-        let input =
-            described::TemplateInput { plugs, plug, typed, variables, device: self.console.device.clone() };
+        let input = described::TemplateInput {
+            plugs,
+            plug,
+            named,
+            typed,
+            variables,
+            device: self.console.device.clone(),
+        };
         Ok(RenderedText { text: spec.texts.render(text, &input)?, reported: reports })
+    }
+
+    /// Returns a plug and its namesake, if the device has those, in the order of a list.
+    fn with_namesake(&self, plug: PlugView) -> Vec<PlugView> {
+        match self.console.spec.namesakes {
+            None => vec![plug],
+            Some(NamesakePlace::First) => vec![self.namesake_of(&plug), plug],
+            Some(NamesakePlace::Last) => {
+                let namesake = self.namesake_of(&plug);
+                vec![plug, namesake]
+            }
+        }
+    }
+
+    /// Returns the stopped machine that has the name of a plug.
+    fn namesake_of(&self, plug: &PlugView) -> PlugView {
+        let count = self.plant.plugs().len();
+        let columns =
+            self.console.spec.columns_of.iter().map(|(name, column)| {
+                (name.clone(), column.text_for_namesake(plug.place - 1, &plug.id, count))
+            });
+        PlugView {
+            id: plug.id.clone(),
+            place: count + plug.place,
+            shows: self.words().off.clone(),
+            power: "off".to_owned(),
+            watts: 0,
+            columns: columns.collect(),
+        }
+    }
+
+    /// Returns the words for the power in the language of the session.
+    fn words(&self) -> &PowerWords {
+        let spec = &self.console.spec;
+        spec.local_words.as_ref().filter(|_| !self.session.is_english).unwrap_or(&spec.words)
     }
 
     /// Returns a plug as templates see it, or `None` if it is absent.
@@ -94,7 +142,7 @@ impl TextRenderer<'_> {
         let plug = self.plant.plugs().get(index)?;
         let true_state = ShownPower { power: plug.power(), is_turning: plug.is_turning() };
         let shown = self.session.scope.shown.get(&index).unwrap_or(&true_state);
-        let mut shows = spec.words.word_for(shown.power, shown.is_turning).to_owned();
+        let mut shows = self.words().word_for(shown.power, shown.is_turning).to_owned();
         let mut power = Some(shown.power);
         let is_chosen = self.session.plug.is_none_or(|chosen| chosen == index);
         if is_chosen && let Some(state) = self.state {
@@ -105,7 +153,7 @@ impl TextRenderer<'_> {
                 FalseReport::Absent => return None,
                 FalseReport::Power(false_power) => {
                     let reported = false_power.of(self.plant, index)?;
-                    (shows, power) = (spec.words.word_for(reported, false).to_owned(), Some(reported));
+                    (shows, power) = (self.words().word_for(reported, false).to_owned(), Some(reported));
                 }
                 FalseReport::State(name, _) => {
                     let state = spec.states.iter().position(|documented| documented.state.name == *name)?;
@@ -138,7 +186,7 @@ impl TextRenderer<'_> {
         }
         if self.inverted == Some(plug.name()) {
             let opposite = power.map_or(Power::On, Power::opposite);
-            (shows, power) = (spec.words.word_for(opposite, false).to_owned(), Some(opposite));
+            (shows, power) = (self.words().word_for(opposite, false).to_owned(), Some(opposite));
         }
         let columns = spec
             .columns_of

@@ -49,6 +49,8 @@ pub(super) fn derive<'a>(description: &DeTable<'a>) -> Result<Vec<WrittenVariant
             agent,
             slow: false,
             needs: Vec::new(),
+            needs_orders: Vec::new(),
+            source_in: None,
             removes: Vec::new(),
             replaces: std::collections::BTreeMap::new(),
             is_common: false,

@@ -174,7 +174,12 @@ impl DescribedCall {
     /// Returns the input for the console, with the decoded name of its plug.
     pub(super) fn into_input(mut self, face: &HttpFace, request: &Request, plant: &Plant) -> ParsedInput {
         let name = match self.spec(face).and_then(|spec| spec.plug_by.as_ref()) {
-            Some(_) => self.plug(face, request, plant).map(|index| plant.plugs()[index].name().to_owned()),
+            Some(_) => match self.plug(face, request, plant) {
+                Some(index) => Some(plant.plugs()[index].name().to_owned()),
+                None => self.group(request, "plug").filter(|text| {
+                    face.console.find_namesake(text, plant.plugs().iter().map(Plug::name)).is_some()
+                }),
+            },
             None => self.group(request, "plug"),
         };
         if let Some(plug) = self.input.caught_mut("plug") {

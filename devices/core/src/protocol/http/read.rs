@@ -336,6 +336,8 @@ fn console(
         unknown: None,
         absent: absent(raw.absent.as_ref())?.or(Some(texts.empty(404)?)),
         words: raw.words.clone(),
+        translates: None,
+        local_words: None,
         plug: raw.plug.clone(),
         errors,
         mode: Spanned::new(span.clone(), vec![mode]),

@@ -175,13 +175,13 @@ impl RedfishResources {
         // Features that the recorded service advertises, but that are not emulated.
         if tree.get(ROOT).is_some_and(|root| root.get("ProtocolFeaturesSupported").is_some()) {
             warnings.push(
-                "queries such as $expand are not played, so the root does not advertise them".to_owned(),
+                "queries such as $expand are not emulated, so the root does not advertise them".to_owned(),
             );
         }
         if !routes.unplayed.is_empty() {
             let names: Vec<String> = routes.unplayed.into_iter().collect();
             warnings.push(format!(
-                "these are listed but cannot be played, and get an error: {}",
+                "these are listed but cannot be emulated, and get an error: {}",
                 names.join(", ")
             ));
         }

@@ -155,7 +155,7 @@ fn what_cannot_be_played_is_named_and_refused() {
     assert_eq!(
         recording.warnings(),
         [
-            "these are listed but cannot be played, and get an error: ComputerSystem.Reset with Suspend, Maker.Wipe"
+            "these are listed but cannot be emulated, and get an error: ComputerSystem.Reset with Suspend, Maker.Wipe"
         ]
     );
     let spec = imported(&recording, "");
