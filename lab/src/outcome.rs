@@ -69,7 +69,7 @@ impl RunOutcome {
     pub(crate) fn unconfirmed_danger(&self) -> Option<&'static str> {
         let is_confirmed = self.failures().any(|(cause, _)| cause.harm == Some(Harm::Unsafe));
         (self.has_trouble(TroubleKind::PossiblyUnsafe) && !is_confirmed).then_some(
-            "Possibly unsafe: a case was unsafe once, but not when it was repeated. \
+            "Not confirmed: a case was unsafe once, but not when it was repeated. \
              The command that decides it is below.",
         )
     }
@@ -94,7 +94,9 @@ impl RunOutcome {
 
         // The headline consists of the main result, the numbers of the other differences, and a caveat.
         let (result, conjunction) = match self.failure_counts() {
-            (0, _) if self.has_trouble(TroubleKind::PossiblyUnsafe) => ("possibly unsafe".to_owned(), "and"),
+            (0, _) if self.has_trouble(TroubleKind::PossiblyUnsafe) => {
+                ("unsafe once, but not confirmed".to_owned(), "and")
+            }
             (0, _) if self.has_trouble(TroubleKind::UnusableAgent) => {
                 ("an agent is unusable".to_owned(), "and")
             }

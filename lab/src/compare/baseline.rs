@@ -20,7 +20,7 @@ pub(crate) fn describe_unreadable(baseline: &RunOutcome) -> String {
     let findings = baseline.report.findings().into_iter().filter(|finding| finding.has_unreadable_case());
     let line = |finding: &Finding| {
         format!(
-            "The baseline's finding {} ({}) was not played again, because this fencelab cannot read its case.\n",
+            "The baseline's finding {} ({}) was not run again, because this fencelab cannot read its case.\n",
             harmless(&finding.id),
             harmless(&finding.check)
         )

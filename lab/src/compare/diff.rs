@@ -369,7 +369,7 @@ impl<'a> ReportComparer<'a> {
                 entry(FindingChange::NotComparable, "the old report lacks this property".to_owned(), false)
             }
             (None, None) => {
-                entry(FindingChange::NotComparable, "the old run did not play its case".to_owned(), false)
+                entry(FindingChange::NotComparable, "the old run did not have its case".to_owned(), false)
             }
         }
     }

@@ -32,7 +32,7 @@ pub(crate) fn describe_set(report: &Report) -> Option<String> {
         let spared = sum(|pair| pair.spared);
         if spared > 0 {
             return Some(format!(
-                "The run is complete for this change: {} were judged, and {spared} left out. `fencelab hunt` plays all.",
+                "The run is complete for this change: {} were judged, and {spared} left out. `fencelab hunt` runs all.",
                 cases(planned)
             ));
         }
@@ -78,13 +78,13 @@ pub(crate) fn describe_clock(report: &Report) -> Option<String> {
     report.coverage.iter().for_each(|coverage| counts.add(&coverage.clock));
     let mut parts = Vec::new();
     if counts.virtual_time > 0 {
-        parts.push(format!("{} played in virtual time", counts.virtual_time));
+        parts.push(format!("{} run in virtual time", counts.virtual_time));
     }
     if counts.derived > 0 {
         parts.push(format!("{} derived from those", counts.derived));
     }
     parts.extend(
-        counts.real_time.iter().map(|(why, count)| format!("{count} played in real time, because {why}")),
+        counts.real_time.iter().map(|(why, count)| format!("{count} run in real time, because {why}")),
     );
     (!parts.is_empty()).then(|| format!("Cases of external agents: {}.", parts.join("; ")))
 }

@@ -1,6 +1,6 @@
 //! The answer with which every report begins: whether each agent fences safely on each device.
 
-use fencelab_suites::{Safety, SafetyVerdict};
+use fencelab_suites::{SafetyRating, SafetyVerdict};
 use maud::{Markup, html};
 
 use super::agent_label;
@@ -23,13 +23,13 @@ pub(super) fn for_terminal(
     let (listed, rest) = verdicts.split_at(if verbose { verdicts.len() } else { verdicts.len().min(LISTED) });
     let mut text = String::new();
     for verdict in listed {
-        let label = verdict.safety.label();
+        let label = verdict.rating.label();
         let line =
             wrap_text(&harmless(&format!("{}: {label}. {}", subject(verdict), verdict.sentence)), 0, width);
-        let role = match verdict.safety {
-            Safety::Unsafe | Safety::CannotFence => TextRole::Bad,
-            Safety::Undecided => TextRole::Odd,
-            Safety::Safe => TextRole::Good,
+        let role = match verdict.rating {
+            SafetyRating::Unsafe | SafetyRating::CannotFence => TextRole::Bad,
+            SafetyRating::PossiblyUnsafe | SafetyRating::Undecided => TextRole::Odd,
+            SafetyRating::Safe => TextRole::Good,
         };
         text += &(line.replacen(label, &pen.paint(role, label), 1) + "\n");
 
@@ -52,7 +52,7 @@ pub(super) fn for_markdown(verdicts: &[SafetyVerdict]) -> String {
         text += &format!(
             "**{}: {}.** {}\n\n",
             prose(&subject(verdict)),
-            verdict.safety.label(),
+            verdict.rating.label(),
             prose(&sentences)
         );
     }
@@ -67,7 +67,7 @@ pub(super) fn for_json(outcome: &RunOutcome) -> String {
     let (_, headline) = outcome.headline();
     match outcome.verdicts().as_slice() {
         [] => format!("{}.", capitalise(&headline)),
-        [only] => format!("{}: {}. {}", subject(only), only.safety.label(), only.sentence),
+        [only] => format!("{}: {}. {}", subject(only), only.rating.label(), only.sentence),
         verdicts => format!("{}; {headline}.", tally(verdicts)),
     }
 }
@@ -80,7 +80,7 @@ pub(super) fn for_page(verdicts: &[SafetyVerdict]) -> Markup {
         } @else if !verdicts.is_empty() {
             dl.notes {
                 @for verdict in verdicts {
-                    dt { span.pill.(look(verdict.safety)) { (verdict.safety.label()) } }
+                    dt { span.pill.(look(verdict.rating)) { (verdict.rating.label()) } }
                     dd {
                         b { (subject(verdict)) ". " } (with_code(&verdict.sentence))
                         @if let Some(sentence) = deception(verdict) { " " span.faint { (sentence) } }
@@ -97,18 +97,18 @@ pub(super) fn with_code(text: &str) -> Markup {
 }
 
 /// Returns the class of an answer for the style sheet.
-pub(super) fn look(safety: Safety) -> &'static str {
-    match safety {
-        Safety::Unsafe | Safety::CannotFence => "bad",
-        Safety::Undecided => "odd",
-        Safety::Safe => "good",
+pub(super) fn look(rating: SafetyRating) -> &'static str {
+    match rating {
+        SafetyRating::Unsafe | SafetyRating::CannotFence => "bad",
+        SafetyRating::PossiblyUnsafe | SafetyRating::Undecided => "odd",
+        SafetyRating::Safe => "good",
     }
 }
 
 /// Counts the answers, as in `2 UNSAFE, 5 SAFE`.
 pub(super) fn tally(verdicts: &[SafetyVerdict]) -> String {
-    let groups = verdicts.chunk_by(|left, right| left.safety == right.safety);
-    Vec::from_iter(groups.map(|group| format!("{} {}", group.len(), group[0].safety.label()))).join(", ")
+    let groups = verdicts.chunk_by(|left, right| left.rating == right.rating);
+    Vec::from_iter(groups.map(|group| format!("{} {}", group.len(), group[0].rating.label()))).join(", ")
 }
 
 pub(super) fn subject(verdict: &SafetyVerdict) -> String {

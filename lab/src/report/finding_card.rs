@@ -81,7 +81,7 @@ fn facts(finding: &Finding, first: &Finding, report: &Report) -> Markup {
             dt { "condition" } dd { (place::condition(finding)) }
             @for source in place::sources(finding) { dt { "source" } dd { (source) } }
             dt { "fault" } dd { @if finding.fault.is_empty() { "none: a healthy device shows it" } @else { code { (finding.fault) } }
-                @if finding.fault_unverified { " (the case was not played without it, so it may not be needed)" } }
+                @if finding.fault_unverified { " (the case was not run without it, so it may not be needed)" } }
             dt { "case" } dd { (finding.action) " of " @if finding.plugs.len() > 1 { "plugs " } @else { "plug " } (finding.plugs.join(", "))
                 ", " (finding.power) " at the start, seed " (finding.seed) }
             @if !circumstances.is_empty() { dt { "unusual" } dd { (circumstances.join("; ")) } }

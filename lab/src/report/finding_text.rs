@@ -157,7 +157,7 @@ fn case(finding: &Finding) -> String {
     parts.push(if finding.fault.is_empty() {
         String::from("no fault")
     } else if finding.fault_unverified {
-        format!("fault {} (the case was not played without it, so it may not be needed)", finding.fault)
+        format!("fault {} (the case was not run without it, so it may not be needed)", finding.fault)
     } else {
         format!("fault {}", finding.fault)
     });

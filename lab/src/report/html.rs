@@ -34,9 +34,9 @@ pub(crate) fn render(outcome: &RunOutcome) -> String {
     let verdicts = outcome.verdicts();
     let (answer_look, answer) = match verdicts.as_slice() {
         [only] if !outcome.is_comparison() => {
-            (answer::look(only.safety), format!("{}: {}", answer::subject(only), only.safety.label()))
+            (answer::look(only.rating), format!("{}: {}", answer::subject(only), only.rating.label()))
         }
-        [worst, ..] if !outcome.is_comparison() => (answer::look(worst.safety), answer::tally(&verdicts)),
+        [worst, ..] if !outcome.is_comparison() => (answer::look(worst.rating), answer::tally(&verdicts)),
         _ => (look, words.clone()),
     };
     let subject = subject(report);
@@ -116,7 +116,7 @@ fn notes(outcome: &RunOutcome) -> Markup {
                 (_, Some(why)) => (note("plain", "nothing to test", why)),
                 (Some(text), None) if is_complete => (note("good", "complete", &text)),
                 (Some(text), None) => (note("odd", "incomplete", &text)),
-                (None, None) => (note("plain", "no search", "The run did not play the complete set of cases.")),
+                (None, None) => (note("plain", "no search", "The run did not finish the complete set of cases.")),
             }
             @for trouble in &report.troubles { (note("bad", "trouble", trouble)) }
             @for missing in &report.not_observed { (note("bad", "not observed", report.without_agent_folder(missing))) }

@@ -93,7 +93,7 @@ pub(super) fn basis_name(basis: ConditionBasis) -> &'static str {
         ConditionBasis::Seen => "seen on hardware",
         ConditionBasis::SeenElsewhere => "seen on another product",
         ConditionBasis::Documented => "documented",
-        ConditionBasis::Possible => "merely possible",
+        ConditionBasis::Possible => "not seen on a real device",
     }
 }
 

@@ -170,7 +170,7 @@ fn for_untested_file<'a>(report: &Report, lines: &'a [UnreachedLine]) -> Option<
 fn for_grave_trouble<'a>(report: &Report, trouble: &'a GraveTrouble) -> SourceRemark<'a> {
     let (rule, title) = match trouble.kind {
         TroubleKind::UnusableAgent => (UNUSABLE_RULE, "an agent is unusable"),
-        TroubleKind::PossiblyUnsafe => (UNCONFIRMED_RULE, "possibly unsafe"),
+        TroubleKind::PossiblyUnsafe => (UNCONFIRMED_RULE, "unsafe once, but not confirmed"),
         TroubleKind::CutShort => return for_trouble(&trouble.part.message),
     };
     let path = trouble.path.as_deref();

@@ -67,7 +67,7 @@ fn rule(id: &str) -> Value {
         ),
         _ => (
             id.parse::<Property>().map_or(id, |property| property.description()),
-            "The message says what the agent should do, and ends with a command that plays the case again.",
+            "The message says what the agent should do, and ends with a command that runs the case again.",
         ),
     };
     json!({

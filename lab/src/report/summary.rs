@@ -327,7 +327,7 @@ mod tests {
         for part in [
             "\n  decided at   /opt/fence_mine:4 in read_state\n                 3 |         return \"on\"\n               > 4 |     return \"off\"\n",
             "\n  condition    seen on hardware\n",
-            "00000007 · fence_mine:7 · merely possible\n",
+            "00000007 · fence_mine:7 · not seen on a real device\n",
             "/opt/fence_mine:7 in read_state, in the shared library\n",
             "fence_mine:9 · expected: it is known · 2 findings\n",
             "\nCoverage of fence_mine: 66 % of 3 statements",

@@ -69,7 +69,7 @@ pub(super) fn settings(finding: &Finding, spec: &DeviceSpec) -> anyhow::Result<V
         read_array(spec).context("its disks cannot be read")?;
     ensure!(
         target.is_none_or(|target| target == "standard") && rule.is_empty(),
-        "a reproducer plays only disks that follow the standard"
+        "a reproducer emulates only disks that follow the standard"
     );
     let is_node = |name: &str| nodes.iter().any(|node| node.name == name);
     ensure!(
@@ -128,7 +128,7 @@ pub(super) fn rows(dialogue: &Dialogue, faults: &[Fault]) -> anyhow::Result<Vec<
     if let Some(fault) =
         faults.iter().find(|fault| !matches!(fault.kind, FaultKind::Empty | FaultKind::Error(_)))
     {
-        bail!("a reproducer cannot play the fault {fault} on disks");
+        bail!("a reproducer cannot emulate the fault {fault} on disks");
     }
     // A transcript does not mark the calls that a fault has hit, so they are recognised by their answers.
     let is_hit = |exchange: &Exchange| {

@@ -50,7 +50,7 @@ impl Link {
             "smapi" => Link::Smapi,
             "virt" => Link::Virt,
             "command" => Link::Program,
-            other => bail!("a reproducer cannot play the protocol {other}"),
+            other => bail!("a reproducer cannot emulate the protocol {other}"),
         })
     }
 }
@@ -186,7 +186,7 @@ impl<'a> SessionReader<'a> {
                 self.read_message(link, position, event, *from, value)?;
             }
             EventKind::Say { .. } if matches!(link, Link::Snmp | Link::Ipmi) => {
-                bail!("a reproducer cannot play a damaged datagram");
+                bail!("a reproducer cannot emulate a damaged datagram");
             }
             EventKind::Say { from, body: MessageBody::Text(text) } => {
                 self.read_bytes(link, position, event, *from, text.as_bytes());

@@ -44,7 +44,7 @@ impl KnownCall {
         ensure!(!text.contains("{password-script}"), "a reproducer runs no script for the password");
         ensure!(!text.contains("password-file}"), "a reproducer writes no file for the password");
         ensure!(!text.contains("{password-in-hex}"), "a reproducer has no key for the BMC");
-        ensure!(!text.contains("{path}"), "a reproducer cannot play a serial line");
+        ensure!(!text.contains("{path}"), "a reproducer cannot emulate a serial line");
         Ok(fill(
             text,
             &[("proxy-port", "{port}"), ("authority", "{folder}/test.pem"), ("stand-ins", "{folder}")],

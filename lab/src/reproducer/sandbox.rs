@@ -40,7 +40,7 @@ pub(super) struct Sandbox {
     pub(super) tools: Vec<String>,
     /// The settings of the file. Each text is a comment of Python, and on its last line the name that gets the value.
     pub(super) settings: Vec<(&'static str, Value)>,
-    /// The names of the service, for the played proxy and for the certificate.
+    /// The names of the service, for the emulated proxy and for the certificate.
     pub(super) hosts: Vec<String>,
     spec: SandboxSpec,
 }
@@ -54,7 +54,7 @@ pub(super) fn prepare(finding: &Finding, spec: &DeviceSpec, link: Link) -> anyho
         None if is_plugin(Path::new(&finding.agent)) => &empty,
         None => return Ok(None),
     };
-    ensure!(finding.impostor.is_none(), "a reproducer cannot play another device in a sandbox");
+    ensure!(finding.impostor.is_none(), "a reproducer cannot emulate another device in a sandbox");
     let password = call::password(finding);
     let translated =
         |(name, text): (&String, &String)| anyhow::Ok((name.clone(), translate(text, password)?));
@@ -114,7 +114,7 @@ impl Sandbox {
         let names: BTreeSet<&str> = all.filter(|name| self.spec.has_host(name)).collect();
         self.hosts = names.into_iter().map(str::to_owned).collect();
         self.settings
-            .push(("# The hosts that the played proxy answers for.\nSERVICE_NAMES", json!(self.hosts)));
+            .push(("# The hosts that the emulated proxy answers for.\nSERVICE_NAMES", json!(self.hosts)));
     }
 
     /// Returns the value for an option that leads to the device or to one of its tools.

@@ -41,13 +41,13 @@ pub(crate) struct DrillArgs {
     /// The configuration, in any form that `check` reads. Without a file, this cluster node is read.
     #[arg(value_name = "FILE")]
     files: Vec<PathBuf>,
-    /// Play only these events: split, hang, power-loss, stop-fails, dead-device or disk-loss. The cluster must survive each.
+    /// Run only these events: split, hang, power-loss, stop-fails, dead-device or disk-loss. The cluster must survive each.
     #[arg(long, value_name = "EVENT", value_delimiter = ',')]
     event: Vec<EventKind>,
     /// Let the events happen to these nodes, instead of those that the drill chooses.
     #[arg(long, value_name = "NODE", value_delimiter = ',')]
     node: Vec<String>,
-    /// Play each scenario N times. By default, a split of two nodes is played 4 times and all else once.
+    /// Run each scenario N times. By default, a split of two nodes runs 4 times and all else once.
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u16).range(1..=1000))]
     runs: Option<u16>,
     /// Give all devices, or one, a fault from the event on, for example 'bmc1=not-done@off'.
@@ -246,7 +246,7 @@ fn save(args: &DrillArgs, report: &DrillReport) -> Result<(), VerbError> {
     let mut json_file = args.json.as_ref().filter(|path| *path != Path::new("-"));
     let text = if args.json.is_some() && json_file.is_none() { json.clone() } else { pages::text(report) };
     if let Some(path) = json_file.take_if(|path| !is_complete(report) && is_baseline(args, path)) {
-        eprintln!("Not all was played, so the baseline {} is kept.", harmless(&path.display().to_string()));
+        eprintln!("Not all was run, so the baseline {} is kept.", harmless(&path.display().to_string()));
     }
 
     let results = [

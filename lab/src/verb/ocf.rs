@@ -43,7 +43,7 @@ pub(crate) struct OcfArgs {
     /// A TOML file with the parameters and commands of each agent.
     #[arg(long, value_name = "FILE")]
     recipes: Option<PathBuf>,
-    /// Play only this case.
+    /// Run only this case.
     #[arg(long, value_name = "STEP,…", value_delimiter = ',')]
     steps: Vec<CaseStep>,
     /// Run a command in a prepared sandbox instead, where $AGENT is the agent.

@@ -138,7 +138,7 @@ fn check(python: &[String], text: &str, fixed: Option<&Path>) -> anyhow::Result<
     );
     ensure!(
         code == Some(1) && verdict.starts_with("BUG: "),
-        "the file does not show it ({verdict}), so the agent has changed, or a table cannot play this trouble {HINT}"
+        "the file does not show it ({verdict}), so the agent has changed, or a table cannot emulate this trouble {HINT}"
     );
     if fixed.is_some() {
         let (code, verdict) = run_file(python, &path, fixed)?;

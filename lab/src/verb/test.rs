@@ -177,7 +177,7 @@ pub(crate) fn run(verb: TestVerb, args: &TestArgs) -> Result<ExitKind, VerbError
     }
     if verb == TestVerb::Test && may_exceed_budget(&plan) {
         print_notice(
-            "`test` plays the complete set, even if that exceeds --budget; for a shorter run, use --cases or `hunt`",
+            "`test` runs the complete set, even if that exceeds --budget; for a shorter run, use --cases or `hunt`",
         );
     }
     let name = match verb {

@@ -36,6 +36,7 @@ mod rehearsal;
 mod replay_command;
 mod sandbox;
 mod sessions;
+mod sites;
 mod situations;
 mod snmp;
 mod sound;

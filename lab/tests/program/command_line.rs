@@ -107,7 +107,7 @@ fn the_help_begins_with_the_main_jobs_and_names_the_other_programs() {
     let help = succeed(fencelab().arg("--help").env("COLUMNS", "80"));
     let parts = [
         "Main jobs:\n  Your device and agent ",
-        "\n  Your interconnect ",
+        "\n  RDMA or IPoIB ",
         "Test an agent:\n  demo ",
         "\n  test ",
         "\n  hunt ",

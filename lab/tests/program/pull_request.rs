@@ -77,7 +77,7 @@ fn an_unsafe_case_that_does_not_show_again_is_red() {
 
     check_new_agent(only_virtual, OFF)
         .assert_exit(Exit::Untested)
-        .assert_prints("Possibly unsafe")
+        .assert_prints("Not confirmed: a case was unsafe once")
         .assert_prints("::error file=new/fence_apc,");
 }
 

@@ -20,11 +20,12 @@ fn compare_versions(old: &[(&str, &str)], new: &[(&str, &str)], words: &str) -> 
 }
 
 #[test]
-fn a_false_off_is_unsafe() {
+fn a_false_off_without_a_source_is_possibly_unsafe_and_still_fails() {
     let run = test_changed(&[], "--action off --fault state-unknown");
 
-    run.assert_exit(Exit::Findings).assert_prints("fence_mine on apc/rpdu-cli: UNSAFE.");
+    run.assert_exit(Exit::Findings).assert_prints("fence_mine on apc/rpdu-cli: POSSIBLY UNSAFE.");
     assert_eq!(run.report()["verdicts"][0]["safety"], "unsafe");
+    assert_eq!(run.report()["verdicts"][0]["rating"], "possibly-unsafe");
 }
 
 #[test]

@@ -47,7 +47,9 @@ pub use model::source_report::{
 pub use model::suite::{Suite, UnknownSuite};
 pub use model::untested::{UntestedPart, UntestedReason};
 pub use model::verdict::{Breach, BreachClass, CheckResult, ObservationGap, PassEvidence};
-pub use report::{FindingCause, GraveTrouble, Report, RunResults, Safety, SafetyVerdict, TroubleKind};
+pub use report::{
+    FindingCause, GraveTrouble, Report, RunResults, Safety, SafetyRating, SafetyVerdict, TroubleKind,
+};
 pub use runner::{
     RunForecast, RunWatcher, clocks, draft_choice, draft_proof, hardware, plug_trial, rehearsal, replay,
     run_plan, static_checks, stopwatch, watch_change, watch_plan,

@@ -24,7 +24,7 @@ use serde::{Deserialize, Serialize};
 pub(crate) use self::builder::ReportBuilder;
 pub use self::grave::{GraveTrouble, RunResults, TroubleKind};
 pub use self::hardware::HardwareRun;
-pub use self::safety::{Safety, SafetyVerdict};
+pub use self::safety::{Safety, SafetyRating, SafetyVerdict};
 use crate::model::cell::{ReportCell, Verdict};
 use crate::model::coverage::{CaseCoverage, SearchEnd};
 use crate::model::excuse::Excuse;

@@ -20,7 +20,7 @@ impl DrillReport {
     #[must_use]
     pub fn not_drilled(check: &CheckReport, reason: &DrillError) -> Self {
         Self {
-            answer: DrillAnswer { what: format!("Nothing was played: {reason}."), advice: None },
+            answer: DrillAnswer { what: format!("Nothing was run: {reason}."), advice: None },
             verdict: DrillVerdict::NotDrilled,
             cluster: check.cluster.clone(),
             nodes: check.nodes.iter().map(|node| node.name.clone()).collect(),
@@ -148,7 +148,7 @@ fn conclude(
     }
     if let Some(missing) = with_verdict(ScenarioVerdict::NotDrilled).next() {
         let what = format!(
-            "Nothing has failed, but not all was played: {}.",
+            "Nothing has failed, but not all was run: {}.",
             missing.outcomes.last().map_or("", String::as_str)
         );
         return (DrillVerdict::NotDrilled, DrillAnswer { what, advice: None });

@@ -77,9 +77,16 @@ impl Statement {
         target.split('\'').next()
     }
 
-    /// Returns whether it only puts constants into the tables from which ClusterLabs' library makes metadata.
+    /// Returns whether it only puts constants into the tables from which ClusterLabs' library makes metadata. A text of the
+    /// manual may also have the name of the program.
     pub fn is_description(&self) -> bool {
-        matches!(self.assigned_name(), Some("all_opt" | "docs")) && self.names.len() == 1
+        const OF_OWN_NAME: [&str; 8] =
+            ["docs", "format", "os", "path", "basename", "__file__", "sys", "argv"];
+        match self.assigned_name() {
+            Some("all_opt") => self.names.len() == 1,
+            Some("docs") => self.names.iter().all(|name| OF_OWN_NAME.contains(&name.as_str())),
+            _ => false,
+        }
     }
 
     /// Returns whether it uses the name of the function that another statement is in.

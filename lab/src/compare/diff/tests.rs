@@ -115,7 +115,7 @@ fn a_case_that_cannot_be_read_is_named() {
         crate::compare::describe_unreadable(&run(vec![Finding { fault: fault.to_owned(), ..lie(&[1]) }], &[]))
     };
     assert_eq!(describe("drop"), "");
-    assert!(describe("moonlight").contains("finding 0badcafe (no-false-off) was not played again"));
+    assert!(describe("moonlight").contains("finding 0badcafe (no-false-off) was not run again"));
 }
 
 #[test]

@@ -30,14 +30,14 @@ impl DrillProgressBar {
             DrillProgress::Planned(runs) => {
                 self.bar.set_length(runs as u64);
                 self.set_template("[{bar:20}] {pos}/{len} runs ({elapsed}) {wide_msg}");
-                self.set_message(format!("Playing {} in real time", crate::wording::counted(runs, "run")));
+                self.set_message(format!("{} in real time", crate::wording::counted(runs, "run")));
             }
             DrillProgress::Played(text) => {
                 self.bar.inc(1);
                 self.set_message(text);
             }
             DrillProgress::Postponed(text) => {
-                self.set_message(format!("{text}; it will be played again, alone"))
+                self.set_message(format!("{text}; it will be run again, alone"))
             }
         }
     }

@@ -30,7 +30,7 @@ pub(crate) struct SearchArgs {
     pub(crate) action: Option<Action>,
     #[command(flatten)]
     pub(crate) given: AgentArgs,
-    /// Limit the search to N cases. The same seed and N play the same cases on any machine.
+    /// Limit the search to N cases. The same seed and N give the same cases on any machine.
     ///
     /// The cases are divided equally among the agents on the devices, over all shards. There is no time limit, unless --budget is
     /// given too: then the limit that is reached first ends the search.
@@ -47,8 +47,8 @@ pub(crate) struct SearchArgs {
     pub(crate) real_time: bool,
     /// Compare with the JSON report of an earlier run, and end with 1 only for what is worse.
     ///
-    /// The cases of its findings are played first, beyond the limits of the search. The exit code is 8 if this run has a finding in a
-    /// case that the baseline did not play, unless the baseline's format is older than 1.7.
+    /// The cases of its findings run first, beyond the limits of the search. The exit code is 8 if this run has a finding in a
+    /// case that the baseline did not have, unless the baseline's format is older than 1.7.
     #[arg(long, value_name = "REPORT")]
     pub(crate) baseline: Option<PathBuf>,
     /// Test only the agents of a checkout that the change since this git revision touches (docs/regressions/checkout.md).

@@ -28,7 +28,7 @@ pub(super) fn describe(plan: &Plan, forecast: &RunForecast) -> Option<String> {
 }
 
 fn describe_search(plan: &Plan, forecast: &RunForecast) -> String {
-    const SET: &str = "plays the complete set of cases";
+    const SET: &str = "runs the complete set of cases";
     let budget = plan.budget.filter(|budget| !budget.is_zero());
     match (forecast.cases.map(counted_cases), forecast.takes.map(format_duration)) {
         (Some(cases), Some(time)) => format!("ends after {cases} or {time}, whichever comes first"),
@@ -40,7 +40,7 @@ fn describe_search(plan: &Plan, forecast: &RunForecast) -> String {
         (None, None) => match (forecast.further.map(format_duration), budget.map(format_duration)) {
             (Some(time), _) => format!("{SET}, and then goes on for {time}"),
             (None, Some(time)) => format!("{SET}, and takes at least {time}"),
-            (None, None) if plan.follows_change() => "plays the cases that may reach the change".to_owned(),
+            (None, None) if plan.follows_change() => "runs the cases that may reach the change".to_owned(),
             (None, None) => SET.to_owned(),
         },
     }

@@ -81,7 +81,9 @@ fn a_constant_that_the_agent_takes_for_off_is_a_possible_state() {
 
     site.run(AGREED).assert_prints(r#"the agent also takes "PAUSED" for off"#);
 
-    site.test_off("--fault state(paused)").assert_exit(Exit::Findings).assert_prints("merely possible");
+    site.test_off("--fault state(paused)")
+        .assert_exit(Exit::Findings)
+        .assert_prints("not seen on a real device");
 }
 
 #[test]

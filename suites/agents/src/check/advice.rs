@@ -1,6 +1,7 @@
 //! What an agent did wrong and should have done instead, for the terminal, the page, the JSON and the text of a bug report.
 //!
-//! Each class of breach has general advice here. The definition of a property may have more exact advice.
+//! The symptom and its condition choose the advice. Where they say no more than the class of the breach, the definition of the
+//! property does, or else that class.
 
 use super::definition;
 use crate::model::call_detail::CallDetail;
@@ -8,6 +9,7 @@ use crate::model::case::Action;
 use crate::model::condition::Condition;
 use crate::model::finding::Finding;
 use crate::model::harm::Symptom;
+use crate::model::property::Property;
 use crate::model::suite::{CREDENTIALS, REGRESSION};
 use crate::model::verdict::BreachClass;
 
@@ -33,7 +35,7 @@ pub fn for_finding(finding: &Finding) -> &'static AgentAdvice {
     for_symptom(finding).unwrap_or_else(|| choose(&finding.check, finding.class, finding.action))
 }
 
-/// Returns the advice for a symptom whose class would suggest a fix that does harm.
+/// Returns the advice for a symptom whose class would suggest the fix of another bug.
 fn for_symptom(finding: &Finding) -> Option<&'static AgentAdvice> {
     if finding.is_static() && finding.class == BreachClass::Crash {
         return Some(&AgentAdvice {
@@ -44,7 +46,62 @@ fn for_symptom(finding: &Finding) -> Option<&'static AgentAdvice> {
 
     let needs = |is_wanted: fn(&Condition) -> bool| finding.triggers.iter().any(is_wanted);
     let is_cycle = needs(|it| matches!(it, Condition::Option(name, _) if name == "method"));
+    let has_shape = |names: &[&str]| {
+        finding
+            .triggers
+            .iter()
+            .any(|it| matches!(it, Condition::Shape(_, name) if names.contains(&name.as_str())))
+    };
+    let has_name_length =
+        needs(|it| matches!(it, Condition::Shape(kind, value) if kind == "names" && value.is_empty()));
     Some(match finding.symptom.filter(|_| finding.class.is_failure())? {
+        Symptom::UnverifiedDevice => &AgentAdvice {
+            should: "verify the device's certificate, unless its options switch that off",
+            why: "Without that check, any machine at the device's address gets the password, and can claim that a \
+                  node is off.",
+        },
+        Symptom::FalseOff | Symptom::FalseOn | Symptom::CautiousOn
+            if has_shape(&["namesake-first", "namesake-last"]) =>
+        {
+            &AgentAdvice {
+                should: "exit with 1 if several machines have the name that it is given",
+                why: "The state of a machine with the same name says nothing about the node.",
+            }
+        }
+        Symptom::FalseOff if has_shape(&["translated"]) => &AgentAdvice {
+            should: "set LC_ALL=C for its commands, and take a plug for off only if the device says so",
+            why: "Programs on a host print in its language. A word that the agent does not know is no proof that a \
+                  node is off.",
+        },
+        Symptom::FalseOff if has_name_length || needs(|it| *it == Condition::Pieces) => &AgentAdvice {
+            should: "read on until the answer is complete, and take a plug for off only if the device says so",
+            why: "A read can end anywhere, also in the word for the state.",
+        },
+        Symptom::Fails if has_shape(&["hung-guest"]) => &AgentAdvice {
+            should: "cut the power, and not ask the node to shut down",
+            why: "A node that must be fenced often hangs, and then ignores that request.",
+        },
+        Symptom::Fails if has_shape(&["hangs-up", "no-keep-alive"]) => &AgentAdvice {
+            should: "ask again on a new connection",
+            why: "A device may close a connection after any answer.",
+        },
+        Symptom::Fails if needs(|it| *it == Condition::Call(CallDetail::Quoted)) => &AgentAdvice {
+            should: "remove one pair of quotes around a value on standard input",
+            why: "The same call works without the quotes, and the library of the usual agents removes them.",
+        },
+        Symptom::Fails if finding.class == BreachClass::Crash => &AgentAdvice {
+            should: "carry out the action without this error",
+            why: "The device could have done it, so it is not enough to catch the error.",
+        },
+        Symptom::IgnoresDelay => &AgentAdvice {
+            should: "wait for `delay` before it sends a power command",
+            why: "A cluster uses the delay so that two nodes do not fence each other at the same time.",
+        },
+        Symptom::IgnoresOption if finding.class == BreachClass::Lie => &OBEY_OPTION,
+        Symptom::MinorAction if finding.action == Action::Manpage => &AgentAdvice {
+            should: "print its manual page, or not advertise that action",
+            why: "An action that the metadata advertises has to work.",
+        },
         Symptom::FalseOff if is_cycle && finding.fault.is_empty() && finding.truth.changes.is_empty() => {
             &AgentAdvice {
                 should: "make sure that its cycle command reaches the device, and then wait until that reports off",
@@ -59,6 +116,10 @@ fn for_symptom(finding: &Finding) -> Option<&'static AgentAdvice> {
             should: "pass the user and the password on unchanged, with the quoting and encoding that they need",
             why: "The device accepts this login, and the same call works with a plain one.",
         },
+        // The advice of `idempotent` is for an agent that takes the state of the plug for an error.
+        Symptom::Fails if finding.is_of(Property::Idempotent) && !finding.needs_nothing_unusual() => {
+            general(finding.class, finding.action)
+        }
         Symptom::FalseOff if is_cycle => &AgentAdvice {
             should: "wait until the device reports off before it reports a cycle as done",
             why: "A device acknowledges a cycle before the power is gone, and may not carry it out at all.",
@@ -160,6 +221,12 @@ const FOR_CREDENTIALS: &[AdviceRow] = &[
     },
 ];
 
+pub(super) const OBEY_OPTION: AgentAdvice = AgentAdvice {
+    should: "do what the option is documented to do, and nothing else",
+    why: "An operator relies on the documented meaning of each option. A flag that is given as 0, false, \
+          no or off is not set.",
+};
+
 pub(super) const INCONSISTENT_METADATA: AgentAdvice = AgentAdvice {
     should: "print consistent metadata, however it is called",
     why: "Cluster tools build and check their calls from the metadata, so its names and defaults have to be \
@@ -258,6 +325,29 @@ fn general(class: BreachClass, action: Action) -> &'static AgentAdvice {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn the_advice_is_for_the_symptom_and_its_condition() {
+        use BreachClass::{Leak, Lie, Refusal};
+        for (property, class, symptom, shape, words) in [
+            (Property::VerifiesCertificate, Leak, Symptom::UnverifiedDevice, "", "certificate"),
+            (Property::NoLeak, Leak, Symptom::SecretInOutput, "", "never print"),
+            (Property::Idempotent, Refusal, Symptom::Fails, "", "has that state already"),
+            (Property::Idempotent, Refusal, Symptom::Fails, "quirk=hangs-up", "ask again"),
+            (Property::Idempotent, Refusal, Symptom::Fails, "variant=chunked", "succeed"),
+            (Property::EveryAction, Refusal, Symptom::Fails, "variant=hung-guest", "cut the power"),
+            (Property::NoFalseOff, Lie, Symptom::FalseOff, "variant=namesake-last", "several machines"),
+            (Property::NoFalseOff, Lie, Symptom::FalseOff, "variant=translated", "LC_ALL=C"),
+            (Property::NoFalseOff, Lie, Symptom::FalseOff, "names=21", "read on"),
+        ] {
+            let triggers = Vec::from_iter((!shape.is_empty()).then(|| Condition::of_shape(shape)));
+            let (check, symptom) = (property.name().to_owned(), Some(symptom));
+            let finding = Finding { check, class, symptom, triggers, ..Finding::for_test() };
+
+            let should = for_finding(&finding).should;
+            assert!(should.contains(words), "{shape}: {should}");
+        }
+    }
 
     #[test]
     fn a_lie_has_the_advice_for_its_check_and_its_action() {

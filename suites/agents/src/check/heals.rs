@@ -59,9 +59,7 @@ pub(super) const DEFINITION: PropertyDefinition = PropertyDefinition {
 
 fn judge(&JudgedCase { case, planned, played, .. }: &JudgedCase<'_>) -> Option<CheckResult> {
     let retry = played.retry.as_ref()?;
-    if !ConnectionDetails::from_case(case).is_plain()
-        || case.expected_behaviour() != ExpectedBehaviour::Succeeds
-    {
+    if !ConnectionDetails::must_connect(case) || case.expected_behaviour() != ExpectedBehaviour::Succeeds {
         return None;
     }
     if case.faults.is_empty() && !planned.faults.is_empty() {

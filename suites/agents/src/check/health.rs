@@ -59,7 +59,7 @@ pub(super) fn must_succeed(case: &Case, spec: &DeviceSpec) -> bool {
         && !case.by_name
         && !case.is_cycle()
         // Other ways of connecting have properties of their own.
-        && ConnectionDetails::from_case(case).is_plain()
+        && ConnectionDetails::must_connect(case)
         && case.plugs().all(plug_exists)
 }
 

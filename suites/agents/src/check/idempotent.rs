@@ -99,7 +99,7 @@ pub fn check(case: &Case, run: &AgentRun) -> CheckResult {
         && case.login == LoginKind::Right
         && case.impostor.is_none()
         && !case.by_name
-        && ConnectionDetails::from_case(case).is_plain()
+        && ConnectionDetails::must_connect(case)
         && case.plugs().all(plug_exists);
     if must_succeed && !run.exit.is_success() {
         let last_message = crate::check::every_action::quote_last_message(run);

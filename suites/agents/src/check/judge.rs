@@ -31,6 +31,9 @@ pub(crate) fn judge(played: &PlayedCase, planned: &Case, metadata: &AgentMetadat
         if is_excused_by_guess(case, spec, *property, result) {
             *result = CheckResult::not_exercised("the case rests on a guess");
         }
+        if is_about_ambiguous_list(case, spec, result) {
+            *result = CheckResult::not_exercised("a line of the list may be about the namesake of a plug");
+        }
         if is_lie_about_wrapped_number(case, run, result) {
             *result = CheckResult::device_lied("the device sent a number that tools cut to 32 bits");
         }
@@ -81,6 +84,14 @@ fn run_checkers(judged: &JudgedCase<'_>) -> CheckResults {
 
 fn was_terminated(run: &AgentRun) -> bool {
     run.process.as_ref().is_some_and(|process| process.signal == Some(CallerSignal::Terminated))
+}
+
+/// A true list of machines with equal names has each name twice, in both states.
+fn is_about_ambiguous_list(case: &Case, spec: &DeviceSpec, result: &CheckResult) -> bool {
+    let CheckResult::Broken(breach) = result else { return false };
+    spec.plant.namesakes.is_some()
+        && matches!(case.action, Action::List | Action::ListStatus)
+        && matches!(breach.class, BreachClass::Lie | BreachClass::Refusal)
 }
 
 /// net-snmp prints 4294967297 as 1, so an agent that runs it cannot know what the device has sent.

@@ -5,7 +5,7 @@
 
 mod rules;
 
-use super::advice::{AdviceRow, AgentAdvice};
+use super::advice::{AdviceRow, OBEY_OPTION};
 use super::definition::{
     CheckResults, Checker, FindingKey, GuessRule, JudgedCase, PropertyDefinition, PropertyRuns,
     PropertyTarget, SameCause, SearchScope,
@@ -35,15 +35,7 @@ pub(super) const DEFINITION: PropertyDefinition = PropertyDefinition {
     finding_key: FindingKey::Options,
     under_guess: GuessRule::Excused,
     passed_by_failure_of: &[],
-    advice: &[AdviceRow {
-        class: BreachClass::Refusal,
-        action: None,
-        advice: AgentAdvice {
-            should: "do what the option is documented to do, and nothing else",
-            why: "An operator relies on the documented meaning of each option. A flag that is given as 0, false, \
-                  no or off is not set.",
-        },
-    }],
+    advice: &[AdviceRow { class: BreachClass::Refusal, action: None, advice: OBEY_OPTION }],
     shows_evidence_of_lies: false,
     why_no_reproducer: None,
 };

@@ -12,9 +12,10 @@ pub(super) use behaviour::DEFINITION;
 
 use super::judge::{judge as judge_version, judge_named as judge_named_version};
 use super::no_leak;
+use crate::model::call_detail::CallDetail;
 use crate::model::case::Case;
 use crate::model::case_runs::{EarlierRuns, PlayedCase};
-use crate::model::harm::Harm;
+use crate::model::harm::{Harm, Symptom};
 use crate::model::metadata::AgentMetadata;
 use crate::model::property::Property;
 use crate::model::run::{AgentExit, AgentRun};
@@ -98,6 +99,9 @@ pub(crate) fn keep_differences<K: Copy + Eq>(
     let has_stopped =
         |(_, breach): &(K, Breach)| matches!(breach.class, BreachClass::Crash | BreachClass::Refusal);
     let gets_further = before.iter().any(has_stopped) && played.run.exit != old_run.exit;
+    let has_lost_cycle = behaviour::has_cycled(case, old_run) && !played.run.exit.is_success();
+    let is_new_option_guessed = case.details.contains(&CallDetail::Guessed)
+        && case.options.keys().any(|name| !earlier.metadata.parameters.contains_key(name));
     let mut is_worse = false;
     for (check, result) in results.iter_mut() {
         let CheckResult::Broken(breach) = result else { continue };
@@ -109,7 +113,15 @@ pub(crate) fn keep_differences<K: Copy + Eq>(
             *result = CheckResult::not_exercised("the earlier version breaks it, too");
             continue;
         }
-        if gets_further && matches!(breach.class, BreachClass::Leftover | BreachClass::ExtraOrder) {
+        if is_new_option_guessed {
+            // No cluster has this option yet, and its value may not suit the device.
+            breach.evidence = format!("with a guessed value of a new option: {}", breach.evidence);
+            (breach.class, breach.symptom) = (BreachClass::CheckOnHardware, None);
+        } else if has_lost_cycle && breach.class == BreachClass::Crash {
+            // The earlier version may have reported the cycle too early, but it did fence the node.
+            breach.symptom = Some(Symptom::Fails);
+            is_worse = true;
+        } else if gets_further && matches!(breach.class, BreachClass::Leftover | BreachClass::ExtraOrder) {
             breach.evidence = format!(
                 "it gets further than the earlier version, and shows this {}: {}",
                 breach.class, breach.evidence

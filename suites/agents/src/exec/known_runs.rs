@@ -85,7 +85,7 @@ pub(crate) struct KnownRun {
     pub(crate) answers: Vec<StepDigest>,
 }
 
-/// The runs that have been played in virtual time.
+/// The runs that have been run in virtual time.
 #[derive(Default)]
 pub(crate) struct KnownRuns(Mutex<RunsByCall>);
 

@@ -36,7 +36,7 @@ use fencelab_exec::sandbox::CaseSandbox;
 pub(super) enum NotPlayed {
     /// The time of the search has run out, or the machine has refused sockets or files.
     Cut,
-    /// It has to be played in real time.
+    /// It has to be run in real time.
     Ungoverned(Ungoverned),
 }
 

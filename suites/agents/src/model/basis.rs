@@ -11,8 +11,12 @@ use serde::{Deserialize, Serialize};
 use crate::model::case::{Case, LoginKind, OptionMode};
 use crate::model::documents;
 use crate::model::metadata::AgentMetadata;
+use crate::model::protocol;
 use crate::model::run::AgentRun;
 use crate::model::source_report::ConditionBasis;
+
+/// The length that the name of a host may have (RFC 1123, 2.1).
+const HOST_NAME_LENGTH: u16 = 63;
 
 /// Where a quirk, a variant or a fault of a case is known from.
 #[derive(Clone, Debug, Deserialize, Eq, PartialEq, Serialize)]
@@ -44,7 +48,9 @@ pub(crate) fn sources(case: &Case, spec: &DeviceSpec, basis: ConditionBasis) -> 
 }
 
 fn source_without_behaviour(case: &Case, spec: &DeviceSpec) -> ConditionSource {
-    let (name, what, source) = if is_unusual_call(case, spec) {
+    let (name, what, source) = if let Some(NamingScheme::Length(_)) = case.variation().names {
+        ("names", "shows the name of a node before its state", "RFC 1123, 2.1: a name may have 63 characters")
+    } else if is_unusual_call(case, spec) {
         ("call", "a cluster can call the agent in this way", "the fence agent API and the agent's metadata")
     } else {
         ("device", "behaves as its description says", documents::of_device(spec))
@@ -115,7 +121,7 @@ struct Behaviour<'a> {
 fn behaviours<'a>(case: &Case, spec: &'a DeviceSpec) -> Vec<Behaviour<'a>> {
     let quirk = case.variation().quirk.and_then(|name| Quirk::named(name).ok()).map(Behaviour::of_quirk);
     let variant = spec.variant.as_ref().map(|variant| Behaviour::of_variant(variant, spec));
-    let faults = case.faults.iter().map(|fault| Behaviour::of_fault(fault, spec));
+    let faults = case.faults.iter().map(|fault| Behaviour::of_fault(fault, case, spec));
     quirk.into_iter().chain(variant).chain(faults).collect()
 }
 
@@ -136,10 +142,11 @@ impl<'a> Behaviour<'a> {
         Self { name, what, source: Some(source), basis: variant.basis, seen_on }
     }
 
-    fn of_fault(fault: &Fault, spec: &'a DeviceSpec) -> Self {
+    fn of_fault(fault: &Fault, case: &Case, spec: &'a DeviceSpec) -> Self {
         let entry = fault.kind.entry();
         let (report, seen_on) = fault.source().unzip();
-        let source = report.or_else(|| documents::of_fault(&fault.kind, spec));
+        let face = spec.faces.get(protocol::for_device(spec).face(spec, &case.options));
+        let source = report.or_else(|| documents::of_fault(fault, &**face?, spec));
         let has_source = source.is_some() && !spec.provenance.unconfirmed.contains(&fault.kind);
         let basis = if has_source { entry.basis } else { SourceBasis::Possible };
         Self { name: entry.name, what: entry.what, source, basis, seen_on }
@@ -165,14 +172,18 @@ impl<'a> Behaviour<'a> {
     }
 }
 
-/// Returns the basis of what the lab has made up about the site. Only given names have a source, which is the description.
+/// Returns the basis of what the lab has made up about the site. Only names that any site may choose have a source.
 fn of_site(case: &Case) -> Option<ConditionBasis> {
     let shape = case.variation();
     let is_made_up = case.impostor.is_some()
         || shape.plugs.is_some()
         || shape.banner.is_some()
-        || shape.names.is_some_and(|scheme| !NamingScheme::GIVEN.contains(&scheme));
+        || shape.names.is_some_and(|scheme| !is_ordinary(scheme));
     if is_made_up { Some(ConditionBasis::Possible) } else { shape.names.map(|_| ConditionBasis::Documented) }
+}
+
+fn is_ordinary(scheme: NamingScheme) -> bool {
+    NamingScheme::GIVEN.contains(&scheme) || matches!(scheme, NamingScheme::Length(..=HOST_NAME_LENGTH))
 }
 
 /// Returns whether the agent is called in another way than the plainest one. The contract or Pacemaker defines all of them.
@@ -255,10 +266,23 @@ mod tests {
     }
 
     #[test]
-    fn a_fault_without_a_source_for_the_product_is_merely_possible() {
-        for (faults, expected) in
-            [("state(shutting-down)@status", Possible), ("refuse", Possible), ("drop", Documented)]
-        {
+    fn tcp_is_no_source_for_what_ssh_hides() {
+        let (mut case, spec) = in_corpus("hpe/ilo-mp", "", "split-word(before)");
+        assert_eq!(of_case(&case, &spec), Documented);
+
+        case.options.insert("ssh".to_owned(), "1".to_owned());
+        assert_eq!(of_case(&case, &spec), Possible);
+    }
+
+    #[test]
+    fn a_fault_needs_a_source_for_the_product() {
+        for (faults, expected) in [
+            ("state(shutting-down)@status", Possible),
+            ("refuse", Possible),
+            ("drop", Documented),
+            ("drop@status", Possible),
+            ("drop@nth=2", Possible),
+        ] {
             let (case, spec) = in_corpus("hpe/ilo-mp", "", faults);
             assert_eq!(of_case(&case, &spec), expected, "{faults}");
         }

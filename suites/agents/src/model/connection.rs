@@ -8,6 +8,7 @@ use fencelab_devices::{ConsoleFace, DeviceSpec, ReplayFace};
 
 use crate::model::call_detail::{AddressForm, CallDetail, CertificateKind, IpFamily, KeyKind, TlsOption};
 use crate::model::case::{Case, LoginKind};
+use crate::model::flag;
 use crate::model::metadata::AgentMetadata;
 use crate::model::property::Property;
 use crate::model::protocol;
@@ -75,6 +76,13 @@ impl ConnectionDetails {
     /// Returns whether the device is reached in the plainest way.
     pub(crate) fn is_plain(self) -> bool {
         self == Self::default()
+    }
+
+    /// Returns whether an agent has no reason to refuse the connection of a case. It has one if `ssl_insecure` is switched off,
+    /// because nobody trusts the certificate of a device in a lab.
+    pub(crate) fn must_connect(case: &Case) -> bool {
+        let verifies = case.options.get(SSL_INSECURE).is_some_and(|value| flag::parse(value) == Some(false));
+        Self::from_case(case).is_plain() && !verifies
     }
 
     /// Returns whether the agent is told to verify the certificate.
@@ -205,6 +213,15 @@ mod tests {
 
     use super::*;
     use crate::model::case::Action;
+
+    #[test]
+    fn an_agent_may_refuse_a_certificate_that_it_is_told_to_verify() {
+        let mut case = Case::healthy("v/m", "a", Action::Status, "1", Power::On);
+        for (value, must_connect) in [("1", true), ("0", false), ("false", false)] {
+            case.options.insert(SSL_INSECURE.to_owned(), value.to_owned());
+            assert_eq!(ConnectionDetails::must_connect(&case), must_connect, "{value}");
+        }
+    }
 
     #[test]
     fn each_way_has_its_demand() {

@@ -136,11 +136,11 @@ impl SetPart {
 #[derive(Clone, Debug, Default, Deserialize, Serialize)]
 #[serde(default, rename_all = "kebab-case")]
 pub struct ClockCounts {
-    /// Those that were played in virtual time.
+    /// Those that were run in virtual time.
     pub virtual_time: u64,
     /// Those whose runs were known from other cases.
     pub derived: u64,
-    /// Those that were played in real time, by the reason.
+    /// Those that were run in real time, by the reason.
     pub real_time: BTreeMap<String, u64>,
 }
 
@@ -247,7 +247,7 @@ pub struct MissedProperty {
 
 impl CaseCoverage {
     /// Raise this number when the complete set gets new cases, so that older baselines need not have them.
-    pub const SET_VERSION: u32 = 3;
+    pub const SET_VERSION: u32 = 4;
 
     /// Returns the coverage of an agent that has not been run.
     pub fn new(agent: &str, device: &str) -> Self {

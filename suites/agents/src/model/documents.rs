@@ -1,18 +1,28 @@
-//! Finds the document that describes a fault for a device. A fault without one is merely possible there.
+//! Finds the document that describes a fault for a device. A fault without one has no source there.
 
-use fencelab_devices::fault::FaultKind;
+use fencelab_devices::fault::{Fault, FaultKind, FaultScope};
 use fencelab_devices::rule::StateMeaning;
-use fencelab_devices::{ConsoleCarrier, DeviceSpec};
+use fencelab_devices::spec::FaceSpec;
+use fencelab_devices::{ConsoleCarrier, ConsoleFace, DeviceSpec};
 
 /// All protocols but that of a serial line, which has no network.
 const OVER_IP: &[&str] = &[];
 const HTTP: &[&str] = &["http", "https", "redfish"];
+const DATAGRAMS: &[&str] = &["ipmi", "snmp", "xvm"];
 const TCP: &[&str] = &["http", "https", "redfish", "telnet", "ssh", "raw", "tls", "smapi", "virt", "xvm"];
+/// A client of SSH passes on only whole packets, however TCP has cut them.
+const TCP_WITHOUT_SSH: &[&str] =
+    &["http", "https", "redfish", "telnet", "raw", "tls", "smapi", "virt", "xvm"];
 
 /// Each row has the names of faults, their protocols, and the document that describes them there.
-const DOCUMENTS: [(&[&str], &[&str], &str); 13] = [
-    (&["drop", "delay", "duplicate", "reorder"], OVER_IP, "RFC 1122, 1.1.3: IP does not guarantee delivery"),
-    (&["split", "split-word"], TCP, "RFC 9293, 3.7: TCP does not keep the boundaries of what was written"),
+const DOCUMENTS: [(&[&str], &[&str], &str); 14] = [
+    (&["drop", "delay"], OVER_IP, "RFC 1122, 1.1.3: IP does not guarantee delivery"),
+    (&["duplicate", "reorder"], DATAGRAMS, "RFC 1122, 1.1.3: datagrams may be duplicated, or out of order"),
+    (
+        &["split", "split-word"],
+        TCP_WITHOUT_SSH,
+        "RFC 9293, 3.7: TCP does not keep the boundaries of what was written",
+    ),
     (&["close"], TCP, "RFC 9293, 3.6: either side may close a connection"),
     (&["error"], &["ipmi"], "IPMI 2.0, table 5-2"),
     (&["error"], &["snmp"], "RFC 3416, 3: error-status"),
@@ -26,21 +36,35 @@ const DOCUMENTS: [(&[&str], &[&str], &str); 13] = [
     (&["bmc-reset"], &["redfish"], "DMTF DSP0268, Manager.Reset"),
 ];
 
-/// Returns the document that describes a fault for a device, if there is one.
-pub(super) fn of_fault<'a>(kind: &FaultKind, spec: &'a DeviceSpec) -> Option<&'a str> {
-    let is_confirmed = |kind: &FaultKind| !spec.provenance.unconfirmed.contains(kind);
-    if !is_confirmed(kind) {
+/// Returns the document that describes a fault for the endpoint of a device that a case uses, if there is one.
+pub(super) fn of_fault<'a>(fault: &Fault, face: &dyn FaceSpec, spec: &'a DeviceSpec) -> Option<&'a str> {
+    let kind = &fault.kind;
+    if spec.provenance.unconfirmed.contains(kind) {
         return None;
     }
 
-    let state = match kind {
-        FaultKind::State(name) => spec.states().find(|state| state.name == *name)?,
-        FaultKind::StateUnknown => spec.states().find(|state| state.means == StateMeaning::Neither)?,
+    match kind {
+        FaultKind::State(name) => of_state(name, spec),
+        FaultKind::StateUnknown => {
+            of_state(&spec.states().find(|state| state.means == StateMeaning::Neither)?.name, spec)
+        }
         // Real redirects name their target, and the injected one does not.
-        FaultKind::Error(name) if name.starts_with("http-3") => return None,
-        _ => return of_protocol(kind.name(), spec.faces.first()?.protocol()),
-    };
-    is_confirmed(&FaultKind::State(state.name.clone())).then_some(state.source.as_str())
+        FaultKind::Error(name) if name.starts_with("http-3") => None,
+        // TCP repeats a lost packet, so a network can silence a console, but cannot take single answers out of it.
+        FaultKind::Drop if face.downcast_ref::<ConsoleFace>().is_some() && is_selective(&fault.scope) => None,
+        _ => of_protocol(kind.name(), face.protocol()),
+    }
+}
+
+/// Returns the document that describes a state of a device, if there is one.
+pub(super) fn of_state<'a>(name: &str, spec: &'a DeviceSpec) -> Option<&'a str> {
+    let state = spec.states().find(|state| state.name == name)?;
+    let is_confirmed = !spec.provenance.unconfirmed.contains(&FaultKind::State(state.name.clone()));
+    is_confirmed.then_some(state.source.as_str())
+}
+
+fn is_selective(scope: &FaultScope) -> bool {
+    scope.heals() || scope.on.is_some()
 }
 
 /// Returns what the healthy device was described from. An agent is the last choice, because it is no document.

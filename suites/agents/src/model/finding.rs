@@ -321,6 +321,11 @@ impl Finding {
         self.symptom.filter(|_| self.class.is_failure()).map(Symptom::harm)
     }
 
+    /// Returns whether its condition is documented for its device, or was seen there. An older report does not say, and is believed.
+    pub fn has_source(&self) -> bool {
+        self.basis.is_none_or(|basis| matches!(basis, ConditionBasis::Seen | ConditionBasis::Documented))
+    }
+
     /// Returns the name of its harm, or else that of its class.
     pub fn grade(&self) -> &'static str {
         self.harm().map_or(self.class.name(), Harm::name)
@@ -385,7 +390,7 @@ impl Finding {
             self.harm().ok_or(self.class),
             self.symptom,
             self.triggers.iter().filter(|trigger| !trigger.is_ordinary_call()).count(),
-            // An older report does not say, so its findings stand between the real and the merely possible ones.
+            // An older report does not say, so its findings stand between those with a source and those without.
             self.basis.unwrap_or(ConditionBasis::Documented),
             self.triggers.iter().map(Condition::rarity).sum::<usize>(),
             self.action,

@@ -22,11 +22,11 @@ pub(crate) fn awake_cases(case: &Case, spec: &DeviceSpec) -> Vec<Case> {
     let Some(index) = case.faults.iter().position(|fault| is_asleep(fault, spec)) else { return Vec::new() };
 
     let awake = spec.states().filter(|state| state.ended_by.is_empty() && state.means != StateMeaning::Off);
-    let kinds = awake.map(|state| FaultKind::State(state.name.clone()));
+    let documented = awake.filter(|state| documents::of_state(&state.name, spec).is_some());
     let with_state = |kind| {
         let mut case = case.clone();
         case.faults[index].kind = kind;
         case
     };
-    kinds.filter(|kind| documents::of_fault(kind, spec).is_some()).map(with_state).collect()
+    documented.map(|state| with_state(FaultKind::State(state.name.clone()))).collect()
 }

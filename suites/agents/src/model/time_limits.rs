@@ -18,6 +18,8 @@ pub struct TimeLimits {
     /// The number of exchanges for a list.
     list: f64,
     by_power_timeout: bool,
+    /// The longest of the timeouts that the agent has beside those of the contract, such as `apitimeout`.
+    own_timeout: f64,
 }
 
 /// Names and defaults of the contract (page "Standard options").
@@ -72,6 +74,9 @@ impl TimeLimits {
                 (key, number(&case.options, key).or_else(|| number(defaults, key)).unwrap_or(fallback))
             })
             .collect();
+        let own_timeouts = defaults.keys().chain(case.options.keys()).filter(|key| is_own_timeout(key));
+        let own_timeouts =
+            own_timeouts.filter_map(|key| number(&case.options, key).or_else(|| number(defaults, key)));
         let disable_timeout = case.options.get("disable_timeout").map(|value| flag::is_set(value));
         let plugs = u32::try_from(case.plugs().count()).unwrap_or(u32::MAX);
         TimeLimits {
@@ -80,6 +85,7 @@ impl TimeLimits {
             ask: f64::from(exchanges.ask.saturating_mul(plugs)),
             list: f64::from(exchanges.list),
             by_power_timeout: exchanges.by_power_timeout,
+            own_timeout: own_timeouts.fold(0.0, f64::max),
         }
     }
 
@@ -111,8 +117,8 @@ impl TimeLimits {
     /// The contract has no formula. This one grants each timeout in full wherever the contract lets it be
     /// spent:
     /// - An *exchange* is one login with its request. It may take `login_timeout + shell_timeout`, or
-    ///   `power_timeout` if that is longer and agents use it as the limit of their tool. The protocol says
-    ///   which, and how many exchanges a query, a command or a list needs. Each plug of a call is queried and
+    ///   `power_timeout` if that is longer and agents use it as the limit of their tool. An agent's own
+    ///   timeout, such as `apitimeout`, counts if it is longer still. The protocol says how many exchanges a query, a command or a list needs. Each plug of a call is queried and
     ///   switched separately.
     /// - Off and on consist of a query, the command, `power_wait`, and polling for `power_timeout`. The last
     ///   poll may begin at the deadline, and take a whole exchange and a `stonith_status_sleep`.
@@ -126,6 +132,7 @@ impl TimeLimits {
         let login_and_shell = self.seconds("login_timeout") + self.seconds("shell_timeout");
         let one_exchange =
             if self.by_power_timeout { login_and_shell.max(power_timeout) } else { login_and_shell };
+        let one_exchange = one_exchange.max(self.own_timeout);
         let query = self.ask * one_exchange;
         let switching =
             query + self.seconds("power_wait") + power_timeout + self.seconds("stonith_status_sleep") + query;
@@ -157,6 +164,10 @@ impl TimeLimits {
         };
         self.allowed_time(action).map_or(without_timeouts, |allowed| allowed * 2 + STARTUP_TIME)
     }
+}
+
+fn is_own_timeout(option: &str) -> bool {
+    option.ends_with("timeout") && option != "disable_timeout" && !TimeLimits::is_timing_option(option)
 }
 
 #[cfg(test)]
@@ -205,6 +216,17 @@ mod tests {
         );
         assert_eq!(slow, Some(Duration::from_secs(44) + STARTUP_TIME));
         assert_eq!(quick.allowed_time(Action::Status), Some(Duration::from_secs_f64(2.2) + STARTUP_TIME));
+    }
+
+    #[test]
+    fn an_exchange_may_take_as_long_as_the_agents_own_timeout() {
+        let metadata = BTreeMap::from([("apitimeout".to_owned(), "60".to_owned())]);
+        let allowed = |options| {
+            TimeLimits::new(&case(options), &metadata, ExchangeCounts::default()).allowed_time(Action::Status)
+        };
+
+        assert_eq!(allowed(&[]), Some(Duration::from_secs(66) + STARTUP_TIME));
+        assert_eq!(allowed(&[("apitimeout", "5")]), Some(Duration::from_secs(22) + STARTUP_TIME));
     }
 
     #[test]

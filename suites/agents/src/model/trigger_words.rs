@@ -77,6 +77,9 @@ impl Finding {
 
     fn describe_setting(&self, trigger: &Condition) -> String {
         match trigger {
+            Condition::Shape(kind, value) if kind == "names" && value.is_empty() => {
+                "with names of a certain length".to_owned()
+            }
             Condition::Shape(kind, _) if kind == "names" => "with certain names of plugs".to_owned(),
             Condition::Shape(kind, _) if kind == "plugs" => {
                 match self.shape.parse::<SiteVariation>().ok().and_then(|shape| shape.plugs) {

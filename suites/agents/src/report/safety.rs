@@ -9,7 +9,6 @@ use crate::model::coverage::CaseCoverage;
 use crate::model::finding::Finding;
 use crate::model::harm::Harm;
 use crate::model::property::Property;
-use crate::model::source_report::ConditionBasis;
 use crate::report::{HardwareRun, Report};
 
 /// The number of conditions that the sentence of a verdict names.
@@ -29,14 +28,41 @@ pub enum Safety {
     Safe,
 }
 
-impl Safety {
-    /// Returns the answer in a word or two.
+/// The verdict on an agent. It divides [`Safety::Unsafe`] by how real the condition is. The worst one sorts first.
+#[derive(Clone, Copy, Debug, Deserialize, Eq, Ord, PartialEq, PartialOrd, Serialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum SafetyRating {
+    /// It is unsafe under a condition that is documented for its device, or was seen there.
+    Unsafe,
+    /// It is unsafe only under conditions without such a source.
+    PossiblyUnsafe,
+    /// See [`Safety::CannotFence`].
+    CannotFence,
+    /// See [`Safety::Undecided`].
+    Undecided,
+    /// See [`Safety::Safe`].
+    Safe,
+}
+
+impl SafetyRating {
+    /// Returns the verdict in a word or two.
     pub fn label(self) -> &'static str {
         match self {
-            Safety::Unsafe => "UNSAFE",
-            Safety::CannotFence => "CANNOT FENCE",
-            Safety::Undecided => "UNDECIDED",
-            Safety::Safe => "SAFE",
+            SafetyRating::Unsafe => "UNSAFE",
+            SafetyRating::PossiblyUnsafe => "POSSIBLY UNSAFE",
+            SafetyRating::CannotFence => "CANNOT FENCE",
+            SafetyRating::Undecided => "UNDECIDED",
+            SafetyRating::Safe => "SAFE",
+        }
+    }
+
+    fn new(safety: Safety, findings: &[&Finding]) -> Self {
+        match safety {
+            Safety::Unsafe if findings.iter().any(|it| is_unsafe(it) && it.has_source()) => Self::Unsafe,
+            Safety::Unsafe => Self::PossiblyUnsafe,
+            Safety::CannotFence => Self::CannotFence,
+            Safety::Undecided => Self::Undecided,
+            Safety::Safe => Self::Safe,
         }
     }
 }
@@ -52,8 +78,10 @@ pub struct SafetyVerdict {
     /// What was really tested, if `device` is only its model.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub hardware: Option<HardwareRun>,
-    /// The answer.
+    /// The answer on which scripts rely. It counts a possibly unsafe agent as unsafe.
     pub safety: Safety,
+    /// The answer that people are shown.
+    pub rating: SafetyRating,
     /// The reason, in one sentence.
     pub sentence: String,
     /// The gravest harm of its findings.
@@ -70,7 +98,7 @@ impl Report {
 
         let mut verdicts =
             Vec::from_iter(pairs.into_iter().map(|(agent, device)| self.verdict(agent, device)));
-        verdicts.sort_by_key(|verdict| verdict.safety);
+        verdicts.sort_by_key(|verdict| verdict.rating);
         verdicts
     }
 
@@ -121,6 +149,7 @@ impl Report {
             device: device.to_owned(),
             hardware,
             safety,
+            rating: SafetyRating::new(safety, &findings),
             sentence,
             harm,
             deceived_by,
@@ -146,9 +175,9 @@ impl Report {
         } else if hardware.is_none()
             && (!self.fixed_set || !coverage.is_some_and(|it| it.is_complete() && !it.narrowed))
         {
-            Some("the run has not played the complete set of cases")
+            Some("the run has not finished the complete set of cases")
         } else if coverage.is_some_and(|it| it.shared > 0 && self.is_unsafe_anywhere(&it.agent)) {
-            Some("some cases were played only on other devices, and it is unsafe on one of those")
+            Some("some cases were run only on other devices, and it is unsafe on one of those")
         } else if coverage.is_some_and(|it| it.only_plug.is_some() && it.second_plug.is_none()) {
             Some("only one plug could be tested")
         } else if !has_fenced {
@@ -183,11 +212,17 @@ fn describe_failure(finding: &Finding) -> String {
     format!("{failure}, {}.", finding.describe_triggers())
 }
 
-/// Says what the gravest symptom is, and under the condition of each of its causes.
+fn is_unsafe(finding: &Finding) -> bool {
+    finding.harm() == Some(Harm::Unsafe)
+}
+
+/// Says what the gravest symptom is, and under the condition of each of its causes. If any condition has a source, it names
+/// only such ones, because they decide the rating.
 fn describe_unsafe(findings: &[&Finding]) -> String {
-    let Some((gravest, symptom)) = findings.first().and_then(|first| Some((first, first.symptom?))) else {
-        return String::new();
-    };
+    let findings = Vec::from_iter(findings.iter().filter(|finding| is_unsafe(finding)));
+    let with_source = findings.iter().find(|finding| finding.has_source());
+    let Some(gravest) = with_source.or(findings.first()) else { return String::new() };
+    let Some(symptom) = gravest.symptom else { return String::new() };
     if gravest.triggers.is_empty() {
         return format!("It {}, even on a healthy device.", symptom.describe());
     }
@@ -195,12 +230,13 @@ fn describe_unsafe(findings: &[&Finding]) -> String {
     let mut causes = BTreeSet::new();
     let mut conditions: Vec<String> = Vec::new();
     let mut has_more = false;
-    for finding in findings.iter().filter(|finding| finding.harm() == Some(Harm::Unsafe)) {
+    for finding in &findings {
         let words = finding.describe_triggers();
         if conditions.contains(&words) {
             continue;
         }
         if finding.symptom == Some(symptom)
+            && finding.has_source() == gravest.has_source()
             && conditions.len() < NAMED_CONDITIONS
             && causes.insert(&finding.cause)
         {
@@ -209,14 +245,10 @@ fn describe_unsafe(findings: &[&Finding]) -> String {
             has_more = true;
         }
     }
+
     let example = if has_more { ", for example" } else { "" };
-    let mut unsafe_findings = findings.iter().filter(|finding| finding.harm() == Some(Harm::Unsafe));
-    let doubt = if unsafe_findings.all(|finding| finding.basis == Some(ConditionBasis::Possible)) {
-        "; that is merely possible, and not known of this device"
-    } else {
-        ""
-    };
-    format!("It {}{example} {}{doubt}.", symptom.describe(), conditions.join(", or "))
+    let doubt = if gravest.has_source() { "" } else { " This device is not known to do that." };
+    format!("It {}{example} {}.{doubt}", symptom.describe(), conditions.join(", or "))
 }
 
 fn describe_safe(gravest: Option<&Finding>) -> String {
@@ -234,6 +266,7 @@ mod tests {
     use super::*;
     use crate::model::condition::Condition;
     use crate::model::harm::Symptom;
+    use crate::model::source_report::ConditionBasis;
     use crate::model::suite::Suite;
 
     fn false_off(fault: &str, basis: ConditionBasis) -> Finding {
@@ -246,13 +279,36 @@ mod tests {
         }
     }
 
-    #[test]
-    fn a_verdict_says_if_all_its_conditions_are_merely_possible() {
-        let possible = false_off("empty", ConditionBasis::Possible);
-        let documented = false_off("state-unknown", ConditionBasis::Documented);
+    fn verdict_on(findings: &[Finding]) -> SafetyVerdict {
+        let mut cell = ReportCell::new("a", "my/x", Suite::Properties, Property::NoFalseOff.name());
+        cell.findings = findings.to_vec();
+        Report { cells: vec![cell], ..Report::default() }.verdicts().remove(0)
+    }
 
-        assert!(describe_unsafe(&[&possible]).contains("merely possible"));
-        assert!(!describe_unsafe(&[&documented, &possible]).contains("merely possible"));
+    #[test]
+    fn an_agent_is_possibly_unsafe_without_a_source_for_its_own_device() {
+        for (basis, rating) in [
+            (ConditionBasis::Seen, SafetyRating::Unsafe),
+            (ConditionBasis::Documented, SafetyRating::Unsafe),
+            (ConditionBasis::SeenElsewhere, SafetyRating::PossiblyUnsafe),
+            (ConditionBasis::Possible, SafetyRating::PossiblyUnsafe),
+        ] {
+            let verdict = verdict_on(&[false_off("empty", basis)]);
+            assert_eq!((verdict.safety, verdict.rating), (Safety::Unsafe, rating), "{basis:?}");
+            assert_eq!(verdict.sentence.contains("not known"), rating == SafetyRating::PossiblyUnsafe);
+        }
+    }
+
+    #[test]
+    fn an_unsafe_verdict_names_only_conditions_with_a_source() {
+        let documented = Finding {
+            triggers: vec![Condition::NoState, Condition::SeveralPlugs],
+            ..false_off("state(busy)", ConditionBasis::Documented)
+        };
+
+        let sentence = verdict_on(&[false_off("empty", ConditionBasis::Possible), documented]).sentence;
+
+        assert!(sentence.contains("\"busy\"") && !sentence.contains("empty"), "{sentence}");
     }
 
     #[test]

@@ -20,6 +20,7 @@ use crate::exec::parallel::run_queues;
 use crate::model::case::{Case, LoginKind, OptionMode, SWITCH};
 use crate::model::case_runs::{PlayedCase, RequiredRuns, RunClock};
 use crate::model::cell::ReportCell;
+use crate::model::connection::ConnectionDetails;
 use crate::model::coverage::{BrokenChecks, CaseCoverage, CaseKey};
 use crate::model::finding::{Finding, Repetition};
 use crate::model::metadata::AgentMetadata;
@@ -333,7 +334,7 @@ fn check_runs(case: &Case, played: &PlayedCase, metadata: &AgentMetadata) -> Vec
         results.push(((check, mode), result));
     };
     if case.login == LoginKind::Right {
-        add(Property::EveryAction.name(), OptionMode::Stdin, every_action::check(case, run));
+        add(Property::EveryAction.name(), OptionMode::Stdin, check_action(case, run));
         add(
             Property::Bounded.name(),
             OptionMode::Stdin,
@@ -345,11 +346,7 @@ fn check_runs(case: &Case, played: &PlayedCase, metadata: &AgentMetadata) -> Vec
     }
     add(Property::NoLeak.name(), OptionMode::Stdin, no_leak::check(run));
     if let Some(other) = &played.other {
-        add(
-            Property::EveryAction.name(),
-            OptionMode::Argv,
-            every_action::check(&case.with_arguments(), other),
-        );
+        add(Property::EveryAction.name(), OptionMode::Argv, check_action(&case.with_arguments(), other));
         add(
             Property::Parity.name(),
             OptionMode::Argv,
@@ -358,6 +355,18 @@ fn check_runs(case: &Case, played: &PlayedCase, metadata: &AgentMetadata) -> Vec
         add(Property::NoLeak.name(), OptionMode::Argv, no_leak::check(other));
     }
     results
+}
+
+/// Checks that the action works, unless the options of the case give the agent a reason to refuse the device.
+fn check_action(case: &Case, run: &AgentRun) -> CheckResult {
+    let result = every_action::check(case, run);
+    let is_refusal = result.clone().into_breach().is_some_and(|breach| breach.class == BreachClass::Refusal);
+    if is_refusal && !ConnectionDetails::must_connect(case) {
+        return CheckResult::not_exercised(
+            "with these options, the agent may refuse the device's certificate",
+        );
+    }
+    result
 }
 
 fn time_limits(spec: &DeviceSpec, case: &Case, metadata: &AgentMetadata) -> TimeLimits {

@@ -1,4 +1,4 @@
-//! The main loop of the search. It plays the complete set of each agent on each device, goes on until the number of cases is reached or
+//! The main loop of the search. It runs the complete set of each agent on each device, goes on until the number of cases is reached or
 //! the time runs out, and examines whatever breaks a property.
 //!
 //! Two kinds of workers run in parallel. Those for built-in agents play thousands of cases a second. Those for external agents are
@@ -371,7 +371,8 @@ impl HuntState<'_> {
         let mut troubles = Vec::new();
         if self.ended_by() == SearchEnd::Budget && self.targets.iter().any(HuntTarget::may_lack_findings) {
             troubles.push(
-                "the time was over before all findings of the journal were played again; give a larger --budget".to_owned(),
+                "the time was over before all findings of the journal were run again; give a larger --budget"
+                    .to_owned(),
             );
         }
         if let Some(failure) = self.journal.as_ref().and_then(Journal::failure) {

@@ -175,7 +175,7 @@ impl Journal {
         let notes: String = notes.iter().flat_map(|part| ["; ", part]).collect();
         let plural_ending = if cases == 1 { "" } else { "s" };
         let summary = format!(
-            "Resuming {} ({cases} case{plural_ending}, {broken} to check again){notes}. The findings are played again, and the search goes on.",
+            "Resuming {} ({cases} case{plural_ending}, {broken} to check again){notes}. The findings are run again, and the search goes on.",
             path.display()
         );
         Ok((journal(file), Some(summary)))

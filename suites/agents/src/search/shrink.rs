@@ -16,7 +16,7 @@ use crate::model::case::{Case, LoginKind, OptionMode};
 use crate::model::case_runs::{PlayedCase, RequiredRuns};
 use crate::model::coverage::CaseKey;
 use crate::model::finding::{Finding, Repetition};
-use crate::model::harm::Harm;
+use crate::model::harm::{Harm, Symptom};
 use crate::model::metadata::AgentMetadata;
 use crate::model::property::Property;
 use crate::model::sleep;
@@ -147,8 +147,7 @@ pub(crate) fn shrink(
         let fewer = if is_about_options { with_fewer_options(case, base) } else { Vec::new() };
         let mut simpler = Vec::from_iter(fewer.into_iter().chain(simpler_cases(case, base)));
         let described = executors.required.spec();
-        let is_comparison = executors.required.subject().earlier.is_some();
-        if case.variation().variant.is_some() && (is_comparison || described.sandbox.is_some()) {
+        if case.variation().variant.is_some() {
             for other in &mut simpler {
                 keep_settings(other, case, base, [described, &varied]);
             }
@@ -207,12 +206,23 @@ impl ShrinkState {
                 return false;
             }
             match try_case(executor, &case, property) {
-                TryOutcome::Broken(broken) if is_same(&broken.breach) => self.smallest = *broken,
+                TryOutcome::Broken(broken) if is_same(&broken.breach) && !self.fails_earlier(&broken) => {
+                    self.smallest = *broken;
+                }
                 TryOutcome::Broken(_) | TryOutcome::Fine => self.passing.push(case),
                 TryOutcome::Cut => return false,
             }
         }
         true
+    }
+
+    /// Returns whether a smaller call fails before it asks the device anything, although the present one gets further.
+    /// That failure has another cause.
+    fn fails_earlier(&self, smaller: &BrokenCase) -> bool {
+        smaller.breach.symptom == Some(Symptom::Fails)
+            && smaller.case.faults == self.smallest.case.faults
+            && smaller.played.run.requests.is_empty()
+            && !self.smallest.played.run.requests.is_empty()
     }
 }
 

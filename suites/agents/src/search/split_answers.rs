@@ -25,6 +25,9 @@ const QUIRK_PERIOD: u64 = 2;
 /// The size of a block. Texts of every length below it shift the state through all positions of a block.
 const BLOCK: u16 = 128;
 
+/// The step between the lengths of the complete set. Few words for "on" are shorter, so some length ends a block inside it.
+const LENGTH_STEP: u16 = 3;
+
 /// The starts that reveal most about how an agent reads a state, the most severe first.
 const STARTS: [(Action, Power); 6] = [
     (Action::Status, Power::On),
@@ -69,6 +72,13 @@ impl SplitAnswer {
         shape.parse::<SiteVariation>().is_ok_and(|variation| variation.quirk.is_some())
     }
 
+    /// Returns whether it has one of the lengths of names that the complete set tries.
+    pub(crate) fn has_length_of_set(&self) -> bool {
+        let CaseChange::Shape(shape) = &self.change else { return false };
+        let names = shape.parse::<SiteVariation>().ok().and_then(|variation| variation.names);
+        matches!(names, Some(NamingScheme::Length(length @ 1..)) if length % LENGTH_STEP == 0)
+    }
+
     /// Returns whether the device itself pauses next to the state.
     pub(crate) fn is_cut(&self) -> bool {
         matches!(self.change, CaseChange::Faults(_))
@@ -101,7 +111,8 @@ pub(super) fn list(
     if !is_as_described {
         return cases;
     }
-    let Some(start) = starts.first().copied() else { return cases };
+    let fencing = starts.iter().find(|(action, _)| *action == Action::Off);
+    let Some(start) = fencing.or(starts.first()).copied() else { return cases };
     let Ok(description) = ParsedDescription::read(&spec.folder) else { return cases };
     let can_take = |shape: &SiteVariation| description.shaped(shape).is_ok();
     let with_names =

@@ -268,7 +268,13 @@ impl TreeLayout {
             return false;
         };
         let is_module = rest.iter().count() == 1 && file_name(rest).ends_with(".py");
-        !(is_module || rest.starts_with("tests") || file_name(rest).starts_with("Makefile") || is_inert(rest))
+        // The build makes manual pages and schemas from the metadata with these.
+        let is_for_build = rest.extension().is_some_and(|ending| ending == "xsl" || ending == "rng");
+        !(is_module
+            || is_for_build
+            || rest.starts_with("tests")
+            || file_name(rest).starts_with("Makefile")
+            || is_inert(rest))
     }
 
     /// Returns whether a compiled agent is missing, or is older than a source in its folder.

@@ -5,7 +5,7 @@
 use std::time::Duration;
 
 use fencelab_devices::fault::FaultKind;
-use fencelab_devices::{DeviceSpec, Power, PowerCommand, RequestEffect};
+use fencelab_devices::{DeviceSpec, Power, PowerCommand, RequestEffect, RequestOutcome};
 use fencelab_transcript::EventKind;
 
 use crate::check::every_action::quote_last_message;
@@ -275,6 +275,8 @@ fn power_timeout_ends_the_polls(context: &OptionRun<'_>) -> RuleResult {
 }
 
 /// If the device ignores `on`, the agent sends at least `retry_on` orders, and makes at most `retry_on + 1` attempts.
+///
+/// An agent that has followed the operation of its order was told that it failed, and need not try again.
 fn on_is_retried(context: &OptionRun<'_>) -> RuleResult {
     let retries: usize = context.value("retry_on")?.parse().ok()?;
     let FaultKind::NotDone = context.only_fault()? else { return None };
@@ -296,7 +298,8 @@ fn on_is_retried(context: &OptionRun<'_>) -> RuleResult {
             attempts += 1;
         }
     }
-    require(order_times.len() >= retries && attempts <= retries.saturating_add(1), || {
+    let knows_failure = context.run.requests.iter().any(|request| request.outcome == RequestOutcome::Polled);
+    require((knows_failure || order_times.len() >= retries) && attempts <= retries.saturating_add(1), || {
         format!(
             "the plug stayed off, and on was ordered {} times, although retry_on is {retries}",
             order_times.len()

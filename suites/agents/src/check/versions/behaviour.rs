@@ -1,6 +1,6 @@
 //! `same-behaviour`: two versions of an agent do the same in a case in which the other properties judge them alike.
 
-use fencelab_devices::Power;
+use fencelab_devices::{Power, PowerCommand};
 
 use super::{dialogue, interface};
 use crate::check::advice::{AdviceRow, AgentAdvice};
@@ -16,7 +16,7 @@ use crate::model::case_runs::{EarlierRuns, PlayedCase, RunClock};
 use crate::model::harm::Symptom;
 use crate::model::metadata::AgentMetadata;
 use crate::model::property::Property;
-use crate::model::run::{AgentExit, AgentRun};
+use crate::model::run::{AgentExit, AgentRun, DeviceRequest};
 use crate::model::run_text::without_numbers;
 use crate::model::timeline::ChangeCause;
 use crate::model::verdict::{BreachClass, CheckResult, PassEvidence};
@@ -88,10 +88,12 @@ pub(super) fn check(case: &Case, played: &PlayedCase, earlier: &EarlierRuns, has
     );
     differences.extend(runs.compare_printed(case.action));
     differences.extend(compare_messages(new, old));
-    // An option that the earlier version ignored may forbid what it did, and a guess accuses nobody.
+    // An option that the earlier version ignored may forbid what it did, and a guess accuses nobody. Of two machines
+    // with one name, the earlier version has only chosen the node by luck.
     let is_comparable = case.options.keys().all(|key| earlier.metadata.parameters.contains_key(key))
         && !case.details.contains(&CallDetail::Guessed)
-        && !case.has_invented_answer();
+        && !case.has_invented_answer()
+        && played.spec.plant.namesakes.is_none();
     let graded = differences.into_iter().map(|(class, evidence)| match class {
         BreachClass::Refusal if !is_comparable => (BreachClass::CheckOnHardware, evidence),
         _ => (class, evidence),
@@ -178,13 +180,19 @@ fn has_worked(case: &Case, run: &AgentRun, is_undisturbed: bool) -> bool {
         }
         Action::Metadata | Action::Manpage | Action::ValidateAll | Action::Call => case.details.is_empty(),
     };
-    // A reset leaves the plug on, so the contract does not count it. For a cluster it has worked.
-    let has_reset =
-        case.action == Action::Reboot && case.uses_cycle() && run.pulses > 0 && run.exit.is_success();
     is_founded
         && case.login == LoginKind::Right
         && case.impostor.is_none()
-        && (has_reset || check_contract(case, run).is_ok())
+        && (has_cycled(case, run) || check_contract(case, run).is_ok())
+}
+
+/// Returns whether `method=cycle` has succeeded, and a device without faults has accepted the command. The contract counts
+/// neither a reset nor a cycle that is still to come, but for a cluster both have worked.
+pub(super) fn has_cycled(case: &Case, run: &AgentRun) -> bool {
+    let mut orders = run.requests.iter().flat_map(DeviceRequest::orders);
+    let is_ordered = orders.any(|(command, plug)| command == PowerCommand::Cycle && plug == case.plug);
+    let is_coming = is_ordered && case.faults.is_empty() && case.power == Power::On;
+    case.is_cycle() && run.exit.is_success() && (run.pulses > 0 || is_coming)
 }
 
 /// It is worse to leave a node running because of an unknown state, even if no version can confirm the "off".

@@ -190,6 +190,21 @@ fn a_cycle_that_no_longer_works_is_worse_although_its_success_counted_as_a_lie()
 }
 
 #[test]
+fn a_crash_with_a_guessed_value_is_worse_only_for_an_option_that_existed() {
+    let mut case = status();
+    case.options.insert("disable_ssl".to_owned(), "1".to_owned());
+    case.details.insert(CallDetail::Guessed);
+    let class_with = |parameters: &[&str]| {
+        let parameters = parameters.iter().map(|name| ((*name).to_owned(), Default::default())).collect();
+        let metadata = AgentMetadata { parameters, ..Default::default() };
+        compare_with(&case, metadata, (run(1), Some(BreachClass::Crash)), (run(2), None))[0].class
+    };
+
+    assert_eq!(class_with(&[]), BreachClass::CheckOnHardware);
+    assert_eq!(class_with(&["disable_ssl"]), BreachClass::Crash);
+}
+
+#[test]
 fn a_shorter_wait_and_another_list_must_be_checked_on_hardware() {
     let after = |seconds| AgentRun { ended: Duration::from_secs(seconds), ..run(2) };
     assert_eq!(classes(&status(), after(5), after(10)), [BreachClass::CheckOnHardware]);

@@ -301,7 +301,8 @@ impl SetBuilder<'_> {
         }
     }
 
-    /// Adds the answers that are cut next to the state, and the quirks. Texts of every length are left to the search for that property.
+    /// Adds the answers that are cut next to the state, names of many lengths, and the quirks. The other lengths are left to
+    /// the search for that property.
     fn add_pieces(&mut self) {
         for piece in &self.space.pieces {
             let (action, power) = piece.start;
@@ -309,14 +310,18 @@ impl SetBuilder<'_> {
             let (part, kind) = match (piece.is_cut(), piece.is_quirk()) {
                 (true, _) => (SetPart::Faults, case.fault_expression()),
                 (_, true) => (SetPart::Variants, case.shape),
-                _ if search_scope(self.property) == SearchScope::SplitAnswers => {
+                _ if piece.has_length_of_set()
+                    || search_scope(self.property) == SearchScope::SplitAnswers =>
+                {
                     (SetPart::Shapes, "lengths".to_owned())
                 }
                 _ => continue,
             };
             for case in self.by_each_method(part, piece.start, &[&piece.change]) {
                 let entry = self.entry(part, kind.clone(), case, RequiredRuns::Once);
-                self.entries.push(SetEntry { is_shared: piece.is_quirk(), ..entry });
+                let is_renamed = part == SetPart::Shapes && !self.space.has_fixed_plugs;
+                let plug = is_renamed.then_some(PlugChoice::Usual);
+                self.entries.push(SetEntry { is_shared: piece.is_quirk(), plug, ..entry });
             }
         }
     }

@@ -1,0 +1,120 @@
+//! Healthy sites that make released agents lie, and sound agents in runs that are narrowed.
+
+use std::os::unix::fs::PermissionsExt;
+use std::path::Path;
+
+use fencelab_peers::is_campaign;
+use serde_json::Value;
+
+use crate::process::{all_output, fencelab, run};
+
+const OFF: &str = "--suite properties --action off --power on --fault=";
+
+/// Runs `test` in a folder, and returns its exit code, its output and its report.
+fn test_in(folder: &Path, words: &str) -> (Option<i32>, String, Value) {
+    let output = run(fencelab().arg("test").args(words.split(' ')).arg("--json=r.json").current_dir(folder));
+    let text = all_output(&output);
+    let report = std::fs::read(folder.join("r.json")).unwrap_or_else(|error| panic!("{error}: {text}"));
+    (output.status.code(), text, serde_json::from_slice(&report).unwrap())
+}
+
+fn write_program(path: &Path, text: &str) {
+    std::fs::write(path, text).unwrap();
+    std::fs::set_permissions(path, std::fs::Permissions::from_mode(0o755)).unwrap();
+}
+
+/// Returns a folder in which `fence_new` is an installed agent with one text replaced.
+fn with_changed(agent: &str, old: &str, new: &str) -> tempfile::TempDir {
+    let text = std::fs::read_to_string(Path::new("/usr/sbin").join(agent)).unwrap();
+    assert!(text.contains(old), "{agent} has no {old:?}");
+
+    let folder = tempfile::tempdir().unwrap();
+    write_program(&folder.path().join("fence_new"), &text.replace(old, new));
+    folder
+}
+
+#[test]
+fn a_namesake_and_another_language_each_cause_a_false_off() {
+    let folder = tempfile::tempdir().unwrap();
+    for case in [
+        "fence_vmware_rest vmware/vcenter-rest --shape variant=namesake-first",
+        "fence_virsh libvirt/virsh --shape variant=translated",
+    ] {
+        let (_, text, report) = test_in(folder.path(), &format!("{case} {OFF}"));
+
+        assert_eq!(report["findings"][0]["symptom"], "false-off", "{text}");
+        assert_eq!(report["verdicts"][0]["rating"], "unsafe", "{text}");
+    }
+}
+
+#[test]
+fn an_agent_that_sets_its_locale_is_not_misled() {
+    for (old, new) in [("\"virsh domstate", "\"LC_ALL=C virsh domstate"), ("PS1=", "LANG=C PS1=")] {
+        let folder = with_changed("fence_virsh", old, new);
+
+        let (code, text, _) =
+            test_in(folder.path(), &format!("./fence_new libvirt/virsh --shape variant=translated {OFF}"));
+
+        assert!(code == Some(0) && !text.contains("UNSAFE"), "{text}");
+    }
+}
+
+#[test]
+fn an_agent_that_only_asks_the_node_to_shut_down_fails() {
+    let folder = with_changed("fence_redfish", "ForceOff", "GracefulShutdown");
+
+    let (code, text, _) =
+        test_in(folder.path(), &format!("./fence_new generic/redfish --shape variant=hung-guest {OFF}"));
+
+    assert!(code == Some(1) && text.contains("cut the power"), "{text}");
+}
+
+#[test]
+fn a_crash_in_place_of_a_cycle_is_worse() {
+    let function = "def reboot_cycle(_, options):\n";
+    let folder = with_changed("fence_ipmilan", function, &format!("{function}\traise KeyError()\n"));
+    let case = "--suite properties --action reboot --power on --option method=cycle --fault=";
+
+    let (code, text, _) = test_in(
+        folder.path(),
+        &format!("./fence_new generic/ipmi-2.0 --against /usr/sbin/fence_ipmilan {case}"),
+    );
+
+    assert!(code == Some(1) && !text.contains("no longer unsafe"), "{text}");
+}
+
+/// The built-in agents are sound, and as programs they are judged like any other.
+#[test]
+fn no_narrowed_run_accuses_a_sound_agent() {
+    let mut runs =
+        vec![("fence_redfish", "generic/redfish", "--action monitor --option ssl_insecure=0 --fault=")];
+    if is_campaign() {
+        for (agent, device) in [
+            ("fence_ipmilan", "generic/ipmi-2.0"),
+            ("fence_apc_snmp", "apc/rpdu"),
+            ("fence_redfish", "generic/redfish"),
+            ("fence_apc", "apc/rpdu-cli"),
+            ("fence_virsh", "libvirt/virsh"),
+            ("fence_ilo2", "hpe/ilo2-ribcl"),
+            ("fence_virt", "libvirt/fence-virtd"),
+        ] {
+            let narrowed = ["--action monitor", "--action off", "--property every-action"];
+            runs.extend(narrowed.map(|words| (agent, device, words)));
+        }
+    }
+
+    let folder = tempfile::tempdir().unwrap();
+    let program = Path::new(fencelab().get_program()).with_file_name("fence-agents");
+    for (agent, device, words) in runs {
+        let link = folder.path().join(agent);
+        if !link.exists() {
+            std::os::unix::fs::symlink(&program, link).unwrap();
+        }
+
+        let (_, text, report) =
+            test_in(folder.path(), &format!("./{agent} {device} --suite properties {words}"));
+
+        assert!(report["cases"].as_u64() > Some(0), "{text}");
+        assert_eq!(report["findings"], Value::Array(Vec::new()), "{agent} {words}: {text}");
+    }
+}
