@@ -22,7 +22,7 @@ jobs:
         # `devices` leaves out its part `recordings`, which needs files that this repository may not contain.
         campaign: >-
           ${{ fromJSON('{
-            "weekly": ["matrix", "agreement", "fuzz", "hunts"],
+            "weekly": ["matrix", "agreement", "fuzz", "hunts", "known-bugs"],
             "release": ["survey", "upstream", "virtual-time", "clusters", "comparisons", "measurements"],
             "long": ["long"], "devices": ["devices"], "daemons": ["daemons"]
           }')[inputs.due || 'weekly'] }}
@@ -54,6 +54,7 @@ jobs:
           name: ${{ matrix.campaign }}
           if-no-files-found: ignore
           path: |
+            xtask/known-bugs.jsonl
             docs/safety.md
             stack/cluster/check/unsafe-bugs.jsonl
             transcripts/corpus/expected.toml

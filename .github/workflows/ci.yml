@@ -24,6 +24,8 @@ jobs:
           git config --global --add safe.directory "$PWD"
           rustup component add clippy rustfmt
           .ci/run
+          # The published book also has the reports for upstream.
+          [ "$GITHUB_EVENT_NAME" != push ] || cargo xtask book
         env:
           FENCELAB_SOURCE_URL: ${{ github.server_url }}/${{ github.repository }}/blob/${{ github.sha }}
       - if: github.event_name == 'push'

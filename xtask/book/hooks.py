@@ -21,7 +21,7 @@ ROOT = Path(__file__).resolve().parents[2]
 OUTSIDE = "repository"
 # A search for a word should find the page that explains it before a page that merely has it.
 SEARCH_WEIGHTS = {
-    "findings/reports/": 0.0,
+    "findings/reports.md": 0.0,
     "findings/": 0.4,
     "internals/": 0.3,
     "design.md": 0.3,
@@ -37,7 +37,7 @@ SEARCH_WEIGHTS = {
 }
 
 # The line of a page below which the book has generated text.
-GENERATED = "<!-- In the book, lab/src/reference.rs generates the rest of this page. -->"
+GENERATED = "<!-- In the book, the rest of this page is generated. -->"
 
 ENTRY = re.compile(r"- \[(?P<title>.+?)\]\((?P<path>[^)#]+)\)")
 # Code comes first, so that nothing in it is taken for a link.

@@ -9,17 +9,22 @@ use clap::Args;
 use crate::needs::Prerequisites;
 use crate::python::{self, MKDOCS};
 use crate::step::{cargo, run, workspace_root};
-use crate::tools;
+use crate::{newest, survey, tools};
 
 /// The variable that names the folder of the generated pages, for the test that writes them and for MkDocs.
 const GENERATED_PAGES: &str = "FENCELAB_GENERATED_PAGES";
 
+const REPORTS: &str = "reports.md";
+
 /// Build the manual as a site in target/book. A link that leads nowhere fails the build.
 #[derive(Args)]
 pub(crate) struct BookArgs {
-    /// Serve it at http://127.0.0.1:8000/ instead, and follow changes of the pages.
+    /// Serve it at http://127.0.0.1:8000/ instead, and follow changes of the pages. It then lacks the reports for upstream.
     #[arg(long)]
     serve: bool,
+    /// Leave out the reports for upstream, which need the newest fence-agents and an optimized build.
+    #[arg(long)]
+    without_reports: bool,
 }
 
 impl BookArgs {
@@ -31,6 +36,10 @@ impl BookArgs {
         };
         needs.install()?;
         generate_reference("reference", cargo())?;
+        if !self.serve && !self.without_reports {
+            newest::needs().install()?;
+            fs::write(generated_pages().join(REPORTS), survey::tracker_reports()?)?;
+        }
 
         if self.serve { run("book", &mut mkdocs("serve")) } else { build() }
     }
@@ -44,6 +53,10 @@ pub(crate) fn generate_reference(name: &str, mut cargo: Command) -> anyhow::Resu
         fs::remove_dir_all(&folder)?;
     }
     fs::create_dir_all(&folder)?;
+    fs::write(
+        folder.join(REPORTS),
+        "This build of the book has no reports. `cargo xtask book` makes them.\n",
+    )?;
 
     cargo.args(["test", "--locked", "--quiet", "--bin=fencelab"]);
     cargo.args(["--", "--ignored", "--exact", "reference::write_pages_of_the_book"]);

@@ -11,6 +11,7 @@ use self::table::{CAMPAIGNS, Due};
 use crate::benches;
 use crate::fuzz::FuzzArgs;
 use crate::needs::Prerequisites;
+use crate::survey::SurveyArgs;
 
 /// Run the checks that take too long for CI. All of them together take hours.
 #[derive(Args)]
@@ -35,6 +36,8 @@ pub(crate) struct CampaignArgs {
     dry_run: bool,
     #[command(flatten)]
     fuzz: FuzzArgs,
+    #[command(flatten)]
+    survey: SurveyArgs,
 }
 
 impl CampaignArgs {
@@ -126,11 +129,11 @@ mod tests {
 
     #[test]
     fn a_part_runs_once_even_if_two_names_select_it() {
-        assert_eq!(selected(&["known-bugs", "survey"], None), "safety, known-bugs");
+        assert_eq!(selected(&["logs", "clusters"], None), "check, logs, drill");
     }
 
     #[test]
     fn a_time_selects_only_what_is_due_then() {
-        assert_eq!(selected(&[], Some(Due::Weekly)), "matrix, agreement, fuzz, hunts");
+        assert_eq!(selected(&[], Some(Due::Weekly)), "matrix, agreement, fuzz, hunts, known-bugs");
     }
 }

@@ -1,4 +1,4 @@
-//! The unsafe bugs of ClusterLabs' agents. `cargo xtask campaign safety` writes their records together with docs/safety.md.
+//! The unsafe bugs of ClusterLabs' agents. Their records are rendered from xtask/known-bugs.jsonl, as docs/safety.md is.
 
 use std::sync::LazyLock;
 

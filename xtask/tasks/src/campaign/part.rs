@@ -17,8 +17,7 @@ use crate::needs::Prerequisites;
 use crate::recordings::RECORDINGS;
 use crate::step::{OPTIMIZED, cargo, cargo_test, linting, run, workspace_root};
 use crate::{
-    benches, checkouts, clouds, newest, peers, platforms, recordings, signatures, stack, survey, tools,
-    variants,
+    benches, checkouts, clouds, newest, peers, platforms, recordings, signatures, stack, tools, variants,
 };
 
 /// A part of a campaign, which also runs alone.
@@ -56,9 +55,10 @@ pub(super) enum CampaignPart {
     Checkouts,
     /// The newest fence-agents with the SDKs of the clouds: the conformance suite for each, and docs/findings/newest.
     Agents,
-    /// The complete set for each of the newest fence-agents. It writes docs/safety.md, and the bugs that `check` knows.
-    Safety,
-    /// The same, and also for the installed fence-agents on all their devices. It writes the built-in list of known bugs.
+    /// The complete set for each of ClusterLabs' agents that has not had the present one. It adds the cases of new bugs.
+    #[value(alias = "safety")]
+    Survey,
+    /// The case of each known bug of those agents. It renews the built-in list, the records of `check` and docs/safety.md.
     KnownBugs,
     /// The emulated clouds against the API models of their providers, and the hunts of the sound agents and their lies.
     Clouds,
@@ -119,7 +119,7 @@ impl CampaignPart {
             Self::Platforms => platforms::needs(),
             Self::Fuzz => fuzz::needs(),
             Self::Agents | Self::Agreement | Self::Signatures | Self::Variants => newest::needs(),
-            Self::Safety | Self::KnownBugs => newest::needs(),
+            Self::Survey | Self::KnownBugs => newest::needs(),
             Self::Clouds => clouds::needs(),
             Self::Storage => Prerequisites { programs: STORAGE_PEERS.to_vec(), ..Prerequisites::default() },
             Self::Tickets => Prerequisites { programs: TICKET_PEERS.to_vec(), ..Prerequisites::default() },
@@ -162,8 +162,8 @@ impl CampaignPart {
                 let program = program()?;
                 all_of(clouds::check_models(&program)?.into_iter().chain([clouds::hunt_sound_agents()]))
             }
-            Self::Safety => survey::safety(release_program),
-            Self::KnownBugs => survey::known_bugs(release_program),
+            Self::Survey => args.survey.complete(),
+            Self::KnownBugs => args.survey.replay(),
             Self::Storage => storage_tools(),
             Self::Variants => all_of(variants::check_all(&program()?)?),
             Self::Signatures => {

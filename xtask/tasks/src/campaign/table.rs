@@ -28,8 +28,8 @@ pub(super) const CAMPAIGNS: &[Campaign] = &[
     Campaign { name: "agreement", due: Due::Weekly, parts: &[Agreement] },
     Campaign { name: "fuzz", due: Due::Weekly, parts: &[Fuzz] },
     Campaign { name: "hunts", due: Due::Weekly, parts: &[Hunts] },
-    // The second part uses the reports of the first.
-    Campaign { name: "survey", due: Due::Release, parts: &[Safety, KnownBugs] },
+    Campaign { name: "known-bugs", due: Due::Weekly, parts: &[KnownBugs] },
+    Campaign { name: "survey", due: Due::Release, parts: &[Survey] },
     Campaign { name: "upstream", due: Due::Release, parts: &[Agents, Variants, Signatures, Checkouts] },
     Campaign { name: "virtual-time", due: Due::Release, parts: &[Clocks, Platforms] },
     Campaign { name: "clusters", due: Due::Release, parts: &[Check, Logs, Drill] },

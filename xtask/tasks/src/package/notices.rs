@@ -11,12 +11,13 @@ use serde_json::Value;
 use crate::step::{cargo, output};
 
 /// The crates of the programs, as options of cargo.
-const CRATES: [&str; 7] = [
+const CRATES: [&str; 8] = [
     "--workspace",
     "--exclude=xtask",
     "--exclude=fencelab-benches",
     "--exclude=fencelab-microbenches",
     "--exclude=fencelab-guest",
+    "--exclude=fencelab-survey",
     "--exclude=fencelab-peers",
     super::FEATURES,
 ];

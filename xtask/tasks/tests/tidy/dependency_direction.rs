@@ -26,6 +26,7 @@ const ALLOWED: &[(&str, &[&str])] = &[
     ("suites/drill", &["stack/lib", "stack/cluster", "devices", "suites/agents", "suites/exec"]),
     ("lab", &["stack", "transcripts", "recorder", "devices", "suites"]),
     ("benches", &["stack", "transcripts", "recorder", "devices", "suites", "benches", "xtask"]),
+    ("xtask/survey", &["stack/lib", "suites/agents"]),
     ("xtask", &["stack/lib", "xtask"]),
 ];
 

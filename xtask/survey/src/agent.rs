@@ -1,0 +1,265 @@
+//! One agent of one release, with the cases of its bugs.
+
+use std::collections::BTreeSet;
+
+use fencelab_suites::model::cause_key::Topic;
+use fencelab_suites::{
+    Action, CaseCoverage, Condition, Finding, Harm, Property, Report, ReportCell, SafetyRating, Suite,
+    Symptom, Verdict,
+};
+use serde::{Deserialize, Serialize};
+
+/// The agents that most clusters use, in our judgement. They are tested and listed first.
+const MOST_USED: [&str; 16] = [
+    "fence_sbd",
+    "fence_scsi",
+    "fence_mpath",
+    "fence_ipmilan",
+    "fence_redfish",
+    "fence_vmware_rest",
+    "fence_vmware_soap",
+    "fence_aws",
+    "fence_azure_arm",
+    "fence_gce",
+    "fence_virsh",
+    "fence_xvm",
+    "fence_virt",
+    "fence_apc_snmp",
+    "fence_ilo3_ssh",
+    "fence_cisco_ucs",
+];
+
+/// One program of a release of fence-agents.
+#[derive(Clone, Debug, Default, Deserialize, Serialize)]
+#[serde(default, deny_unknown_fields, rename_all = "kebab-case")]
+pub(crate) struct SurveyedAgent {
+    /// The name under which it is tested.
+    pub(crate) name: String,
+    /// All names of its program.
+    pub(crate) names: Vec<String>,
+    /// Upstream's version, such as `4.12.1`.
+    pub(crate) release: String,
+    /// Whether the safety table lists it.
+    pub(crate) in_table: bool,
+    /// Its most general device, which is that of its row in the table. It has none if no device lists it.
+    pub(crate) device: Option<String>,
+    /// Whether its files are those of a package. It then has a fingerprint, and runs on all its devices.
+    pub(crate) installed: bool,
+    pub(crate) fingerprint: Option<String>,
+    /// The [version of the complete set](CaseCoverage::SET_VERSION) that it has last run, if that run has left its cases.
+    pub(crate) set_version: Option<u32>,
+    /// Why that run could not call it safe, although it has found nothing dangerous.
+    pub(crate) undecided: Option<String>,
+    /// What is known without cases. Its next complete run replaces that.
+    pub(crate) without_cases: Option<EarlierResults>,
+    #[serde(skip)]
+    pub(crate) cases: Vec<Finding>,
+}
+
+/// The results of a complete run whose cases were not kept.
+#[derive(Clone, Debug, Default, Deserialize, Serialize)]
+#[serde(default, deny_unknown_fields)]
+pub(crate) struct EarlierResults {
+    /// Its verdict, unless that was unsafe. Unsafe bugs always have their cases.
+    pub(crate) verdict: Option<AgentVerdict>,
+    pub(crate) bugs: Vec<ListedBug>,
+}
+
+/// A verdict with its reason.
+#[derive(Clone, Debug, Deserialize, Serialize)]
+pub(crate) struct AgentVerdict {
+    pub(crate) rating: SafetyRating,
+    pub(crate) sentence: String,
+}
+
+/// An entry of the built-in list, for one release.
+#[derive(Clone, Debug, Deserialize, Serialize)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct ListedBug {
+    pub(crate) symptom: Symptom,
+    #[serde(default)]
+    pub(crate) topics: Vec<Topic>,
+    pub(crate) statement: Option<String>,
+    /// The sets of conditions that have shown it, apart from the empty one.
+    #[serde(default)]
+    pub(crate) triggers: Vec<Vec<Condition>>,
+    /// The devices on which it needs no condition.
+    #[serde(default)]
+    pub(crate) devices: Vec<String>,
+    pub(crate) actions: Vec<Action>,
+}
+
+impl ListedBug {
+    /// Returns the entry that one case alone would make.
+    pub(crate) fn of(finding: &Finding) -> Option<Self> {
+        let needs_nothing = finding.triggers.is_empty();
+        Some(ListedBug {
+            symptom: finding.symptom?,
+            topics: finding.cause_key.iter().flat_map(|key| key.topics.clone()).collect(),
+            statement: finding.place.as_ref().map(|place| place.statement.clone()),
+            triggers: Vec::from_iter((!needs_nothing).then(|| finding.triggers.clone())),
+            devices: Vec::from_iter(needs_nothing.then(|| finding.device.clone())),
+            actions: vec![finding.action],
+        })
+    }
+
+    pub(crate) fn key(&self) -> (Symptom, &[Topic], Option<&str>) {
+        (self.symptom, &self.topics, self.statement.as_deref())
+    }
+}
+
+impl SurveyedAgent {
+    /// Returns its place among the most used agents. All others come after those.
+    pub(crate) fn rank_of_use(&self) -> usize {
+        MOST_USED.iter().position(|used| self.has_name(used)).unwrap_or(MOST_USED.len())
+    }
+
+    pub(crate) fn has_name(&self, name: &str) -> bool {
+        self.names.iter().any(|own| own == name)
+    }
+
+    /// Keeps the findings that show something which no earlier case does, the gravest first.
+    pub(crate) fn add_cases(&mut self, mut findings: Vec<Finding>) {
+        findings.retain(|finding| finding.harm().is_some());
+        findings.sort_by_cached_key(Finding::rank);
+        for finding in findings {
+            if self.is_news(&finding) {
+                self.cases.push(finding);
+            }
+        }
+        self.cases.sort_by_cached_key(Finding::rank);
+    }
+
+    fn is_news(&self, new: &Finding) -> bool {
+        let Some(bug) = ListedBug::of(new) else { return false };
+        let same_bug = Vec::from_iter(self.cases.iter().filter(|case| {
+            case.library_bug() == new.library_bug()
+                && ListedBug::of(case).is_some_and(|it| it.key() == bug.key())
+        }));
+
+        let has_same_condition = |case: &&Finding| {
+            case.triggers == new.triggers && (!new.triggers.is_empty() || case.device == new.device)
+        };
+        // The table names the most real condition of an unsafe bug, and tells sleeping machines from others.
+        let has_same_place = |case: &&Finding| {
+            has_same_condition(case)
+                && (case.basis, case.asleep, &case.device) == (new.basis, new.asleep, &new.device)
+        };
+        if self.is_about_row(new) && new.harm() == Some(Harm::Unsafe) && !same_bug.iter().any(has_same_place)
+        {
+            return true;
+        }
+        // A run proves the bugs of the library by itself, so only a verdict may need one of them.
+        if new.library_bug().is_some() {
+            return self.is_about_row(new) && same_bug.is_empty();
+        }
+        !same_bug.iter().any(has_same_condition) || same_bug.iter().all(|case| case.action != new.action)
+    }
+
+    fn is_about_row(&self, finding: &Finding) -> bool {
+        self.in_table && (self.device.as_ref() == Some(&finding.device) || finding.is_static())
+    }
+
+    /// Returns the report of a complete run on the device of its row, as far as its cases show that.
+    pub(crate) fn report(&self) -> Option<Report> {
+        let device = self.device.as_ref()?;
+        let mut cell = ReportCell::new(&self.name, device, Suite::Properties, Property::NoFalseOff.name());
+        cell.verdict = Verdict::Pass;
+        cell.findings = self.cases.iter().filter(|case| case.device == *device).cloned().collect();
+        let mut coverage = CaseCoverage::new(&self.name, device);
+        (coverage.planned, coverage.played) = (1, 1);
+
+        let mut report =
+            Report { fixed_set: true, cells: vec![cell], coverage: vec![coverage], ..Report::default() };
+        report.group_findings();
+        Some(report)
+    }
+
+    /// Returns the verdict of its row. Only a complete run can have called it safe.
+    pub(crate) fn verdict(&self) -> Option<AgentVerdict> {
+        let verdict = self.report()?.verdicts().pop()?;
+        let of_cases = AgentVerdict { rating: verdict.rating, sentence: verdict.sentence };
+        if of_cases.rating <= SafetyRating::PossiblyUnsafe {
+            return Some(of_cases);
+        }
+
+        let undecided =
+            |sentence: &str| AgentVerdict { rating: SafetyRating::Undecided, sentence: sentence.to_owned() };
+        Some(match (&self.without_cases, &self.undecided) {
+            (Some(EarlierResults { verdict: Some(earlier), .. }), _) => earlier.clone(),
+            _ if self.set_version.is_none() => undecided("No complete run has left its cases."),
+            (_, Some(sentence)) if of_cases.rating == SafetyRating::Safe => undecided(sentence),
+            _ => of_cases,
+        })
+    }
+
+    /// Returns its entries of the built-in list. One bug may have several.
+    pub(crate) fn listed_bugs(&self) -> impl Iterator<Item = ListedBug> {
+        let own = self.cases.iter().filter(|case| case.library_bug().is_none());
+        own.filter_map(ListedBug::of)
+            .chain(self.without_cases.iter().flat_map(|earlier| earlier.bugs.clone()))
+    }
+}
+
+/// Returns the names that belong to one program in any release.
+pub(crate) fn all_names<'a>(agents: impl IntoIterator<Item = &'a SurveyedAgent>) -> BTreeSet<String> {
+    agents.into_iter().flat_map(|agent| agent.names.clone()).collect()
+}
+
+#[cfg(test)]
+pub(crate) mod tests {
+    use serde_json::{Value, json};
+
+    use super::*;
+
+    /// Returns a false "off" of fence_a, with these further members.
+    pub(crate) fn finding(members: &Value) -> Finding {
+        let mut finding = json!({
+            "agent": "fence_a", "device": "v/m", "property": "no-false-off", "action": "off", "class": "lie",
+            "symptom": "false-off", "triggers": ["no-state"], "basis": "documented", "cause-key": {},
+        });
+        finding.as_object_mut().unwrap().extend(members.as_object().unwrap().clone());
+        serde_json::from_value(finding).unwrap()
+    }
+
+    pub(crate) fn agent(findings: &[Value]) -> SurveyedAgent {
+        let mut agent = SurveyedAgent {
+            name: "fence_a".to_owned(),
+            names: vec!["fence_a".to_owned()],
+            release: "1".to_owned(),
+            in_table: true,
+            device: Some("v/m".to_owned()),
+            set_version: Some(CaseCoverage::SET_VERSION),
+            ..SurveyedAgent::default()
+        };
+        agent.add_cases(findings.iter().map(finding).collect());
+        agent
+    }
+
+    #[test]
+    fn a_case_is_kept_for_each_condition_and_action_of_a_bug() {
+        let cases = [
+            json!({"fault": "empty"}),
+            json!({"fault": "state-unknown"}),
+            json!({"action": "status"}),
+            json!({"triggers": ["error"]}),
+        ];
+
+        assert_eq!(agent(&cases).cases.len(), 3);
+    }
+
+    #[test]
+    fn the_verdict_follows_the_cases_that_remain() {
+        let mut agent = agent(&[json!({}), json!({"basis": "possible"})]);
+        let mut ratings = Vec::new();
+        for _ in 0..2 {
+            ratings.push(agent.verdict().unwrap().rating);
+            agent.cases.remove(0);
+        }
+
+        assert_eq!(ratings, [SafetyRating::Unsafe, SafetyRating::PossiblyUnsafe]);
+        assert_eq!(agent.verdict().unwrap().rating, SafetyRating::Safe);
+        agent.set_version = None;
+        assert_eq!(agent.verdict().unwrap().rating, SafetyRating::Undecided);
+    }
+}

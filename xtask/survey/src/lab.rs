@@ -1,0 +1,167 @@
+//! Runs the program with the agents of the releases on this machine.
+
+use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
+use std::process::{Command, Output};
+use std::sync::Mutex;
+
+use anyhow::{Context, ensure};
+use clap::Args;
+use fencelab_base::parallel;
+use fencelab_base::sync::lock;
+use fencelab_suites::{CaseCoverage, Finding, SafetyRating};
+
+use crate::agent::SurveyedAgent;
+use crate::case_file::CaseFile;
+use crate::stored_report::StoredReport;
+
+/// One run keeps all processors busy, except while it confirms its findings in real time.
+const AGENTS_AT_ONCE: usize = 3;
+
+/// Only findings that fail a run are confirmed in real time.
+const OPTIONS: [&str; 2] = ["--no-expected", "--fail-on=unsafe"];
+
+/// The program and the agents.
+#[derive(Args)]
+pub(crate) struct Lab {
+    /// The build of fencelab.
+    #[arg(long)]
+    pub(crate) program: PathBuf,
+    /// A release of fence-agents, with the folder of its agents. Repeat it for each.
+    #[arg(long = "release", value_name = "VERSION=FOLDER", value_parser = parse_release, required = true)]
+    releases: Vec<(String, PathBuf)>,
+}
+
+fn parse_release(text: &str) -> Result<(String, PathBuf), &'static str> {
+    let (version, folder) = text.split_once('=').ok_or("write VERSION=FOLDER")?;
+    Ok((version.to_owned(), folder.into()))
+}
+
+impl Lab {
+    pub(crate) fn has_release(&self, version: &str) -> bool {
+        self.releases.iter().any(|(known, _)| known == version)
+    }
+
+    /// Runs the command of a case. Its findings are saved in `folder`.
+    pub(crate) fn run_case(
+        &self,
+        release: &str,
+        case: &Finding,
+        folder: &Path,
+    ) -> anyhow::Result<StoredReport> {
+        // The command is quoted for a shell.
+        let words = case.replay.strip_prefix("fencelab ").context("the case has no command")?;
+        let words = words.replace(&format!("--agent {}", case.agent), "--agent \"$agent\"");
+
+        let mut shell = Command::new("sh");
+        shell.args(["-c", &format!("exec \"$0\" {words} \"$@\"")]).arg(&self.program);
+        run(shell.env("agent", self.path_of(release, &case.agent)?), folder)
+    }
+
+    /// Gives each agent the present complete set, unless it has had that. The file is saved after each, so that an interrupted
+    /// campaign goes on with the others. `only` names agents that run in any case, and in place of all.
+    pub(crate) fn complete(
+        &self,
+        file: CaseFile,
+        only: &[String],
+        save: fn(&CaseFile) -> anyhow::Result<()>,
+    ) -> anyhow::Result<()> {
+        self.check_agents(&file)?;
+        let is_due = |agent: &SurveyedAgent| match only {
+            [] => agent.set_version != Some(CaseCoverage::SET_VERSION),
+            _ => only.iter().any(|name| agent.has_name(name)),
+        };
+        let mut due = Vec::from_iter(file.agents.iter().cloned().enumerate());
+        due.retain(|(_, it)| it.device.is_some() && self.has_release(&it.release) && is_due(it));
+        due.sort_by_key(|(_, agent)| (agent.rank_of_use(), !agent.in_table));
+
+        let file = Mutex::new(file);
+        let results = parallel::map(AGENTS_AT_ONCE, due.into_iter(), |(index, agent)| {
+            let stored =
+                self.run_complete_set(&agent).with_context(|| format!("{} {}", agent.name, agent.release))?;
+
+            let mut file = lock(&file);
+            file.add(&agent.release, &stored)?;
+            note_complete_run(&mut file.agents[index], &stored);
+            println!("{} {}: {} cases", agent.name, agent.release, file.agents[index].cases.len());
+            save(&file)
+        });
+        let errors =
+            Vec::from_iter(results.into_iter().filter_map(Result::err).map(|error| format!("{error:#}")));
+        ensure!(errors.is_empty(), "{}", errors.join("\n"));
+        Ok(())
+    }
+
+    fn run_complete_set(&self, agent: &SurveyedAgent) -> anyhow::Result<StoredReport> {
+        let mut test = Command::new(&self.program);
+        test.args(["test", "--agent"]).arg(self.path_of(&agent.release, &agent.name)?);
+        test.args(agent.device.as_ref().filter(|_| !agent.installed));
+
+        let stored = run(&mut test, tempfile::tempdir()?.path())?;
+        // An agent may lack its modules in a release that is installed. That is harmless only if it has nothing to lose.
+        let has_results = !agent.cases.is_empty() || agent.listed_bugs().next().is_some();
+        if agent.in_table || has_results {
+            stored.check_agent_ran(false)?;
+            ensure!(!stored.verdicts.is_empty(), "it has no verdict");
+            let is_cut_short = stored.report.coverage.iter().any(|it| it.played < it.planned);
+            ensure!(!is_cut_short, "its run has not reached the end of the set");
+        }
+        Ok(stored)
+    }
+
+    /// Fails if a release has an agent that the file does not know, so that a new one is not left out in silence.
+    fn check_agents(&self, file: &CaseFile) -> anyhow::Result<()> {
+        let mut unknown = BTreeMap::<&str, Vec<String>>::new();
+        // Other packages put programs with such names beside the installed agents.
+        let is_installed = |version: &str| file.agents.iter().any(|it| it.release == version && it.installed);
+        for (version, folder) in self.releases.iter().filter(|(version, _)| !is_installed(version)) {
+            for entry in
+                std::fs::read_dir(folder).with_context(|| format!("cannot read {}", folder.display()))?
+            {
+                let name = entry?.file_name().to_string_lossy().into_owned();
+                let is_known =
+                    file.agents.iter().any(|agent| agent.release == *version && agent.has_name(&name));
+                if name.starts_with("fence_") && !is_known {
+                    unknown.entry(version).or_default().push(name);
+                }
+            }
+        }
+        ensure!(
+            unknown.is_empty(),
+            "give each of these agents a line in {}: {unknown:?}",
+            crate::case_file::PATH
+        );
+        Ok(())
+    }
+
+    fn path_of(&self, release: &str, agent: &str) -> anyhow::Result<PathBuf> {
+        let found = self.releases.iter().find(|(version, _)| version == release);
+        let (_, folder) =
+            found.with_context(|| format!("this machine does not have fence-agents {release}"))?;
+        Ok(folder.join(agent))
+    }
+}
+
+fn run(command: &mut Command, folder: &Path) -> anyhow::Result<StoredReport> {
+    let path = folder.join("report.json");
+    command.current_dir(folder).args(OPTIONS).arg("--json").arg(&path).arg("--findings").arg(folder);
+    let Output { stderr, .. } = command.output().context("cannot start fencelab")?;
+
+    let stored = StoredReport::read(&path).with_context(|| String::from_utf8_lossy(&stderr).into_owned())?;
+    ensure!(!stored.report.is_interrupted(), "the run was interrupted");
+    Ok(stored)
+}
+
+fn note_complete_run(agent: &mut SurveyedAgent, stored: &StoredReport) {
+    let verdict = stored.verdicts.iter().find(|verdict| Some(&verdict.device) == agent.device.as_ref());
+    agent.undecided = verdict.filter(|it| it.rating == SafetyRating::Undecided).map(|it| it.sentence.clone());
+    agent.fingerprint =
+        stored.report.coverage.first().filter(|_| agent.installed).map(|it| it.fingerprint.clone());
+    agent.set_version = Some(CaseCoverage::SET_VERSION);
+
+    for earlier in agent.without_cases.take().into_iter().flat_map(|earlier| earlier.bugs) {
+        if !agent.listed_bugs().any(|bug| bug.key() == earlier.key()) {
+            println!("{} {} no longer shows {:?}", agent.name, agent.release, earlier.key());
+        }
+    }
+}

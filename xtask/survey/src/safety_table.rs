@@ -1,0 +1,233 @@
+//! Renders docs/safety.md.
+
+use std::collections::BTreeSet;
+
+use fencelab_suites::{Action, ConditionBasis, SafetyRating};
+
+use crate::agent::{AgentVerdict, SurveyedAgent};
+use crate::case_file::{CaseFile, is_crash_on_healthy_device};
+use crate::records::{Situation, UnsafeBug, UnsafeRecord};
+
+const METHOD: &str = "\
+*Unsafe* means that a running node can count as fenced, or that a wrong node is switched. An agent is counted once, in
+the first of these three groups that applies, and only for a condition that is documented for its product or was seen there.
+With default options, most bugs still need a failure, an unusual state of the device or a certain site. A paused, suspended or
+hibernated machine counts as running, because it can go on with its old memory; some maintainers see that differently.
+For a state such as \"unknown\", the source shows that the device can report it, and not that the node then runs.
+
+*Possibly unsafe* means that only [conditions without such a source](reference/findings.md#how-real-a-condition-is) showed a bug.
+*Safe* means that no case of the complete set showed one. Each [workaround](agents/report.md#workarounds) was tried.
+
+Each agent was tested on an **emulated** device, and most devices were written from manuals. An agent can behave
+differently on your hardware. [`fencelab check`](cluster/README.md) tells you which of these bugs your cluster can meet.
+<!-- This page is rendered from xtask/known-bugs.jsonl; do not edit it. -->
+";
+
+/// One row of the table of agents.
+struct AgentRow<'a> {
+    agent: &'a SurveyedAgent,
+    verdict: AgentVerdict,
+    /// The most common situation of its bugs with a source.
+    situation: Option<Situation>,
+    /// The numbers of its bugs.
+    bugs: BTreeSet<usize>,
+}
+
+pub(crate) fn render(file: &CaseFile, bugs: &[UnsafeBug<'_>]) -> String {
+    let mut agents = Vec::from_iter(file.agents.iter().filter(|agent| agent.in_table));
+    agents.sort_by_key(|agent| &agent.name);
+    // The agents in C are not unpacked from the newest release, and the installed ones take their place.
+    let version = agents.iter().find(|agent| !agent.installed).map_or("", |agent| &agent.release);
+    let rows = Vec::from_iter(agents.iter().filter_map(|agent| AgentRow::new(agent, bugs)));
+
+    let mut page = format!("# Which fence agents fence safely?\n\n{}\n\n{METHOD}", summary(version, &rows));
+    page += "\n## The bugs\n\nThose of the most used agents come first. \
+             The first ones have [reports for upstream's tracker](findings/reports.md).\n";
+    page += "\n| | mistake | needs | agents | possibly also |\n| --- | --- | --- | --- | --- |\n";
+    page.extend((1..).zip(bugs).map(|(number, bug)| bug_row(number, bug)));
+
+    page += "\n## The agents\n\n| agent | device | verdict | why |\n| --- | --- | --- | --- |\n";
+    page.extend(rows.iter().map(|row| row.render(version)));
+    page += &lists_of_agents(&agents);
+
+    page += "\n## Each bug in detail\n\nThe command below each agent shows its bug. The mistakes, the explanations beside the \
+             line numbers and a few titles are model-labelled: a model wrote them from the agents' source. What follows the name \
+             of a document is our reading of it, and no quotation.\n";
+    page.extend((1..).zip(bugs).map(|(number, bug)| bug_section(number, bug, version)));
+    page
+}
+
+fn summary(version: &str, rows: &[AgentRow<'_>]) -> String {
+    let counted = || rows.iter().filter(|row| row.agent.release == version);
+    let unsafe_with = |situation| counted().filter(|row| row.situation == Some(situation)).count();
+    let rated = |rating| counted().filter(|row| row.verdict.rating == rating).count();
+    format!(
+        "**Of {} tested agents of ClusterLabs' fence-agents {version}, {} can be unsafe with their default options, {} more with a\n\
+         certain setting, and {} more with a sleeping machine.** Of the others, {} are safe, {} are possibly unsafe, {} cannot\n\
+         fence their device, and {} are undecided.",
+        counted().count(),
+        unsafe_with(Situation::Defaults),
+        unsafe_with(Situation::Setting),
+        unsafe_with(Situation::Sleep),
+        rated(SafetyRating::Safe),
+        rated(SafetyRating::PossiblyUnsafe),
+        rated(SafetyRating::CannotFence),
+        rated(SafetyRating::Undecided),
+    )
+}
+
+fn bug_row(number: usize, bug: &UnsafeBug<'_>) -> String {
+    let agents = |has_source: bool| {
+        let records = bug.records.iter().filter(|record| record.case.has_source() == has_source);
+        Vec::from_iter(records.map(|record| record.agent.name.as_str())).join(", ")
+    };
+    format!(
+        "| [{number}](#bug-{number}) | {}. | {} | {} | {} |\n",
+        cell(&bug.title),
+        describe_needs(&bug.records[0]),
+        agents(true),
+        agents(false),
+    )
+}
+
+/// Names the settings that a record needs, or else its situation.
+fn describe_needs(record: &UnsafeRecord<'_>) -> String {
+    let mut needs = Vec::from_iter(record.settings().iter().map(|(name, value)| format!("{name}={value}")));
+    needs.extend(record.note.as_ref().and_then(|note| note.needs.clone()));
+    needs.extend(record.needs_several_plugs().then(|| "several plugs in one call".to_owned()));
+    needs.extend(record.needs_wrong_plug().then(|| "a wrong plug".to_owned()));
+
+    if needs.is_empty() { describe_situation(record.situation()).to_owned() } else { needs.join(" and ") }
+}
+
+fn bug_section(number: usize, bug: &UnsafeBug<'_>, version: &str) -> String {
+    let mut section = format!("\n### Bug {number}\n\n{}.\n", bug.title);
+    for record in &bug.records {
+        let (name, device) = (&record.agent.name, &record.case.device);
+        let release = describe_release(record.agent, version);
+        section += &format!("\n**{name}**{release} on {device}: {}.\n\n", record.title());
+
+        let facts = [describe_cause(record), Some(how_real(record)), describe_workaround(record)];
+        section.extend(facts.into_iter().flatten().map(|fact| format!("- {fact}\n")));
+        section += &format!("\n```sh\n{}\n```\n", record.case.replay);
+    }
+    section
+}
+
+pub(crate) fn describe_cause(record: &UnsafeRecord<'_>) -> Option<String> {
+    let line = record.best_line()?;
+    Some(match &record.note {
+        Some(note) => format!("`{line}`: {}", note.text),
+        None => format!("The result is decided at `{line}`."),
+    })
+}
+
+fn describe_workaround(record: &UnsafeRecord<'_>) -> Option<String> {
+    let words = record.case.workaround.as_ref()?;
+
+    let hint = if record.needs_several_plugs() {
+        " For two power supplies, put one fence device for each plug into the same fencing level."
+    } else if record.case.workaround_option.as_ref().is_some_and(|(_, value)| value.starts_with('/')) {
+        " That is the path on the emulated device; yours may differ."
+    } else {
+        ""
+    };
+    Some(format!("To avoid it, {words}.{hint}"))
+}
+
+pub(crate) fn how_real(record: &UnsafeRecord<'_>) -> String {
+    let sources = record.sources().join("; ");
+    match record.case.basis {
+        _ if !record.case.has_source() => {
+            "We know of no source that shows a node of this product to be harmed in this way.".to_owned()
+        }
+        _ if record.needs_only_call() => "The device works as usual, and the call alone shows it.".to_owned(),
+        Some(ConditionBasis::Seen) if sources.is_empty() => {
+            "The condition was recorded from this product.".to_owned()
+        }
+        Some(ConditionBasis::Seen) => format!("The condition was seen on this product: {sources}."),
+        _ => format!("The condition is documented: {sources}."),
+    }
+}
+
+fn describe_situation(situation: Situation) -> &'static str {
+    match situation {
+        Situation::Defaults => "default options",
+        Situation::Setting => "a certain setting",
+        Situation::Sleep => "a sleeping machine",
+    }
+}
+
+/// Returns the release of an agent after a space, unless the page is about that.
+fn describe_release(agent: &SurveyedAgent, version: &str) -> String {
+    if agent.release == version { String::new() } else { format!(" {}", agent.release) }
+}
+
+/// Lists the agents whose row is older, those that have none, and those that have several names.
+fn lists_of_agents(agents: &[&SurveyedAgent]) -> String {
+    let names = |is_wanted: fn(&SurveyedAgent) -> bool| {
+        let wanted = agents.iter().filter(|agent| is_wanted(agent));
+        Vec::from_iter(wanted.map(|agent| agent.name.as_str())).join(", ")
+    };
+
+    let mut lists = String::new();
+    let older = names(|agent| agent.device.is_some() && agent.set_version.is_none());
+    if !older.is_empty() {
+        lists += &format!(
+            "\n**These agents may have further bugs.** Their complete run is from an earlier set of cases, and only their unsafe \
+             bugs were run again: {older}.\n"
+        );
+    }
+    let without_device = names(|agent| agent.device.is_none());
+    lists += &format!("\n[Without a device](devices/README.md#agents-without-a-device): {without_device}.\n");
+
+    let aliases = agents.iter().filter(|agent| agent.names.len() > 1).map(|agent| agent.names.join(", "));
+    lists + &format!("\nEach of these groups is one program: {}.\n", Vec::from_iter(aliases).join("; "))
+}
+
+impl<'a> AgentRow<'a> {
+    fn new(agent: &'a SurveyedAgent, all_bugs: &[UnsafeBug<'_>]) -> Option<Self> {
+        let mut row = AgentRow { agent, verdict: agent.verdict()?, situation: None, bugs: BTreeSet::new() };
+        for (number, bug) in (1..).zip(all_bugs) {
+            for record in bug.records.iter().filter(|record| record.agent.name == agent.name) {
+                row.bugs.insert(number);
+                let situation = record.case.has_source().then(|| record.situation());
+                row.situation = row.situation.into_iter().chain(situation).min();
+            }
+        }
+        Some(row)
+    }
+
+    /// `version` is that of most agents.
+    fn render(&self, version: &str) -> String {
+        let rating = self.verdict.rating.label().to_lowercase();
+        let answer = match self.situation {
+            Some(situation) => format!("**{rating}** with {}", describe_situation(situation)),
+            None => rating,
+        };
+        let links = Vec::from_iter(self.bugs.iter().map(|number| format!("[bug {number}](#bug-{number})")));
+        let why = if links.is_empty() { cell(&self.sentence()) } else { links.join(", ") };
+
+        let device = self.agent.device.as_deref().unwrap_or_default();
+        format!(
+            "| {}{} | {device} | {answer} | {why} |\n",
+            self.agent.name,
+            describe_release(self.agent, version)
+        )
+    }
+
+    fn sentence(&self) -> String {
+        // The reason may be a library of this machine, and then others need not meet it.
+        let mut crashes = self.agent.cases.iter().filter(|case| is_crash_on_healthy_device(case));
+        match crashes.find(|case| case.action == Action::Off) {
+            Some(crash) if self.verdict.rating == SafetyRating::CannotFence => {
+                format!("{} `{}`", self.verdict.sentence, crash.evidence.replace('`', "'"))
+            }
+            _ => self.verdict.sentence.clone(),
+        }
+    }
+}
+
+fn cell(words: &str) -> String {
+    words.replace('|', "\\|")
+}
