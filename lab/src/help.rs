@@ -13,20 +13,22 @@ use crate::credentials::arguments;
 use crate::terminal::{self, wrap_text};
 
 /// The main jobs with a command for each. Both helps begin with them.
-const MAIN_JOBS: [(&str, &str); 5] = [
+const MAIN_JOBS: [(&str, &str); 7] = [
     ("Your device and agent", "fencelab new --device pdu1 --plug 3 -- ./fence_x ..."),
-    ("A change in CI", "fencelab test ./fence_x my/x --against main"),
+    ("", "fencelab test ./fence_x my/x --against main"),
+    ("Any client in CI", "fencelab record --link ipmi --device bmc1 ..."),
+    ("", "fencelab replay off.jsonl -- ..."),
+    ("RDMA or IPoIB", "fencelab bench fabric --hosts a,b,c"),
     ("Your cluster", "fencelab check cib.xml pacemaker.log"),
     ("", "fencelab drill cib.xml corosync.conf"),
-    ("Your interconnect", "fencelab bench fabric --hosts a,b,c"),
 ];
 
 /// The headings of `fencelab --help` with their verbs, in the order of the main jobs.
 pub(crate) const GROUPS: [(&str, &[&str]); 7] = [
     ("Test an agent", &["demo", "new", "test", "hunt", "list", "show", "reproduce"]),
     ("Catch regressions", &["replay", "compare", "merge"]),
-    ("Check a cluster", &["check", "drill", "quorum", "ocf", "stack", "blackbox"]),
     ("Measure", &["bench"]),
+    ("Check a cluster", &["check", "drill", "quorum", "ocf", "stack", "blackbox"]),
     ("Emulate and add devices", &["emulate", "record", "import", "learn", "verify", "contribute"]),
     ("Use real hardware", &["lab", "beat"]),
     ("Files and setup", &["lint", "fmt", "export", "completions", "man"]),

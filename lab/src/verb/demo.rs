@@ -1,6 +1,7 @@
 //! `fencelab demo`: records, learns and tests by running the commands that it prints.
 
 mod commands;
+mod excerpt;
 mod folder;
 
 use std::path::{Path, PathBuf};
@@ -10,6 +11,7 @@ use fencelab_devices::Power;
 use fencelab_suites::{Action, BreachClass, Finding, Property, shell_quote};
 
 use self::commands::{CommandRunner, RunningEmulator};
+use self::excerpt::Excerpt;
 use self::folder::DemoFolder;
 use crate::exit::{ExitKind, VerbError};
 use crate::outcome::RunOutcome;
@@ -82,10 +84,10 @@ impl DemoRun {
         self.title(3, "Learn a device from the recordings. The PDU is no longer needed.")?;
         let recordings = RECORDED.map(|action| format!("{action}.jsonl")).join(" ");
         let learn = format!("learn {recordings} --vendor my --model pdu -o my/pdu --force");
-        self.runner.run(&folder, &learn, &[ExitKind::Success]).await?;
+        self.runner.run(&folder, &learn, &[ExitKind::Success], Excerpt::Lines(&["my/pdu is ready"])).await?;
 
         self.title(4, "Test the \"off\" of the agent, with a fault in the learned device.")?;
-        self.runner.run(&folder, TEST, &[ExitKind::Success, ExitKind::Findings]).await?;
+        self.runner.run(&folder, TEST, &[ExitKind::Success, ExitKind::Findings], Excerpt::Verdict).await?;
         let outcome = report::json::load(&folder.join("report.json"))?;
         let finding = planted_bug(&outcome).ok_or_else(|| {
             let words = "the test did not find the bug of the sample agent; please report this, with the output above";
@@ -101,13 +103,20 @@ impl DemoRun {
              --action=$action",
             emulator.port
         );
-        self.runner.run_for_each_action(self.folder.path(), &RECORDED, &record).await
+        self.runner
+            .run_for_each_action(
+                self.folder.path(),
+                &RECORDED,
+                &record,
+                Excerpt::Lines(&["Status", "Success", "fencelab: monitor.jsonl"]),
+            )
+            .await
     }
 
     fn introduce(&self) -> Result<(), VerbError> {
         paragraph(
             "A fence agent switches a cluster node off. The sample agent ./fence_mine has one bug, and this demo \
-             finds it by running the commands below.",
+             finds it by running the commands below. It shows the main lines of their output.",
         )?;
         if !self.folder.is_kept() {
             return Ok(());
@@ -138,6 +147,7 @@ impl DemoRun {
             finding.plugs.join(", ")
         ))?;
         output::line(format_args!("\nReport: {}", self.folder.report().display()))?;
+        paragraph("Yours:  `fencelab new` does steps 2 to 4 with your own device and agent.")?;
         paragraph(if self.folder.is_kept() {
             "Next:   fix the line marked BUG in ./fence_mine, and repeat step 4. For an agent in Python, see docs/tutorials/agent.md."
         } else {

@@ -32,6 +32,8 @@ fn the_printed_commands_work_in_the_kept_folder_and_the_fixed_agent_passes() {
     {
         assert!(printed.contains(part), "{part:?} is missing:\n{printed}");
     }
+    // Long paths wrap, and `--keep` adds its own lines.
+    assert!(printed.lines().count() < 60, "the demo must fit two screens:\n{printed}");
     assert!(fs::read_to_string(folder.join("report.html")).unwrap().contains("no-false-off"));
     for example in fs::read_dir(workspace().join("docs/examples/lab")).unwrap().map(Result::unwrap) {
         let kept = folder.join(example.file_name());

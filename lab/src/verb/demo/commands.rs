@@ -13,6 +13,7 @@ use tokio::io::{AsyncBufReadExt, BufReader};
 use tokio::net::unix::pipe::Receiver;
 use tokio::process::{Child, Command};
 
+use super::excerpt::Excerpt;
 use crate::exit::{ExitKind, OrExit, VerbError};
 use crate::output;
 use crate::signals::ShutdownSignals;
@@ -82,9 +83,10 @@ impl CommandRunner {
         folder: &Path,
         arguments: &str,
         accepted: &[ExitKind],
+        excerpt: Excerpt,
     ) -> Result<(), VerbError> {
         self.print_command(&broken_into_lines(arguments))?;
-        self.execute(folder, arguments, accepted).await
+        self.execute(folder, arguments, accepted, excerpt).await
     }
 
     /// Prints a shell loop, and runs `fencelab ARGUMENTS` with each action in place of `$action`. Each must succeed.
@@ -93,35 +95,39 @@ impl CommandRunner {
         folder: &Path,
         actions: &[&str],
         arguments: &str,
+        excerpt: Excerpt,
     ) -> Result<(), VerbError> {
         let body = broken_into_lines(&format!("{arguments}; done"));
         self.print_command(&format!("for action in {}; do \\\n{CONTINUED}{body}", actions.join(" ")))?;
         for action in actions {
-            self.execute(folder, &arguments.replace("$action", action), &[ExitKind::Success]).await?;
+            self.execute(folder, &arguments.replace("$action", action), &[ExitKind::Success], excerpt)
+                .await?;
         }
         Ok(())
     }
 
-    /// Runs one command and prints its output. After an interrupt, it asks the command to end and waits for it. In any
+    /// Runs one command and prints the main lines of its output, or all if it fails. After an interrupt, it asks the command to end and waits for it. In any
     /// case, no process of its group is left afterwards.
     async fn execute(
         &mut self,
         folder: &Path,
         arguments: &str,
         accepted: &[ExitKind],
+        excerpt: Excerpt,
     ) -> Result<(), VerbError> {
         // In a group of its own, the command gets one signal for Ctrl-C and not two. A second one would end a test before
         // it has stopped its agents.
         let mut process = ChildProcess::start(self.command(folder, arguments).process_group(0))?;
+        let mut lines = Vec::new();
         let ended = tokio::select! {
             biased;
             () = self.signals.wait() => Err(interrupted()),
-            printed = process.print_output() => printed,
+            read = process.read_output(&mut lines) => read,
         };
         if ended.is_err() {
             let _ = GroupId::from_leader(process.pid.as_raw().cast_unsigned()).signal(Signal::SIGTERM);
             // A test still reports what it has found.
-            let _ = process.print_output().await;
+            let _ = process.read_output(&mut lines).await;
         }
         // A negative id stands for the whole process group.
         let group = Pid::from_raw(-process.pid.as_raw());
@@ -129,16 +135,17 @@ impl CommandRunner {
         // The agent of a recording may have outlived the recorder.
         let _ = kill(group, Signal::SIGKILL);
         while waitpid(group, None).is_ok() {}
-        ended?;
-        let status = status?;
-        if accepted.iter().any(|exit| has_code(status, *exit)) {
-            Ok(())
-        } else {
-            Err(failed(arguments, status))
-        }
+
+        let result = ended.and(status).and_then(|status| {
+            let is_accepted = accepted.iter().any(|exit| has_code(status, *exit));
+            if is_accepted { Ok(()) } else { Err(failed(arguments, status)) }
+        });
+        let shown = if result.is_ok() { excerpt.of(&lines) } else { lines.iter().collect() };
+        shown.into_iter().try_for_each(|line| print_line(line))?;
+        result
     }
 
-    /// Starts an emulator on a free port, and prints the command and its first line.
+    /// Starts an emulator on a free port, and prints the command.
     pub(super) async fn emulate(
         &mut self,
         folder: &Path,
@@ -159,9 +166,8 @@ impl CommandRunner {
             };
             let printed = match started {
                 Ok(StartResult::Failed(printed)) => printed,
-                Ok(StartResult::Ready(line)) => {
+                Ok(StartResult::Ready) => {
                     self.print_command(&format!("fencelab {arguments} &"))?;
-                    print_line(&line)?;
                     return Ok(RunningEmulator { port, process });
                 }
                 Err(failure) => {
@@ -215,8 +221,8 @@ impl RunningEmulator {
 
 /// The result of starting an emulator.
 enum StartResult {
-    /// It listens, and has printed this line of JSON.
-    Ready(String),
+    /// It listens.
+    Ready,
     /// It has printed this and ended.
     Failed(String),
 }
@@ -243,9 +249,9 @@ impl ChildProcess {
         Ok((length > 0).then(|| String::from_utf8_lossy(&line).trim_end().to_owned()))
     }
 
-    async fn print_output(&mut self) -> Result<(), VerbError> {
+    async fn read_output(&mut self, lines: &mut Vec<String>) -> Result<(), VerbError> {
         while let Some(line) = self.next_line().await? {
-            print_line(&line)?;
+            lines.push(line);
         }
         Ok(())
     }
@@ -254,7 +260,7 @@ impl ChildProcess {
         let mut printed = String::new();
         while let Some(line) = self.next_line().await? {
             if line.starts_with('{') {
-                return Ok(StartResult::Ready(line));
+                return Ok(StartResult::Ready);
             }
             printed += &format!("{line}\n");
         }
