@@ -63,10 +63,25 @@ fn an_agent_that_sets_its_locale_is_not_misled() {
 fn an_agent_that_only_asks_the_node_to_shut_down_fails() {
     let folder = with_changed("fence_redfish", "ForceOff", "GracefulShutdown");
 
-    let (code, text, _) =
-        test_in(folder.path(), &format!("./fence_new generic/redfish --shape variant=hung-guest {OFF}"));
+    // This is long enough for a node that obeys. A finding that fails no run is not repeated in real time.
+    let case = "--shape variant=hung-guest --option power_timeout=60 --fail-on unsafe";
 
-    assert!(code == Some(1) && text.contains("cut the power"), "{text}");
+    let (_, text, report) = test_in(folder.path(), &format!("./fence_new generic/redfish {case} {OFF}"));
+
+    assert_eq!(report["findings"][0]["symptom"], "fails", "{text}");
+    let id = report["findings"][0]["id"].as_str().unwrap();
+    let card = all_output(&run(fencelab().args(["show", "r.json", id]).current_dir(&folder)));
+    assert!(card.contains("cut the power"), "{card}");
+}
+
+#[test]
+fn a_change_that_refuses_namesakes_is_not_worse() {
+    let folder = with_changed("fence_vmware_rest", "len(res) == 0", "len(res) != 1");
+    let case = "--against /usr/sbin/fence_vmware_rest --shape variant=namesake-last";
+
+    let (code, text, _) = test_in(folder.path(), &format!("./fence_new vmware/vcenter-rest {case} {OFF}"));
+
+    assert!(code == Some(0) && text.contains("check on hardware"), "{text}");
 }
 
 #[test]
@@ -86,8 +101,11 @@ fn a_crash_in_place_of_a_cycle_is_worse() {
 /// The built-in agents are sound, and as programs they are judged like any other.
 #[test]
 fn no_narrowed_run_accuses_a_sound_agent() {
-    let mut runs =
-        vec![("fence_redfish", "generic/redfish", "--action monitor --option ssl_insecure=0 --fault=")];
+    let verifying = [
+        "--suite properties --action monitor --option ssl_insecure=0 --fault=",
+        "--suite conformance --action monitor --option ssl_insecure=0",
+    ];
+    let mut runs = Vec::from(verifying.map(|words| ("fence_redfish", "generic/redfish", words)));
     if is_campaign() {
         for (agent, device) in [
             ("fence_ipmilan", "generic/ipmi-2.0"),
@@ -111,8 +129,7 @@ fn no_narrowed_run_accuses_a_sound_agent() {
             std::os::unix::fs::symlink(&program, link).unwrap();
         }
 
-        let (_, text, report) =
-            test_in(folder.path(), &format!("./{agent} {device} --suite properties {words}"));
+        let (_, text, report) = test_in(folder.path(), &format!("./{agent} {device} {words}"));
 
         assert!(report["cases"].as_u64() > Some(0), "{text}");
         assert_eq!(report["findings"], Value::Array(Vec::new()), "{agent} {words}: {text}");
