@@ -55,7 +55,7 @@ impl RunningDrill {
             command.current_dir(&folder).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap();
 
         let mut progress = BufReader::new(process.stderr.as_mut().unwrap()).lines().map_while(Result::ok);
-        if !progress.any(|line| line.starts_with("Playing")) {
+        if !progress.any(|line| line.ends_with(" in real time")) {
             panic!("{}", String::from_utf8_lossy(&process.wait_with_output().unwrap().stdout));
         }
         Self { folder, process }

@@ -30,7 +30,7 @@ impl DrillProgressBar {
             DrillProgress::Planned(runs) => {
                 self.bar.set_length(runs as u64);
                 self.set_template("[{bar:20}] {pos}/{len} runs ({elapsed}) {wide_msg}");
-                self.set_message(format!("{} in real time", crate::wording::counted(runs, "run")));
+                self.set_message(format!("Starting {} in real time", crate::wording::counted(runs, "run")));
             }
             DrillProgress::Played(text) => {
                 self.bar.inc(1);
