@@ -42,6 +42,13 @@ const HEAD: &str = "{about-with-newline}\n{usage-heading} {usage}\n\n";
 
 /// Parses the command line. For `--help` or an error, it prints the text and exits.
 pub(crate) fn parse() -> (Cli, ArgMatches) {
+    // The program starts itself for many jobs, and laying out the help would take most of the time of each start.
+    if let Ok(matches) = Cli::command().try_get_matches()
+        && let Ok(cli) = Cli::from_arg_matches(&matches)
+    {
+        return (cli, matches);
+    }
+
     let width = terminal::width().map_or(MAX_WIDTH, |width| width.min(MAX_WIDTH));
     let mut command = command(width);
     let matches = command.try_get_matches_from_mut(std::env::args_os()).unwrap_or_else(|error| {

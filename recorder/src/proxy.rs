@@ -110,7 +110,7 @@ pub struct RecordingProxy {
     place: ListenLocation,
     started: Instant,
     settle_limit: Duration,
-    to_writer: SyncSender<RelayMessage>,
+    to_writer: WriterQueue,
     relaying: Mutex<Option<RelayHandle>>,
     writer_thread: Mutex<Option<JoinHandle<Result<RecordingSummary, fencelab_transcript::Error>>>>,
 }
@@ -120,6 +120,17 @@ enum RelayHandle {
     /// The thread ends when this socket is closed.
     Datagrams(UnixStream, JoinHandle<()>),
     Streams(tokio::runtime::Runtime, Arc<ConnectedClients>),
+}
+
+/// The queue of the thread that writes the transcript. A channel prepares all its slots at once, so the messages are boxed.
+#[derive(Clone, Debug)]
+struct WriterQueue(SyncSender<Box<RelayMessage>>);
+
+impl WriterQueue {
+    fn send(&self, message: RelayMessage) {
+        // The writer lives until `finish`, which reports any failure.
+        let _ = self.0.send(Box::new(message));
+    }
 }
 
 /// A message from the relay to the thread that writes the transcript.
@@ -236,10 +247,11 @@ impl RecordingProxy {
         link: DeviceLink,
         writer: RedactingWriter,
         settle_limit: Duration,
-        relay: impl FnOnce(&LinkKind, SyncSender<RelayMessage>) -> io::Result<(ListenLocation, RelayHandle)>,
+        relay: impl FnOnce(&LinkKind, WriterQueue) -> io::Result<(ListenLocation, RelayHandle)>,
     ) -> io::Result<Self> {
         let started = Instant::now();
-        let (to_writer, receiver) = sync_channel(QUEUE_MAX);
+        let (sender, receiver) = sync_channel(QUEUE_MAX);
+        let to_writer = WriterQueue(sender);
         let (place, relaying) = relay(link.kind(), to_writer.clone())?;
         let writer_thread = std::thread::Builder::new()
             .name("fencelab-scribe".into())
@@ -266,8 +278,7 @@ impl RecordingProxy {
 
     /// Adds a mark to the transcript, after everything that has been relayed so far.
     pub fn mark(&self, mark: ActionMark) {
-        // The writer lives until `finish`, which reports any failure.
-        let _ = self.to_writer.send(RelayMessage::Mark { at: Instant::now(), mark: Box::new(mark) });
+        self.to_writer.send(RelayMessage::Mark { at: Instant::now(), mark: Box::new(mark) });
     }
 
     /// Waits briefly until all connections are closed, so that the last bytes of clients that have exited
@@ -306,7 +317,7 @@ impl RecordingProxy {
             }
             None => {}
         }
-        let _ = self.to_writer.send(RelayMessage::Finish);
+        self.to_writer.send(RelayMessage::Finish);
         let writer_thread = lock(&self.writer_thread).take();
         let summary = writer_thread?.join().ok()?;
         Some(summary.map(|summary| RecordingSummary { clients: summary.clients.max(connected), ..summary }))
@@ -325,7 +336,7 @@ fn relay_datagrams(
     socket: UdpSocket,
     device: SocketAddr,
     limits: ProxyLimits,
-    to_writer: SyncSender<RelayMessage>,
+    to_writer: WriterQueue,
 ) -> io::Result<(ListenLocation, RelayHandle)> {
     let address = socket.local_addr()?;
     let (stop, stopped) = UnixStream::pair()?;

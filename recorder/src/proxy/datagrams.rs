@@ -4,13 +4,12 @@ use std::io::{self, ErrorKind};
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr, UdpSocket};
 use std::os::fd::AsFd;
 use std::os::unix::net::UnixStream;
-use std::sync::mpsc::SyncSender;
 use std::time::{Duration, Instant};
 
 use fencelab_wire::tap::Direction;
 use nix::poll::{PollFd, PollFlags, PollTimeout, poll};
 
-use super::{ProxyLimits, RelayMessage};
+use super::{ProxyLimits, RelayMessage, WriterQueue};
 
 /// The largest size of a datagram.
 const DATAGRAM_BYTES_MAX: usize = 65_536;
@@ -46,7 +45,7 @@ pub(super) struct DatagramRelay {
     socket: UdpSocket,
     device: SocketAddr,
     limits: ProxyLimits,
-    to_writer: SyncSender<RelayMessage>,
+    to_writer: WriterQueue,
     /// Its other end is closed when the relay has to stop.
     stopped: UnixStream,
     clients: Vec<DatagramClient>,
@@ -61,7 +60,7 @@ impl DatagramRelay {
         socket: UdpSocket,
         device: SocketAddr,
         limits: ProxyLimits,
-        to_writer: SyncSender<RelayMessage>,
+        to_writer: WriterQueue,
         stopped: UnixStream,
     ) -> io::Result<Self> {
         socket.set_nonblocking(true)?;
@@ -125,14 +124,12 @@ impl DatagramRelay {
         };
         // The device may be down and come back. The client sees silence, as it would without the proxy.
         if let Err(error) = client.upstream.send(datagram) {
-            let _ = self.to_writer.send(unreachable(&error));
+            self.to_writer.send(unreachable(&error));
         }
         client.last_active = at;
         let client = client.number;
         let direction = Direction::ToDevice;
-        // The writer lives as long as the proxy.
-        let _ =
-            self.to_writer.send(RelayMessage::Datagram { at, client, direction, bytes: datagram.to_vec() });
+        self.to_writer.send(RelayMessage::Datagram { at, client, direction, bytes: datagram.to_vec() });
         PollOutcome::Something
     }
 
@@ -146,7 +143,7 @@ impl DatagramRelay {
             Ok(upstream) => upstream,
             Err(error) => {
                 tracing::debug!("cannot reach {} for {address}: {error}", self.device);
-                let _ = self.to_writer.send(unreachable(&error));
+                self.to_writer.send(unreachable(&error));
                 return None;
             }
         };
@@ -161,7 +158,7 @@ impl DatagramRelay {
             let oldest = self.clients.iter().enumerate().min_by_key(|(_, client)| client.last_active);
             let Some((place, _)) = oldest else { return };
             let client = self.clients.swap_remove(place);
-            let _ = self.to_writer.send(RelayMessage::Gone { client: client.number });
+            self.to_writer.send(RelayMessage::Gone { client: client.number });
         }
     }
 
@@ -172,7 +169,7 @@ impl DatagramRelay {
         self.clients.retain(|client| {
             let keep = now.saturating_duration_since(client.last_active) < idle;
             if !keep {
-                let _ = to_writer.send(RelayMessage::Gone { client: client.number });
+                to_writer.send(RelayMessage::Gone { client: client.number });
             }
             keep
         });
@@ -208,7 +205,7 @@ fn pass_to_client(
     client: &mut DatagramClient,
     socket: &UdpSocket,
     buffer: &mut [u8],
-    to_writer: &SyncSender<RelayMessage>,
+    to_writer: &WriterQueue,
     at: Instant,
 ) -> PollOutcome {
     let length = match client.upstream.recv(buffer) {
@@ -216,7 +213,7 @@ fn pass_to_client(
         Err(error) if error.kind() == ErrorKind::WouldBlock => return PollOutcome::Nothing,
         // The error belongs to an earlier send (port unreachable). An answer may still come.
         Err(error) => {
-            let _ = to_writer.send(unreachable(&error));
+            to_writer.send(unreachable(&error));
             return PollOutcome::Something;
         }
     };
@@ -227,8 +224,7 @@ fn pass_to_client(
     client.last_active = at;
     let client = client.number;
     let direction = Direction::FromDevice;
-    // The writer lives as long as the proxy.
-    let _ = to_writer.send(RelayMessage::Datagram { at, client, direction, bytes: datagram.to_vec() });
+    to_writer.send(RelayMessage::Datagram { at, client, direction, bytes: datagram.to_vec() });
     PollOutcome::Something
 }
 

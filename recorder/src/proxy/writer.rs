@@ -53,7 +53,7 @@ impl EventWriter {
     /// Writes until it is asked to finish. It continues after an error, because the next event may succeed.
     pub(super) fn write(
         mut self,
-        messages: &Receiver<RelayMessage>,
+        messages: &Receiver<Box<RelayMessage>>,
     ) -> Result<RecordingSummary, fencelab_transcript::Error> {
         // The first message of a burst wakes the writer, and the rest find it awake.
         'dialogue: loop {
@@ -66,7 +66,7 @@ impl EventWriter {
                 Err(RecvTimeoutError::Disconnected) => break,
             };
             while let Some(message) = next.take() {
-                if !self.handle_message(message) {
+                if !self.handle_message(*message) {
                     break 'dialogue;
                 }
                 next = messages.try_recv().ok().or_else(|| {

@@ -2,7 +2,6 @@
 //! clients.
 
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::mpsc::SyncSender;
 use std::sync::{Arc, Condvar, Mutex, MutexGuard};
 use std::time::{Duration, Instant};
 
@@ -10,13 +9,13 @@ use fencelab_base::sync::lock;
 use fencelab_transcript::{Map, Side};
 use fencelab_wire::Secret;
 
-use super::super::RelayMessage;
+use super::super::{RelayMessage, WriterQueue};
 use crate::dialogues::StreamEvent;
 
 /// A factory for the stream handles of one proxy.
 #[derive(Clone)]
 pub(in crate::proxy) struct ReporterFactory {
-    to_writer: SyncSender<RelayMessage>,
+    to_writer: WriterQueue,
     next: Arc<AtomicU64>,
     clients: Arc<ConnectedClients>,
 }
@@ -34,12 +33,12 @@ pub(in crate::proxy) struct ClientGuard(Arc<ConnectedClients>);
 
 /// The handle that records one stream from its beginning to its end.
 pub(in crate::proxy) struct StreamReporter {
-    to_writer: SyncSender<RelayMessage>,
+    to_writer: WriterQueue,
     stream: u64,
 }
 
 impl ReporterFactory {
-    pub(in crate::proxy) fn new(to_writer: SyncSender<RelayMessage>) -> Self {
+    pub(in crate::proxy) fn new(to_writer: WriterQueue) -> Self {
         Self { to_writer, next: Arc::default(), clients: Arc::default() }
     }
 
@@ -64,8 +63,7 @@ impl ReporterFactory {
 
     /// Warns the user about a client that has no stream.
     pub(super) fn warn(&self, warning: String) {
-        // The writer lives as long as the proxy.
-        let _ = self.to_writer.send(RelayMessage::Warning(warning));
+        self.to_writer.send(RelayMessage::Warning(warning));
     }
 
     /// Records a stream that could not be opened.
@@ -93,8 +91,7 @@ impl StreamReporter {
 
     /// Warns the user that the recording may be incomplete.
     pub(super) fn warn(&self, warning: String) {
-        // The writer lives as long as the proxy.
-        let _ = self.to_writer.send(RelayMessage::Warning(warning));
+        self.to_writer.send(RelayMessage::Warning(warning));
     }
 
     /// Records the end of the stream.
@@ -103,8 +100,7 @@ impl StreamReporter {
     }
 
     fn send_event(&self, event: StreamEvent) {
-        // The writer lives as long as the proxy.
-        let _ = self.to_writer.send(RelayMessage::Stream { at: Instant::now(), stream: self.stream, event });
+        self.to_writer.send(RelayMessage::Stream { at: Instant::now(), stream: self.stream, event });
     }
 }
 
