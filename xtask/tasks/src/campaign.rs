@@ -1,12 +1,15 @@
 //! `cargo xtask campaign`: the checks that take too long for CI.
 
 mod part;
+mod size;
 mod table;
 
+use anyhow::ensure;
 use clap::builder::{PossibleValue, PossibleValuesParser};
 use clap::{Args, ValueEnum};
 
 use self::part::{CampaignPart, all_of};
+pub(crate) use self::size::CampaignSize;
 use self::table::{CAMPAIGNS, Due};
 use crate::benches;
 use crate::fuzz::FuzzArgs;
@@ -22,6 +25,9 @@ pub(crate) struct CampaignArgs {
     /// Run the campaigns that are due at this time.
     #[arg(long, value_enum, value_name = "WHEN", conflicts_with = "names")]
     due: Option<Due>,
+    /// Run only a small sample of each part, to see that it works. A part that has no sample is left out.
+    #[arg(long, conflicts_with = "write")]
+    sample: bool,
     /// Of the benches, run only the one of this name, or those whose name contains this word.
     #[arg(long, value_name = "BENCH")]
     only: Option<String>,
@@ -56,7 +62,9 @@ impl CampaignArgs {
         }
         eprint!("{left_out}");
 
-        let benches = benches::select(self.only.as_deref())?;
+        ensure!(!parts.is_empty(), "no part is left to run");
+
+        let benches = benches::select(self.only.as_deref().or(self.size().choose(None, Some("sessions"))))?;
         let needs =
             parts.iter().map(|part| part.needs(&benches)).fold(Prerequisites::default(), Prerequisites::and);
         if self.dry_run {
@@ -67,12 +75,20 @@ impl CampaignArgs {
         needs.confirm(self.yes)?;
         needs.install()?;
         all_of(parts.iter().map(|part| part.run(&benches, self)))?;
-        eprint!("=== passed: {}\n{left_out}", list(&parts));
+        eprint!("=== {}: {}\n{left_out}", self.size().choose("passed", "the samples passed"), list(&parts));
         Ok(())
     }
 
-    /// A part that was asked for by its own name is never left out. It fails without its files.
+    fn size(&self) -> CampaignSize {
+        if self.sample { CampaignSize::Sample } else { CampaignSize::Whole }
+    }
+
     fn reason_to_leave_out(&self, part: CampaignPart) -> Option<String> {
+        if self.sample && !part.has_sample() {
+            return Some("it has no sample".to_owned());
+        }
+
+        // A part that was asked for by its own name fails without its files.
         let variable = part.outside_files()?;
         if std::env::var_os(variable).is_some() || self.names.contains(&part.to_string()) {
             return None;
@@ -130,6 +146,16 @@ mod tests {
     #[test]
     fn a_part_runs_once_even_if_two_names_select_it() {
         assert_eq!(selected(&["logs", "clusters"], None), "check, logs, drill");
+    }
+
+    #[test]
+    fn a_sample_leaves_out_a_part_that_would_run_whole() {
+        let command = CampaignArgs::augment_args(clap::Command::new("campaign"));
+        let matches = command.get_matches_from(["campaign", "measurements", "--sample"]);
+        let args = <CampaignArgs as clap::FromArgMatches>::from_arg_matches(&matches).unwrap();
+
+        assert_eq!(args.reason_to_leave_out(CampaignPart::UserMode).unwrap(), "it has no sample");
+        assert_eq!(args.reason_to_leave_out(CampaignPart::Benches), None);
     }
 
     #[test]

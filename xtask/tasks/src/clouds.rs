@@ -3,6 +3,7 @@
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
+use crate::campaign::CampaignSize;
 use crate::needs::{Prerequisites, ToolDownload};
 use crate::python::{self, CLOUD_MODELS, GET_CLOUD_MODELS};
 use crate::step::{cargo_test, guarded, run, workspace_root};
@@ -55,6 +56,7 @@ pub(crate) fn check_models(program: &Path) -> anyhow::Result<Vec<anyhow::Result<
 }
 
 /// Hunts each sound agent, without a lie and with each of its lies.
-pub(crate) fn hunt_sound_agents() -> anyhow::Result<()> {
-    run("sound agents", cargo_test("peers").arg("sound::").env("FENCELAB_CAMPAIGN", "1"))
+pub(crate) fn hunt_sound_agents(size: CampaignSize) -> anyhow::Result<()> {
+    let tests = size.choose("sound::", "sound::aws");
+    run("sound agents", cargo_test("peers").arg(tests).env("FENCELAB_CAMPAIGN", "1"))
 }

@@ -5,6 +5,7 @@ use std::process::Command;
 
 use anyhow::Context;
 
+use crate::campaign::CampaignSize;
 use crate::needs::Prerequisites;
 use crate::python::{self, GET_SDKS, SDKS};
 use crate::step::{run, workspace_root};
@@ -18,16 +19,17 @@ pub(crate) fn history_needs() -> Prerequisites {
     Prerequisites { programs, downloads: vec![&GET_SDKS], ..Prerequisites::default() }
 }
 
-pub(crate) fn history(program: &Path) -> anyhow::Result<()> {
+pub(crate) fn history(program: &Path, size: CampaignSize) -> anyhow::Result<()> {
     let clone = std::env::var_os(UPSTREAM)
         .with_context(|| format!("set {UPSTREAM} to a full clone of ClusterLabs/fence-agents"))?;
     let path = std::env::var_os("PATH").unwrap_or_default();
     let path = std::env::join_paths([SDKS.bin()].into_iter().chain(std::env::split_paths(&path)))?;
-    run("history", script("history", program).arg(clone).env("PATH", path))
+    let sample = size.sample_arguments("--only 626 revert-cdu");
+    run("history", script("history", program).arg(clone).args(sample).env("PATH", path))
 }
 
-pub(crate) fn slips(program: &Path) -> anyhow::Result<()> {
-    run("slips", &mut script("slips", program))
+pub(crate) fn slips(program: &Path, size: CampaignSize) -> anyhow::Result<()> {
+    run("slips", script("slips", program).args(size.sample_arguments("--count=3")))
 }
 
 fn script(name: &str, program: &Path) -> Command {

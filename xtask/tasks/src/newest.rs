@@ -9,6 +9,7 @@ use anyhow::{Context, ensure};
 use fencelab_base::parallel;
 use serde_json::Value;
 
+use crate::campaign::CampaignSize;
 use crate::needs::{Prerequisites, ToolDownload};
 use crate::python::{GET_SDKS, SDKS};
 use crate::step::{cargo_test, guarded, output, run, workspace_root};
@@ -40,14 +41,16 @@ pub(crate) fn needs() -> Prerequisites {
 }
 
 /// Runs the conformance suite for each agent on one of its devices, and counts those that pass or fail it.
-pub(crate) fn conformance(program: &Path) -> anyhow::Result<()> {
+pub(crate) fn conformance(program: &Path, size: CampaignSize) -> anyhow::Result<()> {
     let devices = &devices(program)?;
-    let agents = distinct_agents(&folder())?;
+    let step = size.choose(1, 20);
+    let agents = Vec::from_iter(distinct_agents(&folder())?.into_iter().step_by(step));
     let verdicts = parallel::map(AGENTS_AT_ONCE, agents.iter(), |names| has_verdict(program, names, devices));
     let judged = verdicts.into_iter().map(|it| it.map(usize::from)).sum::<anyhow::Result<usize>>()?;
     let version = std::fs::read_to_string(folder().join("version"))?;
     println!("{judged} of the {} agents of fence-agents {} have a verdict", agents.len(), version.trim());
-    ensure!(judged >= JUDGED_AT_LEAST, "fewer than {JUDGED_AT_LEAST} agents have a verdict");
+    let needed = JUDGED_AT_LEAST / step;
+    ensure!(judged >= needed, "fewer than {needed} agents have a verdict");
     Ok(())
 }
 
@@ -122,9 +125,15 @@ fn test_with_newest(name: &str) -> anyhow::Result<Command> {
 }
 
 /// Repeats the findings of docs/findings/newest.
-pub(crate) fn findings() -> anyhow::Result<()> {
+pub(crate) fn findings(size: CampaignSize) -> anyhow::Result<()> {
     let mut test = test_with_newest("peers")?;
-    test.args(["--", "findings::", "--include-ignored", "--skip=documented::debian::", "--test-threads=1"]);
+    test.args([
+        "--",
+        size.choose("findings::", "findings::documented::newest::aws"),
+        "--include-ignored",
+        "--skip=documented::debian::",
+        "--test-threads=1",
+    ]);
     run("newest findings", test.env("FENCELAB_NEWEST_AGENTS", "1"))
 }
 

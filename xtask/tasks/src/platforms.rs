@@ -5,6 +5,7 @@ use std::process::Command;
 
 use anyhow::Context;
 
+use crate::campaign::CampaignSize;
 use crate::host::as_root;
 use crate::needs::Prerequisites;
 use crate::step::{cargo, output, run, workspace_root};
@@ -20,7 +21,7 @@ pub(crate) fn needs() -> Prerequisites {
 }
 
 /// Runs the agents on each system.
-pub(crate) fn compare(program: &Path) -> anyhow::Result<()> {
+pub(crate) fn compare(program: &Path, size: CampaignSize) -> anyhow::Result<()> {
     // The build in Debian 11 uses this machine's toolchain and crates.
     run("platforms: crates", cargo().args(["fetch", "--locked"]))?;
     let sysroot = String::from_utf8(output(Command::new("rustc").args(["--print", "sysroot"]))?)?;
@@ -31,5 +32,6 @@ pub(crate) fn compare(program: &Path) -> anyhow::Result<()> {
     let mut script = as_root(format!("PATH={}:/usr/sbin:/sbin", std::env::var("PATH")?));
     script.arg(format!("RUST_SYSROOT={}", sysroot.trim())).arg(format!("CARGO_HOME={cargo_home}"));
     script.arg(workspace_root().join("xtask/platforms/run.sh")).arg(program).arg(roots);
-    run("platforms", script.args(std::env::var(SYSTEMS).unwrap_or_default().split_whitespace()))
+    let systems = std::env::var(SYSTEMS).unwrap_or_else(|_| size.choose("", "python-3.6").to_owned());
+    run("platforms", script.args(systems.split_whitespace()))
 }

@@ -5,6 +5,7 @@ use std::process::Command;
 
 use anyhow::ensure;
 
+use crate::campaign::CampaignSize;
 use crate::host::as_root;
 use crate::needs::{Prerequisites, ToolDownload};
 use crate::step::{cargo_test, guarded, run, workspace_root};
@@ -99,8 +100,8 @@ pub(crate) fn fencing_needs() -> Prerequisites {
 }
 
 /// Plays 2,000 generated configurations against both fencing daemons.
-pub(crate) fn fencing_campaign() -> anyhow::Result<()> {
-    run("fencing", example("pacemaker")?.args(["fencers", "0", "2000", "2"]))
+pub(crate) fn fencing_campaign(size: CampaignSize) -> anyhow::Result<()> {
+    run("fencing", example("pacemaker")?.args(["fencers", "0", size.choose("2000", "20"), "2"]))
 }
 
 /// Runs cts-cli with our cibadmin, and exchanges patches for the scheduler's configurations.
@@ -130,10 +131,10 @@ pub(crate) fn logs_needs() -> Prerequisites {
 }
 
 /// Plays the scenarios with planted causes on two releases of Debian, and checks the explanations of their logs.
-pub(crate) fn logs_campaign() -> anyhow::Result<()> {
+pub(crate) fn logs_campaign(size: CampaignSize) -> anyhow::Result<()> {
     tools::build_for_tests(&["--example=pacemaker"])?;
     let folder = tools::own_root().join("logs");
-    for release in ["bookworm", "trixie"] {
+    for release in size.choose(&["bookworm", "trixie"][..], &["bookworm"]) {
         let mut script = as_root(workspace_root().join("suites/drill/scripts/logs.sh"));
         run(&format!("logs: {release}"), script.arg(programs()).arg(&folder).arg(release))?;
     }
@@ -143,7 +144,7 @@ pub(crate) fn logs_campaign() -> anyhow::Result<()> {
 }
 
 /// Compares `fencelab check` with drills, and drills planted mistakes. The files and logs of each setup stay until the next run.
-pub(crate) fn drill_campaign() -> anyhow::Result<()> {
+pub(crate) fn drill_campaign(size: CampaignSize) -> anyhow::Result<()> {
     tools::build_for_tests(&[])?;
     let folder = tools::own_root().join("drills");
     if folder.exists() {
@@ -151,19 +152,20 @@ pub(crate) fn drill_campaign() -> anyhow::Result<()> {
     }
     for name in ["oracle", "mistakes"] {
         let mut script = Command::new(workspace_root().join(format!("suites/drill/scripts/{name}.py")));
-        run(&format!("drill: {name}"), script.arg(programs().join("fencelab")).arg(folder.join(name)))?;
+        script.arg(programs().join("fencelab")).arg(folder.join(name));
+        run(&format!("drill: {name}"), script.args(size.sample_arguments("0 4")))?;
     }
     Ok(())
 }
 
 /// Applies the commands that `fencelab check` prints.
-pub(crate) fn check_fixes() -> anyhow::Result<()> {
-    run("check: fixes", &mut example("apply_fixes")?)
+pub(crate) fn check_fixes(size: CampaignSize) -> anyhow::Result<()> {
+    run("check: fixes", example("apply_fixes")?.args(size.sample_arguments("stonith-enabled")))
 }
 
 /// Compares the check of generated CIBs with that of the forms that pcs and crmsh print of them.
-pub(crate) fn check_readers() -> anyhow::Result<()> {
-    run("check: readers", &mut example("compare_readers")?)
+pub(crate) fn check_readers(size: CampaignSize) -> anyhow::Result<()> {
+    run("check: readers", example("compare_readers")?.args(size.sample_arguments("0 2")))
 }
 
 fn example(name: &str) -> anyhow::Result<Command> {
@@ -174,10 +176,11 @@ fn example(name: &str) -> anyhow::Result<Command> {
 }
 
 /// Checks the scheduler's configurations, and compares a sample with pacemaker-fenced.
-pub(crate) fn check_scheduler_inputs() -> anyhow::Result<()> {
+pub(crate) fn check_scheduler_inputs(size: CampaignSize) -> anyhow::Result<()> {
     tools::build_for_tests(&[])?;
     let mut script = as_root(workspace_root().join("suites/cluster/scripts/check.py"));
-    run("check", script.arg(programs().join("fencelab")).arg(pacemaker_source().join("cts/scheduler/xml")))
+    script.arg(programs().join("fencelab")).arg(pacemaker_source().join("cts/scheduler/xml"));
+    run("check", script.args(size.sample_arguments("--sample=3")))
 }
 
 /// Runs cts-fencing against our daemon.
@@ -186,10 +189,11 @@ pub(crate) fn cts(options: &[String]) -> anyhow::Result<()> {
 }
 
 /// Runs cts-fencing, and fails unless all tests pass but the one that docs/internals/fenced.md explains.
-pub(crate) fn cts_with_known_failure() -> anyhow::Result<()> {
+pub(crate) fn cts_with_known_failure(size: CampaignSize) -> anyhow::Result<()> {
     const KNOWN: &str = "FAILURE - 'standalone_low_level_api_test'";
     let log = tools::own_root().join("cts-fencing.log");
     let mut command = cts_command()?;
+    command.args(size.sample_arguments("--run-only-pattern topology_simple"));
     eprintln!("cts-fencing writes to {}", log.display());
     let Err(error) = run("cts", command.stdout(std::fs::File::create(&log)?)) else { return Ok(()) };
     let text = std::fs::read_to_string(&log)?;

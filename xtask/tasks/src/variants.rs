@@ -6,6 +6,7 @@ use std::process::Command;
 use anyhow::{Context, ensure};
 use serde_json::Value;
 
+use crate::campaign::CampaignSize;
 use crate::step::{output, run, workspace_root};
 use crate::{newest, tools};
 
@@ -38,20 +39,22 @@ const KNOWN_BUGS: [KnownBug; 5] = [
 ];
 
 /// Lets the newest agents switch a plug off at each variant of a device at which an agent must succeed.
-pub(crate) fn check_all(program: &Path) -> anyhow::Result<Vec<anyhow::Result<()>>> {
+pub(crate) fn check_all(program: &Path, size: CampaignSize) -> anyhow::Result<Vec<anyhow::Result<()>>> {
     let list = output(Command::new(program).args(["list", "devices", "--json"]))?;
     let list: Value = serde_json::from_slice(&list)?;
-    let mut results = Vec::new();
+    let mut variants = Vec::new();
     for device in list["devices"].as_array().context("`fencelab list` shows no devices")? {
         let id = device["id"].as_str().context("a device has no id")?;
         for variant in device["variants"].as_array().context("a device has no list of variants")? {
             if variant["common"] == true || variant["agent"] != "succeeds" {
                 continue;
             }
-            results.push(check(program, id, variant["name"].as_str().context("a variant has no name")?));
+            variants.push((id, variant["name"].as_str().context("a variant has no name")?));
         }
     }
-    Ok(results)
+
+    let chosen = variants.into_iter().step_by(size.choose(1, 12));
+    Ok(chosen.map(|(device, variant)| check(program, device, variant)).collect())
 }
 
 /// Checks that `off` passes at a variant, or that it shows its known bug and no other.

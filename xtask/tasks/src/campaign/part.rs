@@ -8,7 +8,7 @@ use std::time::UNIX_EPOCH;
 use anyhow::bail;
 use clap::ValueEnum;
 
-use super::CampaignArgs;
+use super::{CampaignArgs, CampaignSize};
 use crate::ci::{CiPart, SharedBuild};
 use crate::comparisons::{self, UPSTREAM};
 use crate::fuzz;
@@ -98,6 +98,20 @@ impl CampaignPart {
         }
     }
 
+    /// Returns whether `--sample` ends within minutes. Some of these parts do so as a whole.
+    pub(super) fn has_sample(self) -> bool {
+        match self {
+            Self::Long | Self::Matrix | Self::Agreement | Self::Hunts | Self::UserMode => false,
+            // Options of their own make these shorter.
+            Self::Fuzz | Self::Survey | Self::KnownBugs => false,
+            Self::Agents | Self::Variants | Self::Signatures | Self::Checkouts => true,
+            Self::Clocks | Self::Platforms | Self::Check | Self::Logs | Self::Drill => true,
+            Self::History | Self::Slips | Self::Benches => true,
+            Self::Recordings | Self::Servers | Self::Clouds | Self::Storage => true,
+            Self::Cts | Self::Fencing | Self::Quorum | Self::Tickets => true,
+        }
+    }
+
     pub(super) fn needs(self, benches: &[&benches::BenchRun]) -> Prerequisites {
         match self {
             Self::Long => long_tests().needs(),
@@ -136,39 +150,44 @@ impl CampaignPart {
     }
 
     pub(super) fn run(self, benches: &[&benches::BenchRun], args: &CampaignArgs) -> anyhow::Result<()> {
+        let size = args.size();
         match self {
             Self::Long => run_long_tests(),
             Self::Matrix => run_matrix(),
-            Self::Quorum => quorum_scenarios(),
-            Self::Cts => all_of([stack::cts_with_known_failure(), stack::cts_cli()]),
-            Self::Logs => stack::logs_campaign(),
-            Self::Drill => stack::drill_campaign(),
-            Self::Check => {
-                all_of([stack::check_fixes(), stack::check_readers(), stack::check_scheduler_inputs()])
-            }
-            Self::Fencing => stack::fencing_campaign(),
+            Self::Quorum => quorum_scenarios(size),
+            Self::Cts => all_of([stack::cts_with_known_failure(size), stack::cts_cli()]),
+            Self::Logs => stack::logs_campaign(size),
+            Self::Drill => stack::drill_campaign(size),
+            Self::Check => all_of([
+                stack::check_fixes(size),
+                stack::check_readers(size),
+                stack::check_scheduler_inputs(size),
+            ]),
+            Self::Fencing => stack::fencing_campaign(size),
             Self::Hunts => hunts(),
             Self::Fuzz => all_of(args.fuzz.run()?),
-            Self::Platforms => platforms::compare(&program()?),
-            Self::Clocks => both_clocks(),
-            Self::Slips => comparisons::slips(&program()?),
-            Self::History => comparisons::history(&program()?),
+            Self::Platforms => platforms::compare(&program()?, size),
+            Self::Clocks => both_clocks(size),
+            Self::Slips => comparisons::slips(&program()?, size),
+            Self::History => comparisons::history(&program()?, size),
             Self::Checkouts => all_of(checkouts::check_all(&program()?)),
             Self::Agents => {
                 let program = program()?;
-                all_of([newest::conformance(&program), newest::findings()])
+                all_of([newest::conformance(&program, size), newest::findings(size)])
             }
             Self::Clouds => {
                 let program = program()?;
-                all_of(clouds::check_models(&program)?.into_iter().chain([clouds::hunt_sound_agents()]))
+                all_of(clouds::check_models(&program)?.into_iter().chain([clouds::hunt_sound_agents(size)]))
             }
             Self::Survey => args.survey.complete(),
             Self::KnownBugs => args.survey.replay(),
             Self::Storage => storage_tools(),
-            Self::Variants => all_of(variants::check_all(&program()?)?),
+            Self::Variants => all_of(variants::check_all(&program()?, size)?),
             Self::Signatures => {
-                signatures::generate(&program()?)?;
-                signatures::measure(&program()?)
+                if size.is_whole() {
+                    signatures::generate(&program()?)?;
+                }
+                signatures::measure(&program()?, size)
             }
             Self::Agreement => all_of([newest::agreement(), newest::round_trips(&program()?)]),
             Self::Recordings => published_recordings(),
@@ -176,7 +195,7 @@ impl CampaignPart {
                 let mut script = as_root(workspace_root().join("xtask/servers/run.sh"));
                 run("servers", script.arg(program()?).arg(tools::own_root().join("servers")))
             }
-            Self::Tickets => ticket_histories(),
+            Self::Tickets => ticket_histories(size),
             Self::UserMode => user_mode_tests(),
             Self::Benches => {
                 build_release()?;
@@ -195,11 +214,11 @@ const QUORUM_PEERS: [(&str, &str); 6] = [
     ("python3", "python3"),
 ];
 
-fn quorum_scenarios() -> anyhow::Result<()> {
+fn quorum_scenarios(size: CampaignSize) -> anyhow::Result<()> {
     let mut script = as_root(format!("PROGRAMS={}", tools::build_for_tests(&[])?.display()));
     script
         .arg(workspace_root().join("suites/cluster/scripts/qnetd.py"))
-        .args(["--scenarios=2000", "--jobs=12"]);
+        .args([size.choose("--scenarios=2000", "--scenarios=6"), "--jobs=12"]);
     // What corosync did does not depend on our code, so an interrupted or a later run goes on with it.
     std::fs::create_dir_all(tools::own_root())?;
     let records = tools::own_root().join("quorum.jsonl");
@@ -303,9 +322,13 @@ fn hunts() -> anyhow::Result<()> {
     )
 }
 
-fn both_clocks() -> anyhow::Result<()> {
+fn both_clocks(size: CampaignSize) -> anyhow::Result<()> {
     let mut test = cargo_test("peers");
     test.args(["--", "--nocapture", "under_both_clocks"]);
+    if !size.is_whole() {
+        return run("clocks", &mut test);
+    }
+
     let mut findings = cargo_test("peers");
     findings.args(["--", "--ignored", "shows_its_finding_in_real_time"]);
     all_of([run("clocks", test.env("FENCELAB_CAMPAIGN", "1")), run("clocks: findings", &mut findings)])
@@ -330,13 +353,11 @@ const TICKET_PEERS: [(&str, &str); 4] = [
 ];
 
 /// The histories are divided, because a script may run for 10 minutes.
-fn ticket_histories() -> anyhow::Result<()> {
+fn ticket_histories(size: CampaignSize) -> anyhow::Result<()> {
     tools::build_for_tests(&[])?;
-    all_of(
-        (0..2100)
-            .step_by(210)
-            .map(|seed| stack::script("ticket-histories", &format!("--seed {seed} --count 210"))),
-    )
+    let (total, count) = size.choose((2100, 210), (12, 12));
+    let seeds = (0..total).step_by(count);
+    all_of(seeds.map(|seed| stack::script("ticket-histories", &format!("--seed {seed} --count {count}"))))
 }
 
 /// Takes every result, and fails with all errors among them.
