@@ -29,7 +29,8 @@ SEARCH_WEIGHTS = {
     # These two have so many words that they match almost any question.
     "reference/catalogue.md": 0.1,
     "reference/commands.md": 0.5,
-    "reference/environment.md": 0.5,
+    # The search takes the word "fence" for the beginning of each of its names.
+    "reference/environment.md": 0.1,
     "reference/fabric-report.md": 0.5,
     "reference/report-format.md": 0.5,
     "start/upgrading.md": 0.3,

@@ -122,8 +122,6 @@ pub(super) fn subject(verdict: &SafetyVerdict) -> String {
 fn deception(verdict: &SafetyVerdict) -> Option<String> {
     let names = Vec::from_iter(verdict.deceived_by.iter().map(String::as_str)).join(", ");
     (!names.is_empty()).then(|| {
-        format!(
-            "Not counted: the device itself claims \"off\" for a running node under these faults: {names}."
-        )
+        format!("Not counted: cases in which the device itself falsely reported \"off\" (faults: {names}).")
     })
 }

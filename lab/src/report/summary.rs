@@ -273,7 +273,7 @@ mod tests {
         let mut run = complete_run();
         run.report.coverage[0].deceived_by.insert("stale".to_owned());
 
-        assert!(shown(&run, false).replace('\n', " ").contains("under these faults: stale."));
+        assert!(shown(&run, false).replace('\n', " ").contains("reported \"off\" (faults: stale)."));
     }
 
     #[test]

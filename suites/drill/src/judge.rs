@@ -124,7 +124,20 @@ impl<'a> Judge<'a> {
                 self.reported.get_or_insert(entry);
             }
             NodeChange::Started | NodeChange::Promoted => self.find_doubles(entry),
-            _ => {}
+            NodeChange::PowerOn
+            | NodeChange::OffOrdered
+            | NodeChange::Hangs
+            | NodeChange::StopFails
+            | NodeChange::DisksLost
+            | NodeChange::Isolated
+            | NodeChange::Reconnected
+            | NodeChange::PacemakerEnded
+            | NodeChange::Stopped
+            | NodeChange::Demoted
+            | NodeChange::MemberJoined
+            | NodeChange::MemberLost
+            | NodeChange::FencingSucceeded
+            | NodeChange::FencingFailed => {}
         }
 
         if self.reported.is_some_and(|report| self.outcome.went_off.contains(&report.subject)) {

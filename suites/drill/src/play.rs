@@ -61,11 +61,19 @@ impl Run<'_> {
         let zero = self.break_cluster(cluster)?;
 
         let mut watch = Watch { setup, cluster, expectation, zero };
-        match setup.disk_watchdog_seconds.filter(|_| scenario.event == EventKind::DiskLoss) {
+        let seconds_to_reset = match scenario.event {
+            EventKind::DiskLoss => setup.disk_watchdog_seconds,
+            EventKind::Split
+            | EventKind::Hang
+            | EventKind::PowerLoss
+            | EventKind::StopFails
+            | EventKind::DeadDevice => None,
+        };
+        match seconds_to_reset {
             Some(seconds) => watch.wait_for_resets(seconds)?,
             None => watch.wait_for_outcome()?,
         }
-        if self.is_long && scenario.event == EventKind::Split && watch.outcome().problems.is_empty() {
+        if self.is_long && watch.outcome().problems.is_empty() {
             watch.wait_for_return()?;
         }
 

@@ -294,7 +294,7 @@ impl Job<'_> {
 
     /// Returns whether the run goes on until the loser of a split has returned. Once is enough, because that is no race.
     fn is_long(self) -> bool {
-        self.number == 1 && self.scenario.event == crate::EventKind::Split
+        self.number == 1 && self.scenario.event.can_be_undone()
     }
 }
 

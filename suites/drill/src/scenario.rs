@@ -48,6 +48,14 @@ impl EventKind {
             Self::DiskLoss => "disk-loss",
         }
     }
+
+    /// Returns whether a run can go on after the fencing, to watch the return of the loser.
+    pub(crate) fn can_be_undone(self) -> bool {
+        match self {
+            Self::Split => true,
+            Self::Hang | Self::PowerLoss | Self::StopFails | Self::DeadDevice | Self::DiskLoss => false,
+        }
+    }
 }
 
 impl FromStr for EventKind {

@@ -42,7 +42,16 @@ impl<'a> ClusterState<'a> {
                     nodes.remove(node);
                 }
             }
-            _ => {}
+            NodeChange::PowerOn
+            | NodeChange::OffOrdered
+            | NodeChange::DisksLost
+            | NodeChange::Isolated
+            | NodeChange::Reconnected
+            | NodeChange::PacemakerEnded
+            | NodeChange::MemberJoined
+            | NodeChange::MemberLost
+            | NodeChange::FencingSucceeded
+            | NodeChange::FencingFailed => {}
         }
     }
 

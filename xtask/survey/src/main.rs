@@ -138,4 +138,25 @@ mod tests {
             );
         }
     }
+
+    /// A new bug changes the numbers of the later ones, and a link with an old number would still lead somewhere.
+    #[test]
+    fn a_page_of_findings_links_only_to_bugs_of_its_agents() {
+        let (file, notes) = (CaseFile::load().unwrap(), CauseNotes::load().unwrap());
+        let bugs = records::bugs(&file, &notes);
+        let folders = ["docs/findings", "docs/findings/newest"].map(in_workspace);
+        let paths = folders.iter().flat_map(|it| it.read_dir().unwrap()).map(|entry| entry.unwrap().path());
+
+        let mut links = 0;
+        for path in paths.filter(|path| path.extension().is_some_and(|it| it == "md")) {
+            let page = std::fs::read_to_string(&path).unwrap();
+            for link in page.split("safety.md#bug-").skip(1) {
+                let number: usize = link.split(')').next().unwrap().parse().unwrap();
+                let mut names = bugs[number - 1].records.iter().flat_map(|record| &record.agent.names);
+                assert!(names.any(|name| page.contains(name)), "{}: renumber bug {number}", path.display());
+                links += 1;
+            }
+        }
+        assert!(links > 0);
+    }
 }

@@ -278,7 +278,7 @@ impl DeviceRehearsal {
         }
         if !self.supplied.is_empty() {
             parts.push(format!(
-                "not rehearsed without {}, which you do not set",
+                "the rehearsal had to set {}, so only your real device can show that the default works",
                 join_with_and(&self.supplied)
             ));
         }

@@ -13,31 +13,39 @@ use crate::rules::RuleContext;
 
 /// The number of a device's plugs that a finding shows.
 const PLUGS_SHOWN: usize = 12;
-/// The findings with which a device that answers would switch the wrong machine, or report a success without switching.
-const HARMFUL: [FindingKind; 5] = [
-    FindingKind::SharedPlug,
-    FindingKind::CrossedNames,
-    FindingKind::LyingOption,
-    FindingKind::RehearsalLied,
-    FindingKind::PlugOff,
-];
 
-/// The findings whose fix makes a device answer that has failed so far.
-const ENABLING: [FindingKind; 7] = [
-    FindingKind::InvalidValue,
-    FindingKind::MissingOption,
-    FindingKind::NoLogin,
-    FindingKind::OldProtocol,
-    FindingKind::ProbeFailed,
-    FindingKind::RehearsalFailed,
-    FindingKind::UnusableAddress,
-];
+/// What a finding means for the fixes of a device that has failed so far.
+#[derive(Clone, Copy, Eq, PartialEq)]
+enum FixRisk {
+    /// Once the device answers, it switches the wrong machine, or reports a success without switching.
+    Harmful,
+    /// The finding's own fix makes the device answer.
+    Enabling,
+    Unrelated,
+}
+
+fn fix_risk(kind: FindingKind) -> FixRisk {
+    use FindingKind::*;
+
+    match kind {
+        SharedPlug | CrossedNames | LyingOption | RehearsalLied | PlugOff => FixRisk::Harmful,
+        InvalidValue | MissingOption | NoLogin | OldProtocol | ProbeFailed | RehearsalFailed
+        | UnusableAddress => FixRisk::Enabling,
+        FencingFailed | FencingDisabled | UnfenceableNode | UnknownNode | BrokenLevel | SplitFeeds
+        | VictimOnly | UnusableDevice | IdleAgent | UnsafeSbd | BrokenSbd | PlugUnknown | SingleFailure
+        | FencingTrouble | FenceRace | FenceLoop | NoQuorum | ShortTimeout | UnknownOption
+        | InvalidOption | IgnoredOption | UnsafeOption | SbdSetting | NoUnfencing | ReservationSetting
+        | FailedDevice | UnknownVersion | UnknownTargets | LogIncomplete | UnknownAgent | NotEvaluated
+        | LyingAgent | ReservationOnly | RecommendedValue | SbdNotChecked | SharedPower => FixRisk::Unrelated,
+    }
+}
 
 /// Removes the commands that would make a device work while it would then switch the wrong machine.
 pub(super) fn withhold_harmful_fixes(findings: &mut [CheckFinding]) {
-    let harmful = findings.iter().filter(|it| HARMFUL.contains(&it.kind) && it.severity != Severity::Note);
+    let harmful =
+        findings.iter().filter(|it| fix_risk(it.kind) == FixRisk::Harmful && it.severity != Severity::Note);
     let devices = BTreeSet::from_iter(harmful.flat_map(|finding| finding.devices.clone()));
-    for finding in findings.iter_mut().filter(|finding| ENABLING.contains(&finding.kind)) {
+    for finding in findings.iter_mut().filter(|finding| fix_risk(finding.kind) == FixRisk::Enabling) {
         if finding.devices.iter().any(|id| devices.contains(id)) {
             finding.fix = FixCommands::default();
         }
@@ -92,8 +100,9 @@ fn works_with(
     known: &[CheckFinding],
     probed: &[CheckFinding],
 ) -> CheckFinding {
-    let harmful =
-        known.iter().filter(|finding| HARMFUL.contains(&finding.kind) && finding.severity != Severity::Note);
+    let harmful = known
+        .iter()
+        .filter(|finding| fix_risk(finding.kind) == FixRisk::Harmful && finding.severity != Severity::Note);
     let obstacles = harmful.chain(probed).filter(|finding| finding.devices.iter().any(|other| other == id));
     let obstacles = BTreeSet::from_iter(obstacles.map(|finding| finding.kind.name()));
 
