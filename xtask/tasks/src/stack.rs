@@ -153,7 +153,8 @@ pub(crate) fn drill_campaign(size: CampaignSize) -> anyhow::Result<()> {
     for name in ["oracle", "mistakes"] {
         let mut script = Command::new(workspace_root().join(format!("suites/drill/scripts/{name}.py")));
         script.arg(programs().join("fencelab")).arg(folder.join(name));
-        run(&format!("drill: {name}"), script.args(size.sample_arguments("0 4")))?;
+        // The comparison needs setups that fail and sound ones, and the four from seed 4 have both.
+        run(&format!("drill: {name}"), script.args(size.sample_arguments("4 4")))?;
     }
     Ok(())
 }
