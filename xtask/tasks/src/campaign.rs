@@ -1,7 +1,6 @@
 //! `cargo xtask campaign`: the checks that take too long for CI.
 
 mod part;
-mod size;
 mod table;
 
 use anyhow::ensure;
@@ -9,9 +8,9 @@ use clap::builder::{PossibleValue, PossibleValuesParser};
 use clap::{Args, ValueEnum};
 
 use self::part::{CampaignPart, all_of};
-pub(crate) use self::size::CampaignSize;
 use self::table::{CAMPAIGNS, Due};
 use crate::benches;
+use crate::campaign_size::CampaignSize;
 use crate::fuzz::FuzzArgs;
 use crate::needs::Prerequisites;
 use crate::survey::SurveyArgs;

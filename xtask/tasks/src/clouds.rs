@@ -3,7 +3,7 @@
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use crate::campaign::CampaignSize;
+use crate::campaign_size::CampaignSize;
 use crate::needs::{Prerequisites, ToolDownload};
 use crate::python::{self, CLOUD_MODELS, GET_CLOUD_MODELS};
 use crate::step::{cargo_test, guarded, run, workspace_root};

@@ -5,7 +5,7 @@ use std::process::Command;
 
 use anyhow::Context;
 
-use crate::campaign::CampaignSize;
+use crate::campaign_size::CampaignSize;
 use crate::needs::Prerequisites;
 use crate::python::{self, GET_SDKS, SDKS};
 use crate::step::{run, workspace_root};

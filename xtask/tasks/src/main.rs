@@ -4,6 +4,7 @@ mod apt;
 mod benches;
 mod book;
 mod campaign;
+mod campaign_size;
 mod checkouts;
 mod ci;
 mod clouds;

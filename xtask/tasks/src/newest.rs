@@ -9,7 +9,7 @@ use anyhow::{Context, ensure};
 use fencelab_base::parallel;
 use serde_json::Value;
 
-use crate::campaign::CampaignSize;
+use crate::campaign_size::CampaignSize;
 use crate::needs::{Prerequisites, ToolDownload};
 use crate::python::{GET_SDKS, SDKS};
 use crate::step::{cargo_test, guarded, output, run, workspace_root};

@@ -5,7 +5,7 @@ use std::process::Command;
 
 use anyhow::Context;
 
-use crate::campaign::CampaignSize;
+use crate::campaign_size::CampaignSize;
 use crate::host::as_root;
 use crate::needs::Prerequisites;
 use crate::step::{cargo, output, run, workspace_root};

@@ -3,7 +3,7 @@
 use std::path::Path;
 use std::process::Command;
 
-use crate::campaign::CampaignSize;
+use crate::campaign_size::CampaignSize;
 use crate::step::{run, workspace_root};
 use crate::{newest, tools};
 

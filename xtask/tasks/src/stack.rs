@@ -5,7 +5,7 @@ use std::process::Command;
 
 use anyhow::ensure;
 
-use crate::campaign::CampaignSize;
+use crate::campaign_size::CampaignSize;
 use crate::host::as_root;
 use crate::needs::{Prerequisites, ToolDownload};
 use crate::step::{cargo_test, guarded, run, workspace_root};

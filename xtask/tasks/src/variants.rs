@@ -6,7 +6,7 @@ use std::process::Command;
 use anyhow::{Context, ensure};
 use serde_json::Value;
 
-use crate::campaign::CampaignSize;
+use crate::campaign_size::CampaignSize;
 use crate::step::{output, run, workspace_root};
 use crate::{newest, tools};
 

@@ -8,7 +8,8 @@ use std::time::UNIX_EPOCH;
 use anyhow::bail;
 use clap::ValueEnum;
 
-use super::{CampaignArgs, CampaignSize};
+use super::CampaignArgs;
+use crate::campaign_size::CampaignSize;
 use crate::ci::{CiPart, SharedBuild};
 use crate::comparisons::{self, UPSTREAM};
 use crate::fuzz;
