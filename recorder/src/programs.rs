@@ -6,7 +6,7 @@ pub(crate) mod secrets;
 mod signals;
 pub mod wrapper;
 
-use std::io::{self, BufRead, BufReader, Read};
+use std::io::{self, BufRead, BufReader, Read, Write};
 use std::os::unix::net::{UnixListener, UnixStream};
 use std::path::Path;
 use std::sync::{Arc, Mutex};
@@ -122,7 +122,7 @@ impl ProgramRecorder {
 
 /// Takes the report of one wrapper, which has three lines: the call when it begins, and at its end the call with its input,
 /// and the answer. Returns `None` if the report breaks off. A call that has begun then stays without an answer.
-fn receive(stream: &UnixStream, started: Instant, calls: &Mutex<Vec<ReportedCall>>) -> Option<()> {
+fn receive(mut stream: &UnixStream, started: Instant, calls: &Mutex<Vec<ReportedCall>>) -> Option<()> {
     let mut reader = BufReader::new(stream);
     let mut next_line = || {
         let mut line = Vec::new();
@@ -134,6 +134,9 @@ fn receive(stream: &UnixStream, started: Instant, calls: &Mutex<Vec<ReportedCall
         calls.push(ReportedCall { at: started.elapsed(), call, answer: None });
         calls.len() - 1
     };
+    // The wrapper waits for this, so no program can have run without being counted.
+    stream.write_all(b"\n").ok()?;
+
     let call = CommandCall::from_line(&next_line()?)?;
     let answer = CommandAnswer::from_line(&next_line()?)?;
     let mut calls = lock(calls);

@@ -62,6 +62,8 @@ fn wrap(socket: &OsString, name: &OsString, path: &OsString, arguments: &[OsStri
     };
     let mut recorder = UnixStream::connect(socket)?;
     recorder.write_all(&call.to_line())?;
+    recorder.read_exact(&mut [0]).map_err(|_| io::Error::other("the recorder has not accepted the call"))?;
+
     let signals = HeldSignals::hold()?;
     let (input, stdin) = WatchedInput::start(io::stdin().as_fd())?;
     let (stdout, to_stdout) = WatchedOutput::start(io::stdout().as_fd())?;
