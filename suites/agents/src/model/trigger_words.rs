@@ -26,7 +26,7 @@ impl Finding {
             }
         }
 
-        let settings = settings.join(" and ");
+        let settings = settings.join(", ");
         match (settings.is_empty(), events.is_empty()) {
             (_, true) => settings,
             (true, false) => format!("if {}", events.join(" and ")),
@@ -109,6 +109,16 @@ mod tests {
         assert_eq!(
             finding.describe_triggers(),
             "with method=cycle, if the device accepts the command but does not carry it out"
+        );
+    }
+
+    #[test]
+    fn several_settings_are_separated_by_commas() {
+        let option = Condition::Option("missing_as_off".to_owned(), "0".to_owned());
+        let finding = Finding { triggers: vec![Condition::MissingPlug, option], ..Finding::for_test() };
+        assert_eq!(
+            finding.describe_triggers(),
+            "for a plug that the device does not have, with missing_as_off=0"
         );
     }
 
