@@ -114,6 +114,10 @@ impl SurveyedAgent {
         MOST_USED.iter().position(|used| self.has_name(used)).unwrap_or(MOST_USED.len())
     }
 
+    pub(crate) fn has_had_present_set(&self) -> bool {
+        self.set_version == Some(CaseCoverage::SET_VERSION)
+    }
+
     pub(crate) fn has_name(&self, name: &str) -> bool {
         self.names.iter().any(|own| own == name)
     }
@@ -132,6 +136,12 @@ impl SurveyedAgent {
 
     fn is_news(&self, new: &Finding) -> bool {
         let Some(bug) = ListedBug::of(new) else { return false };
+        // Another case of the same bug, such as an `off` of a plug that is off, would not give this verdict.
+        let prevents_fencing = |case: &Finding| self.is_about_row(case) && case.prevents_fencing();
+        if prevents_fencing(new) && !self.cases.iter().any(prevents_fencing) {
+            return true;
+        }
+
         let same_bug = Vec::from_iter(self.cases.iter().filter(|case| {
             case.library_bug() == new.library_bug()
                 && ListedBug::of(case).is_some_and(|it| it.key() == bug.key())
@@ -246,6 +256,14 @@ pub(crate) mod tests {
         ];
 
         assert_eq!(agent(&cases).cases.len(), 3);
+    }
+
+    #[test]
+    fn the_case_that_prevents_fencing_is_kept_beside_others_of_its_bug() {
+        let failed_off = |property, power| json!({"property": property, "power": power, "class": "refusal", "symptom": "fails", "triggers": []});
+        let agent = agent(&[failed_off("idempotent", "off"), failed_off("every-action", "on")]);
+
+        assert_eq!(agent.verdict().unwrap().rating, SafetyRating::CannotFence);
     }
 
     #[test]

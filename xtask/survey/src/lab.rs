@@ -18,6 +18,9 @@ use crate::stored_report::StoredReport;
 /// One run keeps all processors busy, except while it confirms its findings in real time.
 const AGENTS_AT_ONCE: usize = 3;
 
+/// The reports of complete runs stay here, so that `add` can read one again without another run.
+const REPORTS: &str = "target/survey";
+
 /// Only findings that fail a run are confirmed in real time.
 const OPTIONS: [&str; 2] = ["--no-expected", "--fail-on=unsafe"];
 
@@ -68,7 +71,7 @@ impl Lab {
     ) -> anyhow::Result<()> {
         self.check_agents(&file)?;
         let is_due = |agent: &SurveyedAgent| match only {
-            [] => agent.set_version != Some(CaseCoverage::SET_VERSION),
+            [] => !agent.has_had_present_set(),
             _ => only.iter().any(|name| agent.has_name(name)),
         };
         let mut due = Vec::from_iter(file.agents.iter().cloned().enumerate());
@@ -77,18 +80,28 @@ impl Lab {
 
         let file = Mutex::new(file);
         let results = parallel::map(AGENTS_AT_ONCE, due.into_iter(), |(index, agent)| {
-            let stored =
-                self.run_complete_set(&agent).with_context(|| format!("{} {}", agent.name, agent.release))?;
+            let result = self.run_complete_set(&agent).and_then(|stored| {
+                let mut file = lock(&file);
+                file.add(&agent.release, &stored)?;
+                note_complete_run(&mut file.agents[index], &stored)?;
+                save(&file)?;
+                Ok(file.agents[index].cases.len())
+            });
 
-            let mut file = lock(&file);
-            file.add(&agent.release, &stored)?;
-            note_complete_run(&mut file.agents[index], &stored);
-            println!("{} {}: {} cases", agent.name, agent.release, file.agents[index].cases.len());
-            save(&file)
+            let label = format!("{} {}", agent.name, agent.release);
+            match &result {
+                Ok(count) => println!("{label}: {count} cases"),
+                Err(error) => eprintln!("{label}: {error:#}"),
+            }
+            result.is_err().then_some(label)
         });
-        let errors =
-            Vec::from_iter(results.into_iter().filter_map(Result::err).map(|error| format!("{error:#}")));
-        ensure!(errors.is_empty(), "{}", errors.join("\n"));
+
+        let failed = Vec::from_iter(results.into_iter().flatten());
+        ensure!(
+            failed.is_empty(),
+            "these runs failed, and have their reports in {REPORTS}: {}",
+            failed.join(", ")
+        );
         Ok(())
     }
 
@@ -97,7 +110,14 @@ impl Lab {
         test.args(["test", "--agent"]).arg(self.path_of(&agent.release, &agent.name)?);
         test.args(agent.device.as_ref().filter(|_| !agent.installed));
 
-        let stored = run(&mut test, tempfile::tempdir()?.path())?;
+        let folder = crate::in_workspace(REPORTS).join(format!("{}-{}", agent.name, agent.release));
+        // A run that ends without a report must not find an earlier one.
+        if folder.exists() {
+            std::fs::remove_dir_all(&folder)?;
+        }
+        std::fs::create_dir_all(&folder)?;
+        let stored = run(&mut test, &folder)?;
+
         // An agent may lack its modules in a release that is installed. That is harmless only if it has nothing to lose.
         let has_results = !agent.cases.is_empty() || agent.listed_bugs().next().is_some();
         if agent.in_table || has_results {
@@ -152,16 +172,37 @@ fn run(command: &mut Command, folder: &Path) -> anyhow::Result<StoredReport> {
     Ok(stored)
 }
 
-fn note_complete_run(agent: &mut SurveyedAgent, stored: &StoredReport) {
+/// Marks an agent as done, unless its cases give a better verdict than its run has.
+fn note_complete_run(agent: &mut SurveyedAgent, stored: &StoredReport) -> anyhow::Result<()> {
     let verdict = stored.verdicts.iter().find(|verdict| Some(&verdict.device) == agent.device.as_ref());
-    agent.undecided = verdict.filter(|it| it.rating == SafetyRating::Undecided).map(|it| it.sentence.clone());
-    agent.fingerprint =
-        stored.report.coverage.first().filter(|_| agent.installed).map(|it| it.fingerprint.clone());
-    agent.set_version = Some(CaseCoverage::SET_VERSION);
+    let done = SurveyedAgent {
+        undecided: verdict.filter(|it| it.rating == SafetyRating::Undecided).map(|it| it.sentence.clone()),
+        fingerprint: stored
+            .report
+            .coverage
+            .first()
+            .filter(|_| agent.installed)
+            .map(|it| it.fingerprint.clone()),
+        set_version: Some(CaseCoverage::SET_VERSION),
+        without_cases: None,
+        ..agent.clone()
+    };
 
-    for earlier in agent.without_cases.take().into_iter().flat_map(|earlier| earlier.bugs) {
-        if !agent.listed_bugs().any(|bug| bug.key() == earlier.key()) {
+    if let (true, Some(of_run), Some(of_cases)) = (agent.in_table, verdict, done.verdict()) {
+        let (of_run, of_cases) = (of_run.rating, of_cases.rating);
+        ensure!(
+            of_cases <= of_run,
+            "its run says {}, but its cases only {}",
+            of_run.label(),
+            of_cases.label()
+        );
+    }
+
+    for earlier in agent.without_cases.iter().flat_map(|earlier| &earlier.bugs) {
+        if !done.listed_bugs().any(|bug| bug.key() == earlier.key()) {
             println!("{} {} no longer shows {:?}", agent.name, agent.release, earlier.key());
         }
     }
+    *agent = done;
+    Ok(())
 }

@@ -171,7 +171,7 @@ fn lists_of_agents(agents: &[&SurveyedAgent]) -> String {
     };
 
     let mut lists = String::new();
-    let older = names(|agent| agent.device.is_some() && agent.set_version.is_none());
+    let older = names(|agent| agent.device.is_some() && !agent.has_had_present_set());
     if !older.is_empty() {
         lists += &format!(
             "\n**These agents may have further bugs.** Their complete run is from an earlier set of cases, and only their unsafe \

@@ -342,7 +342,7 @@ impl Finding {
     }
 
     /// Returns whether an ordinary `off` or `reboot` fails on the healthy device.
-    pub(crate) fn prevents_fencing(&self) -> bool {
+    pub fn prevents_fencing(&self) -> bool {
         self.symptom == Some(Symptom::Fails)
         && self.action.promises_off()
         && self.power == "on"
