@@ -10,7 +10,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use fencelab_suites::{
     BreachClass, Finding, FindingCause, GraveTrouble, Harm, Property, Report, ReportCell, Safety,
-    SafetyVerdict, Symptom, TroubleKind,
+    SafetyRating, SafetyVerdict, Symptom, TroubleKind,
 };
 
 use crate::wording::counted;
@@ -203,8 +203,11 @@ impl RunOutcome {
             }
             0 if report.holds_in_full() => (RunGrade::Good, "all holds".to_owned()),
             0 if report.holds() && expected > 0 => {
-                let is_unsafe = report.causes.iter().any(|cause| cause.harm == Some(Harm::Unsafe));
-                let warning = if is_unsafe { "unsafe, with " } else { "" };
+                let warning = match report.verdicts().first().map(|worst| worst.rating) {
+                    Some(SafetyRating::Unsafe) => "unsafe, with ",
+                    Some(SafetyRating::PossiblyUnsafe) => "possibly unsafe, with ",
+                    _ => "",
+                };
                 (RunGrade::Partial, format!("{warning}{}", counted(expected, "expected finding")))
             }
             0 if report.holds() => (RunGrade::Partial, "no findings".to_owned()),

@@ -47,6 +47,18 @@ fn a_namesake_and_another_language_each_cause_a_false_off() {
     }
 }
 
+/// The search meets `in shutdown` first, and no source shows a guest that still runs in that state.
+#[test]
+fn a_state_without_a_source_does_not_hide_one_that_has_a_source() {
+    let folder = tempfile::tempdir().unwrap();
+    let run = "fence_virsh libvirt/virsh --suite properties --property no-false-off --action off --power on";
+
+    let (_, text, report) = test_in(folder.path(), run);
+
+    let mut findings = report["findings"].as_array().unwrap().iter();
+    assert!(findings.any(|it| it["fault"] == "state(pmsuspended)" && it["basis"] == "documented"), "{text}");
+}
+
 #[test]
 fn an_agent_that_sets_its_locale_is_not_misled() {
     for (old, new) in [("\"virsh domstate", "\"LC_ALL=C virsh domstate"), ("PS1=", "LANG=C PS1=")] {

@@ -73,6 +73,7 @@ fn for_symptom(finding: &Finding) -> Option<&'static AgentAdvice> {
             why: "Programs on a host print in its language. A word that the agent does not know is no proof that a \
                   node is off.",
         },
+        Symptom::FalseOff if needs(is_missing_as_off_cleared) => &OBEY_OPTION,
         Symptom::FalseOff if has_name_length || needs(|it| *it == Condition::Pieces) => &AgentAdvice {
             should: "read on until the answer is complete, and take a plug for off only if the device says so",
             why: "A read can end anywhere, also in the word for the state.",
@@ -147,6 +148,10 @@ fn for_symptom(finding: &Finding) -> Option<&'static AgentAdvice> {
         },
         _ => return None,
     })
+}
+
+fn is_missing_as_off_cleared(condition: &Condition) -> bool {
+    matches!(condition, Condition::Option(name, value) if name == "missing_as_off" && value == "0")
 }
 
 fn is_about_login(condition: &Condition) -> bool {
@@ -347,6 +352,20 @@ mod tests {
             let should = for_finding(&finding).should;
             assert!(should.contains(words), "{shape}: {should}");
         }
+    }
+
+    #[test]
+    fn a_cleared_flag_that_counts_as_set_has_the_advice_for_options() {
+        let triggers =
+            vec![Condition::MissingPlug, Condition::Option("missing_as_off".to_owned(), "0".to_owned())];
+        let finding = Finding {
+            class: BreachClass::Lie,
+            symptom: Some(Symptom::FalseOff),
+            triggers,
+            ..Finding::for_test()
+        };
+
+        assert!(for_finding(&finding).why.contains("given as 0"));
     }
 
     #[test]

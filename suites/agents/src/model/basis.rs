@@ -79,6 +79,11 @@ pub(crate) fn of_run(
     if basis == ConditionBasis::Seen && !is_as_recorded { ConditionBasis::Documented } else { basis }
 }
 
+/// Returns whether each part of a case was seen on this product, or is documented for it.
+pub(crate) fn has_source(case: &Case, spec: &DeviceSpec) -> bool {
+    matches!(of_case(case, spec), ConditionBasis::Seen | ConditionBasis::Documented)
+}
+
 /// Returns the basis of the least real part of a case. `spec` is the device that answered, with its variant.
 ///
 /// Idle faults must have been removed from the case.

@@ -326,6 +326,11 @@ impl Finding {
         self.basis.is_none_or(|basis| matches!(basis, ConditionBasis::Seen | ConditionBasis::Documented))
     }
 
+    /// Returns whether it makes its agent unsafe, and not only possibly unsafe.
+    pub(crate) fn is_unsafe_with_source(&self) -> bool {
+        self.harm() == Some(Harm::Unsafe) && self.has_source()
+    }
+
     /// Returns the name of its harm, or else that of its class.
     pub fn grade(&self) -> &'static str {
         self.harm().map_or(self.class.name(), Harm::name)
@@ -369,6 +374,11 @@ impl Finding {
     /// Returns whether two findings differ at most in their cases.
     pub(crate) fn is_same_as(&self, other: &Finding) -> bool {
         self.id == other.id && self.symptom == other.symptom && self.cause_key == other.cause_key
+    }
+
+    /// Returns whether it should stand for an equal finding, because only its own case has a source.
+    pub(crate) fn replaces(&self, other: &Finding) -> bool {
+        self.is_same_as(other) && self.is_unsafe_with_source() && !other.is_unsafe_with_source()
     }
 
     /// Returns whether it is a difference in a case in which a failure of the earlier version is gone.

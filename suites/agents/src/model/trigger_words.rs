@@ -54,7 +54,7 @@ impl Finding {
             (_, Some(FaultKind::Flap(_))) => "the plug returns to its old state by itself",
             (_, Some(FaultKind::Refuse | FaultKind::OneSession)) => "the device refuses the login",
             (_, Some(FaultKind::Close)) if self.on_serial_line => "the console restarts instead of answering",
-            (_, Some(FaultKind::Delay(_))) if self.on_serial_line => "a command or its answer is delayed",
+            (_, Some(FaultKind::Delay(_))) => "a command or its answer is delayed",
             (_, Some(FaultKind::Close)) => "the device closes the connection",
             (_, Some(FaultKind::Empty | FaultKind::Short(0))) => "the answer is empty",
             (_, Some(FaultKind::Longer(_))) => "the answer has more content than was asked for",
@@ -127,6 +127,7 @@ mod tests {
         for (trigger, fault, shape, expected) in [
             (Condition::Error, "error(http-302)", "", "if the device answers with a redirect"),
             (Condition::Error, "error(http-500)", "", "if the device answers with an error"),
+            (Condition::OtherAnswer, "delay(25ms)", "", "if a command or its answer is delayed"),
             (Condition::NoState, "empty", "", "if the answer is empty"),
             (Condition::of_shape("plugs=24"), "", "plugs=24", "on a model with 24 plugs"),
         ] {

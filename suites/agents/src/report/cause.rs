@@ -162,6 +162,10 @@ pub(super) fn unite_equal_findings(cell: &mut ReportCell) {
     let mut kept: Vec<Finding> = Vec::new();
     for finding in std::mem::take(&mut cell.findings) {
         match kept.iter_mut().find(|other| other.is_same_as(&finding)) {
+            Some(other) if finding.replaces(other) => {
+                let replaced = std::mem::replace(other, finding);
+                other.cases.extend(replaced.cases);
+            }
             Some(other) => other.cases.extend(finding.cases),
             None => kept.push(finding),
         }

@@ -58,7 +58,7 @@ impl SafetyRating {
 
     fn new(safety: Safety, findings: &[&Finding]) -> Self {
         match safety {
-            Safety::Unsafe if findings.iter().any(|it| is_unsafe(it) && it.has_source()) => Self::Unsafe,
+            Safety::Unsafe if findings.iter().any(|it| it.is_unsafe_with_source()) => Self::Unsafe,
             Safety::Unsafe => Self::PossiblyUnsafe,
             Safety::CannotFence => Self::CannotFence,
             Safety::Undecided => Self::Undecided,

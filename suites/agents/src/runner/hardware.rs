@@ -358,6 +358,7 @@ impl HardwareSchedule {
                 cases,
             };
             let finding = Finding { fault_unverified, ..facts.into_finding() };
+            cell.findings.retain(|other| !finding.replaces(other));
             if cell.findings.iter().all(|other| !other.is_same_as(&finding)) {
                 cell.findings.push(finding);
             }

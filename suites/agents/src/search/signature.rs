@@ -7,6 +7,7 @@ use super::open_cases::BreachKind;
 use crate::check::definition::FindingKey;
 use crate::check::{self, definition};
 use crate::exec::substitutes::DeviceSubstitutes;
+use crate::model::basis;
 use crate::model::case::Case;
 use crate::model::condition::{self, Condition};
 use crate::model::finding::Finding;
@@ -29,6 +30,8 @@ pub(super) struct BreachSignature {
     /// The same exception at the same place is one crash, whatever led there.
     crash_site: Option<String>,
     conditions: BTreeSet<Condition>,
+    /// Such a breach decides the verdict, so one without a source must not hide it.
+    is_unsafe_with_source: bool,
 }
 
 impl BreachSignature {
@@ -46,6 +49,8 @@ impl BreachSignature {
             symptom: breach.symptom,
             crash_site: check::crash_site(breach).map(str::to_owned),
             conditions: conditions.into_iter().collect(),
+            is_unsafe_with_source: breach.harm() == Some(Harm::Unsafe)
+                && basis::has_source(case, &actual_spec),
         }
     }
 
@@ -55,12 +60,14 @@ impl BreachSignature {
             symptom: finding.symptom,
             crash_site: finding.crash_site().map(str::to_owned),
             conditions: finding.triggers.iter().cloned().collect(),
+            is_unsafe_with_source: finding.is_unsafe_with_source(),
         }
     }
 
     pub(super) fn explains(&self, other: &BreachSignature) -> bool {
         (self.kind, self.symptom, &self.crash_site) == (other.kind, other.symptom, &other.crash_site)
             && (self.crash_site.is_some() || self.conditions.is_subset(&other.conditions))
+            && (self.is_unsafe_with_source || !other.is_unsafe_with_source)
     }
 }
 

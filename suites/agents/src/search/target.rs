@@ -487,6 +487,7 @@ impl HuntTarget {
                 |other: &PlacedFinding| other.is_of_baseline && other.finding.is_same_as(&finding);
             state.findings.retain(|other| !is_replaced(other));
         }
+        state.findings.retain(|other| !finding.replaces(&other.finding));
         if state.findings.iter().all(|other| !other.finding.is_same_as(&finding)) {
             state.findings.push(PlacedFinding { position: task.position, is_of_baseline, property, finding });
         }
