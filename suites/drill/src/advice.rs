@@ -122,6 +122,11 @@ fn from_stop_policy(setup: &DrillSetup, failed: &ScenarioReport) -> Option<Drill
 
 /// Explains a node with SBD that has booted before its fencing had ended. It joins corosync, but not Pacemaker.
 fn from_early_boot(setup: &DrillSetup, run: &RunReport) -> Option<DrillAnswer> {
+    // A service that the scheduler does not even start with all nodes may be the one that stays down.
+    if setup.forecast.never_started.is_some() {
+        return None;
+    }
+
     let entries = run.timeline.iter().filter(|entry| entry.seconds > 0.0);
     let mut before_report = entries.take_while(|entry| entry.change != NodeChange::FencingSucceeded);
     let boot = before_report.find(|entry| entry.change == NodeChange::Booted)?;
