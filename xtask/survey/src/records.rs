@@ -88,9 +88,10 @@ fn of_agent<'a>(agent: &'a SurveyedAgent, notes: &CauseNotes) -> Vec<UnsafeRecor
         case: without_trade(case, &cases),
         note: notes.find(&agent.release, case).cloned(),
     }));
-    // A reader follows the call alone most easily, then a named state, and then any other fault.
+    // A reader follows the call alone most easily, then a named state, then a healthy device, and then any other fault.
     candidates.sort_by_key(|it| {
-        (it.rank_of_basis(), it.situation(), it.note.is_none(), !it.needs_only_call(), !it.has_named_state())
+        let plainness = (!it.needs_only_call(), !it.has_named_state(), !it.case.fault.is_empty());
+        (it.rank_of_basis(), it.situation(), it.note.is_none(), plainness)
     });
 
     let mut records: Vec<UnsafeRecord<'_>> = Vec::new();

@@ -65,8 +65,8 @@ impl Finding {
             (Condition::NoState, _) => "the answer names neither on nor off",
             (Condition::Error, _) => "the device answers with an error",
             (Condition::OtherAnswer, _) => "the answer belongs to another request or plug",
+            (Condition::Pieces, _) | (_, Some(FaultKind::Split(_))) => "the answer arrives in pieces",
             (Condition::Damaged, _) => "the answer is damaged",
-            (Condition::Pieces, _) => "the answer arrives in pieces",
             (Condition::Silence, _) => "the device does not answer",
             (Condition::Misled, _) => "the device reports a false state",
             (Condition::Structure, _) => "a part of the answer is missing, empty or in another form",
@@ -128,6 +128,7 @@ mod tests {
             (Condition::Error, "error(http-302)", "", "if the device answers with a redirect"),
             (Condition::Error, "error(http-500)", "", "if the device answers with an error"),
             (Condition::OtherAnswer, "delay(25ms)", "", "if a command or its answer is delayed"),
+            (Condition::Damaged, "split(44)", "", "if the answer arrives in pieces"),
             (Condition::NoState, "empty", "", "if the answer is empty"),
             (Condition::of_shape("plugs=24"), "", "plugs=24", "on a model with 24 plugs"),
         ] {
