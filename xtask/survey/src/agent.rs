@@ -4,8 +4,7 @@ use std::collections::BTreeSet;
 
 use fencelab_suites::model::cause_key::Topic;
 use fencelab_suites::{
-    Action, CaseCoverage, Condition, Finding, Harm, Property, Report, ReportCell, SafetyRating, Suite,
-    Symptom, Verdict,
+    CaseCoverage, Finding, Harm, Property, Report, ReportCell, SafetyRating, Suite, Symptom, Verdict,
 };
 use serde::{Deserialize, Serialize};
 
@@ -46,65 +45,35 @@ pub(crate) struct SurveyedAgent {
     /// Whether its files are those of a package. It then has a fingerprint, and runs on all its devices.
     pub(crate) installed: bool,
     pub(crate) fingerprint: Option<String>,
-    /// The [version of the complete set](CaseCoverage::SET_VERSION) that it has last run, if that run has left its cases.
+    /// The [version of the complete set](CaseCoverage::SET_VERSION) that it has last run.
     pub(crate) set_version: Option<u32>,
     /// Why that run could not call it safe, although it has found nothing dangerous.
     pub(crate) undecided: Option<String>,
-    /// What is known without cases. Its next complete run replaces that.
-    pub(crate) without_cases: Option<EarlierResults>,
     #[serde(skip)]
     pub(crate) cases: Vec<Finding>,
 }
 
-/// The results of a complete run whose cases were not kept.
-#[derive(Clone, Debug, Default, Deserialize, Serialize)]
-#[serde(default, deny_unknown_fields)]
-pub(crate) struct EarlierResults {
-    /// Its verdict, unless that was unsafe. Unsafe bugs always have their cases.
-    pub(crate) verdict: Option<AgentVerdict>,
-    pub(crate) bugs: Vec<ListedBug>,
-}
-
 /// A verdict with its reason.
-#[derive(Clone, Debug, Deserialize, Serialize)]
 pub(crate) struct AgentVerdict {
     pub(crate) rating: SafetyRating,
     pub(crate) sentence: String,
 }
 
-/// An entry of the built-in list, for one release.
-#[derive(Clone, Debug, Deserialize, Serialize)]
-#[serde(deny_unknown_fields)]
-pub(crate) struct ListedBug {
+/// What the cases of one entry of the built-in list have in common.
+#[derive(PartialEq)]
+pub(crate) struct BugKey<'a> {
     pub(crate) symptom: Symptom,
-    #[serde(default)]
-    pub(crate) topics: Vec<Topic>,
-    pub(crate) statement: Option<String>,
-    /// The sets of conditions that have shown it, apart from the empty one.
-    #[serde(default)]
-    pub(crate) triggers: Vec<Vec<Condition>>,
-    /// The devices on which it needs no condition.
-    #[serde(default)]
-    pub(crate) devices: Vec<String>,
-    pub(crate) actions: Vec<Action>,
+    pub(crate) topics: &'a [Topic],
+    pub(crate) statement: Option<&'a str>,
 }
 
-impl ListedBug {
-    /// Returns the entry that one case alone would make.
-    pub(crate) fn of(finding: &Finding) -> Option<Self> {
-        let needs_nothing = finding.triggers.is_empty();
-        Some(ListedBug {
+impl<'a> BugKey<'a> {
+    pub(crate) fn of(finding: &'a Finding) -> Option<Self> {
+        Some(BugKey {
             symptom: finding.symptom?,
-            topics: finding.cause_key.iter().flat_map(|key| key.topics.clone()).collect(),
-            statement: finding.place.as_ref().map(|place| place.statement.clone()),
-            triggers: Vec::from_iter((!needs_nothing).then(|| finding.triggers.clone())),
-            devices: Vec::from_iter(needs_nothing.then(|| finding.device.clone())),
-            actions: vec![finding.action],
+            topics: finding.cause_key.as_ref().map_or(&[], |key| &key.topics),
+            statement: finding.place.as_ref().map(|place| place.statement.as_str()),
         })
-    }
-
-    pub(crate) fn key(&self) -> (Symptom, &[Topic], Option<&str>) {
-        (self.symptom, &self.topics, self.statement.as_deref())
     }
 }
 
@@ -135,7 +104,7 @@ impl SurveyedAgent {
     }
 
     fn is_news(&self, new: &Finding) -> bool {
-        let Some(bug) = ListedBug::of(new) else { return false };
+        let Some(bug) = BugKey::of(new) else { return false };
         // Another case of the same bug, such as an `off` of a plug that is off, would not give this verdict.
         let prevents_fencing = |case: &Finding| self.is_about_row(case) && case.prevents_fencing();
         if prevents_fencing(new) && !self.cases.iter().any(prevents_fencing) {
@@ -143,8 +112,7 @@ impl SurveyedAgent {
         }
 
         let same_bug = Vec::from_iter(self.cases.iter().filter(|case| {
-            case.library_bug() == new.library_bug()
-                && ListedBug::of(case).is_some_and(|it| it.key() == bug.key())
+            case.library_bug() == new.library_bug() && BugKey::of(case).is_some_and(|it| it == bug)
         }));
 
         let has_same_condition = |case: &&Finding| {
@@ -164,6 +132,12 @@ impl SurveyedAgent {
             return self.is_about_row(new) && same_bug.is_empty();
         }
         !same_bug.iter().any(has_same_condition) || same_bug.iter().all(|case| case.action != new.action)
+    }
+
+    /// Returns whether a finding keeps it from fencing, at the same statement as one of its cases.
+    pub(crate) fn is_known_to_prevent_fencing(&self, finding: &Finding) -> bool {
+        let is_same_bug = |case: &Finding| case.prevents_fencing() && BugKey::of(case) == BugKey::of(finding);
+        finding.prevents_fencing() && finding.place.is_some() && self.cases.iter().any(is_same_bug)
     }
 
     fn is_about_row(&self, finding: &Finding) -> bool {
@@ -195,19 +169,11 @@ impl SurveyedAgent {
 
         let undecided =
             |sentence: &str| AgentVerdict { rating: SafetyRating::Undecided, sentence: sentence.to_owned() };
-        Some(match (&self.without_cases, &self.undecided) {
-            (Some(EarlierResults { verdict: Some(earlier), .. }), _) => earlier.clone(),
-            _ if self.set_version.is_none() => undecided("No complete run has left its cases."),
-            (_, Some(sentence)) if of_cases.rating == SafetyRating::Safe => undecided(sentence),
+        Some(match &self.undecided {
+            _ if self.set_version.is_none() => undecided("It has not had a complete run."),
+            Some(sentence) if of_cases.rating == SafetyRating::Safe => undecided(sentence),
             _ => of_cases,
         })
-    }
-
-    /// Returns its entries of the built-in list. One bug may have several.
-    pub(crate) fn listed_bugs(&self) -> impl Iterator<Item = ListedBug> {
-        let own = self.cases.iter().filter(|case| case.library_bug().is_none());
-        own.filter_map(ListedBug::of)
-            .chain(self.without_cases.iter().flat_map(|earlier| earlier.bugs.clone()))
     }
 }
 
@@ -264,6 +230,20 @@ pub(crate) mod tests {
         let agent = agent(&[failed_off("idempotent", "off"), failed_off("every-action", "on")]);
 
         assert_eq!(agent.verdict().unwrap().rating, SafetyRating::CannotFence);
+    }
+
+    #[test]
+    fn a_failure_to_fence_is_known_only_at_the_statement_of_a_case() {
+        let crash_at = |statement| {
+            let place = json!({
+                "path": "fence_a", "line": 7, "library": false, "checksum": "", "context": [], "statement": statement,
+            });
+            json!({"property": "every-action", "power": "on", "class": "refusal", "symptom": "fails", "triggers": [], "place": place})
+        };
+        let agent = agent(&[crash_at("request")]);
+
+        assert!(agent.is_known_to_prevent_fencing(&finding(&crash_at("request"))));
+        assert!(!agent.is_known_to_prevent_fencing(&finding(&crash_at("import"))));
     }
 
     #[test]

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::Serialize;
 
-use crate::agent::{ListedBug, SurveyedAgent, all_names};
+use crate::agent::{BugKey, SurveyedAgent, all_names};
 use crate::case_file::CaseFile;
 
 const HEADER: &str = "\
@@ -15,9 +15,10 @@ const HEADER: &str = "\
 /// Where one bug was seen.
 #[derive(Default)]
 struct Sightings {
-    /// Each is a list of conditions in TOML.
+    /// Each is a list of conditions in TOML. The empty list is left out.
     triggers: BTreeSet<String>,
     actions: BTreeSet<String>,
+    /// The devices on which it needs no condition.
     devices: BTreeSet<String>,
     releases: BTreeSet<String>,
 }
@@ -72,25 +73,28 @@ fn by_program(file: &CaseFile) -> Vec<Vec<&SurveyedAgent>> {
 fn bugs_of(releases: &[&SurveyedAgent]) -> anyhow::Result<BTreeMap<String, Sightings>> {
     let mut bugs = BTreeMap::<_, Sightings>::new();
     for agent in releases {
-        for bug in agent.listed_bugs() {
-            let seen = bugs.entry(beginning(&bug)?).or_default();
+        // A run proves the bugs of the library by itself, so they need no entry.
+        for case in agent.cases.iter().filter(|case| case.library_bug().is_none()) {
+            let Some(key) = BugKey::of(case) else { continue };
+            let seen = bugs.entry(beginning(&key)?).or_default();
             seen.releases.insert(agent.release.clone());
-            seen.actions.extend(bug.actions.iter().map(ToString::to_string));
-            seen.devices.extend(bug.devices);
-            for triggers in bug.triggers {
-                seen.triggers.insert(to_toml(triggers)?);
+            seen.actions.insert(case.action.to_string());
+            if case.triggers.is_empty() {
+                seen.devices.insert(case.device.clone());
+            } else {
+                seen.triggers.insert(to_toml(&case.triggers)?);
             }
         }
     }
     Ok(bugs)
 }
 
-fn beginning(bug: &ListedBug) -> anyhow::Result<String> {
+fn beginning(bug: &BugKey<'_>) -> anyhow::Result<String> {
     let mut text = format!("symptom = {}", to_toml(bug.symptom)?);
     if !bug.topics.is_empty() {
-        text += &format!(", topics = {}", to_toml(&bug.topics)?);
+        text += &format!(", topics = {}", to_toml(bug.topics)?);
     }
-    if let Some(statement) = &bug.statement {
+    if let Some(statement) = bug.statement {
         text += &format!(", statement = {}", to_toml(statement)?);
     }
     Ok(text)

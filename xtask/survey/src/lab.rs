@@ -119,9 +119,11 @@ impl Lab {
         let stored = run(&mut test, &folder)?;
 
         // An agent may lack its modules in a release that is installed. That is harmless only if it has nothing to lose.
-        let has_results = !agent.cases.is_empty() || agent.listed_bugs().next().is_some();
-        if agent.in_table || has_results {
-            stored.check_agent_ran(false)?;
+        if agent.in_table || !agent.cases.is_empty() {
+            // A crash before the first request may be the fault of this machine, so only a known one is believed.
+            if !stored.findings.iter().any(|finding| agent.is_known_to_prevent_fencing(finding)) {
+                stored.check_agent_ran(false)?;
+            }
             ensure!(!stored.verdicts.is_empty(), "it has no verdict");
             let is_cut_short = stored.report.coverage.iter().any(|it| it.played < it.planned);
             ensure!(!is_cut_short, "its run has not reached the end of the set");
@@ -184,7 +186,6 @@ fn note_complete_run(agent: &mut SurveyedAgent, stored: &StoredReport) -> anyhow
             .filter(|_| agent.installed)
             .map(|it| it.fingerprint.clone()),
         set_version: Some(CaseCoverage::SET_VERSION),
-        without_cases: None,
         ..agent.clone()
     };
 
@@ -198,11 +199,28 @@ fn note_complete_run(agent: &mut SurveyedAgent, stored: &StoredReport) -> anyhow
         );
     }
 
-    for earlier in agent.without_cases.iter().flat_map(|earlier| &earlier.bugs) {
-        if !done.listed_bugs().any(|bug| bug.key() == earlier.key()) {
-            println!("{} {} no longer shows {:?}", agent.name, agent.release, earlier.key());
-        }
-    }
     *agent = done;
     Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+    use crate::agent::tests::agent;
+
+    #[test]
+    fn an_agent_is_done_only_if_its_cases_are_as_bad_as_its_run() {
+        let mut with_case = SurveyedAgent { set_version: None, ..agent(&[json!({})]) };
+        let mut without_case = SurveyedAgent { cases: Vec::new(), ..with_case.clone() };
+        let report = with_case.report().unwrap();
+        let unsafe_run = StoredReport { findings: Vec::new(), verdicts: report.verdicts(), report };
+
+        note_complete_run(&mut with_case, &unsafe_run).unwrap();
+        let error = note_complete_run(&mut without_case, &unsafe_run).unwrap_err();
+
+        assert_eq!(error.to_string(), "its run says UNSAFE, but its cases only SAFE");
+        assert_eq!([with_case, without_case].map(|it| it.has_had_present_set()), [true, false]);
+    }
 }

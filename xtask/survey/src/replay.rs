@@ -5,7 +5,7 @@ use clap::Args;
 use fencelab_base::parallel;
 use fencelab_suites::{Finding, Property};
 
-use crate::agent::{ListedBug, SurveyedAgent};
+use crate::agent::{BugKey, SurveyedAgent};
 use crate::case_file::{self, CaseFile};
 use crate::lab::Lab;
 
@@ -108,8 +108,7 @@ fn compare(case: &Finding, mut found: Vec<Finding>) -> Replayed {
 
 /// Returns whether two findings give the same entries in the rendered files.
 fn has_same_result(new: &Finding, old: &Finding) -> bool {
-    let [new_bug, old_bug] = [new, old].map(ListedBug::of);
-    new_bug.as_ref().map(ListedBug::key) == old_bug.as_ref().map(ListedBug::key)
+    BugKey::of(new) == BugKey::of(old)
         && (&new.triggers, new.library_bug(), new.basis) == (&old.triggers, old.library_bug(), old.basis)
         && (&new.condition_sources, &new.workaround) == (&old.condition_sources, &old.workaround)
 }

@@ -174,8 +174,7 @@ fn lists_of_agents(agents: &[&SurveyedAgent]) -> String {
     let older = names(|agent| agent.device.is_some() && !agent.has_had_present_set());
     if !older.is_empty() {
         lists += &format!(
-            "\n**These agents may have further bugs.** Their complete run is from an earlier set of cases, and only their unsafe \
-             bugs were run again: {older}.\n"
+            "\n**These agents may have further bugs.** They have not had the present set of cases: {older}.\n"
         );
     }
     let without_device = names(|agent| agent.device.is_none());
