@@ -103,6 +103,19 @@ impl SurveyedAgent {
         self.cases.sort_by_cached_key(Finding::rank);
     }
 
+    /// Takes the results of a replay. One case stands for several of its run, which may still fail, so a better verdict
+    /// needs another complete run.
+    pub(crate) fn replace_cases(&mut self, cases: Vec<Finding>) {
+        let rating = |agent: &Self| agent.verdict().map(|verdict| verdict.rating);
+        let before = rating(self);
+        self.cases = cases;
+        self.cases.sort_by_cached_key(Finding::rank);
+
+        if rating(self) > before {
+            self.set_version = None;
+        }
+    }
+
     fn is_news(&self, new: &Finding) -> bool {
         let Some(bug) = BugKey::of(new) else { return false };
         // Another case of the same bug, such as an `off` of a plug that is off, would not give this verdict.
@@ -170,7 +183,7 @@ impl SurveyedAgent {
         let undecided =
             |sentence: &str| AgentVerdict { rating: SafetyRating::Undecided, sentence: sentence.to_owned() };
         Some(match &self.undecided {
-            _ if self.set_version.is_none() => undecided("It has not had a complete run."),
+            _ if self.set_version.is_none() => undecided("It needs a complete run."),
             Some(sentence) if of_cases.rating == SafetyRating::Safe => undecided(sentence),
             _ => of_cases,
         })
@@ -244,6 +257,17 @@ pub(crate) mod tests {
 
         assert!(agent.is_known_to_prevent_fencing(&finding(&crash_at("request"))));
         assert!(!agent.is_known_to_prevent_fencing(&finding(&crash_at("import"))));
+    }
+
+    #[test]
+    fn a_replay_that_removes_the_unsafe_case_does_not_make_an_agent_safe() {
+        let mut agent = agent(&[json!({})]);
+
+        agent.replace_cases(agent.cases.clone());
+        assert!(agent.has_had_present_set());
+
+        agent.replace_cases(Vec::new());
+        assert_eq!(agent.verdict().unwrap().rating, SafetyRating::Undecided);
     }
 
     #[test]

@@ -121,7 +121,9 @@ impl Lab {
         // An agent may lack its modules in a release that is installed. That is harmless only if it has nothing to lose.
         if agent.in_table || !agent.cases.is_empty() {
             // A crash before the first request may be the fault of this machine, so only a known one is believed.
-            if !stored.findings.iter().any(|finding| agent.is_known_to_prevent_fencing(finding)) {
+            if stored.findings.iter().any(|finding| agent.is_known_to_prevent_fencing(finding)) {
+                stored.check_no_trouble()?;
+            } else {
                 stored.check_agent_ran(false)?;
             }
             ensure!(!stored.verdicts.is_empty(), "it has no verdict");

@@ -44,7 +44,7 @@ enum Replayed {
 pub(crate) fn run(file: &mut CaseFile, lab: &Lab, selection: &CaseSelection) -> anyhow::Result<()> {
     let (mut count, mut problems) = (0, Vec::new());
     for agent in file.agents.iter_mut().filter(|agent| lab.has_release(&agent.release)) {
-        let (chosen, others): (Vec<_>, Vec<_>) =
+        let (chosen, mut cases): (Vec<_>, Vec<_>) =
             agent.cases.iter().cloned().partition(|it| selection.has(agent, it));
         if chosen.is_empty() {
             continue;
@@ -53,23 +53,22 @@ pub(crate) fn run(file: &mut CaseFile, lab: &Lab, selection: &CaseSelection) -> 
         count += chosen.len();
 
         let results = parallel::map(CASES_AT_ONCE, chosen.iter(), |case| replay(lab, &agent.release, case));
-        agent.cases = others;
         for (case, result) in chosen.into_iter().zip(results) {
             let label = format!("{} {}: {}\n    {}", agent.name, agent.release, case.title(), case.replay);
             match result {
-                Ok(Replayed::Same) => agent.cases.push(case),
+                Ok(Replayed::Same) => cases.push(case),
                 Ok(Replayed::Changed(new)) => {
                     problems.push(format!("changed: {label}"));
-                    agent.cases.push(*new);
+                    cases.push(*new);
                 }
                 Ok(Replayed::Gone) => problems.push(format!("gone: {label}")),
                 Err(error) => {
                     problems.push(format!("not run: {label}\n    {error:#}"));
-                    agent.cases.push(case);
+                    cases.push(case);
                 }
             }
         }
-        agent.cases.sort_by_cached_key(Finding::rank);
+        agent.replace_cases(cases);
     }
 
     ensure!(count > 0, "no case is selected");
@@ -111,6 +110,7 @@ fn has_same_result(new: &Finding, old: &Finding) -> bool {
     BugKey::of(new) == BugKey::of(old)
         && (&new.triggers, new.library_bug(), new.basis) == (&old.triggers, old.library_bug(), old.basis)
         && (&new.condition_sources, &new.workaround) == (&old.condition_sources, &old.workaround)
+        && new.asleep == old.asleep
 }
 
 #[cfg(test)]
@@ -126,6 +126,7 @@ mod tests {
 
         assert!(matches!(after(json!({"id": "another"})), Replayed::Same));
         assert!(matches!(after(json!({"basis": "possible"})), Replayed::Changed(_)));
+        assert!(matches!(after(json!({"asleep": true})), Replayed::Changed(_)));
         assert!(matches!(after(json!({"triggers": ["error"]})), Replayed::Changed(_)));
         assert!(matches!(after(json!({"property": "no-leak"})), Replayed::Gone));
     }

@@ -1,8 +1,8 @@
 //! Renders docs/safety.md.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
-use fencelab_suites::{Action, ConditionBasis, SafetyRating};
+use fencelab_suites::{ConditionBasis, Harm, SafetyRating};
 
 use crate::agent::{AgentVerdict, SurveyedAgent};
 use crate::case_file::{CaseFile, is_crash_on_healthy_device};
@@ -31,6 +31,8 @@ struct AgentRow<'a> {
     situation: Option<Situation>,
     /// The numbers of its bugs.
     bugs: BTreeSet<usize>,
+    /// The devices on which its program is unsafe with a source, for each release.
+    unsafe_devices: BTreeMap<&'a str, BTreeSet<&'a str>>,
 }
 
 pub(crate) fn render(file: &CaseFile, bugs: &[UnsafeBug<'_>]) -> String {
@@ -38,7 +40,7 @@ pub(crate) fn render(file: &CaseFile, bugs: &[UnsafeBug<'_>]) -> String {
     agents.sort_by_key(|agent| &agent.name);
     // The agents in C are not unpacked from the newest release, and the installed ones take their place.
     let version = agents.iter().find(|agent| !agent.installed).map_or("", |agent| &agent.release);
-    let rows = Vec::from_iter(agents.iter().filter_map(|agent| AgentRow::new(agent, bugs)));
+    let rows = Vec::from_iter(agents.iter().filter_map(|agent| AgentRow::new(agent, file, bugs)));
 
     let mut page = format!("# Which fence agents fence safely?\n\n{}\n\n{METHOD}", summary(version, &rows));
     page += "\n## The bugs\n\nThose of the most used agents come first. \
@@ -46,7 +48,9 @@ pub(crate) fn render(file: &CaseFile, bugs: &[UnsafeBug<'_>]) -> String {
     page += "\n| | mistake | needs | agents | possibly also |\n| --- | --- | --- | --- | --- |\n";
     page.extend((1..).zip(bugs).map(|(number, bug)| bug_row(number, bug)));
 
-    page += "\n## The agents\n\n| agent | device | verdict | why |\n| --- | --- | --- | --- |\n";
+    page += "\n## The agents\n\nA verdict is about one device. An older release ran on further ones, and where a row calls \
+             that unsafe, the newest may be too. `check` does not know those bugs.\n";
+    page += "\n| agent | device | verdict | why |\n| --- | --- | --- | --- |\n";
     page.extend(rows.iter().map(|row| row.render(version)));
     page += &lists_of_agents(&agents);
 
@@ -174,7 +178,7 @@ fn lists_of_agents(agents: &[&SurveyedAgent]) -> String {
     let older = names(|agent| agent.device.is_some() && !agent.has_had_present_set());
     if !older.is_empty() {
         lists += &format!(
-            "\n**These agents may have further bugs.** They have not had the present set of cases: {older}.\n"
+            "\n**These agents may have further bugs.** They need a complete run with the present set: {older}.\n"
         );
     }
     let without_device = names(|agent| agent.device.is_none());
@@ -185,8 +189,14 @@ fn lists_of_agents(agents: &[&SurveyedAgent]) -> String {
 }
 
 impl<'a> AgentRow<'a> {
-    fn new(agent: &'a SurveyedAgent, all_bugs: &[UnsafeBug<'_>]) -> Option<Self> {
-        let mut row = AgentRow { agent, verdict: agent.verdict()?, situation: None, bugs: BTreeSet::new() };
+    fn new(agent: &'a SurveyedAgent, file: &'a CaseFile, all_bugs: &[UnsafeBug<'_>]) -> Option<Self> {
+        let mut row = AgentRow {
+            agent,
+            verdict: agent.verdict()?,
+            situation: None,
+            bugs: BTreeSet::new(),
+            unsafe_devices: unsafe_devices(&agent.name, file),
+        };
         for (number, bug) in (1..).zip(all_bugs) {
             for record in bug.records.iter().filter(|record| record.agent.name == agent.name) {
                 row.bugs.insert(number);
@@ -205,7 +215,14 @@ impl<'a> AgentRow<'a> {
             None => rating,
         };
         let links = Vec::from_iter(self.bugs.iter().map(|number| format!("[bug {number}](#bug-{number})")));
-        let why = if links.is_empty() { cell(&self.sentence()) } else { links.join(", ") };
+        let mut why = if links.is_empty() { cell(&self.sentence()) } else { links.join(", ") };
+        // The row is about one release on one device, and must not hide a worse result of another.
+        if self.verdict.rating != SafetyRating::Unsafe {
+            for (release, devices) in &self.unsafe_devices {
+                let devices = Vec::from_iter(devices.iter().copied()).join(", ");
+                why += &format!("<br>**{release} is unsafe** on {devices}.");
+            }
+        }
 
         let device = self.agent.device.as_deref().unwrap_or_default();
         format!(
@@ -218,7 +235,7 @@ impl<'a> AgentRow<'a> {
     fn sentence(&self) -> String {
         // The reason may be a library of this machine, and then others need not meet it.
         let mut crashes = self.agent.cases.iter().filter(|case| is_crash_on_healthy_device(case));
-        match crashes.find(|case| case.action == Action::Off) {
+        match crashes.find(|case| case.prevents_fencing()) {
             Some(crash) if self.verdict.rating == SafetyRating::CannotFence => {
                 format!("{} `{}`", self.verdict.sentence, crash.evidence.replace('`', "'"))
             }
@@ -227,6 +244,37 @@ impl<'a> AgentRow<'a> {
     }
 }
 
+fn unsafe_devices<'a>(name: &str, file: &'a CaseFile) -> BTreeMap<&'a str, BTreeSet<&'a str>> {
+    let mut devices = BTreeMap::<_, BTreeSet<_>>::new();
+    for agent in file.agents.iter().filter(|agent| agent.has_name(name)) {
+        for case in agent.cases.iter().filter(|case| case.harm() == Some(Harm::Unsafe) && case.has_source()) {
+            devices.entry(agent.release.as_str()).or_default().insert(case.device.as_str());
+        }
+    }
+    devices
+}
+
 fn cell(words: &str) -> String {
     words.replace('|', "\\|")
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+    use crate::agent::tests::agent;
+
+    #[test]
+    fn a_safe_row_names_the_unsafe_devices_of_another_release() {
+        let cases =
+            [json!({"device": "v/other"}), json!({"device": "v/guess", "basis": "possible", "triggers": []})];
+        let older = SurveyedAgent { release: "0".to_owned(), in_table: false, ..agent(&cases) };
+        let file = CaseFile { agents: vec![older, agent(&[])] };
+
+        let row = AgentRow::new(&file.agents[1], &file, &[]).unwrap().render("1");
+
+        assert!(row.starts_with("| fence_a | v/m | safe | "), "{row}");
+        assert!(row.ends_with("<br>**0 is unsafe** on v/other. |\n"), "{row}");
+    }
 }

@@ -26,15 +26,21 @@ impl StoredReport {
     /// Fails unless the run shows what the agent does, so that the lack of a finding means something. An offline case
     /// reaches no device, and needs a check that has passed instead.
     pub(crate) fn check_agent_ran(&self, is_offline: bool) -> anyhow::Result<()> {
-        let Report { troubles, coverage, cells, .. } = &self.report;
-        ensure!(troubles.is_empty(), "{}", troubles.join("; "));
+        self.check_no_trouble()?;
 
+        let Report { coverage, cells, .. } = &self.report;
         let has_passed = cells.iter().any(|cell| cell.verdict == Verdict::Pass);
         let made_contact = coverage.iter().any(|it| it.made_contact);
         ensure!(
             made_contact || is_offline && has_passed,
             "the agent did not reach the device; does it start here?"
         );
+        Ok(())
+    }
+
+    /// Fails if the lab itself had a problem in the run.
+    pub(crate) fn check_no_trouble(&self) -> anyhow::Result<()> {
+        ensure!(self.report.troubles.is_empty(), "{}", self.report.troubles.join("; "));
         Ok(())
     }
 
