@@ -34,6 +34,30 @@ fn with_changed(agent: &str, old: &str, new: &str) -> tempfile::TempDir {
 }
 
 #[test]
+fn a_diag_that_hangs_shows_in_a_search_for_that_property() {
+    let folder = tempfile::tempdir().unwrap();
+    let case = "fence_redfish generic/redfish --property bounded --action diag --power on --fault drop";
+
+    let (_, text, report) = test_in(folder.path(), &format!("{case} --fail-on=unsafe"));
+
+    assert_eq!(report["findings"][0]["symptom"], "hangs", "{text}");
+}
+
+#[test]
+fn a_plug_with_a_comma_in_its_name_is_one_plug_that_exists() {
+    let folder = tempfile::tempdir().unwrap();
+    let words = format!("test fence_drac5 dell/cmc --shape names=blank {OFF} --json=r.json --plug");
+
+    let output =
+        run(fencelab().args(words.split(' ')).arg(r#"rack 3, "node 3" 'left'"#).current_dir(&folder));
+
+    let report: Value =
+        serde_json::from_slice(&std::fs::read(folder.path().join("r.json")).unwrap()).unwrap();
+    let triggers = serde_json::json!([{"shape": ["names", "blank"]}]);
+    assert_eq!(report["findings"][0]["triggers"], triggers, "{}", all_output(&output));
+}
+
+#[test]
 fn a_namesake_and_another_language_each_cause_a_false_off() {
     let folder = tempfile::tempdir().unwrap();
     for case in [

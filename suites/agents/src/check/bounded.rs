@@ -5,7 +5,7 @@ use std::time::Duration;
 use super::definition::{
     Checker, FindingKey, GuessRule, JudgedCase, PropertyDefinition, PropertyRuns, SameCause, SearchScope,
 };
-use crate::model::case::{Action, Case};
+use crate::model::case::Case;
 use crate::model::property::Property;
 use crate::model::protocol;
 use crate::model::run::{AgentExit, AgentRun};
@@ -15,7 +15,7 @@ use crate::model::verdict::{BreachClass, CheckResult, PassEvidence};
 pub(super) const DEFINITION: PropertyDefinition = PropertyDefinition {
     property: Property::Bounded,
     checker: Checker::Outcome(judge),
-    is_exercised_by: |action, _| !action.is_offline() && action != Action::Diag,
+    is_exercised_by: |action, _| !action.is_offline(),
     runs: PropertyRuns::ONCE,
     skip_reason: |_| None,
     directed_cases: |_| Vec::new(),
@@ -98,6 +98,7 @@ mod tests {
     use fencelab_devices::Power;
 
     use super::*;
+    use crate::model::case::Action;
     use crate::model::timeline::PlugTimeline;
     use crate::model::verdict::ObservationGap;
 

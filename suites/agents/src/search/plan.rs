@@ -102,7 +102,19 @@ pub struct Plan {
 impl Plan {
     /// Returns the plugs that the user has named, by their names in `[plant]`.
     pub(crate) fn plugs_of(&self, spec: &DeviceSpec) -> Vec<String> {
+        // The command line is split at each comma, also at one inside the name of a plug.
+        let whole = self.plugs.join(",");
+        if self.plugs.len() > 1 && self.has_plug_after_shape(&whole, spec) {
+            return vec![whole];
+        }
+
         self.plugs.iter().map(|name| spec.plant.naming.plug(name).clone()).collect()
+    }
+
+    fn has_plug_after_shape(&self, plug: &str, spec: &DeviceSpec) -> bool {
+        let shape = self.shape.parse().ok().filter(|_| !self.shape.is_empty());
+        let shaped = shape.and_then(|shape| DeviceSpec::load_shaped(&spec.folder, &shape).ok());
+        shaped.as_deref().unwrap_or(spec).plant.index(plug).is_some()
     }
 
     /// Creates a plan with the defaults: all suites, the built-in and the installed agents, the default
