@@ -6,7 +6,7 @@ use std::process::{Command, ExitStatus};
 
 use anyhow::{Context, anyhow};
 use fencelab_exec::home::{HOME_VARIABLE, HomeLibrary, PRELOAD_VARIABLE};
-use fencelab_exec::sandbox::RecordingSandbox;
+use fencelab_exec::sandbox::ClientSandbox;
 
 use crate::exit::{ExitKind, OrExit, VerbError};
 use crate::protocol::stand_ins;
@@ -14,10 +14,10 @@ use crate::signals::ShutdownSignals;
 use crate::{credentials, network, scratch};
 
 /// Returns the command for these words. `server` is the address that it is to reach, and `tools` the folder of
-/// its stand-ins.
+/// its stand-ins. Unless the sandbox is sealed, the caller must also [hide the settings of ssh](hide_ssh_settings).
 pub(crate) fn prepare(
     words: &[String],
-    sandbox: Option<&RecordingSandbox>,
+    sandbox: Option<&ClientSandbox>,
     server: Option<SocketAddr>,
     tools: Option<&Path>,
 ) -> Result<Command, VerbError> {
@@ -32,9 +32,6 @@ pub(crate) fn prepare(
     if let Some(server) = server {
         network::avoid_proxies(&mut command, server.ip(), true);
     }
-    hide_ssh_settings(&mut command)
-        .context("cannot make a home for the command")
-        .or_exit(ExitKind::System)?;
     Ok(command)
 }
 
@@ -57,9 +54,13 @@ pub(crate) async fn run(
     }
 }
 
-/// Keeps a command from the user's settings, keys and agent of ssh. `HOME` stays, because the command is the
-/// user's own, and may need it to start.
-fn hide_ssh_settings(command: &mut Command) -> std::io::Result<()> {
+/// Keeps a command from the user's settings, keys and agent of ssh, which may lead to a real device. `HOME` stays,
+/// because the command is the user's own, and may need it to start.
+pub(crate) fn hide_ssh_settings(command: &mut Command) -> Result<(), VerbError> {
+    try_hide_ssh_settings(command).context("cannot make a home for the command").or_exit(ExitKind::System)
+}
+
+fn try_hide_ssh_settings(command: &mut Command) -> std::io::Result<()> {
     command.env_remove("SSH_AUTH_SOCK");
 
     let home = scratch::program_folder_until_exit()?;

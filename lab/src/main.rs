@@ -15,6 +15,7 @@ mod address;
 mod authority;
 mod cli;
 mod client_command;
+mod client_login;
 mod compare;
 mod control;
 mod corpus;
@@ -39,8 +40,10 @@ mod reference;
 mod report;
 mod reproducer;
 mod scratch;
+mod serial_port;
 mod signals;
 mod speed;
+mod ssh_wrapper;
 mod terminal;
 mod text_table;
 mod verb;
@@ -62,6 +65,9 @@ fn main() -> ExitCode {
         return exit;
     }
     if let Some(exit) = verb::record::plugin::run_if_asked() {
+        return exit;
+    }
+    if let Some(exit) = ssh_wrapper::run_if_asked() {
         return exit;
     }
     let (cli, matches) = help::parse();

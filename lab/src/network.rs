@@ -46,9 +46,7 @@ pub(crate) fn avoid_proxies(command: &mut Command, server: IpAddr, may_use_other
     }
 }
 
-/// Names the option after an agent has failed on a healthy device, if agents were isolated.
+/// Says what to do after an agent has failed on a healthy device, if agents were isolated or restricted.
 pub(crate) fn print_advice() {
-    if let Some(advice) = isolation::advice() {
-        print_notice(advice);
-    }
+    fencelab_suites::restriction_advice().into_iter().chain(isolation::advice()).for_each(print_notice);
 }

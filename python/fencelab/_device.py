@@ -1,12 +1,12 @@
 """An emulated device, and the process that emulates it."""
 
+import difflib
 import json
 import os
 import subprocess
 import sys
 import tempfile
 import time
-import warnings
 from dataclasses import dataclass  # novermin
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
@@ -16,6 +16,7 @@ from . import _keeper, _program
 from ._control import Control
 from ._errors import FencelabError
 from ._snapshots import Faults, Plugs
+from ._warnings import warn
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping
@@ -29,6 +30,8 @@ else:
     Power = str
 
 _POLL_SECONDS = 0.02
+# `fault` and `fautls` are this similar to `faults`, and `results` and `defaults_file` are not.
+_MISSPELLING_SIMILARITY = 0.8
 
 
 @dataclass(frozen=True)
@@ -44,29 +47,23 @@ class Endpoint:
 class Device:
     """An emulated device. It runs until :meth:`close`, or until its ``with`` block or Python ends."""
 
-    # With these, a misspelt `device.fault = …` raises.
-    __slots__ = (
-        "__weakref__",
-        "_control",
-        "_differences_read",
-        "_folder",
-        "_log",
-        "_login",
-        "_process",
-        "endpoints",
-        "name",
-    )
-
     name: str
     """The device's name, such as ``apc/rpdu``."""
     endpoints: "dict[str, Endpoint]"
     """Its protocols by name: ``ipmi``, ``redfish``, ``snmp``, ``telnet``, ``ssh``, ``serial``, ``rfc2217``."""
+    user: str
+    """The user that the device accepts."""
+    password: str
+    """Its password; also the community of SNMP 1 and 2c, and both passphrases of SNMP 3."""
+    ca_file: str
+    """The path of the certificate with which a client of HTTPS can check that of the device."""
 
     def __init__(self, arguments: "list[str]", variables: "Mapping[str, str] | None" = None) -> None:
         self.name = ""
         self.endpoints = {}
         self._differences_read = 0
         self._folder = tempfile.TemporaryDirectory(prefix="fencelab-")
+        self.ca_file = str(Path(self._folder.name) / "ca.pem")
         # The log goes to a file, because a pipe that nobody reads would fill up and block the program.
         self._log = tempfile.TemporaryFile()  # noqa: SIM115, closed with the device
         command = [sys.executable, "-I", "-S", _keeper.__file__, _program.find(), "emulate"]
@@ -95,7 +92,8 @@ class Device:
         self.name = ready["device"]
         # If the user has set a password, the line names its variable instead of showing it.
         password = ready["password"] if "password" in ready else environment[ready["password-env"]]
-        self._login = (str(ready["user"]), str(password))
+        self.user = str(ready["user"])
+        self.password = str(password)
         self._control = Control(ready["control"], ready["number"])
         faces = self._control.request("GET")["faces"]
         self.endpoints = {
@@ -103,20 +101,13 @@ class Device:
             for face in faces
         }
 
-    @property
-    def user(self) -> str:
-        """The user that the device accepts."""
-        return self._login[0]
-
-    @property
-    def password(self) -> str:
-        """Its password; also the community of SNMP 1 and 2c, and both passphrases of SNMP 3."""
-        return self._login[1]
-
-    @property
-    def ca_file(self) -> str:
-        """The path of the certificate with which a client of HTTPS can check that of the device."""
-        return str(Path(self._folder.name) / "ca.pem")
+    def __setattr__(self, name: str, value: object) -> None:
+        """Set any attribute, and warn if the test probably expects the device to change."""
+        if name in ("user", "password") and getattr(self, name, value) != value:
+            warn(f"the device still accepts its old {name}; pass `{name}=` to emulate() to choose another")
+        elif name != "faults" and difflib.get_close_matches(name, ["faults"], cutoff=_MISSPELLING_SIMILARITY):
+            warn(f"setting `{name}` has no effect on the device; did you mean `faults`?")
+        super().__setattr__(name, value)
 
     @property
     def address(self) -> str:
@@ -137,7 +128,7 @@ class Device:
 
     @property
     def plugs(self) -> "dict[str, Power]":
-        """The true state of each plug, at this moment. It is a copy, and changing it raises."""
+        """The true state of each plug, at this moment. It is a copy; :meth:`set_plug` switches a plug."""
         return Plugs((plug["plug"], plug["power"]) for plug in self._control.request("GET", "/plugs"))
 
     def wait_for(self, plug: "str | int", power: Power, timeout: float = 30) -> None:
@@ -210,7 +201,7 @@ class Device:
         if differences:
             raise FencelabError("the client differs from the transcript: " + "; ".join(differences))
         for fault in state["idle-faults"]:
-            warnings.warn(f"the fault {fault} of {self.name} never acted", stacklevel=2)
+            warn(f"the fault {fault} of {self.name} never acted")
 
     def _stop(self) -> None:
         if not self._log.closed:

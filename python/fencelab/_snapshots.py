@@ -1,21 +1,44 @@
-"""Copies of a device's state that cannot be changed without an effect or an error."""
+"""Copies of a device's state. Changing one has an effect, or gives a warning if the change is lost."""
 
+import sys
 from typing import Any, Callable
 
+from ._warnings import warn
 
-def _refuse_change(*_arguments: object, **_options: object) -> Any:
-    message = "`plugs` is a copy of the state; switch a plug with set_plug(), or change dict(device.plugs)"
-    raise TypeError(message)
+
+def _calling_instruction() -> "tuple[int, int]":
+    """Return what identifies the instruction that called the caller: its frame, and its place in the code."""
+    frame = sys._getframe(1).f_back  # noqa: SLF001, documented despite its name
+    return (0, -1) if frame is None else (id(frame), frame.f_lasti)
+
+
+def _noting(name: str) -> Any:
+    """Return the method of ``dict`` with this name, which also notes where it was called."""
+
+    def change(plugs: "Plugs", *arguments: object, **options: object) -> object:
+        plugs.changed_at = _calling_instruction()
+        return getattr(dict, name)(plugs, *arguments, **options)
+
+    return change
 
 
 class Plugs(dict):  # type: ignore[type-arg]
     """The state of the plugs at one moment.
 
-    A change raises. If it switched the plug, a test that builds its expected state from this would always pass.
+    A change does not switch a plug, or else a test that builds its expected state from this would always pass.
+    ``device.plugs["3"] = "off"`` drops the copy in the instruction that changes it, so that gives a warning.
     """
 
-    __setitem__ = __delitem__ = __ior__ = _refuse_change
-    clear = pop = popitem = setdefault = update = _refuse_change
+    changed_at: "tuple[int, int] | None" = None
+
+    __setitem__ = _noting("__setitem__")
+    __delitem__ = _noting("__delitem__")
+    clear = _noting("clear")
+    update = _noting("update")
+
+    def __del__(self) -> None:
+        if self.changed_at == _calling_instruction():
+            warn("this changes only a copy of `plugs`; call set_plug() to switch a plug")
 
     def __reduce__(self) -> Any:
         return dict, (dict(self),)

@@ -6,6 +6,7 @@ import select
 import signal
 import subprocess
 import sys
+import warnings
 from pathlib import Path
 
 import fencelab
@@ -80,15 +81,37 @@ def test_faults_that_are_changed_in_place_reach_the_device(fencelab_emulate):
     assert bmc.faults == []
 
 
-def test_a_change_that_would_have_no_effect_raises(fencelab_emulate):
+@pytest.mark.filterwarnings("error")
+def test_the_expected_state_can_be_built_from_the_plugs(fencelab_emulate, capsys):
     pdu = fencelab_emulate("apc/rpdu")
-    with pytest.raises(TypeError, match="set_plug"):
+    expected = pdu.plugs
+    expected["4"] = "off"
+    assert pdu.plugs != expected
+    pdu.set_plug("4", "off")
+    assert pdu.plugs == expected
+    del expected
+    pdu.rack = "A7"
+    assert pdu.rack == "A7"
+    assert capsys.readouterr().err == ""
+
+
+def test_a_change_that_is_lost_gives_a_warning(fencelab_emulate):
+    pdu = fencelab_emulate("apc/rpdu")
+    with pytest.warns(UserWarning, match="set_plug"):
         pdu.plugs["3"] = "off"
-    with pytest.raises(TypeError, match="set_plug"):
+    with pytest.warns(UserWarning, match="set_plug"):
         pdu.plugs.update({"3": "off"})
-    for name in ["fault", "plugs", "user", "password"]:
-        with pytest.raises(AttributeError):
+    assert pdu.plugs["3"] == "on"
+    for name, advice in [("fault", "did you mean"), ("user", "emulate"), ("password", "emulate")]:
+        with pytest.warns(UserWarning, match=advice):
             setattr(pdu, name, "other")
+
+
+def test_a_warning_is_shown_and_not_raised_if_warnings_are_errors():
+    with warnings.catch_warnings(record=True) as shown:
+        warnings.simplefilter("error")
+        fencelab.emulate("dell/idrac9", faults=["not-done@off"]).close()
+    assert [str(warning.message) for warning in shown] == ["the fault not-done@off of dell/idrac9 never acted"]
 
 
 def test_settling_waits_for_a_late_command(fencelab_emulate):

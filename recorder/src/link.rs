@@ -4,11 +4,14 @@
 mod arcs;
 pub mod console;
 pub mod datagrams;
+mod gate;
 pub mod ipmi;
 pub mod snmp;
 pub mod web;
 
 use std::fmt;
+use std::path::PathBuf;
+use std::sync::Arc;
 
 use fencelab_transcript::LinkInfo;
 use fencelab_transcript::scan::SecretScan;
@@ -16,6 +19,8 @@ use serde_json::Value;
 
 pub use console::StreamSettings;
 pub use datagrams::{DatagramProtocol, DatagramSettings, SessionContext, TapFactory};
+pub(crate) use gate::Gatekeeper;
+pub use gate::LoginGate;
 
 /// A protocol that the recorder supports: its names, ports and secrets.
 pub trait RecordedProtocol: fmt::Debug + Send + Sync {
@@ -96,6 +101,25 @@ impl DeviceLink {
     #[must_use]
     pub fn with_secret(mut self, name: &str, secret: impl AsRef<[u8]>) -> Self {
         self.secrets = self.secrets.with(name, secret);
+        self
+    }
+
+    /// Lets a proxy relay only the datagrams that the gate admits. Streams can always be read, so they have no gate.
+    #[must_use]
+    pub fn with_gate(mut self, gate: Arc<LoginGate>) -> Self {
+        if let LinkKind::Datagrams(datagrams) = &mut self.carries {
+            datagrams.gate = Some(gate);
+        }
+        self
+    }
+
+    /// Lets a proxy for SSH log in with the client's own key, if that is in one of the files that `list` names. It has a
+    /// path on each line. An identity of the link comes first.
+    #[must_use]
+    pub fn with_key_list(mut self, list: PathBuf) -> Self {
+        if let LinkKind::Streams(streams) = &mut self.carries {
+            streams.key_list = Some(list);
+        }
         self
     }
 

@@ -25,7 +25,7 @@ use fencelab_wire::tap::Direction;
 
 use crate::dialogues::StreamEvent;
 use crate::link::console::StreamCarrier;
-use crate::link::{LinkKind, StreamSettings};
+use crate::link::{Gatekeeper, LinkKind, StreamSettings};
 use crate::{DeviceLink, ListenLocation, RedactingWriter};
 use datagrams::DatagramRelay;
 #[cfg(feature = "fuzzing")]
@@ -76,6 +76,8 @@ pub struct RecordingSummary {
     pub masked: u64,
     /// The distinct reasons why requests may have bypassed the proxy.
     pub warnings: Vec<String>,
+    /// The other servers for which clients have asked the recorder as their proxy, such as `https://example.com`.
+    pub refused_servers: Vec<String>,
 }
 
 /// The address of the device, and its name in HTTP and TLS.
@@ -151,6 +153,8 @@ enum RelayMessage {
     },
     /// Requests may bypass the proxy, for this reason.
     Warning(String),
+    /// A client has asked for this other server.
+    RefusedServer(String),
     /// An event of a stream.
     Stream {
         at: Instant,
@@ -211,8 +215,8 @@ impl RecordingProxy {
         limits: ProxyLimits,
     ) -> io::Result<Self> {
         Self::begin(link, writer, limits.settle, |kind, to_writer| match (kind, socket) {
-            (LinkKind::Datagrams(_), ProxySocket::Datagrams(socket)) => {
-                relay_datagrams(socket, device.socket, limits, to_writer)
+            (LinkKind::Datagrams(datagrams), ProxySocket::Datagrams(socket)) => {
+                relay_datagrams(socket, device.socket, limits, to_writer, Gatekeeper::new(datagrams))
             }
             (LinkKind::Streams(streams), ProxySocket::Streams(listener)) => {
                 let reporters = ReporterFactory::new(to_writer);
@@ -337,10 +341,11 @@ fn relay_datagrams(
     device: SocketAddr,
     limits: ProxyLimits,
     to_writer: WriterQueue,
+    gate: Option<Gatekeeper>,
 ) -> io::Result<(ListenLocation, RelayHandle)> {
     let address = socket.local_addr()?;
     let (stop, stopped) = UnixStream::pair()?;
-    let relay = DatagramRelay::new(socket, device, limits, to_writer, stopped)?;
+    let relay = DatagramRelay::new(socket, device, limits, to_writer, stopped)?.with_gate(gate);
     let relay = std::thread::Builder::new().name("fencelab-relay".into()).spawn(move || {
         if let Err(error) = relay.run() {
             tracing::error!("the proxy on {address} ends: {error}");

@@ -25,7 +25,7 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
-pub use self::option::{CallOption, OptionForm};
+pub use self::option::{CallOption, OptionForm, placeholders};
 pub use self::secret_file::{PASSWORD_FILES, SecretFile};
 use crate::TranscriptHeader;
 

@@ -130,6 +130,15 @@ impl Redactor {
         has_secret
     }
 
+    /// Masks a text that quotes a request. The parts between backquotes are masked as if a client had sent them.
+    pub fn mask_quotation(&self, text: &str) -> String {
+        let as_sent = |part: &str| self.scan.masker.mask(part, Some(FieldFinder::new(TextSyntax::Console)));
+        // A secret may itself hold a backquote.
+        let parts =
+            Vec::from_iter(self.scan.mask_known(text).split('`').map(|part| self.scan.mask(&as_sent(part))));
+        parts.join("`")
+    }
+
     /// Redacts an event, and returns the changed fields, each once.
     pub fn redact(&self, event: &mut TranscriptEvent) -> Vec<String> {
         let mut pass = RedactionPass { redactor: self, touched: Vec::new() };

@@ -70,6 +70,12 @@ impl DeviceFolder {
         Transcript::read(path.display().to_string(), &*fencelab_base::encoding::to_utf8(&bytes))
     }
 
+    /// Returns whether it is one of the devices inside the program, which fencelab trusts.
+    #[must_use]
+    pub fn is_built_in(&self) -> bool {
+        matches!(self.place, FolderStorage::Archive(_))
+    }
+
     /// Returns its path, unless it is inside the program.
     #[must_use]
     pub fn directory(&self) -> Option<&Path> {

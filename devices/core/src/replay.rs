@@ -18,6 +18,7 @@ pub(crate) mod table;
 mod timeline;
 pub mod volatile;
 
+use fencelab_secrets::SecretMasker;
 use fencelab_transcript::{LinkInfo, Transcript};
 use fencelab_wire::Secret;
 
@@ -39,6 +40,20 @@ pub struct ReplayLogin {
     pub takes_any_password: bool,
     /// The passphrase with which SNMPv3 encrypts, if that is not the password.
     pub privacy_password: Option<Secret>,
+    /// The other secrets of the client, such as a token in its environment.
+    pub secrets: Vec<Secret>,
+}
+
+impl ReplayLogin {
+    /// Returns a masker that hides the secrets of this client, as the recorder has hidden those of the recorded one.
+    pub(crate) fn masker(&self, credentials: &Credentials) -> SecretMasker {
+        let mut masker = SecretMasker::default();
+        masker.known.add_login(&credentials.user, credentials.password.as_bytes());
+        for secret in &self.secrets {
+            masker.known.add("password", secret.expose());
+        }
+        masker
+    }
 }
 
 /// The functions with which the transcripts of one protocol are replayed.

@@ -8,7 +8,11 @@ use clap::Args;
 use fencelab_base::encoding::to_utf8;
 use fencelab_base::input::{InputKind, LINE_BYTES_MAX};
 use fencelab_devices::{DeviceSpec, DeviceSummary};
+use fencelab_suites::model::metadata::AgentMetadata;
+use fencelab_suites::model::stored_call::{self, StoredValue};
+use fencelab_suites::{Agent, AgentUnderTest, AgentVariables};
 use fencelab_transcript::TranscriptReader;
+use fencelab_transcript::call::CallTemplate;
 use fencelab_transcript::lint::{self, LintSeverity, Rules};
 use fencelab_transcript::redact::is_secret_field;
 use fencelab_transcript::review::MaskingReview;
@@ -77,6 +81,12 @@ pub(crate) fn passes_strictly(folder: &Path, name: &Path) -> Result<bool, VerbEr
 
 fn print_finding(finding: impl std::fmt::Display) -> Result<(), VerbError> {
     output::line(harmless_lines(&with_given_paths(finding.to_string())))
+}
+
+/// Returns the metadata of the built-in agent of this name, if there is one. `lint` starts no program to ask for more.
+fn builtin_metadata(name: &str) -> AgentMetadata {
+    let agent = AgentUnderTest::load(Agent::Builtin(name.to_owned()), &AgentVariables::default());
+    agent.map(|agent| agent.metadata).unwrap_or_default()
 }
 
 /// Returns the secrets in the environment, none of which may appear in a file.
@@ -157,6 +167,7 @@ impl LintRun {
             self.check_named(path, [&device.vendor, &device.model], |key| {
                 format!("set it with `fencelab fmt --{key} NAME {}`", path.display())
             })?;
+            self.check_call(path, CallTemplate::from_header(reader.header()).as_ref())?;
         }
         let mut text = Cursor::new(first_line).chain(text);
         for finding in
@@ -186,10 +197,39 @@ impl LintRun {
             print_finding(finding)?;
         }
         // A description that cannot be read has been reported above.
+        if let Ok(spec) = DeviceSpec::load(folder) {
+            self.check_call(&folder.join("device.toml"), spec.provenance.call.as_ref())?;
+        }
         let Ok(device) = DeviceSummary::read(folder) else { return Ok(()) };
         self.check_named(&folder.join("device.toml"), [&device.vendor, &device.model], |key| {
             format!("set `{key}` in the table [device]")
         })
+    }
+
+    /// Lists what is not plain in a stored call. Only a value for which the call is refused is a warning.
+    fn check_call(&mut self, file: &Path, call: Option<&CallTemplate>) -> Result<(), VerbError> {
+        let Some(call) = call else { return Ok(()) };
+        let values = stored_call::review(call, &builtin_metadata(call.agent_name()));
+        let (commands, others): (Vec<_>, Vec<_>) = values.into_iter().partition(|value| value.runs_command);
+        let list = |values: &[StoredValue]| {
+            self.rules.scan.mask(&Vec::from_iter(values.iter().map(|value| format!("`{value}`"))).join(", "))
+        };
+
+        let place = format!("{}:1:1", file.display());
+        if !commands.is_empty() {
+            let list = list(&commands);
+            print_finding(format_args!(
+                "{place}: warning: the call is not plain, and is refused, because {list} would run a command"
+            ))?;
+        }
+        if !others.is_empty() {
+            print_finding(format_args!(
+                "{place}: note: the call is not plain because of {}, so its agent can neither write files nor read your secrets",
+                list(&others)
+            ))?;
+        }
+        self.warnings += usize::from(!commands.is_empty());
+        Ok(())
     }
 
     /// Warns if the vendor or the model is not named, because nobody could find the device by it.

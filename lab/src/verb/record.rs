@@ -4,13 +4,12 @@ mod call;
 mod capture_tool;
 mod cluster;
 mod command;
-pub(super) mod login;
+mod login;
 mod outcome;
 pub(crate) mod plugin;
 mod programs;
 mod real_device;
 mod surroundings;
-pub(super) mod usual_command;
 
 use std::net::{Ipv4Addr, SocketAddr};
 use std::path::{Path, PathBuf};
@@ -18,23 +17,22 @@ use std::process::ExitStatus;
 
 use clap::Args;
 use fencelab_exec::testability::refuse_confined;
-use fencelab_learn::sandbox::FIXED_PATH;
 use fencelab_recorder::run::{CommandIntent, RecordedCommand};
 use fencelab_recorder::{RedactingWriter, redacting_writer};
 use fencelab_transcript::scan::{SHORTEST, SecretScan};
 use fencelab_transcript::{ActionMark, ClientIdentity, LinkInfo, TranscriptHeader};
+use login::LoginSearch;
 use real_device::RecordedDevice;
 use serde_json::{Map, Value, json};
 use surroundings::Surroundings;
 
-use crate::address;
-use crate::authority;
 use crate::exit::{ExitKind, OrExit, VerbError};
 use crate::identity::{IdentityArgs, author_name};
 use crate::output;
 use crate::protocol::{CrawlArgs, LinkName, WalkArgs};
 use crate::ready::address_fields;
 use crate::signals::{ShutdownSignals, runtime};
+use crate::{address, authority, serial_port};
 
 /// The examples below the options in `--help`.
 const EXAMPLES: &str = "\
@@ -134,7 +132,8 @@ pub(crate) struct RecordArgs {
     ///
     /// A command without {port} runs in a network of its own, in which the address, the name and the port of --device lead to the recorder.
     ///
-    /// If the command fails, the recording is saved with a warning, and the exit code is still 0.
+    /// If the command fails, the recording is saved with a warning, and the exit code is still 0. If the command also tries
+    /// another host, the exit code is 8.
     ///
     /// Without a command, the recorder prints its address and records any client until you press Ctrl-C.
     #[arg(last = true, value_name = "COMMAND")]
@@ -169,8 +168,12 @@ impl RecordArgs {
 }
 
 pub(crate) fn run(mut args: RecordArgs) -> Result<ExitKind, VerbError> {
-    if args.has_usual_command() {
-        args.command = usual_command::adapt(&args);
+    let has_path = args.command.iter().any(|word| word.contains("{path}"));
+    if args.link == LinkName::Serial && args.has_usual_command() && !has_path {
+        serial_port::replace_in_arguments(
+            &mut args.command,
+            args.device.split(',').next().unwrap_or_default(),
+        );
     }
     address::check_listen_address(args.listen.ip(), args.expose)?;
     // On the other links, such an agent gets a sandbox.
@@ -209,31 +212,38 @@ fn record_through_proxy(args: &RecordArgs, path: &Path) -> Result<ExitKind, Verb
     let given = CommandIntent { action: args.action.clone(), plug: args.plug.clone() };
     let command =
         (!args.command.is_empty()).then(|| plugin::read_command(&args.command).with_intent(given.clone()));
-    let call = command.as_ref().and_then(|command| call::PendingCall::new(args, command, link.secrets()));
-    let link = match &command {
-        Some(command) if args.has_usual_command() => login::complete(args.link, link, command),
-        _ => link,
+    let mut call = command.as_ref().and_then(|command| call::PendingCall::new(args, command, link.secrets()));
+    let usual_command = command.as_ref().filter(|_| args.has_usual_command());
+    let (search, mut link) = match usual_command {
+        Some(command) => {
+            let (search, link) = LoginSearch::start(args, link, command);
+            (Some(search), link)
+        }
+        None => (None, link),
     };
-    if !link.knows_credentials()
+    if search.is_none()
+        && !link.knows_credentials()
         && let Some(hint) = args.link.facts().without_login
     {
         eprintln!("fencelab: {hint}");
     }
-    let surroundings = match (&command, &device) {
+    let mut surroundings = match (&command, &device) {
         (Some(command), RecordedDevice::At(address)) => Surroundings::new(args, command, address)?,
-        _ => Surroundings::usual(args),
+        (Some(command), RecordedDevice::Port(port, _)) => Surroundings::for_serial_port(args, command, port),
+        (None, _) => Surroundings::usual(args),
     };
+    if let Some(list) = surroundings.key_list.clone() {
+        link = link.with_key_list(list);
+    }
     let has_placeholders =
         command.as_ref().is_some_and(|it| it.has_placeholder("{port}") || it.has_placeholder("{path}"));
     let mut info = link.info(device.port_number());
     info.extra.extend(surroundings.link_fields.clone());
-    if let RecordedDevice::Port(port, _) = &device
-        && has_placeholders
-        && args.has_usual_command()
-    {
-        info.extra.insert(FIXED_PATH.to_owned(), port.display().to_string().into());
+    let mut header = header(args, info);
+    if let Some(search) = &search {
+        search.note_likeliest(&mut header, link.secrets());
     }
-    let mut recording = start(path, args.force, header(args, info), link.secrets())?;
+    let mut recording = start(path, args.force, header, link.secrets())?;
     // Without a name around it, a short secret cannot be told from the number of a plug.
     let named = command.iter().flat_map(RecordedCommand::secrets).filter(|secret| secret.len() >= SHORTEST);
     recording
@@ -247,7 +257,8 @@ fn record_through_proxy(args: &RecordArgs, path: &Path) -> Result<ExitKind, Verb
     let (ended, intent) = if let Some(command) = command {
         let intent = command.intent().clone();
         let runner = |words: &[String], stdin| {
-            command::run(words, stdin, surroundings.keeper(&place)?, &runtime, &mut signals)
+            let stop = search.as_ref().map(|search| &*search.stop);
+            command::run(words, stdin, surroundings.keeper(&place)?, &runtime, (&mut signals, stop))
         };
         (command.run_against(&proxy, runner), intent)
     } else {
@@ -267,8 +278,15 @@ fn record_through_proxy(args: &RecordArgs, path: &Path) -> Result<ExitKind, Verb
     };
 
     let summary = proxy.finish().or_exit(ExitKind::System)?;
+    if let Some(failure) = search.as_ref().and_then(LoginSearch::failure) {
+        return Err(outcome::with_kept_file(failure, path));
+    }
     let ended = ended.or_exit(ExitKind::Command)?;
-    if summary.from_device == 0 {
+    let is_isolated = surroundings.is_isolated();
+    let other_hosts = surroundings.finish(&summary);
+    // A device on a serial line may speak unasked.
+    let is_unasked = args.link == LinkName::Serial && search.is_some() && summary.to_device == 0;
+    if summary.from_device == 0 || is_unasked {
         if summary.to_device == 0 && summary.warnings.is_empty() {
             args.mark_unsent();
         }
@@ -278,15 +296,22 @@ fn record_through_proxy(args: &RecordArgs, path: &Path) -> Result<ExitKind, Verb
             link: args.link,
             ended,
             has_placeholders,
-            is_isolated: surroundings.is_isolated(),
+            is_isolated,
+            other_hosts: &other_hosts,
         };
         return Err(nothing.failure(&args.command, &summary));
+    }
+
+    if let Some((search, proven)) = search.as_ref().and_then(|search| Some((search, search.proven()?))) {
+        search.correct(path, proven);
+        call.iter_mut().for_each(|call| call.add_login(&proven.login));
     }
     if let Some(call) = call {
         call.save(path);
     }
     outcome::report(path, args.link, &summary, &intent)?;
-    check_end(args, ended, &intent)
+    let exit = check_end(args, ended, &intent)?;
+    outcome::check_complete(path, &other_hosts).map(|()| exit)
 }
 
 /// Fails if the recorded command was killed, and warns if it has failed. A recording of a failure is still valid.

@@ -10,6 +10,7 @@ mod folder;
 mod login;
 mod login_failure;
 mod route;
+mod sandbox;
 mod serve;
 mod speed;
 
@@ -19,9 +20,9 @@ use std::path::PathBuf;
 use clap::Args;
 use fencelab_exec::testability::refuse_confined;
 
-use crate::address;
 use crate::exit::{ExitKind, VerbError};
 use crate::verb::bench;
+use crate::{address, input};
 
 /// The examples below the options in `--help`.
 const EXAMPLES: &str = "\
@@ -62,8 +63,13 @@ pub(crate) struct ReplayArgs {
     /// the command's options.
     #[arg(long, value_name = "FILE", requires = "command")]
     credentials: Option<PathBuf>,
-    /// The command to run against the recorded device. It may be the recorded one, with the device's address and login: it then
-    /// runs in a network of its own, in which they lead to the replay.
+    /// Let the command use this Unix socket or named pipe, for example that of a password manager. May be repeated.
+    ///
+    /// The command can then reach whatever the server behind the socket can reach, including a real device.
+    #[arg(long, value_name = "PATH", requires = "command")]
+    allow_socket: Vec<PathBuf>,
+    /// The command to run against the recorded device. It may be the recorded one, with the device's address and login. It then
+    /// runs in a sandbox, where that address leads to the replay and where the sockets and devices of this machine are hidden.
     ///
     /// {host} and {port} in its arguments are replaced by the address of the replay; on a serial line, {path} by its terminal; for
     /// recorded programs, {stand-ins} by the folder of their stand-ins. {action} and {plug} are those of each transcript.
@@ -91,6 +97,10 @@ pub(crate) fn run(args: ReplayArgs) -> Result<ExitKind, VerbError> {
         let words = "--agent, --against, --option, --env and --host-network are for the agents that fencelab calls by \
                      itself; leave them out, or the command";
         return Err(VerbError::new(ExitKind::Usage, words));
+    }
+
+    for socket in &args.allow_socket {
+        socket.metadata().map_err(|error| input::unreadable(socket, error))?;
     }
 
     if args.command.is_empty() && args.is_plain() { serve::run(&args) } else { folder::run(&args) }

@@ -30,9 +30,8 @@ fn no_other_server_can_be_reached() {
     other.set_nonblocking(true).unwrap();
     let record = format!("record --link http --device {}", device.local_addr().unwrap());
 
-    for (option, reason) in
-        [("--proxytunnel", "was refused"), ("--noproxy 127.0.0.1", "Nothing has reached the device")]
-    {
+    let other_address = other.local_addr().unwrap().to_string();
+    for (option, reason) in [("--proxytunnel", "was refused"), ("--noproxy 127.0.0.1", &other_address)] {
         let run =
             Fixture::new().run(&format!("{record} -- curl {option} http://{}/", other.local_addr().unwrap()));
 

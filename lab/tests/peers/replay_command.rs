@@ -1,5 +1,8 @@
 //! Clients that are no fence agents are recorded, and then replayed with the very same command.
 
+mod scripts;
+mod ways_out;
+
 use fencelab_peers::{IpmiSim, IpmiSimSetup, PowerSource, Snmpd, SnmpdSetup, Sshd};
 
 use crate::fixture::{Exit, Fixture, Run};

@@ -57,6 +57,7 @@ mod snmp;
 mod speed;
 mod stack;
 mod static_tools;
+mod stored_calls;
 #[path = "../support/mod.rs"]
 #[allow(dead_code, reason = "each test program uses a part of it")]
 mod support;

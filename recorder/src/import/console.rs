@@ -320,7 +320,7 @@ pub fn import(
         transcript(
             base_name,
             protocol,
-            &StreamSettings { carrier, prompts: options.prompts.clone() },
+            &StreamSettings { carrier, prompts: options.prompts.clone(), key_list: None },
             sessions,
             options,
         )

@@ -84,7 +84,7 @@ pub fn import(name: &str, bytes: &[u8], options: &ConsoleOptions) -> Result<HarI
         let web = protocol(&entries);
         let carrier =
             if web.name() == HTTP.name() { StreamCarrier::Http } else { StreamCarrier::Https(None) };
-        let streams = StreamSettings { carrier, prompts: options.prompts.clone() };
+        let streams = StreamSettings { carrier, prompts: options.prompts.clone(), key_list: None };
         let sessions =
             entries.into_iter().map(|entry| entry.into_session(start.unwrap_or_default(), is_dated));
         (label(&server), partly_masked(base_name, web, &streams, sessions.collect(), options, &mut redactor))

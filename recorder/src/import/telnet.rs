@@ -94,7 +94,7 @@ pub fn import(name: &str, source: impl Read, options: &ConsoleOptions) -> Result
         } else {
             (&RawConsole, StreamCarrier::Raw)
         };
-        let streams = StreamSettings { carrier, prompts: options.prompts.clone() };
+        let streams = StreamSettings { carrier, prompts: options.prompts.clone(), key_list: None };
         dialogues.push(DeviceDialogue {
             device,
             transcript: transcript(base_name, protocol, &streams, sessions, options),

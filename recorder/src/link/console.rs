@@ -50,6 +50,8 @@ pub struct StreamSettings {
     pub carrier: StreamCarrier,
     /// Which prompts ask for a secret.
     pub prompts: Prompts,
+    /// See [`DeviceLink::with_key_list`].
+    pub(crate) key_list: Option<PathBuf>,
 }
 
 /// The transport of a stream.
@@ -109,7 +111,11 @@ fn link(
 ) -> DeviceLink {
     let words = logins.iter().filter_map(|login| login.prompt.as_deref());
     let prompts = words.fold(Prompts::new(), Prompts::with);
-    DeviceLink::new(protocol, LinkKind::Streams(StreamSettings { carrier, prompts }), secrets(logins))
+    DeviceLink::new(
+        protocol,
+        LinkKind::Streams(StreamSettings { carrier, prompts, key_list: None }),
+        secrets(logins),
+    )
 }
 
 /// Returns the secrets of these logins.

@@ -11,7 +11,7 @@ use fencelab_transcript::scan::Secret;
 use fencelab_wire::tap::{Direction, Tap};
 use serde_json::Value;
 
-use super::RecordedProtocol;
+use super::{LoginGate, RecordedProtocol};
 
 /// A datagram protocol that the recorder can recognise, mask and export, independent of any device.
 pub trait DatagramProtocol: RecordedProtocol {
@@ -30,6 +30,12 @@ pub trait DatagramProtocol: RecordedProtocol {
     fn receiver(&self, datagram: &[u8]) -> Option<u32> {
         let _ = datagram;
         None
+    }
+
+    /// Returns whether a datagram is protected with keys that come from the login.
+    fn needs_keys(&self, datagram: &[u8]) -> bool {
+        let _ = datagram;
+        false
     }
 
     /// Returns the ranges that must be masked in a datagram that cannot be decoded, each with its name in
@@ -73,6 +79,7 @@ pub struct DatagramSettings {
     protocol: &'static dyn DatagramProtocol,
     taps: Arc<dyn Fn() -> TapFactory + Send + Sync>,
     clean: Option<Arc<BodyMasker>>,
+    pub(super) gate: Option<Arc<LoginGate>>,
 }
 
 /// A factory for the taps of one recording, one for each client.
@@ -87,7 +94,7 @@ impl DatagramSettings {
         protocol: &'static dyn DatagramProtocol,
         taps: impl Fn() -> TapFactory + Send + Sync + 'static,
     ) -> Self {
-        Self { protocol, taps: Arc::new(taps), clean: None }
+        Self { protocol, taps: Arc::new(taps), clean: None, gate: None }
     }
 
     /// Adds a function that masks secrets in encodings that only this protocol has.

@@ -4,7 +4,7 @@ use fencelab_transcript::RecordedBytes;
 use fencelab_transcript::scan::SecretScan;
 use fencelab_wire::ipmi::asf::AsfMessage;
 use fencelab_wire::ipmi::tap::{IpmiCredential, Tap};
-use fencelab_wire::ipmi::{LanMessage, rmcpplus, session};
+use fencelab_wire::ipmi::{LanMessage, rmcp, rmcpplus, session};
 use fencelab_wire::tap::Direction;
 use serde_json::Value;
 
@@ -35,6 +35,11 @@ pub struct IpmiOverLan;
 
 /// Returns a link to a BMC. With the right credentials, encrypted sessions are recorded in plain text.
 pub fn link(credentials: Vec<IpmiCredential>) -> DeviceLink {
+    link_with_guesses(credentials, Vec::new())
+}
+
+/// Like [`link`], and also tries `guesses` at each login. Most of them are ordinary words, so they are not masked.
+pub fn link_with_guesses(mut credentials: Vec<IpmiCredential>, guesses: Vec<IpmiCredential>) -> DeviceLink {
     let secrets = credentials.iter().fold(SecretScan::new(), |scan, credential| {
         let scan = scan.with("password", credential.password.expose());
         match &credential.kg {
@@ -42,6 +47,7 @@ pub fn link(credentials: Vec<IpmiCredential>) -> DeviceLink {
             None => scan,
         }
     });
+    credentials.extend(guesses);
     let taps = move || -> TapFactory {
         let credentials = credentials.clone();
         Box::new(move || Box::new(Tap::new(credentials.clone())))
@@ -117,6 +123,10 @@ impl DatagramProtocol for IpmiOverLan {
             return None;
         }
         id.try_into().ok().map(u32::from_le_bytes)
+    }
+
+    fn needs_keys(&self, datagram: &[u8]) -> bool {
+        rmcp::ipmi(datagram).and_then(rmcpplus::RmcpPlusPacket::parse).is_some_and(|packet| packet.encrypted)
     }
 
     /// IPMI messages travel in IPMI 1.5 packets without authentication, set-up payloads of RMCP+ in RMCP+ packets.

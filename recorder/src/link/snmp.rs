@@ -169,6 +169,11 @@ impl RecordedProtocol for SnmpOverUdp {
 }
 
 impl DatagramProtocol for SnmpOverUdp {
+    fn needs_keys(&self, datagram: &[u8]) -> bool {
+        // The lowest two flags of SNMPv3 ask for authentication and privacy (RFC 3412, 6.4).
+        matches!(Message::parse(datagram), Ok(Message::V3(message)) if message.flags & 0b11 != 0)
+    }
+
     /// Traps and informs.
     fn client_ports(&self) -> &'static [u16] {
         &[162]

@@ -50,7 +50,7 @@ pub fn link_with_certificate(
     let carrier = if web.is_encrypted { StreamCarrier::Https(certificate) } else { StreamCarrier::Http };
     DeviceLink::new(
         web,
-        LinkKind::Streams(StreamSettings { carrier, prompts: Prompts::new() }),
+        LinkKind::Streams(StreamSettings { carrier, prompts: Prompts::new(), key_list: None }),
         console::secrets(logins),
     )
 }

@@ -10,6 +10,7 @@ use fencelab_wire::tap::Direction;
 use nix::poll::{PollFd, PollFlags, PollTimeout, poll};
 
 use super::{ProxyLimits, RelayMessage, WriterQueue};
+use crate::link::Gatekeeper;
 
 /// The largest size of a datagram.
 const DATAGRAM_BYTES_MAX: usize = 65_536;
@@ -53,6 +54,7 @@ pub(super) struct DatagramRelay {
     buffer: Vec<u8>,
     /// The polling time. It is zero on a single processor, which the client and the device need more.
     poll_time: Duration,
+    gate: Option<Gatekeeper>,
 }
 
 impl DatagramRelay {
@@ -68,7 +70,22 @@ impl DatagramRelay {
         let poll_time = if has_one_processor { Duration::ZERO } else { POLL_TIME };
         let clients = Vec::new();
         let buffer = vec![0; DATAGRAM_BYTES_MAX];
-        Ok(Self { socket, device, limits, to_writer, stopped, clients, clients_seen: 0, buffer, poll_time })
+        Ok(Self {
+            socket,
+            device,
+            limits,
+            to_writer,
+            stopped,
+            clients,
+            clients_seen: 0,
+            buffer,
+            poll_time,
+            gate: None,
+        })
+    }
+
+    pub(super) fn with_gate(self, gate: Option<Gatekeeper>) -> Self {
+        Self { gate, ..self }
     }
 
     /// Relays until the other end of `stopped` is closed, or waiting fails.
@@ -103,7 +120,8 @@ impl DatagramRelay {
             if now.saturating_duration_since(client.last_active) >= ACTIVE_TIME {
                 continue;
             }
-            let outcome = pass_to_client(client, &self.socket, &mut self.buffer, &self.to_writer, now);
+            let outcome =
+                pass_to_client(client, &self.socket, &mut self.buffer, &self.to_writer, &mut self.gate, now);
             if outcome == PollOutcome::Something {
                 passed = PollOutcome::Something;
             }
@@ -111,7 +129,7 @@ impl DatagramRelay {
         passed
     }
 
-    fn pass_to_device(&mut self, at: Instant) -> PollOutcome {
+    fn pass_to_device(&mut self, mut at: Instant) -> PollOutcome {
         let (length, from) = match self.socket.recv_from(&mut self.buffer) {
             Ok(received) => received,
             Err(error) if error.kind() == ErrorKind::WouldBlock => return PollOutcome::Nothing,
@@ -122,6 +140,13 @@ impl DatagramRelay {
         let (Some(client), Some(datagram)) = (self.clients.get_mut(client), self.buffer.get(..length)) else {
             return PollOutcome::Something;
         };
+        if let Some(gate) = &mut self.gate {
+            if !gate.admits(client.number, Direction::ToDevice, datagram) {
+                return PollOutcome::Something;
+            }
+            // The time that the gate has taken is not the device's.
+            at = Instant::now();
+        }
         // The device may be down and come back. The client sees silence, as it would without the proxy.
         if let Err(error) = client.upstream.send(datagram) {
             self.to_writer.send(unreachable(&error));
@@ -195,7 +220,7 @@ impl DatagramRelay {
         // The first two descriptors are `stopped` and the listening socket, and those of the clients follow.
         let now = Instant::now();
         for (client, _) in self.clients.iter_mut().zip(ready.iter().skip(2)).filter(|(_, ready)| **ready) {
-            pass_to_client(client, &self.socket, &mut self.buffer, &self.to_writer, now);
+            pass_to_client(client, &self.socket, &mut self.buffer, &self.to_writer, &mut self.gate, now);
         }
         Ok(ready.first().copied().unwrap_or(false))
     }
@@ -206,6 +231,7 @@ fn pass_to_client(
     socket: &UdpSocket,
     buffer: &mut [u8],
     to_writer: &WriterQueue,
+    gate: &mut Option<Gatekeeper>,
     at: Instant,
 ) -> PollOutcome {
     let length = match client.upstream.recv(buffer) {
@@ -224,6 +250,10 @@ fn pass_to_client(
     client.last_active = at;
     let client = client.number;
     let direction = Direction::FromDevice;
+    if let Some(gate) = gate {
+        // The gate follows the answers too, but holds back only requests.
+        gate.admits(client, direction, datagram);
+    }
     to_writer.send(RelayMessage::Datagram { at, client, direction, bytes: datagram.to_vec() });
     PollOutcome::Something
 }

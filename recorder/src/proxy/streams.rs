@@ -47,7 +47,7 @@ pub(super) fn start(
         let _guard = runtime.enter();
         tokio::net::TcpListener::from_std(listener)?
     };
-    runtime.spawn(accept(listener, device, link.carrier.clone(), reporters));
+    runtime.spawn(accept(listener, device, link.clone(), reporters));
     Ok((address, runtime))
 }
 
@@ -55,13 +55,13 @@ pub(super) fn start(
 async fn accept(
     listener: tokio::net::TcpListener,
     device: DeviceAddress,
-    carrier: StreamCarrier,
+    link: StreamSettings,
     reporters: ReporterFactory,
 ) {
     loop {
         match listener.accept().await {
             Ok((client, _)) => {
-                tokio::spawn(serve(client, device.clone(), carrier.clone(), reporters.clone()));
+                tokio::spawn(serve(client, device.clone(), link.clone(), reporters.clone()));
             }
             // Out of file descriptors, or the client has gone already: the next one may succeed.
             Err(error) => {
@@ -73,7 +73,7 @@ async fn accept(
 }
 
 /// Connects one client to the device, and relays until the end.
-async fn serve(client: TcpStream, device: DeviceAddress, carrier: StreamCarrier, reporters: ReporterFactory) {
+async fn serve(client: TcpStream, device: DeviceAddress, link: StreamSettings, reporters: ReporterFactory) {
     let _client = reporters.register_client();
     let accepted = Instant::now();
     let upstream = match TcpStream::connect(device.socket).await {
@@ -91,7 +91,7 @@ async fn serve(client: TcpStream, device: DeviceAddress, carrier: StreamCarrier,
         // would remove it.
         let _ = rustix::net::sockopt::set_socket_oobinline(socket, true);
     }
-    match carrier {
+    match link.carrier {
         StreamCarrier::Http => http::relay_plain(client, upstream, &device, reporters).await,
         StreamCarrier::Https(certificate) => {
             tls::relay(client, upstream, &device, certificate, accepted, reporters).await;
@@ -100,6 +100,8 @@ async fn serve(client: TcpStream, device: DeviceAddress, carrier: StreamCarrier,
             let reporter = reporters.open(Map::new());
             relay::relay(client, upstream, reporter).await;
         }
-        StreamCarrier::Ssh(identity) => ssh::relay(client, upstream, identity, accepted, reporters).await,
+        StreamCarrier::Ssh(identity) => {
+            ssh::relay(client, upstream, (identity, link.key_list), accepted, reporters).await;
+        }
     }
 }

@@ -90,12 +90,8 @@ impl EventWriter {
         match (message, &mut self.converter) {
             (RelayMessage::Finish, _) => return false,
             (RelayMessage::Unreachable { why }, _) => self.summary.unreachable = Some(why),
-            (RelayMessage::Warning(warning), _) => {
-                let warnings = &mut self.summary.warnings;
-                if warnings.len() < WARNINGS_MAX && !warnings.contains(&warning) {
-                    warnings.push(warning);
-                }
-            }
+            (RelayMessage::Warning(warning), _) => keep_if_new(&mut self.summary.warnings, warning),
+            (RelayMessage::RefusedServer(name), _) => keep_if_new(&mut self.summary.refused_servers, name),
             (
                 RelayMessage::Datagram { at, client, direction, bytes },
                 TrafficConverter::Datagrams(transcriber),
@@ -175,5 +171,11 @@ impl EventWriter {
             tracing::error!("an event could not be recorded: {error}");
             self.failed = Some(error);
         }
+    }
+}
+
+fn keep_if_new(texts: &mut Vec<String>, text: String) {
+    if texts.len() < WARNINGS_MAX && !texts.contains(&text) {
+        texts.push(text);
     }
 }

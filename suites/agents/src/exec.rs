@@ -9,6 +9,7 @@
 //!
 //! `client` runs the user's own command against a replay. That needs no case, because nothing of its call is chosen here.
 
+pub(crate) mod admission;
 pub(crate) mod agent_runner;
 pub mod arguments;
 pub(crate) mod client;

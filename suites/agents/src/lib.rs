@@ -17,6 +17,7 @@ pub mod report;
 mod runner;
 mod search;
 
+pub use exec::admission::{TRUST_VARIABLE, advice as restriction_advice};
 pub use exec::agent_runner::{AgentJob, AgentRunner};
 pub use exec::discovery::{AgentError, AgentFn, AgentUnderTest, agents_for, builtin_names};
 pub use exec::stop::StopHandle;

@@ -44,6 +44,7 @@ pub(crate) mod seconds;
 pub(crate) mod shell;
 pub(crate) mod sleep;
 pub(crate) mod slowness;
+pub mod stored_call;
 pub(crate) mod suite;
 pub mod time_limits;
 pub mod timeline;

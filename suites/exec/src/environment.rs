@@ -2,9 +2,12 @@
 
 use std::collections::BTreeMap;
 use std::fmt;
+use std::path::Path;
 
 use fencelab_transcript::call::SecretFile;
 use fencelab_transcript::scan::{SHORTEST, SecretScan, given};
+
+use crate::restriction::{self, Restriction};
 
 /// The environment variables for external agents, and the values of the options that are secret.
 #[derive(Clone, Default, Eq, PartialEq)]
@@ -14,6 +17,8 @@ pub struct AgentVariables {
     options: BTreeMap<String, String>,
     /// The secrets in the files that options and variables name.
     in_files: Vec<String>,
+    /// Set if the agent's call comes from a file and is not plain.
+    pub(crate) restriction: Option<Restriction>,
 }
 
 /// The value of one variable.
@@ -27,11 +32,32 @@ struct VariableValue {
 impl AgentVariables {
     /// Takes the variables of a run. Any of them may be a secret.
     pub(crate) fn from_values(values: &BTreeMap<String, String>) -> Self {
-        let mut environment = Self::default();
-        for (name, value) in values {
+        let mut environment = Self { restriction: Restriction::of(values), ..Self::default() };
+        for (name, value) in values.iter().filter(|(name, _)| *name != restriction::VARIABLE) {
             environment.set_hidden(name, value);
         }
         environment
+    }
+
+    /// Returns only the variables that do not come from a stored call. They need no restriction.
+    #[must_use]
+    pub fn without_stored(&self) -> Self {
+        let mut trusted = self.clone();
+        if let Some(restriction) = trusted.restriction.take() {
+            trusted.variables.retain(|name, _| !restriction.variables.contains(name));
+        }
+        trusted
+    }
+
+    /// Returns the folder in which a restricted agent must get its temporary files, or `None` for any other agent.
+    #[must_use]
+    pub fn writable_folder(&self) -> Option<&'static Path> {
+        self.restriction.as_ref().and(restriction::existing_writable_folder())
+    }
+
+    /// Makes a temporary folder in which a program with these variables can write.
+    pub(crate) fn temporary_folder(&self) -> std::io::Result<tempfile::TempDir> {
+        self.writable_folder().map_or_else(tempfile::tempdir, tempfile::tempdir_in)
     }
 
     /// Sets a variable that the user typed on the command line. Reports show its value, unless that holds a secret.
@@ -97,9 +123,14 @@ impl AgentVariables {
         })
     }
 
-    /// Returns the variables as an agent gets them.
+    /// Returns the variables with which an agent is started. One of them carries its restriction, if it has one.
     pub fn values(&self) -> BTreeMap<String, String> {
-        self.variables.iter().map(|(name, variable)| (name.clone(), variable.value.clone())).collect()
+        let mut values =
+            BTreeMap::from_iter(self.variables.iter().map(|(name, it)| (name.clone(), it.value.clone())));
+        if let Some(restriction) = &self.restriction {
+            values.insert(restriction::VARIABLE.to_owned(), restriction.to_text());
+        }
+        values
     }
 
     /// Returns the variables as a report shows them, with `<NAME>` in place of a hidden value.

@@ -44,6 +44,8 @@ pub(crate) fn of_script(script: &Path, environment: &AgentVariables) -> Option<A
     static ANSWERS: Mutex<Vec<Arc<Interpreter>>> = Mutex::new(Vec::new());
 
     let command = shebang::command(script)?;
+    // The answer decides what a sandbox shows, so code from a stored call must not give it.
+    let environment = &environment.without_stored();
     let mut answers = lock(&ANSWERS);
     if let Some(answer) = answers.iter().rfind(|answer| answer.is_valid_for(&command, environment)) {
         return Some(Arc::clone(answer));

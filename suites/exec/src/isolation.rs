@@ -9,7 +9,7 @@
 pub(crate) mod helper;
 mod keeper;
 mod proxies;
-mod ssh_settings;
+pub(crate) mod ssh_settings;
 
 use std::ffi::OsStr;
 use std::io;
@@ -20,7 +20,7 @@ use fencelab_serve::Network;
 
 use self::keeper::IsolatedNetwork;
 pub use self::proxies::{is_proxy_variable, proxy_changes};
-use crate::sandbox_entry::HELPER;
+use crate::sandbox_entry::{HELPER, helper_command};
 
 /// If this variable is set, the process that has started this one has warned that agents cannot be isolated.
 pub const WARNED_VARIABLE: &str = "FENCELAB_WARNED_OF_NETWORK";
@@ -108,4 +108,14 @@ pub fn command(program: impl AsRef<OsStr>) -> Command {
         Some(network) => network.command(program.as_ref()),
         None => Command::new(program),
     }
+}
+
+/// Like [`command`], but the helper starts the program also if agents keep the network of this machine.
+pub(crate) fn command_through_helper(program: &OsStr) -> Command {
+    if let Some(network) = isolated() {
+        return network.command(program);
+    }
+    let mut command = helper_command();
+    command.args([helper::ENTER, ""]).arg(program);
+    command
 }

@@ -24,6 +24,7 @@ pub mod origin;
 pub mod plugin;
 pub mod process;
 pub mod programs;
+pub mod restriction;
 pub mod sandbox;
 mod sandbox_entry;
 mod script;

@@ -89,7 +89,7 @@ fn probe(
     let mut args = python_command(path, environment)?.into_iter();
     let interpreter = PathBuf::from(args.next()?);
     let script = std::path::absolute(path).ok()?;
-    let folder = tempfile::tempdir().ok()?;
+    let folder = environment.temporary_folder().ok()?;
     let result = folder.path().join("modules");
     let forbidden = if sandbox.is_some() { String::new() } else { NEEDS.confined.importing.join(" ") };
     let probe_args = ["-c", BOOT, PROBE, script.to_str()?, result.to_str()?, &forbidden].map(str::to_owned);

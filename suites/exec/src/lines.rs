@@ -207,7 +207,9 @@ impl SourceStore {
         let instrument_args =
             ["-c".to_owned(), INSTRUMENT.to_owned(), path, number.to_string(), code, result];
         let args = flags.iter().cloned().chain(instrument_args).chain(volatile.iter().cloned()).collect();
-        let output = process::query_metadata_with(Path::new(interpreter), args, environment, None)?;
+        // This runs only our own code, which has to write into the store.
+        let output =
+            process::query_metadata_with(Path::new(interpreter), args, &environment.without_stored(), None)?;
         if !output.exit.is_success() {
             return Err(output.stderr.lines().last().map_or_else(|| output.exit.to_string(), str::to_owned));
         }

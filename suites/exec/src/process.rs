@@ -2,7 +2,7 @@
 //! captures its output.
 
 use std::collections::BTreeMap;
-use std::ffi::OsString;
+use std::ffi::{OsStr, OsString};
 use std::io;
 use std::os::unix::process::ExitStatusExt;
 use std::path::{Path, PathBuf};
@@ -24,6 +24,7 @@ use tokio::time::timeout;
 use crate::environment::AgentVariables;
 use crate::exit::{AgentExit, OUTPUT_LIMIT};
 use crate::isolation;
+use crate::restriction::Restriction;
 use crate::sandbox_entry::{self, SandboxId};
 
 /// How long the pipes may stay open after the whole group was killed.
@@ -97,7 +98,8 @@ async fn wait_traced(program: &ProgramCall, stdin: &str, bound: Duration) -> io:
     let leftovers = LeftoverGuard::for_run(&program.folder);
     let untraced = command(program);
     let mut command = trace::command(Path::new(untraced.get_program()));
-    command.args(untraced.get_args()).env_clear().envs(environment(program)).current_dir(&program.folder);
+    let variables = untraced.get_envs().filter_map(|(name, value)| Some((name, value?)));
+    command.args(untraced.get_args()).env_clear().envs(variables).current_dir(&program.folder);
     let (sender, mut ended) = oneshot::channel();
     let traced = start_program(
         || trace::spawn(command, move |trace| drop(sender.send(trace))),
@@ -132,11 +134,26 @@ async fn wait_traced(program: &ProgramCall, stdin: &str, bound: Duration) -> io:
 
 /// Returns the command that starts a program, without its standard streams.
 pub(crate) fn command(program: &ProgramCall) -> std::process::Command {
-    let mut command = match program.sandbox {
-        Some(sandbox) => sandbox_entry::command(sandbox, &program.path),
-        None => isolation::command(&program.path),
+    let mut command = launcher(program, program.path.as_os_str(), false);
+    command.args(&program.args);
+    command
+}
+
+/// Returns the command that starts `executable` with the folder, the variables and the isolation of a call. An
+/// interpreter that `forks` keeps the right to move its forks to other sandboxes.
+pub(crate) fn launcher(call: &ProgramCall, executable: &OsStr, forks: bool) -> std::process::Command {
+    let restriction = Restriction::of(&call.env);
+    let mut command = match call.sandbox {
+        Some(sandbox) if forks => sandbox_entry::command_for_forks(sandbox, executable),
+        Some(sandbox) => sandbox_entry::command(sandbox, executable),
+        None if restriction.is_some() => isolation::command_through_helper(executable),
+        None => isolation::command(executable),
     };
-    command.args(&program.args).env_clear().envs(environment(program)).current_dir(&program.folder);
+    let mut variables = environment(call);
+    if let Some(restriction) = restriction {
+        restriction.defer_variables(&mut variables);
+    }
+    command.env_clear().envs(variables).current_dir(&call.folder);
     command
 }
 
@@ -323,7 +340,7 @@ pub(crate) fn query(
     environment: &AgentVariables,
     sandbox: Option<SandboxId>,
 ) -> Result<ProcessOutput, String> {
-    let folder = tempfile::tempdir().map_err(|error| error.to_string())?;
+    let folder = environment.temporary_folder().map_err(|error| error.to_string())?;
     let program = ProgramCall {
         path: std::path::absolute(path).map_err(|error| error.to_string())?,
         args,

@@ -5,39 +5,44 @@
 //! ended like any other process.
 
 mod case;
+mod channels;
+mod client;
 mod helper;
+mod keeper;
+mod kernel_rules;
 mod layout;
+mod mount_step;
 mod mounts;
+mod other_hosts;
 mod placeholders;
-mod recording;
+mod plan;
+mod restricted;
+mod secrets;
+mod walk;
 
 use std::fs::{self, File};
-use std::io::{self, BufRead, BufReader};
-use std::os::fd::{AsRawFd, OwnedFd};
+use std::io;
+use std::os::fd::AsRawFd;
 use std::os::unix::fs::PermissionsExt;
-use std::os::unix::net::UnixStream;
 use std::path::Path;
-use std::process::Stdio;
 use std::sync::{Mutex, OnceLock};
-use std::time::Duration;
 
-use fencelab_base::process::ProcessGroup;
 use fencelab_base::sync::lock;
 use fencelab_devices::spec::SandboxSpec;
-use fencelab_serve::Network;
 use tempfile::TempDir;
 
 pub use self::case::{CaseSandbox, SandboxPool, SandboxedCall};
+pub use self::client::{ClientLayout, ClientNetwork, ClientSandbox};
 pub use self::helper::run_helper;
+use self::keeper::Keeper;
 pub use self::layout::SandboxLayout;
 use self::mounts::MountPlan;
+pub use self::other_hosts::OtherHost;
 pub use self::placeholders::Placeholders;
-pub use self::recording::RecordingSandbox;
+use self::plan::SandboxPlan;
+pub use self::restricted::{StoredParts, restrict};
 use crate::environment::AgentVariables;
 pub use crate::sandbox_entry::{NOT_STARTED_CODE, SandboxId, refusal, use_helper};
-
-/// How long the keeper may take to make a socket. It only guards against hangs.
-const SOCKET_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// The user namespace of all sandboxes. They share it, so that the forks of one warm interpreter can join any of them.
 static USER_NAMESPACE: Mutex<Option<File>> = Mutex::new(None);
@@ -74,8 +79,7 @@ impl From<io::Error> for SandboxError {
 /// Namespaces that exist until this is dropped, or this process ends in any way.
 #[derive(Debug)]
 pub struct Sandbox {
-    keeper: ProcessGroup,
-    network: Network,
+    keeper: Keeper,
     mounts: MountPlan,
     _folder: TempDir,
 }
@@ -83,42 +87,22 @@ pub struct Sandbox {
 impl Sandbox {
     /// Makes the namespaces, and waits until they are ready.
     pub fn start(layout: &SandboxLayout) -> Result<Self, SandboxError> {
-        Self::start_with(|folder| MountPlan::create(folder, layout))
-    }
-
-    fn start_with(plan: impl FnOnce(&Path) -> Result<MountPlan, SandboxError>) -> Result<Self, SandboxError> {
-        let mut command = helper::keeper_command()?;
         let folder = tempfile::Builder::new().prefix("sandbox-").tempdir()?;
-        let mounts = plan(folder.path())?;
-        let (channel, their_channel) = UnixStream::pair()?;
-        channel.set_read_timeout(Some(SOCKET_TIMEOUT))?;
-        let (answer, their_output) = fencelab_base::process::output_stream()?;
-        command.current_dir(folder.path()).stdin(OwnedFd::from(their_channel));
-        command.stdout(their_output).stderr(Stdio::null());
+        let mut mounts = MountPlan::for_agent(folder.path(), layout)?;
+        SandboxPlan { mounts: mounts.take_steps(), ..SandboxPlan::default() }.save(folder.path())?;
 
-        let user_namespace = lock(&USER_NAMESPACE);
         // The first sandbox creates the user namespace, and holds the lock until then.
         // The others join it, and need not wait for each other.
-        let namespace_to_fill = if let Some(descriptor) = user_namespace.as_ref().map(AsRawFd::as_raw_fd) {
-            command.arg(format!("/proc/{}/fd/{descriptor}", std::process::id()));
+        let mut user_namespace = lock(&USER_NAMESPACE);
+        let keeper = if let Some(descriptor) = user_namespace.as_ref().map(AsRawFd::as_raw_fd) {
             drop(user_namespace);
-            None
+            Keeper::start(folder.path(), Some(&format!("/proc/{}/fd/{descriptor}", std::process::id())))?
         } else {
-            Some(user_namespace)
+            let keeper = Keeper::start(folder.path(), None)?;
+            *user_namespace = Some(File::open(format!("/proc/{}/ns/user", keeper.process.id()))?);
+            keeper
         };
-        let keeper =
-            fencelab_clock::start_program(|| ProcessGroup::spawn(command), |group| Some(group.id()))?;
-        let mut line = String::new();
-        BufReader::new(answer).read_line(&mut line).map_err(fencelab_base::process::explain_timeout)?;
-        match line.trim() {
-            helper::READY => {}
-            "" => return Err(SandboxError::Refused("its process was killed".to_owned())),
-            why => return Err(SandboxError::Refused(why.to_owned())),
-        }
-        if let Some(mut user_namespace) = namespace_to_fill {
-            *user_namespace = Some(File::open(format!("/proc/{}/ns/user", keeper.id()))?);
-        }
-        Ok(Self { keeper, network: Network::of_peer(channel), mounts, _folder: folder })
+        Ok(Self { keeper, mounts, _folder: folder })
     }
 
     /// Makes a sandbox without a device.
@@ -128,7 +112,7 @@ impl Sandbox {
 
     /// Returns the handle by which a process joins it.
     pub fn id(&self) -> SandboxId {
-        SandboxId(self.keeper.id())
+        SandboxId(self.keeper.process.id())
     }
 
     /// Returns whether a path of this machine may be missing inside.
@@ -139,7 +123,7 @@ impl Sandbox {
 
     /// Returns whether another case can use it, after removing what the last one has written.
     fn reset(&mut self) -> bool {
-        matches!(self.keeper.try_wait(), Ok(None)) && self.mounts.clear().is_ok()
+        matches!(self.keeper.process.try_wait(), Ok(None)) && self.mounts.clear().is_ok()
     }
 }
 

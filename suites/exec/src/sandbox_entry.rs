@@ -1,7 +1,7 @@
 //! How a program is started in a sandbox that exists: through a helper, which joins the namespaces and then becomes the program.
 
 use std::ffi::OsStr;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::sync::OnceLock;
 
@@ -15,6 +15,8 @@ pub struct SandboxId(pub(crate) u32);
 pub(crate) const ENTER: &str = "enter-sandbox";
 /// Like [`ENTER`], but the program keeps its rights, so that its forks can move to other sandboxes.
 pub(crate) const ENTER_FOR_FORKS: &str = "enter-sandboxes";
+/// Like [`ENTER`], for a user's own command. The folder of the sandbox comes before the program.
+pub(crate) const ENTER_AS_CLIENT: &str = "enter-client-sandbox";
 /// The exit code of a process that has not reached its program.
 pub const NOT_STARTED_CODE: u8 = 125;
 /// The first words that it writes to standard error.
@@ -44,10 +46,22 @@ pub(crate) fn command_for_forks(sandbox: SandboxId, program: impl AsRef<OsStr>) 
     command_with(ENTER_FOR_FORKS, sandbox, program)
 }
 
-fn command_with(job: &str, SandboxId(keeper): SandboxId, program: impl AsRef<OsStr>) -> Command {
-    let mut command = Command::new(HELPER.get().cloned().unwrap_or_else(own_program));
-    command.arg(job).arg(keeper.to_string()).arg(program);
+/// Like [`command`], for a user's own command.
+pub(crate) fn client_command(sandbox: SandboxId, folder: &Path, program: &Path) -> Command {
+    let mut command = command_with(ENTER_AS_CLIENT, sandbox, folder);
+    command.arg(program);
     command
+}
+
+fn command_with(job: &str, SandboxId(keeper): SandboxId, word: impl AsRef<OsStr>) -> Command {
+    let mut command = helper_command();
+    command.arg(job).arg(keeper.to_string()).arg(word);
+    command
+}
+
+/// Returns the command that starts the helper.
+pub(crate) fn helper_command() -> Command {
+    Command::new(HELPER.get().cloned().unwrap_or_else(own_program))
 }
 
 /// Returns the reason if a command for a sandbox has not reached its program, so that the program is not blamed.

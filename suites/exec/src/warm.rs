@@ -48,8 +48,9 @@ use crate::environment::AgentVariables;
 use crate::exit::AgentExit;
 use crate::interpreter::python_command;
 use crate::process::{self, ProcessOutput, ProcessStreams, ProgramCall};
-use crate::sandbox_entry::{self, SandboxId};
-use crate::{isolation, lines, testability};
+use crate::restriction::{self, Restriction};
+use crate::sandbox_entry::SandboxId;
+use crate::{lines, testability};
 
 /// The Python side, which decides what may be shared and serves the runs.
 const SERVER: &str = concat!(
@@ -90,6 +91,7 @@ const EARLY_PREFIXES: &[&str] = &[
     "CURL_",
     "TZ",
     lines::SOURCES_VARIABLE,
+    restriction::VARIABLE,
     "APPENGINE_",
 ];
 
@@ -176,6 +178,11 @@ impl WarmInterpreter {
         if !path.is_absolute() {
             return Err("its path is relative".to_owned());
         }
+        if sandbox.is_some() && Restriction::of(&env).is_some_and(|it| !it.variables.is_empty()) {
+            return Err(
+                "stored variables could load code that has the rights to leave the sandbox".to_owned()
+            );
+        }
         let words =
             python_command(path, &AgentVariables::from_values(&env)).ok_or("it is no Python script")?;
         let search_path = env.get("PATH").cloned().unwrap_or_else(process::usual_path);
@@ -223,17 +230,11 @@ impl WarmInterpreter {
         };
         // Standard output and error are pipes, as in a run, so that the interpreter sets up its streams in
         // the same way.
-        let mut command = match sandbox {
-            Some(sandbox) => sandbox_entry::command_for_forks(sandbox, interpreter),
-            None => isolation::command(interpreter),
-        };
+        let mut command = process::launcher(&program, interpreter.as_ref(), true);
         command
             .args(flags)
             .args(["-c", BOOT, SERVER, &mode])
             .arg(path)
-            .env_clear()
-            .envs(process::environment(&program))
-            .current_dir(folder)
             .stdin(Stdio::from(interpreter_end))
             .stdout(Stdio::piped())
             .stderr(Stdio::piped())

@@ -5,6 +5,11 @@ use super::CallText;
 /// The placeholders that a call may have.
 const PLACEHOLDERS: &str = "action authority host password password-file password-in-hex password-script path plug port raw-password-file stand-ins user";
 
+/// Returns the names of the placeholders that a call may have, without their braces.
+pub fn placeholders() -> impl Iterator<Item = &'static str> {
+    PLACEHOLDERS.split(' ')
+}
+
 /// The way in which an option is written.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 pub enum OptionForm {
@@ -69,7 +74,7 @@ impl CallOption {
 
     /// Returns whether its value holds no placeholder.
     pub fn is_fixed(&self) -> bool {
-        !PLACEHOLDERS.split(' ').any(|name| self.value.contains(&format!("{{{name}}}")))
+        !placeholders().any(|name| self.value.contains(&format!("{{{name}}}")))
     }
 
     /// Returns whether a word of its name is in a list that blanks separate.

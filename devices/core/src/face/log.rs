@@ -2,6 +2,8 @@
 
 use std::time::Duration;
 
+use fencelab_secrets::SecretMasker;
+use fencelab_secrets::fields::{FieldFinder, TextSyntax};
 use serde::Serialize;
 
 use super::orders::OrderHistory;
@@ -126,7 +128,8 @@ impl RequestHistory {
     pub(crate) fn push(&mut self, mut entry: RequestLog) {
         // Only the first two words name the request. What follows them may be a new password.
         tracing::trace!(
-            request = first_two_words(&entry.request),
+            request = SecretMasker::default()
+                .mask(first_two_words(&entry.request), Some(FieldFinder::new(TextSyntax::Data))),
             session = entry.session,
             effect = entry.effect
         );

@@ -29,7 +29,8 @@ pub(crate) struct ReplaySource<'a> {
 impl<'a> ReplaySource<'a> {
     /// Returns a source without other recordings.
     pub(crate) fn alone(transcript: &'a Transcript) -> Self {
-        static STRICT: ReplayLogin = ReplayLogin { takes_any_password: false, privacy_password: None };
+        static STRICT: ReplayLogin =
+            ReplayLogin { takes_any_password: false, privacy_password: None, secrets: Vec::new() };
         Self { transcript, last_line: usize::MAX, other_plug: None, login: &STRICT }
     }
 }

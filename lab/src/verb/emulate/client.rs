@@ -4,7 +4,7 @@
 use std::path::Path;
 use std::process::ExitStatus;
 
-use fencelab_exec::sandbox::RecordingSandbox;
+use fencelab_exec::sandbox::{ClientLayout, ClientNetwork, ClientSandbox};
 use fencelab_exec::testability::named_programs;
 
 use super::EmulateArgs;
@@ -16,12 +16,14 @@ use crate::{authority, client_command, credentials};
 
 /// Returns a network of its own for a command that cannot know the device's port. The device has its standard
 /// ports there, and the command cannot reach a real one by mistake.
-pub(super) fn isolate(args: &EmulateArgs) -> Result<Option<RecordingSandbox>, VerbError> {
+pub(super) fn isolate(args: &EmulateArgs) -> Result<Option<ClientSandbox>, VerbError> {
     let knows_place = args.client.iter().any(|word| word.contains("port}") || word.contains("{path}"));
     if args.client.is_empty() || knows_place || args.leaves_sandbox() {
         return Ok(None);
     }
-    RecordingSandbox::start(&named_programs(&args.client), None, None).map(Some).map_err(|error| {
+    let network = Some(ClientNetwork::default());
+    let layout = ClientLayout { programs: named_programs(&args.client), network, ..ClientLayout::default() };
+    ClientSandbox::start(&layout).map(Some).map_err(|error| {
         let words =
             format!("write {{host}} and {{port}} in the command, or give --port; without them, {error}");
         VerbError::new(ExitKind::System, words)
@@ -32,7 +34,7 @@ pub(super) fn isolate(args: &EmulateArgs) -> Result<Option<RecordingSandbox>, Ve
 pub(super) async fn run(
     words: &[String],
     device: &EmulatedDevice,
-    sandbox: Option<&RecordingSandbox>,
+    sandbox: Option<&ClientSandbox>,
     tools: Option<&Path>,
     signals: &mut ShutdownSignals,
 ) -> Result<ExitStatus, VerbError> {
@@ -42,6 +44,7 @@ pub(super) async fn run(
     }
     let server = device.faces.iter().find_map(|(_, place)| place.address());
     let mut command = client_command::prepare(&words, sandbox, server, tools)?;
+    client_command::hide_ssh_settings(&mut command)?;
     authority::trust(&mut command).or_exit(ExitKind::System)?;
     client_command::run(command, &words, signals).await
 }

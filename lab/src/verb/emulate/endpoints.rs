@@ -8,7 +8,7 @@ use std::sync::atomic::AtomicBool;
 
 use fencelab_devices::spec::FaceTransport;
 use fencelab_devices::{Device, DeviceSpec};
-use fencelab_exec::sandbox::RecordingSandbox;
+use fencelab_exec::sandbox::ClientSandbox;
 use fencelab_recorder::ListenLocation;
 use fencelab_serve::{BoundEndpoint, DeviceHandle, EndpointSecurity, PtyEndpoint, SharedSocket};
 
@@ -39,7 +39,7 @@ impl OpenEndpoints {
 pub(super) fn start(
     args: &EmulateArgs,
     specs: &[Arc<DeviceSpec>],
-    sandbox: Option<&RecordingSandbox>,
+    sandbox: Option<&ClientSandbox>,
 ) -> Result<(OpenEndpoints, Vec<EmulatedDevice>), VerbError> {
     let login = credentials::lab();
     let mut devices = Vec::new();
@@ -108,7 +108,7 @@ pub(super) fn start(
 
 /// Serves an endpoint in the network of the command: at its standard port, unless an earlier endpoint has that.
 fn listen_inside(
-    sandbox: &RecordingSandbox,
+    sandbox: &ClientSandbox,
     device: &DeviceHandle,
     face: usize,
     port: u16,

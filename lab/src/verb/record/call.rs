@@ -3,6 +3,7 @@
 use std::net::{IpAddr, SocketAddr};
 use std::path::{Path, PathBuf};
 
+use fencelab_devices::DeviceLogin;
 use fencelab_exec::plugin::{ACTIONS, NODE_PARAMETERS, rewrite_call};
 use fencelab_exec::programs::find_program;
 use fencelab_recorder::run::{CommandIntent, RecordedCommand};
@@ -69,6 +70,14 @@ impl PendingCall {
         Some(Self { program: installed.unwrap_or_else(|| word.into()), template, login, secrets })
     }
 
+    /// Adds a login that only the traffic has revealed, so that the stored call gets a placeholder for it.
+    pub(super) fn add_login(&mut self, login: &DeviceLogin) {
+        for secret in login.secrets().filter(|secret| !self.secrets.is_in(secret)).collect::<Vec<_>>() {
+            self.login.push(secret.to_owned());
+            self.secrets = std::mem::take(&mut self.secrets).with("password", secret);
+        }
+    }
+
     /// Adds the call to the finished transcript, which shows what is no secret. The recording is valid
     /// without it, so a failure is only a notice.
     pub(super) fn save(self, path: &Path) {
@@ -92,10 +101,15 @@ impl PendingCall {
             "it may hold a secret; give the login by --credentials, and the password in an option of its own"
         );
 
-        let permissions = path.metadata()?.permissions();
-        transcript.save(path)?;
-        Ok(std::fs::set_permissions(path, permissions)?)
+        save_in_place(&transcript, path)
     }
+}
+
+/// Replaces the file of a transcript, and keeps its permissions.
+pub(super) fn save_in_place(transcript: &Transcript, path: &Path) -> anyhow::Result<()> {
+    let permissions = path.metadata()?.permissions();
+    transcript.save(path)?;
+    Ok(std::fs::set_permissions(path, permissions)?)
 }
 
 /// Returns the address of a device that is not given by a name. No test could lead an agent to itself by that.

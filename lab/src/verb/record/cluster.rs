@@ -164,7 +164,7 @@ fn wait(
 ) -> CommandResult {
     if !args.command.is_empty() {
         let keeper = Command::new(std::env::current_exe()?);
-        return super::command::run(&args.command, Stdio::inherit(), keeper, runtime, signals);
+        return super::command::run(&args.command, Stdio::inherit(), keeper, runtime, (signals, None));
     }
 
     let limit =

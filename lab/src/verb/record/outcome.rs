@@ -22,8 +22,10 @@ pub(super) struct EmptyRecording<'a> {
     pub(super) ended: Option<ExitStatus>,
     /// Whether the command was given the place of the recorder.
     pub(super) has_placeholders: bool,
-    /// Whether it could reach nothing but the recorder.
+    /// Whether its network had nothing but the recorder.
     pub(super) is_isolated: bool,
+    /// The hosts besides the device that it has tried to reach.
+    pub(super) other_hosts: &'a [String],
 }
 
 impl EmptyRecording<'_> {
@@ -34,15 +36,21 @@ impl EmptyRecording<'_> {
             _ if summary.clients == 0 => self.describe_no_client(command),
             Some(why) => format!("{device}: {why}; {}", link.facts().if_silent),
             None if summary.to_device == 0 && !summary.warnings.is_empty() => summary.warnings.join(". "),
+            None if summary.to_device == 0 && summary.from_device > 0 => self.describe_no_client(command),
             None if *link == LinkName::Ssh && !command.is_empty() => format!(
-                "the device at {device} never answered; {}. If ssh has refused the recorder's host key, as it may \
-                 inside a script, give it `-o StrictHostKeyChecking=no -o UserKnownHostsFile=/dev/null`",
+                "the device at {device} never answered; {}. If the client has refused the recorder's host key, let it \
+                 accept an unknown one",
                 link.facts().if_silent
             ),
             None => format!("the device at {device} never answered; {}", link.facts().if_silent),
         };
         tracing::debug!("the recorder listened at {place}");
-        VerbError::new(ExitKind::Network, format!("{words}. No transcript was written."))
+        let file = if summary.from_device == 0 {
+            "No transcript was written"
+        } else {
+            "The transcript has no request"
+        };
+        VerbError::new(ExitKind::Network, format!("{words}. {file}."))
     }
 
     fn describe_no_client(&self, command: &[String]) -> String {
@@ -56,6 +64,11 @@ impl EmptyRecording<'_> {
         }
 
         let reason = match self.ended.and_then(exit_code) {
+            _ if !self.other_hosts.is_empty() => format!(
+                "the command tried to reach {}, and never connected to the recorder at {place}; write {placeholders} in its \
+                 arguments in place of the device's address",
+                self.other_hosts.join(", ")
+            ),
             Some(code) if self.has_placeholders => format!(
                 "the command ended with exit code {code} before it connected to the recorder at {place}; its own messages say why"
             ),
@@ -66,12 +79,13 @@ impl EmptyRecording<'_> {
         };
         if !self.has_placeholders && place.address().is_none() {
             return format!(
-                "{reason}. If it opens the port by itself, it has reached the device: check the power"
+                "{reason}. If it opens another port, it may have reached a device: check the power"
             );
         }
         if self.is_isolated {
             return format!(
-                "{reason}, or give --device the host and the port that it uses. Nothing has reached the device"
+                "{reason}, or give --device the host and the port that it uses. The recorder has sent nothing to the device. \
+                 If the command has another way to the device, such as a Unix socket, check the power"
             );
         }
         if self.has_placeholders && place.address().is_some() {
@@ -82,6 +96,31 @@ impl EmptyRecording<'_> {
         }
         reason
     }
+}
+
+/// Fails if the command has tried other hosts, because the transcript then holds only a part of what it does.
+pub(super) fn check_complete(path: &Path, other_hosts: &[String]) -> Result<(), VerbError> {
+    if other_hosts.is_empty() {
+        return Ok(());
+    }
+    let words = format!(
+        "{} is incomplete: the command also tried to reach {}, and fencelab refused that. A transcript holds one device, so \
+         record the part of the command for each device by itself. If the command needs a service such as a vault, write \
+         {{host}} and {{port}} in its arguments",
+        path.display(),
+        other_hosts.join(", ")
+    );
+    Err(VerbError::new(ExitKind::Untested, words))
+}
+
+/// Adds to an error that the transcript exists, if it does. It shows what the command did until it was stopped.
+pub(super) fn with_kept_file(failure: VerbError, path: &Path) -> VerbError {
+    if !path.exists() {
+        return failure;
+    }
+    let words =
+        format!("{:#}, and add --force. {} holds the earlier requests", failure.error, path.display());
+    VerbError::new(failure.exit, words)
 }
 
 /// Prints what was recorded, and what is odd about it.

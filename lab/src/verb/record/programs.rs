@@ -54,7 +54,7 @@ pub(super) fn run(args: &RecordArgs, path: &Path) -> Result<ExitKind, VerbError>
     keeper.env("PATH", stand_ins::search_path(&folder));
     let ended = command.run(
         |words| stand_ins::substitute(words, &folder),
-        |words, stdin| super::command::run(words, stdin, keeper, &runtime, &mut signals),
+        |words, stdin| super::command::run(words, stdin, keeper, &runtime, (&mut signals, None)),
     );
     let exit = ended.as_ref().ok().and_then(|status| exit_code((*status)?));
     recorder.mark(ActionMark { exit, ..intent.mark(ActionMark::END) });

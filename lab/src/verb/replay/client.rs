@@ -1,6 +1,6 @@
 //! The user's command as the client of one transcript: how it is started, and why it may have failed.
 
-use std::net::SocketAddr;
+use std::path::PathBuf;
 use std::process::Command;
 use std::sync::{Arc, Mutex};
 
@@ -8,10 +8,9 @@ use fencelab_base::sync::lock;
 use fencelab_devices::replay::DivergenceKind;
 use fencelab_devices::spec::{FaceSpec, FaceTransport};
 use fencelab_exec::AgentExit;
-use fencelab_exec::sandbox::RecordingSandbox;
-use fencelab_exec::testability::named_programs;
+use fencelab_exec::sandbox::ClientSandbox;
 use fencelab_recorder::import::console::LOG_GAP;
-use fencelab_serve::{DeviceHandle, EndpointSecurity};
+use fencelab_serve::{DeviceHandle, EndpointSecurity, Network};
 use fencelab_suites::replay::{ActionVerdict, ClientCommand, ClientSettings, PreparedClient, ReplayedAction};
 use fencelab_transcript::Transcript;
 
@@ -19,9 +18,11 @@ use super::endpoint::ReplayEndpoint;
 use super::login::{self, AcceptedLogin};
 use super::login_failure::{ExpectedLogin, LoginEnd};
 use super::route::{ANY_PORT, ClientRoute};
+use super::sandbox::{self, SealedCommand};
 use crate::exit::{ExitKind, OrExit, VerbError};
 use crate::protocol::stand_ins;
 use crate::report::replay::ReplayRow;
+use crate::ssh_wrapper::SshWrapper;
 use crate::{authority, client_command, network};
 
 /// The words and the input of a command. They may hold secrets, and placeholders for the place of the replay.
@@ -31,6 +32,8 @@ pub(super) struct CommandText {
     pub(super) input: Option<Vec<u8>>,
     /// Whether the input holds the options of a fence agent, in which placeholders count.
     pub(super) has_piped_options: bool,
+    /// The Unix sockets outside that the command may use.
+    pub(super) allowed_sockets: Vec<PathBuf>,
 }
 
 /// What decides how strictly a command is judged.
@@ -80,6 +83,7 @@ impl TranscriptClient {
             login: login.further.clone(),
             secrets: login.secrets.clone(),
             real_time: real_time.map(str::to_owned),
+            has_host_network: route.has_host_network(),
             is_recorded_client,
             // Scripts rely on the exit codes of a plain replay, which does not end with 8.
             requires_evidence: is_recorded_client && !is_plain,
@@ -103,6 +107,25 @@ impl TranscriptClient {
                 "line {line}: the agent did not log what the device said here, so the replay cannot say it; if the agent \
                  waits for that, record the dialogue with `fencelab record`"
             ));
+        }
+
+        let other_hosts = replayed.output.as_ref().and_then(|output| output.other_hosts.as_deref());
+        match other_hosts {
+            Some(hosts @ [_, ..]) if !matches!(replayed.verdict, ActionVerdict::Undecided(_)) => {
+                let hosts = Vec::from_iter(hosts.iter().map(ToString::to_string)).join(", ");
+                row.notes.push(format!("the command also tried to reach {hosts}, which the replay refused"));
+            }
+            None if !self.route.has_host_network() => {
+                row.notes
+                    .push("this machine cannot show whether the command has tried other hosts".to_owned());
+            }
+            _ => {}
+        }
+        let has_sent_other_request =
+            replayed.run.device.as_ref().is_some_and(|device| device.has_left_recording);
+        let has_failed = !replayed.run.exit.is_success() || !replayed.run.made_contact;
+        if differs && has_failed && !has_sent_other_request && !matches!(self.route, ClientRoute::Given(_)) {
+            row.notes.push(sandbox::ADVICE.to_owned());
         }
     }
 
@@ -129,18 +152,11 @@ impl TranscriptClient {
     }
 
     fn try_prepare(&self, device: &DeviceHandle) -> Result<PreparedClient, VerbError> {
-        let (sandbox, address) = match &self.route {
-            ClientRoute::Given(address) => (None, *address),
-            ClientRoute::Isolated { address, name } => {
-                (Some(self.isolate(*address, name.as_deref())?), *address)
-            }
-            ClientRoute::StandIns => (Some(self.isolate(ANY_PORT, None)?), ANY_PORT),
-            // Its device is not on the network, so it also runs where it cannot be isolated.
-            ClientRoute::SerialPort(_) => (self.isolate(ANY_PORT, None).ok(), ANY_PORT),
-        };
-        let network = sandbox.as_ref().map(|sandbox| sandbox.network().clone()).unwrap_or_default();
-        let security = EndpointSecurity { key_login: self.login.key.clone(), ..EndpointSecurity::default() };
-        let endpoint = ReplayEndpoint::open(device, &network, address, &security)?;
+        let ssh = (self.face.transport() == FaceTransport::Ssh)
+            .then(SshWrapper::new)
+            .transpose()
+            .or_exit(ExitKind::System)?;
+        let (endpoint, sandbox) = self.serve(device, ssh.as_ref())?;
         if self.route.is_shared() {
             eprintln!("{}", endpoint.ready_line(&self.name));
         }
@@ -151,34 +167,49 @@ impl TranscriptClient {
             }
             input => input.clone(),
         };
-        Ok(PreparedClient {
-            command: self.command(&endpoint, sandbox.as_ref())?,
-            input,
-            endpoint: endpoint.socket,
-            terminal: endpoint.terminal,
-            resources: Box::new(sandbox),
-        })
+        let mut command = self.command(&endpoint, sandbox.as_ref())?;
+        if let (Some(ssh), None, Some(address)) = (&ssh, &sandbox, endpoint.place.address()) {
+            ssh.put_on_path(&mut command, address.port()).or_exit(ExitKind::System)?;
+        }
+        Ok(PreparedClient { command, input, endpoint: endpoint.socket, terminal: endpoint.terminal, sandbox })
     }
 
-    fn isolate(&self, address: SocketAddr, name: Option<&str>) -> Result<RecordingSandbox, VerbError> {
-        RecordingSandbox::start(&named_programs(&self.text.words), name, Some(address.ip())).map_err(|error| {
-            let words = format!(
-                "{}: the command might reach the real device, so it runs only in a network of its own: {error}; write \
-                 {{host}} and {{port}} in its arguments",
-                self.name
-            );
-            VerbError::new(ExitKind::Refused, words)
-        })
+    /// Opens the endpoint of the replay, and makes the sandbox of the command around it.
+    fn serve(
+        &self,
+        device: &DeviceHandle,
+        ssh: Option<&SshWrapper>,
+    ) -> Result<(ReplayEndpoint, Option<ClientSandbox>), VerbError> {
+        let CommandText { words, allowed_sockets, .. } = &self.text;
+        let sealed =
+            SealedCommand { name: &self.name, words, route: &self.route, allowed: allowed_sockets, ssh };
+        let security = EndpointSecurity { key_login: self.login.key.clone(), ..EndpointSecurity::default() };
+        let address = match &self.route {
+            ClientRoute::Given(address) | ClientRoute::Isolated { address, .. } => *address,
+            ClientRoute::StandIns { .. } => ANY_PORT,
+            // A terminal has to exist before the sandbox can show it.
+            ClientRoute::SerialPort(_) => {
+                let endpoint = ReplayEndpoint::open(device, &Network::default(), ANY_PORT, &security)?;
+                let sandbox =
+                    sealed.start(endpoint.terminal.as_ref().map(|terminal| terminal.path.as_path()))?;
+                return Ok((endpoint, sandbox));
+            }
+        };
+        let sandbox = sealed.start(None)?;
+        let network = sandbox.as_ref().map(|sandbox| sandbox.network().clone()).unwrap_or_default();
+        Ok((ReplayEndpoint::open(device, &network, address, &security)?, sandbox))
     }
 
     fn command(
         &self,
         endpoint: &ReplayEndpoint,
-        sandbox: Option<&RecordingSandbox>,
+        sandbox: Option<&ClientSandbox>,
     ) -> Result<Command, VerbError> {
         let (words, server) = (fill(&self.text.words, endpoint), endpoint.place.address());
         let mut command = client_command::prepare(&words, sandbox, server, endpoint.stand_ins.as_deref())?;
-        if let Some(server) = server.filter(|_| sandbox.is_some()) {
+        if self.route.has_host_network() || sandbox.is_none() {
+            client_command::hide_ssh_settings(&mut command)?;
+        } else if let Some(server) = server {
             network::avoid_proxies(&mut command, server.ip(), false);
         }
         if self.face.transport() == FaceTransport::Tls {

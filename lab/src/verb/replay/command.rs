@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use fencelab_devices::{DeviceLogin, ReplayFace};
 use fencelab_recorder::run::{CommandInput, RecordedCommand};
+use fencelab_suites::model::stored_call::is_plain_name;
 use fencelab_suites::replay::{ActionVerdict, JobLoader, ReplayJob, ReplayedAction};
 use fencelab_transcript::Transcript;
 use fencelab_transcript::actions::MarkedAction;
@@ -14,9 +15,10 @@ use super::client::{ClientKind, CommandText, TranscriptClient};
 use super::files::FoundTranscript;
 use super::login::{self, AcceptedLogin};
 use super::route::ClientRoute;
+use super::sandbox::place_in_dev;
 use crate::exit::{ExitKind, VerbError};
 use crate::report::replay::{ReplayRow, RowResult};
-use crate::verb::record::usual_command;
+use crate::serial_port;
 
 const ACTION: &str = "{action}";
 const PLUG: &str = "{plug}";
@@ -141,13 +143,15 @@ impl<'a> UserCommand<'a> {
         let face = ReplayFace::new(transcript.clone(), &[]).ok_or_else(|| {
             (RowResult::NotReplayed, format!("a transcript of `{}` cannot be replayed", link.protocol))
         })?;
+        if login::is_unreadable(transcript) {
+            let why = "the recorder could not decrypt its requests; record it again with --credentials FILE";
+            return Err((RowResult::NotReplayed, why.to_owned()));
+        }
         let route = ClientRoute::choose(self.args, &self.command, link, &face);
 
         let mut text = self.text_for(transcript).map_err(|why| (RowResult::NotReplayed, why))?;
         if let ClientRoute::SerialPort(port) = &route {
             lead_to_terminal(&mut text.words, port.as_deref()).map_err(|why| (RowResult::Differs, why))?;
-        } else if link.protocol == "ssh" && route.is_usual() {
-            usual_command::accept_host_key(&mut text.words);
         }
 
         let login =
@@ -177,7 +181,7 @@ impl<'a> UserCommand<'a> {
             }
         }
         let input = if has_piped_options { Some(options.into_bytes()) } else { self.input.clone() };
-        Ok(CommandText { words, input, has_piped_options })
+        Ok(CommandText { words, input, has_piped_options, allowed_sockets: self.args.allow_socket.clone() })
     }
 }
 
@@ -214,10 +218,11 @@ pub(super) fn read_file(args: &ReplayArgs) -> Result<FoundTranscript, VerbError>
     })
 }
 
-/// Replaces the recorded serial port. A command without it is not started, because it might open a real one.
+/// Replaces the recorded serial port in the arguments. A command that opens the port by itself is started only if the
+/// sandbox can put the replay in its place.
 fn lead_to_terminal(words: &mut [String], port: Option<&str>) -> Result<(), String> {
-    usual_command::replace_serial_port(words, port.unwrap_or_default());
-    if words.iter().any(|word| word.contains("{path}")) {
+    serial_port::replace_in_arguments(words, port.unwrap_or_default());
+    if words.iter().any(|word| word.contains("{path}")) || port.and_then(place_in_dev).is_some() {
         return Ok(());
     }
     let port = port.map(|port| format!(" {port}")).unwrap_or_default();
@@ -229,12 +234,6 @@ fn lead_to_terminal(words: &mut [String], port: Option<&str>) -> Result<(), Stri
 fn only_action(transcript: &Transcript) -> Option<MarkedAction<'_>> {
     let actions = transcript.actions();
     actions.first().copied().filter(|_| actions.len() == 1)
-}
-
-/// A transcript may be a stranger's, and its words may end up in the script of a shell or be taken for an option.
-fn is_plain_name(value: &str) -> bool {
-    value.starts_with(|letter: char| letter.is_ascii_alphanumeric())
-        && value.chars().all(|letter| letter.is_ascii_alphanumeric() || "._:-".contains(letter))
 }
 
 fn file_name(path: &str) -> &str {

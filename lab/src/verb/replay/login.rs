@@ -13,10 +13,10 @@ use fencelab_transcript::scan::{SHORTEST, SecretScan};
 use fencelab_transcript::{EventKind, MessageBody, Side, Transcript, TranscriptEvent};
 use fencelab_wire::Secret;
 
+use crate::client_login::{FoundLogins, LoginSource, in_options};
 use crate::credentials::file::{self, LoginFileFormat};
 use crate::credentials::{self, LAB_PASSWORD, variable};
 use crate::exit::VerbError;
-use crate::verb::record::login::in_options;
 
 const LOGIN_FILE: LoginFileFormat = LoginFileFormat {
     begin: &["user"],
@@ -57,11 +57,14 @@ impl AcceptedLogin {
         // A command with placeholders was written for the lab's login, unless it names the real user.
         let is_demanded = given.is_some() || variable(LAB_PASSWORD).is_some();
         let keeps_login = is_usual || users.iter().any(|user| *user != lab.user && names_user(command, user));
-        let own = match given {
-            Some(given) => given.clone(),
-            None if is_usual => with_variables(options.clone(), protocol),
-            None if keeps_login => options.clone(),
-            None => DeviceLogin::default(),
+        let noted = LoginSource::of(&transcript.header.link);
+        let found = FoundLogins::find(command, protocol);
+        let (own, source) = match (given, found.choose(noted.as_ref())) {
+            (Some(given), _) => (given.clone(), LoginSource::Credentials),
+            (None, Some(chosen)) if is_usual => (chosen.login.clone(), chosen.source.clone()),
+            (None, None) if is_usual => (found.rest.clone(), LoginSource::Options),
+            _ if keeps_login => (options.clone(), LoginSource::Options),
+            _ => (DeviceLogin::default(), LoginSource::Options),
         };
         let password = own.get("community").filter(|_| has_community).or(own.get("password"));
         let password = password.filter(|_| given.is_some() || !is_demanded);
@@ -80,15 +83,21 @@ impl AcceptedLogin {
         users.retain(|user| *user != credentials.user);
         users.push(credentials.user.clone());
 
+        let secrets = collect_secrets(command, [&own, &options]);
         let has_key = (is_usual || command.words().contains(&"-i")) && has_used_key(transcript);
         Self {
             further: ReplayLogin {
                 takes_any_password: is_usual && !is_demanded,
                 privacy_password: own.get("privacy-password").map(Secret::from),
+                secrets: secrets.secrets().iter().map(|secret| Secret::new(secret.value.clone())).collect(),
             },
             key: has_key.then(|| KeyLogin { key: None, password: credentials.password.clone() }),
-            password_name: name_password(given.is_some(), password.is_some(), &credentials),
-            secrets: collect_secrets(command, [&own, &options]),
+            password_name: name_password(
+                password.and(Some(&source)),
+                noted.as_ref().filter(|_| is_usual),
+                &credentials,
+            ),
+            secrets,
             credentials,
             users,
         }
@@ -102,43 +111,30 @@ pub(super) fn read(path: &Path) -> Result<DeviceLogin, VerbError> {
     Ok(DeviceLogin(values.collect()))
 }
 
-/// Adds what the options lack from the variables of `record`, and from those of ipmitool.
-fn with_variables(mut login: DeviceLogin, protocol: &str) -> DeviceLogin {
-    let prefixes: &[&str] = match protocol {
-        "ipmi" => &["IPMITOOL", "IPMI", "FENCELAB_BMC", "BMC"],
-        "snmp" => &["FENCELAB_SNMP"],
-        _ => &["FENCELAB_CONSOLE"],
-    };
-    for key in DeviceLogin::SECRET_KEYS {
-        let suffix = key.to_uppercase().replace('-', "_");
-        if let Some(value) = prefixes.iter().find_map(|prefix| variable(&format!("{prefix}_{suffix}"))) {
-            login.0.entry(key.to_owned()).or_insert(value);
+/// `own` is where the command's password was found, and `noted` where that of the recording was.
+fn name_password(
+    own: Option<&LoginSource>,
+    noted: Option<&LoginSource>,
+    credentials: &Credentials,
+) -> String {
+    let name = match (own, variable(LAB_PASSWORD)) {
+        (Some(LoginSource::Options), _) => "that of the command".to_owned(),
+        (Some(source), _) => format!("that of {source}"),
+        (None, Some(_)) => format!("that of {LAB_PASSWORD}"),
+        (None, None) => {
+            format!("`{}`, unless --credentials or {LAB_PASSWORD} gives another", credentials.password)
         }
+    };
+    match noted.filter(|noted| Some(*noted) != own) {
+        Some(noted) => format!("{name} (the recorded password came from {noted})"),
+        None => name,
     }
-    if let Some(password) = only_password_variable() {
-        login.0.entry("password".to_owned()).or_insert(password);
-    }
-    login
 }
 
-/// Returns the value of the variables that are named like a password, if they agree.
-fn only_password_variable() -> Option<String> {
-    let names = std::env::vars_os().filter_map(|(name, _)| name.into_string().ok());
-    let names = names.filter(|name| ["PASS", "PASSWD", "PASSWORD"].iter().any(|end| name.ends_with(end)));
-    let mut values = BTreeSet::from_iter(
-        names.filter(|name| !name.ends_with("ASKPASS")).filter_map(|name| variable(&name)),
-    );
-    values.pop_first().filter(|_| values.is_empty())
-}
-
-fn name_password(is_from_file: bool, is_own: bool, credentials: &Credentials) -> String {
-    if is_own {
-        return format!("that of {}", if is_from_file { "--credentials" } else { "the command" });
-    }
-    match variable(LAB_PASSWORD) {
-        Some(_) => format!("that of {LAB_PASSWORD}"),
-        None => format!("`{}`, unless --credentials or {LAB_PASSWORD} gives another", credentials.password),
-    }
+/// Returns whether the recorder could not decrypt a session of the transcript.
+pub(super) fn is_unreadable(transcript: &Transcript) -> bool {
+    let mut kinds = transcript.events.iter().map(|event| &event.kind);
+    kinds.any(|kind| matches!(kind, EventKind::Open(details) if details.contains_key("unreadable")))
 }
 
 fn collect_secrets(command: &RecordedCommand, logins: [&DeviceLogin; 2]) -> SecretScan {

@@ -19,9 +19,9 @@ pub(super) enum ClientRoute {
     Given(SocketAddr),
     /// It has a network of its own, in which this address and this name lead to the replay.
     Isolated { address: SocketAddr, name: Option<String> },
-    /// It has a network of its own, because it may start other programs than the recorded ones.
-    StandIns,
-    /// It names the serial port, which is replaced by the terminal of the replay. Not every transcript knows that port.
+    /// It is sealed off, because it may start other programs than the recorded ones.
+    StandIns { keeps_network: bool },
+    /// The terminal of the replay takes the place of the serial port. Not every transcript knows that port.
     SerialPort(Option<String>),
 }
 
@@ -43,10 +43,11 @@ impl ClientRoute {
         }
 
         if !face.programs().is_empty() {
+            if is_for_others(given) || command.has_placeholder("{stand-ins}") {
+                return Self::Given(given);
+            }
             // Scripts that replay one file may need their network.
-            let keeps_network =
-                args.is_plain() || is_for_others(given) || command.has_placeholder("{stand-ins}");
-            return if keeps_network { Self::Given(given) } else { Self::StandIns };
+            return Self::StandIns { keeps_network: args.is_plain() };
         }
 
         let host = link.extra.get(FIXED_HOST).and_then(|host| host.as_str());
@@ -67,7 +68,11 @@ impl ClientRoute {
 
     /// Returns whether the command was written for the real device, and so has the login of that.
     pub(super) fn is_usual(&self) -> bool {
-        !matches!(self, Self::Given(_) | Self::StandIns)
+        !matches!(self, Self::Given(_) | Self::StandIns { .. })
+    }
+
+    pub(super) fn has_host_network(&self) -> bool {
+        matches!(self, Self::Given(_) | Self::StandIns { keeps_network: true })
     }
 
     /// Returns whether programs that the command has not started may connect.
@@ -79,13 +84,13 @@ impl ClientRoute {
     pub(super) fn advice(&self, face: &dyn FaceSpec) -> String {
         let placeholders = "write {host} and {port} in its arguments";
         match self {
-            Self::Given(_) | Self::StandIns if !face.programs().is_empty() => {
+            Self::Given(_) | Self::StandIns { .. } if !face.programs().is_empty() => {
                 "write {stand-ins}/NAME in its arguments in place of the program's path".to_owned()
             }
             Self::Given(_) if face.line().is_none() => {
                 format!("{placeholders} in place of the device's address")
             }
-            Self::Given(_) | Self::StandIns | Self::SerialPort(_) => {
+            Self::Given(_) | Self::StandIns { .. } | Self::SerialPort(_) => {
                 "its own messages may say why".to_owned()
             }
             Self::Isolated { address, name } => {

@@ -11,7 +11,7 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 
 use super::DeviceAddress;
-use super::recording::{ReporterFactory, StreamReporter};
+use super::recording::{RefusedServer, ReporterFactory, StreamReporter};
 use super::web_proxy::{FORBIDDEN, WebRoute};
 
 /// The most bytes that are read at once.
@@ -90,7 +90,7 @@ pub(super) async fn relay<C: HttpTransport>(
             (Side::Device, true) => break,
         };
         if let Err(why) = pass(outputs, &mut client, &mut device, route, &reporter).await {
-            reporter.warn(why);
+            reporter.refuse_server(why);
             let _ = client.send(FORBIDDEN).await;
             has_client_ended = true;
             break;
@@ -108,14 +108,14 @@ pub(super) async fn relay<C: HttpTransport>(
     reporter.close(if has_client_ended { Side::Agent } else { Side::Device }, Map::new());
 }
 
-/// Performs the actions, up to a request for another host. The error is the warning about that.
+/// Performs the actions, up to a request for another host. The error describes that host.
 async fn pass<C: HttpTransport>(
     outputs: Vec<RelayAction>,
     client: &mut C,
     device: &mut C,
     route: &WebRoute<'_>,
     reporter: &StreamReporter,
-) -> Result<(), String> {
+) -> Result<(), RefusedServer> {
     for output in outputs {
         // If a side has gone, reading from it shows that after its last bytes.
         let _ = match output {

@@ -66,6 +66,11 @@ impl ReporterFactory {
         self.to_writer.send(RelayMessage::Warning(warning));
     }
 
+    /// Notes that a client without a stream has asked for another server.
+    pub(super) fn refuse_server(&self, server: RefusedServer) {
+        server.report(&self.to_writer);
+    }
+
     /// Records a stream that could not be opened.
     pub(super) fn refuse(&self, mut details: Map, why: String) {
         details.insert("error".to_owned(), why.into());
@@ -92,6 +97,11 @@ impl StreamReporter {
     /// Warns the user that the recording may be incomplete.
     pub(super) fn warn(&self, warning: String) {
         self.to_writer.send(RelayMessage::Warning(warning));
+    }
+
+    /// Notes that the client has asked for another server.
+    pub(super) fn refuse_server(&self, server: RefusedServer) {
+        server.report(&self.to_writer);
     }
 
     /// Records the end of the stream.
@@ -126,5 +136,18 @@ impl Drop for ClientGuard {
         let mut count = self.0.count();
         *count = count.saturating_sub(1);
         self.0.client_left.notify_all();
+    }
+}
+
+/// A server other than the device, for which a client has asked the recorder as its proxy.
+pub(super) struct RefusedServer {
+    pub(super) name: String,
+    pub(super) warning: String,
+}
+
+impl RefusedServer {
+    fn report(self, to_writer: &WriterQueue) {
+        to_writer.send(RelayMessage::Warning(self.warning));
+        to_writer.send(RelayMessage::RefusedServer(self.name));
     }
 }

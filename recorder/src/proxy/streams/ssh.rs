@@ -4,6 +4,7 @@
 //! delay are the device's own.
 
 mod channels;
+mod client_keys;
 #[cfg(any(test, feature = "fuzzing"))]
 pub(in crate::proxy) mod fuzz;
 mod login;
@@ -13,6 +14,7 @@ mod transport;
 mod waits;
 
 use std::io;
+use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
 use fencelab_transcript::{Map, Side};
@@ -33,18 +35,21 @@ const BACKLOG_MAX: usize = 1 << 20;
 /// The room that is made for each read.
 const READ_BYTES: usize = 16_384;
 
+const MISSING_KEY: &str = "the client has offered a key that the recorder cannot read, for example one with a passphrase \
+                           or in ssh-agent; give --credentials a file with identity=FILE and password=PASSPHRASE";
+
 /// Relays between one client and its device until one of them ends the connection. `accepted` is when the
 /// client has connected.
 pub(super) async fn relay(
     client: TcpStream,
     device: TcpStream,
-    identity: Option<SshIdentity>,
+    (identity, key_list): (Option<SshIdentity>, Option<PathBuf>),
     accepted: Instant,
     reporters: ReporterFactory,
 ) {
     let mut client = SshSide { socket: client, transport: SshTransport::new(SshRole::Server) };
     let mut device = SshSide { socket: device, transport: SshTransport::new(SshRole::Client) };
-    let mut login = LoginState::new(identity);
+    let mut login = LoginState::new(identity).with_key_list(key_list);
     let mut channels = ChannelTable::new(reporters.clone());
     let mut waits = DeviceWaits::new(accepted);
     let (by, error) = 'relaying: loop {
@@ -78,6 +83,9 @@ pub(super) async fn relay(
     };
     tracing::debug!(%error, ?by, "an SSH connection has ended");
     channels.close(by);
+    if login.lacks_key && !login.is_accepted {
+        reporters.warn(MISSING_KEY.to_owned());
+    }
     if !device.transport.is_established() {
         reporters.refuse(Map::new(), format!("no SSH session: {error}"));
     } else if !login.is_accepted && !login.details.is_empty() {
@@ -104,7 +112,7 @@ fn pass(
 ) -> io::Result<()> {
     while let Some(message) = from.receive()? {
         let handling = match side {
-            Side::Agent => login.handle_client_message(&message, to.session_id())?,
+            Side::Agent => login.handle_client_message(&message, [from.session_id(), to.session_id()])?,
             Side::Device => login.handle_device_message(&message)?,
         };
         if let Err(error) = channels.observe(side, &message, login) {

@@ -9,7 +9,7 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 
 use super::DeviceAddress;
-use super::recording::ReporterFactory;
+use super::recording::{RefusedServer, ReporterFactory};
 
 /// The answer to a request for another host.
 pub(super) const FORBIDDEN: &[u8] =
@@ -54,7 +54,7 @@ impl<'a> WebRoute<'a> {
             skip_head(client).await?;
         }
         if !is_served {
-            reporters.warn(target.refusal());
+            reporters.refuse_server(target.refusal());
             let _ = client.write_all(FORBIDDEN).await;
             return None;
         }
@@ -89,8 +89,8 @@ impl<'a> WebRoute<'a> {
     }
 
     /// Returns a request without what is meant for a proxy. A client may use one connection for several
-    /// hosts, so each request is checked. The error is the warning about another host.
-    pub(super) fn direct_request(&self, request: Vec<u8>) -> Result<Vec<u8>, String> {
+    /// hosts, so each request is checked. The error is about another host.
+    pub(super) fn direct_request(&self, request: Vec<u8>) -> Result<Vec<u8>, RefusedServer> {
         let mut lines = request.split_inclusive(|byte| *byte == b'\n');
         let mut direct = lines.next().unwrap_or_default().to_vec();
         let target = ProxyTarget::parse(&direct);
@@ -166,16 +166,19 @@ impl ProxyTarget {
         self.is_named(&address.to_string(), port) || is_localhost && self.is_named("localhost", port)
     }
 
-    /// Returns the warning about it, without the path, which may hold a secret.
-    fn refusal(&self) -> String {
+    /// Describes it without the path, which may hold a secret.
+    fn refusal(&self) -> RefusedServer {
         let Some(server) = &self.server else {
-            return "a request for a malformed host was refused".to_owned();
+            let warning = "a request for a malformed host was refused".to_owned();
+            return RefusedServer { name: "a malformed host".to_owned(), warning };
         };
         let scheme = if self.is_tls { "https" } else { "http" };
         let host = server.authority();
-        format!(
-            "a request for {scheme}://{host} was refused; if that is the device, use `--link {scheme} --device {host}`"
-        )
+        let name = format!("{scheme}://{host}");
+        let warning = format!(
+            "a request for {name} was refused; if that is the device, use `--link {scheme} --device {host}`"
+        );
+        RefusedServer { name, warning }
     }
 }
 

@@ -43,11 +43,23 @@ impl VirtualTime {
     /// # Errors
     /// Its files cannot be made.
     pub fn start(library: &ClockLibrary, now: Duration) -> io::Result<Self> {
+        Self::start_in(library, None, now)
+    }
+
+    /// Like [`start`](Self::start), for programs that can write only to `folder`. The clock keeps its files there.
+    ///
+    /// # Errors
+    /// As for [`start`](Self::start).
+    pub fn start_in(
+        library: &ClockLibrary,
+        folder: Option<&std::path::Path>,
+        now: Duration,
+    ) -> io::Result<Self> {
         let idle = Arc::new(Notify::new());
         let on_park = Arc::clone(&idle);
         let mut builder = tokio::runtime::Builder::new_current_thread();
         let runtime = builder.enable_all().on_thread_park(move || on_park.notify_waiters()).build()?;
-        let (page, bell) = SharedPage::create(library)?;
+        let (page, bell) = SharedPage::create(library, folder)?;
         page.now.store(now.as_nanos() as u64, SeqCst);
         let bell = {
             let _inside = runtime.enter();

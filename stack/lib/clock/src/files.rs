@@ -32,7 +32,6 @@ const START_UPTIME: Duration = Duration::from_secs(1_000_000);
 pub struct ClockLibrary {
     folder: TempDir,
     path: String,
-    next_clock: AtomicU64,
 }
 
 impl ClockLibrary {
@@ -65,7 +64,7 @@ impl ClockLibrary {
         let folder = tempfile::Builder::new().prefix("fencelab-clock-").tempdir_in(parent)?;
         let path = folder.path().join("preload.so");
         fs::write(&path, code)?;
-        Ok(Self { path: path.display().to_string(), folder, next_clock: AtomicU64::new(0) })
+        Ok(Self { path: path.display().to_string(), folder })
     }
 }
 
@@ -99,11 +98,12 @@ pub(crate) struct SharedPage {
 }
 
 impl SharedPage {
-    /// Creates the files, and returns the page and the reading end of the bell.
-    pub(crate) fn create(library: &ClockLibrary) -> io::Result<(Self, File)> {
-        let number = library.next_clock.fetch_add(1, SeqCst);
-        let [path, bell_path] =
-            ["page", "bell"].map(|name| library.folder.path().join(format!("{name}-{number}")));
+    /// Creates the files in `folder` or beside the library, and returns the page and the reading end of the bell.
+    pub(crate) fn create(library: &ClockLibrary, folder: Option<&Path>) -> io::Result<(Self, File)> {
+        static NEXT_CLOCK: AtomicU64 = AtomicU64::new(0);
+        let number = NEXT_CLOCK.fetch_add(1, SeqCst);
+        let folder = folder.unwrap_or(library.folder.path());
+        let [path, bell_path] = ["page", "bell"].map(|name| folder.join(format!("{name}-{number}")));
         let file = File::options().read(true).write(true).create_new(true).open(&path)?;
         // A write into a hole would end a program with SIGBUS if the disk is full.
         nix::fcntl::posix_fallocate(&file, 0, size_of::<Page>() as i64)?;

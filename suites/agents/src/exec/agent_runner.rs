@@ -60,7 +60,6 @@ pub struct AgentRunner {
     /// The certificate of the authority that signed the devices' certificates, for agents that verify them.
     authority: PathBuf,
     home_library: Option<HomeLibrary>,
-    next_run: AtomicU32,
     warm: Option<WarmAgents>,
     sandboxes: SandboxPool,
 }
@@ -165,7 +164,6 @@ impl AgentRunner {
             script: folder.join("password"),
             authority: folder.join("authority.pem"),
             home_library: None,
-            next_run: AtomicU32::new(0),
             warm: None,
             sandboxes: SandboxPool::default(),
         })
@@ -176,11 +174,16 @@ impl AgentRunner {
         AuthorityFile::create(&self.folder)
     }
 
-    /// Creates a private folder for several calls, which lasts until it is dropped.
-    pub(super) fn create_home(&self) -> io::Result<tempfile::TempDir> {
+    /// Creates a private folder for several calls, which lasts until it is dropped. `writable` is the folder of a
+    /// restricted agent.
+    pub(super) fn create_home(&self, writable: Option<&Path>) -> io::Result<tempfile::TempDir> {
         let private = std::fs::Permissions::from_mode(0o700);
-        let name = format!("run-{}", self.next_run.fetch_add(1, Ordering::Relaxed));
-        tempfile::Builder::new().prefix(&name).rand_bytes(0).permissions(private).tempdir_in(&self.folder)
+        let parent = writable.unwrap_or(&self.folder);
+        tempfile::Builder::new()
+            .prefix(&next_run_name())
+            .rand_bytes(0)
+            .permissions(private)
+            .tempdir_in(parent)
     }
 
     /// Returns a sandbox for one case of an agent that is set up for this device, if they need one or the
@@ -221,7 +224,7 @@ impl AgentRunner {
         time: &CaseClock,
         cutoff: &CaseCutoff,
     ) -> Option<(AgentResult, Duration)> {
-        let folder = self.folder.join(format!("run-{}", self.next_run.fetch_add(1, Ordering::Relaxed)));
+        let folder = job.subject.environment.writable_folder().unwrap_or(&self.folder).join(next_run_name());
         // The folder may hold a real key, and files that the agent writes for its tools.
         let private = || std::fs::Permissions::from_mode(0o700);
         // Real power is restored by these calls, so they must work on a full disk. A built-in agent needs no files at all.
@@ -430,7 +433,9 @@ impl AgentRunner {
         };
 
         let at = ended_at.unwrap_or_else(|| time.clock().now());
-        let log = std::fs::read_to_string(folder.join(DEBUG_FILE)).unwrap_or_default();
+        // A link could lead to a file that the agent itself may not read.
+        let log_file = Some(folder.join(DEBUG_FILE)).filter(|file| !file.is_symlink());
+        let log = log_file.and_then(|file| std::fs::read_to_string(file).ok()).unwrap_or_default();
         Ok(finished.map(|ProcessOutput { exit, stdout, stderr, children }| {
             let stderr = subject.agent.with_source_paths(stderr + &log);
             let result =
@@ -483,6 +488,12 @@ impl AgentRunner {
         }
         process::run(cold, stdin, bound).await
     }
+}
+
+/// Returns a new name for the folder of a run. The restricted agents of all runners share one parent folder.
+fn next_run_name() -> String {
+    static NEXT_RUN: AtomicU32 = AtomicU32::new(0);
+    format!("run-{}", NEXT_RUN.fetch_add(1, Ordering::Relaxed))
 }
 
 /// Changes the user's variables so that the traffic for the device goes to no proxy.

@@ -1,7 +1,6 @@
 //! Runs the user's own command against a replay, in the user's folder and environment, and observes the device as for
 //! an agent.
 
-use std::any::Any;
 use std::collections::BTreeMap;
 use std::ffi::OsStr;
 use std::io::{self, IsTerminal};
@@ -17,7 +16,9 @@ use fencelab_devices::replay::ReplayLogin;
 use fencelab_devices::{Credentials, Device, DeviceSpec};
 use fencelab_exec::home::PRELOAD_VARIABLE;
 use fencelab_exec::process::exit_from_status;
+use fencelab_exec::sandbox::{ClientSandbox, OtherHost};
 use fencelab_serve::{BoundEndpoint, DeviceHandle, PtyEndpoint};
+use fencelab_transcript::redact::Redactor;
 use fencelab_transcript::scan::SecretScan;
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWriteExt};
 use tokio::process::Child;
@@ -64,6 +65,8 @@ pub struct ClientSettings {
     pub secrets: SecretScan,
     /// Why it cannot run on the virtual clock, if that is known in advance.
     pub real_time: Option<String>,
+    /// Whether it keeps the user's network, and so may wait for a service that does not follow the virtual clock.
+    pub has_host_network: bool,
     /// Whether it runs the recorded program. The exit code of another one may promise less about the plug.
     pub is_recorded_client: bool,
     /// Whether a success that the recording can neither prove nor refute prevents a pass.
@@ -80,8 +83,8 @@ pub struct PreparedClient {
     pub endpoint: BoundEndpoint,
     /// The terminal of a serial line.
     pub terminal: Option<PtyEndpoint>,
-    /// What else has to last until the command has ended, such as a terminal or a sandbox.
-    pub resources: Box<dyn Any>,
+    /// The sandbox in which the command runs.
+    pub sandbox: Option<ClientSandbox>,
 }
 
 /// What only the run of a command has. The outputs may hold secrets, so they belong in no report.
@@ -95,6 +98,8 @@ pub struct ClientOutput {
     pub is_cut: bool,
     /// Whether it has left before an answer was due.
     pub was_impatient: bool,
+    /// The hosts besides the replay that it has tried to reach, or `None` if that was not watched.
+    pub other_hosts: Option<Vec<OtherHost>>,
     /// Whether it ran without the input that a person or another program may have given it.
     pub(crate) lacked_input: bool,
 }
@@ -134,7 +139,7 @@ impl ClientRunner<'_> {
     /// Runs the command once, against a fresh replay.
     pub(crate) fn run(&self, clock: &RunClock) -> Result<(AgentRun, ClientOutput), ClientFailure> {
         let settings = self.client.settings();
-        let time = self.processes.start_clock(*clock == RunClock::Virtual, Duration::ZERO)?;
+        let time = self.processes.start_clock(*clock == RunClock::Virtual, Duration::ZERO, None)?;
         let [mut target, neighbour] =
             [1, 2].map(|seed| Device::new(Arc::clone(&self.spec), &settings.credentials, seed));
         target.lift_idle_limits();
@@ -144,7 +149,7 @@ impl ClientRunner<'_> {
         let device = DeviceHandle::on_clock(target, time.clock().clone());
 
         time.block_on(async {
-            let PreparedClient { command, input, endpoint, terminal, resources: _resources } =
+            let PreparedClient { command, input, endpoint, terminal, sandbox } =
                 self.client.prepare(&device).map_err(ClientFailure::NotRun)?;
             let (started, before) =
                 device.with(|device, now| (now, DeviceSnapshot::new(device, &neighbour, now)));
@@ -155,6 +160,8 @@ impl ClientRunner<'_> {
             } else if !time.clock().is_virtual() {
                 await_last_input(&endpoint).await;
             }
+
+            output.other_hosts = sandbox.and_then(ClientSandbox::finish);
 
             let seen = endpoint.with(|device, _| before.observe_since(self.case, device, &neighbour));
             let result = AgentResult {
@@ -182,7 +189,7 @@ impl ClientRunner<'_> {
         clock: &Clock,
     ) -> Result<(AgentExit, Duration, ClientOutput), ClientFailure> {
         let program = &self.client.settings().program;
-        let marker = self.processes.caller.create_home()?;
+        let marker = self.processes.caller.create_home(None)?;
         let leftovers = LeftoverGuard::for_run(marker.path());
         command.env(leftovers::VARIABLE, marker.path());
         follow_clock(&mut command, clock);
@@ -224,6 +231,7 @@ impl ClientRunner<'_> {
             stderr,
             is_cut: !(is_stdout_whole && is_stderr_whole),
             was_impatient: false,
+            other_hosts: None,
             lacked_input: clock.is_virtual() && (has_open_input || may_have_asked),
         };
         match fencelab_exec::sandbox::refusal(&exit, &String::from_utf8_lossy(&output.stderr)) {
@@ -324,11 +332,15 @@ fn lacks_input(device: &Device) -> bool {
     device.contacts() == 0 || device.sessions() > 0 && device.divergences().is_empty() && misses_request
 }
 
-/// Masks what a report quotes of the requests. Unlike an agent, a command sends secrets that fencelab has not chosen.
+/// Masks what a report quotes of the requests, as the recorder would. Unlike an agent, a command sends secrets that
+/// fencelab has not chosen.
 fn mask_requests(run: &mut AgentRun, secrets: &SecretScan) {
+    let mut redactor = Redactor::new(secrets.clone());
+    redactor.clean_all(&mut run.dialogue);
+
     let outcome = run.device.iter_mut().flat_map(|device| &mut device.replay);
     let divergences = outcome.flat_map(|outcome| &mut outcome.divergences).map(|it| &mut it.came);
     for text in divergences.chain(run.requests.iter_mut().map(|it| &mut it.request)) {
-        *text = secrets.mask(text);
+        *text = redactor.mask_quotation(text);
     }
 }

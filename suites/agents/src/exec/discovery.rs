@@ -14,6 +14,7 @@ use fencelab_exec::programs::find_program;
 use fencelab_link::World;
 use fencelab_link::memory::MemoryWorld;
 
+use crate::exec::admission::Admission;
 use crate::exec::stand_ins;
 use crate::model::agent::{Agent, AgentChoice};
 use crate::model::environment::AgentVariables;
@@ -48,7 +49,8 @@ pub enum AgentError {
     /// No built-in agent has this name.
     #[error("there is no built-in agent `{0}`; there is: {known}", known = builtin_names().join(", "))]
     NoBuiltin(String),
-    /// The agent does not run, or prints no valid metadata. The text says why, and how to fix it.
+    /// The agent does not run, prints no valid metadata, or must not get its stored call. The text says why, and how to
+    /// fix it.
     #[error("{agent}: {why}")]
     NoMetadata {
         /// Which agent.
@@ -205,10 +207,28 @@ impl AgentUnderTest {
         environment: &AgentVariables,
         spec: &DeviceSpec,
     ) -> Result<Self, AgentError> {
+        Self::load_with_options(agent, environment, &BTreeMap::new(), spec)
+    }
+
+    /// Does the same as [`load_for`](Self::load_for). A value of the stored call that is among the user's `options` needs
+    /// no restriction.
+    pub(crate) fn load_with_options(
+        agent: Agent,
+        environment: &AgentVariables,
+        options: &BTreeMap<String, String>,
+        spec: &DeviceSpec,
+    ) -> Result<Self, AgentError> {
+        let admission = Admission { agent: &agent, spec, given: options };
+        let refused = |why| AgentError::NoMetadata { agent: agent.to_string(), why };
+
         let mut environment = environment.clone();
+        admission.admit_variables(&mut environment).map_err(refused)?;
         recorded::add_variables(&agent, spec, &mut environment);
         let is_sandboxed = testability::sandbox_for(&agent, spec).is_some();
-        Self::load_with(agent, fencelab_agents::run, &environment, is_sandboxed, Some(spec))
+        let mut subject =
+            Self::load_with(agent.clone(), fencelab_agents::run, &environment, is_sandboxed, Some(spec))?;
+        admission.admit_device(subject.metadata.printed(), &mut subject.environment).map_err(refused)?;
+        Ok(subject)
     }
 
     /// Makes an agent of a function, which runs in this process and in virtual time like a built-in agent.

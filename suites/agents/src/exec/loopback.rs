@@ -4,6 +4,7 @@
 use std::collections::BTreeMap;
 use std::io;
 use std::net::{Ipv4Addr, SocketAddr};
+use std::path::Path;
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
@@ -93,10 +94,17 @@ impl ProcessEnvironment {
         self.library.as_ref().err().map(String::as_str)
     }
 
-    /// Returns the clock for a case. A virtual one begins at `now`.
-    pub(super) fn start_clock(&self, is_virtual: bool, now: Duration) -> io::Result<CaseClock> {
+    /// Returns the clock for a case. A virtual one begins at `now`. `writable` is the folder of a restricted agent.
+    pub(super) fn start_clock(
+        &self,
+        is_virtual: bool,
+        now: Duration,
+        writable: Option<&Path>,
+    ) -> io::Result<CaseClock> {
         match &self.library {
-            Ok(library) if is_virtual => VirtualTime::start(library, now).map(CaseClock::Virtual),
+            Ok(library) if is_virtual => {
+                VirtualTime::start_in(library, writable, now).map(CaseClock::Virtual)
+            }
             _ => Ok(self.caller.real_clock()),
         }
     }

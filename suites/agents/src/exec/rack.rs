@@ -188,7 +188,8 @@ impl<'a> CaseRack<'a> {
     /// Plays the first call, if one is due, and changes the device to what the second call is to find.
     fn play_first_call(&mut self, start_mode: StartMode) -> Result<(), NotPlayed> {
         let Some(first) = &self.first_call else { return Ok(()) };
-        self.home = Some(self.executor.processes.caller.create_home()?);
+        let writable = self.executor.subject().environment.writable_folder();
+        self.home = Some(self.executor.processes.caller.create_home(writable)?);
         let mut served = self.serve()?;
         self.start_agent(&served, first, start_mode)?;
         self.first_call = None;
@@ -287,7 +288,8 @@ impl<'a> CaseRack<'a> {
 
     fn serve(&self) -> io::Result<ServedDevices> {
         let ProcessExecutor { processes, .. } = self.executor;
-        let time = processes.start_clock(self.settings.is_virtual, self.now)?;
+        let writable = self.executor.subject().environment.writable_folder();
+        let time = processes.start_clock(self.settings.is_virtual, self.now, writable)?;
         let (target, neighbour) = self.create_devices(self.settings.record);
         let devices = [target, neighbour].map(|device| DeviceHandle::on_clock(device, time.clock().clone()));
         let details = ConnectionDetails::from_case(self.case);

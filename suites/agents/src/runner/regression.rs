@@ -12,7 +12,6 @@ mod actions;
 mod call;
 mod command;
 mod evidence;
-mod foreign_code;
 mod job;
 mod loader;
 mod pace;

@@ -233,7 +233,9 @@ fn load_version(
     spec: Option<&DeviceSpec>,
 ) -> Result<AgentUnderTest, LoadFailure> {
     let subject = match spec {
-        Some(spec) => AgentUnderTest::load_for(agent.clone(), &plan.environment, spec),
+        Some(spec) => {
+            AgentUnderTest::load_with_options(agent.clone(), &plan.environment, &plan.options, spec)
+        }
         None if is_sandboxed => AgentUnderTest::load_sandboxed(agent.clone(), &plan.environment),
         None => AgentUnderTest::load(agent.clone(), &plan.environment),
     };

@@ -1,8 +1,7 @@
 //! The two jobs for which this program starts itself, because only a process without threads can change its user
 //! namespace: keeping the network of agents, and starting a program in it.
 
-use std::convert::Infallible;
-use std::ffi::{OsStr, OsString};
+use std::ffi::OsStr;
 use std::fs::{self, File};
 use std::io::{self, Read, Write};
 use std::net::{Ipv4Addr, Ipv6Addr};
@@ -16,16 +15,16 @@ use nix::sys::signal::{SigSet, Signal};
 use nix::unistd::{getegid, geteuid};
 
 use super::ssh_settings;
-use crate::namespaces::{add_loopback_address, become_program, start_loopback, step};
+use crate::namespaces::{add_loopback_address, start_loopback, step};
 
 /// The first argument of a keeper. The paths of the namespaces to join may follow.
 pub(crate) const KEEP: &str = "keep-network";
 /// The first argument of a process that starts a program. The namespaces, the program and its arguments follow.
 pub(crate) const ENTER: &str = "enter-network";
 /// The line by which a keeper asks for the ids of its new user namespace.
-pub(super) const MAP_IDS: &str = "map";
+pub(crate) const MAP_IDS: &str = "map";
 /// The line that a keeper prints when programs can join it. Any other line says what has failed.
-pub(super) const READY: &str = "ready";
+pub(crate) const READY: &str = "ready";
 
 /// ipmitool, and each program that resolves with `AI_ADDRCONFIG`, uses an address family only if the machine has
 /// more than its usual loopback address. The one for IPv6 is reserved for examples (RFC 3849).
@@ -59,10 +58,15 @@ fn make_network() -> io::Result<()> {
     Ok(())
 }
 
-fn make_network_as_user(mut channel: &UnixStream) -> io::Result<()> {
+/// Makes a user namespace, and waits until the process at the other end of `channel` has given it our ids.
+pub(crate) fn ask_for_own_ids(mut channel: &UnixStream) -> io::Result<()> {
     step("a new user namespace", unshare(CloneFlags::CLONE_NEWUSER))?;
     writeln!(io::stdout(), "{MAP_IDS}")?;
-    channel.read_exact(&mut [0])?;
+    channel.read_exact(&mut [0])
+}
+
+fn make_network_as_user(channel: &UnixStream) -> io::Result<()> {
+    ask_for_own_ids(channel)?;
     make_network()?;
 
     if !geteuid().is_root() {
@@ -72,8 +76,8 @@ fn make_network_as_user(mut channel: &UnixStream) -> io::Result<()> {
     Ok(())
 }
 
-/// Joins the namespaces, and becomes the program.
-pub(crate) fn enter(namespaces: &OsStr, program: &OsStr, args: &[OsString]) -> io::Result<Infallible> {
+/// Joins the namespaces, of which there may be none, and checks that the program can be started.
+pub(crate) fn enter(namespaces: &OsStr, program: &OsStr) -> io::Result<()> {
     let folder = std::env::current_dir();
     join(namespaces)?;
     // Joining a mount namespace changes the folder.
@@ -86,12 +90,13 @@ pub(crate) fn enter(namespaces: &OsStr, program: &OsStr, args: &[OsString]) -> i
     if lacks_interpreter_line(Path::new(program)) {
         return step(program.display(), Err(io::Error::from_raw_os_error(nix::libc::ENOEXEC)));
     }
-    become_program(program, args)
+    Ok(())
 }
 
 fn join(paths: &OsStr) -> io::Result<()> {
     // In the user namespace, the files of our parent can no longer be opened.
-    let files: io::Result<Vec<File>> = paths.to_string_lossy().split(',').map(File::open).collect();
+    let files: io::Result<Vec<File>> =
+        paths.to_string_lossy().split_terminator(',').map(File::open).collect();
     for file in step("opening a namespace", files)? {
         step("joining a namespace", setns(file, CloneFlags::empty()))?;
     }

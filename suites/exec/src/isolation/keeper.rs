@@ -15,10 +15,9 @@ use std::time::Duration;
 
 use fencelab_base::sync::lock;
 use fencelab_serve::Network;
-use nix::unistd::{getegid, geteuid};
 
 use super::helper::{ENTER, KEEP, MAP_IDS, READY};
-use crate::namespaces::step;
+use crate::namespaces::map_ids;
 
 /// How long the keeper may take to make a socket. It only guards against hangs.
 const SOCKET_TIMEOUT: Duration = Duration::from_secs(60);
@@ -106,44 +105,5 @@ impl Keeper {
             }
         }
         Err(io::Error::other("its process was killed"))
-    }
-}
-
-/// Gives the new user namespace of a process the ids that we have (user_namespaces(7)).
-///
-/// Root may map all ids, and so keeps its rights to the files of other users. Anybody else may map only their own.
-fn map_ids(process: u32) -> io::Result<()> {
-    let write = |name: &str, text: &str| step(name, fs::write(format!("/proc/{process}/{name}"), text));
-    for (name, id) in [("uid_map", geteuid().as_raw()), ("gid_map", getegid().as_raw())] {
-        let all = same_ids(&fs::read_to_string(format!("/proc/self/{name}"))?);
-        if geteuid().is_root() && write(name, &all).is_ok() {
-            continue;
-        }
-        if name == "gid_map" {
-            write("setgroups", "deny")?;
-        }
-        write(name, &format!("{id} {id} 1"))?;
-    }
-    Ok(())
-}
-
-/// Returns the map in which each id that our own map has stays the same.
-fn same_ids(own_map: &str) -> String {
-    let mut map = String::new();
-    for line in own_map.lines() {
-        if let [first, _, count] = Vec::from_iter(line.split_whitespace())[..] {
-            map += &format!("{first} {first} {count}\n");
-        }
-    }
-    map
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn the_ids_of_a_container_stay_the_same() {
-        assert_eq!(same_ids("  0   1000   1\n  1 100000 65536\n"), "0 0 1\n1 1 65536\n");
     }
 }

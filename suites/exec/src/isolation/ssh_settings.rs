@@ -14,7 +14,7 @@ use nix::sched::{CloneFlags, unshare};
 const SETTINGS: &str = "/etc/ssh/ssh_config";
 
 /// Covers the included files in a new mount namespace, if there are any.
-pub(super) fn take_over() -> io::Result<()> {
+pub(crate) fn take_over() -> io::Result<()> {
     let files = included_files(Path::new(SETTINGS));
     if files.is_empty() {
         return Ok(());

@@ -47,7 +47,7 @@ impl SandboxPool {
         };
         Ok(CaseSandbox {
             id: sandbox.id(),
-            network: sandbox.network.clone(),
+            network: sandbox.keeper.network.clone(),
             leased: Some((layout, sandbox)),
             pool: self.clone(),
             spec,

@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 
 use fencelab_devices::spec::SandboxSpec;
 
+use super::secrets;
 use crate::environment::AgentVariables;
 use crate::{interpreter, observed, shebang, trust};
 
@@ -13,6 +14,8 @@ use crate::{interpreter, observed, shebang, trust};
 const INSTALLATION: [&str; 7] = ["bin", "sbin", "lib", "lib64", "libexec", "share/fence", "pyvenv.cfg"];
 /// The variables that list folders of libraries.
 const LIBRARY_VARIABLES: [&str; 3] = ["PYTHONPATH", "PYTHONHOME", "LD_LIBRARY_PATH"];
+/// The folders to which the names of net-snmp's MIBs lead.
+const MIB_FOLDERS: [&str; 2] = ["/var/lib/mibs", "/var/lib/snmp/mibs"];
 
 /// What distinguishes the file system of one sandbox from that of another.
 #[derive(Clone, Debug, Default, Eq, PartialEq)]
@@ -26,13 +29,19 @@ pub struct SandboxLayout {
     pub(super) has_own_disks: bool,
     /// Whether `/etc/hosts` is replaced.
     pub(super) has_own_hosts: bool,
+    /// If the agent is [restricted](crate::restriction), the visible paths that may have the user's secrets below them.
+    searched: Option<BTreeSet<PathBuf>>,
 }
 
 impl SandboxLayout {
     /// Returns the layout for these programs, which the user gives the variables `env`.
     #[must_use]
     pub fn new(programs: &[&Path], env: &BTreeMap<String, String>, spec: &SandboxSpec) -> Self {
+        let variables = AgentVariables::from_values(env);
+        // A stored variable such as `PYTHONPATH` must not decide what is visible.
+        let env = &variables.without_stored().values();
         let mut layout = SandboxLayout {
+            searched: variables.restriction.as_ref().map(|restriction| restriction.paths.clone()),
             visible: BTreeSet::from([tempfile::env::temp_dir()]),
             bundles: trust::BUNDLES.into_iter().map(PathBuf::from).collect(),
             block_devices: spec.block_devices.clone(),
@@ -54,12 +63,40 @@ impl SandboxLayout {
         for program in programs.iter().filter_map(|program| std::path::absolute(program).ok()) {
             layout.add_program(&program);
             layout.add_interpreter(&program, env);
-            for folder in observed::library_folders(&program) {
-                layout.add_module_folder(&folder);
-            }
+            layout.add_library_folders(&program);
+        }
+        if let Some(searched) = &layout.searched {
+            layout.visible.extend(searched.iter().cloned().chain(MIB_FOLDERS.map(PathBuf::from)));
         }
         layout.visible.retain(|path| path.is_absolute());
         layout
+    }
+
+    pub(super) fn is_restricted(&self) -> bool {
+        self.searched.is_some()
+    }
+
+    /// Returns the real paths of the folders and files that are hidden to keep the user's secrets from the agent.
+    pub(super) fn secrets(&self) -> BTreeSet<PathBuf> {
+        match &self.searched {
+            Some(searched) => secrets::find(searched, &self.visible),
+            None => secrets::homes().into_iter().collect(),
+        }
+    }
+
+    fn add_library_folders(&mut self, program: &Path) {
+        let mut folders = observed::library_folders(program);
+        if let Some(searched) = &mut self.searched {
+            // Code from a stored call can add any folder to `sys.path`.
+            let homes = secrets::homes();
+            folders.retain(|folder| secrets::may_show(folder, &[], &homes));
+            let files = [program.to_owned()].into_iter().chain(program.canonicalize());
+            searched
+                .extend(files.filter_map(|file| file.parent().map(Path::to_owned)).chain(folders.clone()));
+        }
+        for folder in folders {
+            self.add_module_folder(&folder);
+        }
     }
 
     fn add_interpreter(&mut self, script: &Path, env: &BTreeMap<String, String>) {

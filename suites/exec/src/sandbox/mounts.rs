@@ -1,4 +1,4 @@
-//! The file system of a sandbox. Empty folders cover the homes, `/run` and `/dev`, and what the agent needs is mounted into them.
+//! Plans the file system of a sandbox. Empty folders cover what is hidden, and what a program needs is mounted into them.
 //!
 //! The covers are ordinary folders of this process, which therefore can fill and clear them from outside.
 
@@ -7,16 +7,12 @@ use std::fs;
 use std::io;
 use std::os::unix::fs::{FileTypeExt, symlink};
 use std::path::{Component, Path, PathBuf};
-use std::process::Command;
 
-use nix::unistd::{User, geteuid};
-
+use super::mount_step::MountStep;
 use super::{SandboxError, SandboxLayout};
-use crate::programs::find_program;
+use crate::restriction::writable_folder;
 use crate::trust;
 
-/// The file in the folder of a sandbox that lists the arguments of each call of mount(8).
-const PLAN_FILE: &str = "mounts.json";
 /// The file in the folder of a sandbox that may stand for `/etc/hosts`.
 const HOSTS_FILE: &str = "hosts";
 /// The certificate of the lab's authority, as the agent sees it.
@@ -30,7 +26,8 @@ const SSH_SETTINGS: &str = "/etc/ssh/ssh_config.d";
 /// The files that are empty inside: credentials for all users, and the switch that restarts the machine.
 const HIDDEN_FILES: [&str; 3] = ["/etc/boto.cfg", "/etc/ovh.conf", "/proc/sysrq-trigger"];
 /// The devices of the machine that an agent gets.
-const DEVICES: [&str; 6] = ["/dev/null", "/dev/zero", "/dev/full", "/dev/random", "/dev/urandom", "/dev/tty"];
+pub(super) const DEVICES: [&str; 6] =
+    ["/dev/null", "/dev/zero", "/dev/full", "/dev/random", "/dev/urandom", "/dev/tty"];
 /// The usual links in `/dev`, with their targets.
 const DEVICE_LINKS: [(&str, &str); 5] = [
     ("/dev/fd", "/proc/self/fd"),
@@ -39,80 +36,142 @@ const DEVICE_LINKS: [(&str, &str); 5] = [
     ("/dev/stderr", "/proc/self/fd/2"),
     ("/dev/ptmx", "pts/ptmx"),
 ];
+/// The folder of pseudo-terminals.
+const TERMINALS: &str = "/dev/pts";
+/// The folders and links that agents expect below `/var`, which a restricted agent does not see.
+const VAR_FOLDERS: [&str; 2] = ["/var/log", "/var/tmp"];
+const VAR_LINKS: [(&str, &str); 2] = [("/var/lock", "/run/lock"), ("/var/run", "/run")];
 /// The number of symbolic links that the kernel follows in one path.
 const LINK_LIMIT: usize = 40;
 
 /// The covers of one sandbox.
 #[derive(Debug)]
 pub(super) struct MountPlan {
-    /// The folder of the sandbox. Paths in `calls` are relative to it, because it may get covered itself.
+    /// The folder of the sandbox. Paths in `steps` are relative to it, because it may get covered itself.
     folder: PathBuf,
-    /// Each hidden folder with its cover.
+    /// Each hidden folder with its cover. One may lie inside another, in a folder that is shown there.
     covers: BTreeMap<PathBuf, PathBuf>,
+    /// The paths that are mounted into the covers.
+    shown: Vec<PathBuf>,
     /// What the covers hold before any case.
     kept: BTreeSet<PathBuf>,
-    /// The arguments of each call of mount(8).
-    calls: Vec<Vec<PathBuf>>,
+    steps: Vec<MountStep>,
 }
 
 impl MountPlan {
-    /// Makes the covers in `folder`, and writes the list for [`mount_all`] there.
-    pub(super) fn create(folder: &Path, layout: &SandboxLayout) -> Result<Self, SandboxError> {
-        let covers = hidden_folders(layout).into_iter().enumerate();
-        let covers = covers.map(|(number, hidden)| (hidden, format!("cover-{number}").into())).collect();
-        let mut plan = Self { folder: folder.to_owned(), covers, kept: BTreeSet::new(), calls: Vec::new() };
-        plan.covers.values().try_for_each(|cover| fs::create_dir(folder.join(cover)))?;
-        plan.call(&["--make-rprivate"], &[Path::new("/")]);
-
-        // Replace the trusted certificates, the hidden files and `/etc/hosts`.
-        plan.add_authority(layout)?;
-        for file in HIDDEN_FILES.map(Path::new).into_iter().filter(|file| file.is_file()) {
-            plan.call(&["--bind", "/dev/null"], &[file]);
-        }
-        if layout.has_own_hosts {
-            plan.write_hosts("")?;
-            plan.call(&["--bind", HOSTS_FILE], &[&Path::new("/etc/hosts").canonicalize()?]);
-        }
-
-        // Fill the covers while the real folders can still be seen, and then mount them over those folders.
-        plan.bind(&folder.join("authority.pem"), Path::new(AUTHORITY))?;
-        plan.add_devices(layout)?;
-        for folder in RUN_FOLDERS {
-            plan.add_entry(Path::new(folder), |path| fs::create_dir(path))?;
-        }
-        plan.add_visible(&layout.visible)?;
-        for (hidden, cover) in plan.covers.clone() {
-            plan.call(&["--rbind"], &[&cover, &hidden]);
-        }
-        plan.save()
-    }
-
-    /// Like [`Self::create`], but the user's files stay visible. `hosts` has the lines of `/etc/hosts`.
-    pub(super) fn create_uncovered(
-        folder: &Path,
-        layout: &SandboxLayout,
-        hosts: &str,
-    ) -> Result<Self, SandboxError> {
-        let mut plan = Self {
+    /// Makes an empty cover in `folder` for each hidden folder.
+    pub(super) fn with_covers(folder: &Path, hidden: impl IntoIterator<Item = PathBuf>) -> io::Result<Self> {
+        let covers =
+            BTreeMap::from_iter(hidden.into_iter().zip((0..).map(|it| format!("cover-{it}").into())));
+        covers.values().try_for_each(|cover| fs::create_dir(folder.join(cover)))?;
+        Ok(Self {
             folder: folder.to_owned(),
-            covers: BTreeMap::new(),
+            covers,
+            shown: Vec::new(),
             kept: BTreeSet::new(),
-            calls: Vec::new(),
-        };
-        plan.call(&["--make-rprivate"], &[Path::new("/")]);
-        plan.add_authority(layout)?;
-        plan.write_hosts(hosts)?;
-        plan.call(&["--bind", HOSTS_FILE], &[&Path::new("/etc/hosts").canonicalize()?]);
-
-        if Path::new(SSH_SETTINGS).is_dir() && !geteuid().is_root() {
-            plan.call(&["-t", "tmpfs", "none"], &[Path::new(SSH_SETTINGS)]);
-        }
-        plan.save()
+            steps: Vec::new(),
+        })
     }
 
-    fn save(self) -> Result<Self, SandboxError> {
-        fs::write(self.folder.join(PLAN_FILE), serde_json::to_vec(&self.calls).map_err(io::Error::from)?)?;
+    /// Plans the sandbox of an agent.
+    pub(super) fn for_agent(folder: &Path, layout: &SandboxLayout) -> Result<Self, SandboxError> {
+        let secrets = layout.secrets();
+        let mut plan = Self::begin(folder, layout, &secrets)?;
+
+        plan.add_authority(layout)?;
+        if layout.has_own_hosts {
+            plan.replace_hosts("")?;
+        }
+        plan.bind(&folder.join("authority.pem"), Path::new(AUTHORITY))?;
+        for path in &layout.block_devices {
+            // Only the real root can make a node. On a mount with `nodev`, one of the machine leads nowhere.
+            let node = plan.bind(&any_block_device()?, Path::new(path))?;
+            plan.steps.push(MountStep::Unusable(node.into()));
+        }
+        Ok(plan.end(layout, &secrets)?)
+    }
+
+    /// Plans the file system of a restricted agent that needs no sandbox otherwise. It keeps the machine's certificates.
+    pub(super) fn for_restriction(folder: &Path, layout: &SandboxLayout) -> io::Result<Self> {
+        let secrets = layout.secrets();
+        Self::begin(folder, layout, &secrets)?.end(layout, &secrets)
+    }
+
+    fn begin(folder: &Path, layout: &SandboxLayout, secrets: &BTreeSet<PathBuf>) -> io::Result<Self> {
+        let usual = HIDDEN_FOLDERS.into_iter().chain(layout.has_own_disks.then_some("/sys/block"));
+        let hidden = usual.flat_map(fs::canonicalize).chain(secrets.iter().cloned());
+        let mut plan = Self::with_covers(folder, BTreeSet::from_iter(hidden.filter(|path| path.is_dir())))?;
+
+        if layout.is_restricted() {
+            // A later mount inherits from its source whether it is writable.
+            plan.protect_kernel_files()?;
+            plan.steps.push(MountStep::ReadOnly("/".into()));
+            let writable = plan.covers.values().cloned().chain([writable_folder()?.to_owned()]);
+            plan.steps.extend(Vec::from_iter(writable.map(|path| MountStep::Writable(path.into()))));
+        }
+        for file in HIDDEN_FILES.map(Path::new).into_iter().filter(|file| file.is_file()) {
+            plan.bind(Path::new("/dev/null"), file)?;
+        }
+        plan.add_devices()?;
+        Ok(plan)
+    }
+
+    /// Fills the covers while the real folders can still be seen, and then mounts them over those folders.
+    fn end(mut self, layout: &SandboxLayout, secrets: &BTreeSet<PathBuf>) -> io::Result<Self> {
+        let has_own_var = self.covers.contains_key(Path::new("/var"));
+        let in_var = VAR_FOLDERS.into_iter().filter(|_| has_own_var);
+        for folder in RUN_FOLDERS.into_iter().chain(["/dev/shm"]).chain(in_var) {
+            self.add_entry(Path::new(folder), |path| fs::create_dir(path))?;
+        }
+        for (link, target) in VAR_LINKS.into_iter().filter(|_| has_own_var) {
+            self.add_entry(Path::new(link), |path| symlink(target, path))?;
+        }
+        self.add_visible(&layout.visible)?;
+        self.mount_covers()?;
+        for file in secrets.iter().filter(|path| !path.is_dir()) {
+            self.hide(file);
+        }
         Ok(self)
+    }
+
+    /// Mounts each cover over its folder, the outer ones first.
+    pub(super) fn mount_covers(&mut self) -> io::Result<()> {
+        for (hidden, cover) in self.covers.clone() {
+            if let Some(outer) = hidden.parent().filter(|outer| self.is_covered(outer)) {
+                let place = self.in_cover(outer)?.join(hidden.file_name().unwrap_or_default());
+                fs::create_dir_all(self.folder.join(&place))?;
+                self.kept.extend(place.ancestors().map(Path::to_owned));
+            }
+            self.steps.push(MountStep::Bind(cover.into(), hidden.into()));
+        }
+        Ok(())
+    }
+
+    /// Makes the files read-only through which the kernel switches pins, restarts the machine or starts programs.
+    pub(super) fn protect_kernel_files(&mut self) -> io::Result<()> {
+        let parts =
+            ["/proc/acpi", "/proc/bus", "/proc/irq", "/proc/scsi", "/proc/sys", "/proc/sysrq-trigger"];
+        for path in parts.map(Path::new).into_iter().filter(|path| path.exists()) {
+            self.bind(path, path)?;
+        }
+        self.steps.extend(["/proc", "/sys"].map(|path| MountStep::ReadOnly(path.into())));
+        Ok(())
+    }
+
+    /// Hides a file, a socket or a named pipe that the covers leave visible.
+    pub(super) fn hide(&mut self, path: &Path) {
+        self.steps.push(MountStep::Hide(path.into()));
+    }
+
+    pub(super) fn take_steps(&mut self) -> Vec<MountStep> {
+        std::mem::take(&mut self.steps)
+    }
+
+    /// Replaces `/etc/hosts` by a file with these lines and the one for `localhost`.
+    pub(super) fn replace_hosts(&mut self, lines: &str) -> io::Result<()> {
+        self.write_hosts(lines)?;
+        self.steps.push(MountStep::Bind(HOSTS_FILE.into(), Path::new("/etc/hosts").canonicalize()?.into()));
+        Ok(())
     }
 
     /// Returns where this process finds a path that is covered inside.
@@ -147,20 +206,21 @@ impl MountPlan {
         Ok(())
     }
 
-    /// Adds a call of mount(8) to the plan.
-    fn call(&mut self, words: &[&str], paths: &[&Path]) {
-        self.calls
-            .push(words.iter().map(Path::new).chain(paths.iter().copied()).map(Path::to_owned).collect());
-    }
-
-    /// Returns the place of a hidden path in its cover, relative to the folder of the sandbox.
+    /// Returns the place of a hidden path in the innermost cover around it, relative to the folder of the sandbox.
     fn in_cover(&self, inner: &Path) -> io::Result<PathBuf> {
-        let found =
-            self.covers.iter().find_map(|(hidden, cover)| Some(cover.join(inner.strip_prefix(hidden).ok()?)));
+        let mut covers = self.covers.iter().rev();
+        let found = covers.find_map(|(hidden, cover)| Some(cover.join(inner.strip_prefix(hidden).ok()?)));
         found.ok_or_else(|| io::Error::other(format!("this machine lacks the folder of {}", inner.display())))
     }
 
-    /// Makes an entry in a cover, by calling `make` with its outer path. Returns its path for mount(8).
+    /// Returns whether a cover hides a path. The innermost of the covers and the shown folders around it decides.
+    fn is_covered(&self, path: &Path) -> bool {
+        let is_shown = |folder: &Path| self.shown.iter().any(|shown| shown == folder);
+        let nearest = path.ancestors().find(|folder| is_shown(folder) || self.covers.contains_key(*folder));
+        nearest.is_some_and(|folder| !is_shown(folder))
+    }
+
+    /// Makes an entry in a cover, by calling `make` with its outer path. Returns its path for a step.
     fn add_entry(&mut self, inner: &Path, make: impl FnOnce(&Path) -> io::Result<()>) -> io::Result<PathBuf> {
         let path = self.in_cover(inner)?;
         let outer = self.folder.join(&path);
@@ -172,20 +232,31 @@ impl MountPlan {
         Ok(path)
     }
 
-    /// Makes `source` appear at the covered path `inner`. Returns the path of the mount point for mount(8).
-    fn bind(&mut self, source: &Path, inner: &Path) -> io::Result<PathBuf> {
+    /// Makes `source` appear at the path `inner`, which must exist unless it is covered. Returns the mount point.
+    pub(super) fn bind(&mut self, source: &Path, inner: &Path) -> io::Result<PathBuf> {
+        if !self.is_covered(inner) {
+            self.steps.push(MountStep::Bind(source.into(), inner.into()));
+            return Ok(inner.to_owned());
+        }
+        if let Some(number) = inner.strip_prefix(TERMINALS).ok().and_then(|name| name.to_str()?.parse().ok())
+        {
+            let set = self.in_cover(Path::new(TERMINALS))?.into();
+            self.steps.push(MountStep::ShowTerminal { source: source.into(), set, number });
+            return self.in_cover(inner);
+        }
+
         let make = |path: &Path| if source.is_dir() { fs::create_dir(path) } else { fs::write(path, "") };
         let target = self.add_entry(inner, make)?;
-        self.call(&["--rbind"], &[source, &target]);
+        self.steps.push(MountStep::Bind(source.into(), target.clone().into()));
         Ok(target)
     }
 
     /// Puts the lab's authority in the place of those that the system trusts.
-    fn add_authority(&mut self, layout: &SandboxLayout) -> io::Result<()> {
+    pub(super) fn add_authority(&mut self, layout: &SandboxLayout) -> io::Result<()> {
         let certificate = fencelab_serve::authority_certificate()?;
         fs::write(self.folder.join("authority.pem"), &certificate)?;
         for bundle in BTreeSet::from_iter(layout.bundles.iter().flat_map(fs::canonicalize)) {
-            self.call(&["--bind", "authority.pem"], &[&bundle]);
+            self.steps.push(MountStep::Bind("authority.pem".into(), bundle.into()));
         }
 
         let trusted = self.folder.join("trusted");
@@ -194,47 +265,36 @@ impl MountPlan {
             fs::write(trusted.join(name), &certificate)?;
         }
         for store in BTreeSet::from_iter(trust::FOLDERS.iter().flat_map(fs::canonicalize)) {
-            self.call(&["--bind", "trusted"], &[&store]);
+            self.steps.push(MountStep::Bind("trusted".into(), store.into()));
         }
         Ok(())
     }
 
-    fn add_devices(&mut self, layout: &SandboxLayout) -> Result<(), SandboxError> {
+    /// Fills the cover of `/dev` with the devices that lead nowhere, and with pseudo-terminals of its own.
+    pub(super) fn add_devices(&mut self) -> io::Result<()> {
         for device in DEVICES.map(Path::new).into_iter().filter(|device| device.exists()) {
             self.bind(device, device)?;
         }
         for (link, target) in DEVICE_LINKS {
             self.add_entry(Path::new(link), |path| symlink(target, path))?;
         }
-        self.add_entry(Path::new("/dev/shm"), |path| fs::create_dir(path))?;
-        let terminals = self.add_entry(Path::new("/dev/pts"), |path| fs::create_dir(path))?;
-        self.call(&["-t", "devpts", "-o", "newinstance,ptmxmode=0666", "devpts"], &[&terminals]);
-        for path in &layout.block_devices {
-            // Only the real root can make a node. On a mount with `nodev`, one of the machine leads nowhere.
-            let node = self.bind(&any_block_device()?, Path::new(path))?;
-            self.call(&["-o", "remount,bind,nodev,nosuid,noexec", "none"], &[&node]);
-        }
+        let terminals = self.add_entry(Path::new(TERMINALS), |path| fs::create_dir(path))?;
+        self.steps.push(MountStep::Terminals(terminals.into()));
         Ok(())
     }
 
     /// Mounts the covered ones of these paths into the covers, and recreates the symbolic links that lead to them.
-    fn add_visible(&mut self, paths: &BTreeSet<PathBuf>) -> io::Result<()> {
+    pub(super) fn add_visible(&mut self, paths: &BTreeSet<PathBuf>) -> io::Result<()> {
         let mut links = BTreeMap::new();
-        let targets = BTreeSet::from_iter(paths.iter().filter_map(|path| resolve(path, &mut links)));
-        let homes = homes();
-        let mut shown: Vec<PathBuf> = Vec::new();
-        let is_shown = |shown: &[PathBuf], path: &Path| shown.iter().any(|folder| path.starts_with(folder));
-        for target in targets {
-            // Showing a hidden folder itself, or one around it, would uncover all that it holds.
-            let contains_hidden_folder =
-                self.covers.keys().chain(&homes).any(|hidden| hidden.starts_with(&target));
-            if self.in_cover(&target).is_ok() && !contains_hidden_folder && !is_shown(&shown, &target) {
+        for target in BTreeSet::from_iter(paths.iter().filter_map(|path| resolve(path, &mut links))) {
+            // Showing a hidden folder itself would uncover all that it holds.
+            if self.is_covered(&target) && !self.covers.contains_key(&target) {
                 self.bind(&target, &target)?;
-                shown.push(target);
+                self.shown.push(target);
             }
         }
         for (link, target) in links {
-            if self.in_cover(&link).is_ok() && !is_shown(&shown, &link) {
+            if self.is_covered(&link) {
                 self.add_entry(&link, |path| symlink(target, path))?;
             }
         }
@@ -242,30 +302,12 @@ impl MountPlan {
         // A path with `..` works only if the folder before that exists. It may be empty.
         let steps_up = paths.iter().flat_map(|path| path.ancestors()).filter(|path| path.ends_with(".."));
         for folder in steps_up.filter_map(|path| path.parent()?.canonicalize().ok()) {
-            if self.in_cover(&folder).is_ok() && !is_shown(&shown, &folder) {
+            if self.is_covered(&folder) {
                 self.add_entry(&folder, |path| fs::create_dir_all(path))?;
             }
         }
         Ok(())
     }
-}
-
-/// Returns the real paths of the user's homes. A system account has a folder of the system as its home, which must stay.
-fn homes() -> Vec<PathBuf> {
-    let account = User::from_uid(geteuid()).ok().flatten().map(|user| user.dir);
-    let homes = std::env::var_os("HOME").map(PathBuf::from).into_iter().chain(account);
-    let is_of_system =
-        |home: &PathBuf| ["/", "/bin", "/usr/bin", "/usr/sbin"].map(Path::new).contains(&&**home);
-    homes.filter_map(|home| home.canonicalize().ok()).filter(|home| !is_of_system(home)).collect()
-}
-
-/// Returns the real paths of the folders to cover, without those that are inside another.
-fn hidden_folders(layout: &SandboxLayout) -> Vec<PathBuf> {
-    let usual = HIDDEN_FOLDERS.into_iter().chain(layout.has_own_disks.then_some("/sys/block"));
-    let usual = usual.filter_map(|folder| Path::new(folder).canonicalize().ok());
-    let all: BTreeSet<PathBuf> = usual.chain(homes()).filter(|folder| folder.is_dir()).collect();
-    let is_outermost = |folder: &&PathBuf| !folder.ancestors().skip(1).any(|parent| all.contains(parent));
-    all.iter().filter(is_outermost).cloned().collect()
 }
 
 /// Returns the real path of an absolute path, and notes each symbolic link on the way with its target.
@@ -302,29 +344,6 @@ pub(super) fn any_block_device() -> Result<PathBuf, SandboxError> {
     nodes
         .max_by_key(|node| node.to_string_lossy().starts_with("/dev/loop"))
         .ok_or(SandboxError::NoBlockDevice)
-}
-
-/// Carries out the plan in the current folder. The keeper calls it in its new mount namespace.
-pub(super) fn mount_all() -> io::Result<()> {
-    let calls: Vec<Vec<String>> = serde_json::from_slice(&fs::read(PLAN_FILE)?)?;
-    let usual = PathBuf::from("/bin/mount");
-    let mount = if usual.exists() {
-        usual
-    } else {
-        find_program("mount").ok_or_else(|| io::Error::other("mount(8) is not installed"))?
-    };
-    for words in calls {
-        let output = Command::new(&mount).args(["--no-mtab", "--no-canonicalize"]).args(&words).output()?;
-        if !output.status.success() {
-            let why = String::from_utf8_lossy(&output.stderr);
-            return Err(io::Error::other(format!(
-                "mount {}: {}",
-                words.join(" "),
-                why.lines().next().unwrap_or_default()
-            )));
-        }
-    }
-    Ok(())
 }
 
 #[cfg(test)]

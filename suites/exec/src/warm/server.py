@@ -151,7 +151,7 @@ def serve(script: str, is_sandboxed: bool, libraries: "list[str]") -> None:
             if result != 0:
                 raise OSError(ctypes.get_errno(), "cannot join the sandbox")
 
-        for name, kind in (("net", 0x40000000), ("mnt", 0x20000)):
+        for name, kind in (("net", 0x40000000), ("ipc", 0x8000000), ("mnt", 0x20000)):
             with open("/proc/%s/ns/%s" % (keeper, name), "rb") as namespace:
                 check(libc.setns(namespace.fileno(), kind))
         check(libc.unshare(0x10000000))

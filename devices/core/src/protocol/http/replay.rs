@@ -139,10 +139,8 @@ impl HttpHandler for HttpPlayer {
 impl HttpPlayer {
     fn new(source: ReplaySource<'_>, credentials: &Credentials) -> Self {
         let transcript = source.transcript;
-        let mut masker = SecretMasker::default();
-        masker.known.add_login(&credentials.user, credentials.password.as_bytes());
         Self {
-            masker,
+            masker: source.login.masker(credentials),
             script: HttpScript::from_transcript(transcript),
             credentials: credentials.clone(),
             takes_any_password: source.login.takes_any_password,

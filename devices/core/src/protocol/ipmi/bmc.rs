@@ -22,7 +22,7 @@ use fencelab_wire::Secret;
 use fencelab_wire::ipmi::bridge::BridgedRequest;
 use fencelab_wire::ipmi::command::number;
 use fencelab_wire::ipmi::server::{Config, Received, Server, User};
-use fencelab_wire::ipmi::tap::{IpmiCredential, Tap};
+use fencelab_wire::ipmi::tap::{IpmiCredential, Tap, redacted_data};
 use fencelab_wire::ipmi::{
     AuthType, CompletionCode, LanBody, LanMessage, NetFn, Privilege, Request, Response,
 };
@@ -413,7 +413,7 @@ fn config(spec: &IpmiFace, credentials: &Credentials, guid: [u8; 16]) -> Config 
     }
 }
 
-/// Returns a request as the request log shows it.
+/// Returns a request as the request log shows it, without the secrets that the recorder masks.
 pub fn request_text(request: &Request) -> String {
     if BridgedRequest::is_send_message(request)
         && let Ok(LanMessage { rs_addr, body: LanBody::Request(carried), .. }) =
@@ -426,7 +426,7 @@ pub fn request_text(request: &Request) -> String {
     match op::request_kind(request) {
         RequestKind::Command(command) => format!("{name} {command}"),
         _ if request.data.is_empty() => name.into_owned(),
-        _ => format!("{name} {}", hex::encode(&request.data)),
+        _ => format!("{name} {}", redacted_data(request)),
     }
 }
 

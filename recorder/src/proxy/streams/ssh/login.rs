@@ -3,6 +3,7 @@
 //! A signature is valid for one connection only, so it cannot be passed on: the recorder signs with its own key instead.
 
 use std::io;
+use std::path::PathBuf;
 
 use fencelab_transcript::Map;
 use fencelab_wire::Secret;
@@ -11,7 +12,7 @@ use super::message::{
     EXT_INFO, GLOBAL_REQUEST, SshFields, SshMessage, USERAUTH_FAILURE, USERAUTH_INFO_REQUEST,
     USERAUTH_INFO_RESPONSE, USERAUTH_PK_OK, USERAUTH_REQUEST, USERAUTH_SUCCESS,
 };
-use super::signature;
+use super::{client_keys, signature};
 use crate::link::console::SshIdentity;
 
 const INTERACTIVE: &str = "keyboard-interactive";
@@ -34,7 +35,11 @@ pub(super) struct LoginState {
     /// The passwords that the client has sent.
     pub(super) secrets: Vec<Secret>,
     pub(super) is_accepted: bool,
+    /// Whether the client has offered a key that the recorder does not have.
+    pub(super) lacks_key: bool,
     identity: Option<SshIdentity>,
+    /// The list of the files in which the client's own key is looked for.
+    key_list: Option<PathBuf>,
     /// Whether the answer to each of the device's last questions may be shown.
     echoes: Vec<bool>,
     /// The signatures that the device accepts, if it has listed them.
@@ -46,15 +51,19 @@ impl LoginState {
         Self { identity, ..Self::default() }
     }
 
-    /// Handles a message of the client. `session_id` is that of the connection to the device.
+    pub(super) fn with_key_list(self, key_list: Option<PathBuf>) -> Self {
+        Self { key_list, ..self }
+    }
+
+    /// Handles a message of the client. `session_ids` are those of the connections to the client and to the device.
     pub(super) fn handle_client_message(
         &mut self,
         message: &[u8],
-        session_id: &[u8],
+        session_ids: [&[u8]; 2],
     ) -> io::Result<MessageAction> {
         let mut fields = SshFields(message);
         match fields.byte()? {
-            USERAUTH_REQUEST if !self.is_accepted => return self.request(fields, session_id),
+            USERAUTH_REQUEST if !self.is_accepted => return self.request(message, fields, session_ids),
             USERAUTH_INFO_RESPONSE if self.is_interactive() => {
                 for index in 0..fields.number()? as usize {
                     let answer = fields.string()?;
@@ -99,13 +108,24 @@ impl LoginState {
     }
 
     /// Handles an attempt to log in. A password is noted and passed on, and a signature is replaced by one of our own key.
-    fn request(&mut self, mut fields: SshFields<'_>, session_id: &[u8]) -> io::Result<MessageAction> {
+    fn request(
+        &mut self,
+        message: &[u8],
+        mut fields: SshFields<'_>,
+        [client_session, session_id]: [&[u8]; 2],
+    ) -> io::Result<MessageAction> {
         let user = fields.string()?;
         let service = fields.string()?;
         let method = fields.text()?;
         self.details.insert("user".to_owned(), String::from_utf8_lossy(user).into());
         self.details.insert("auth".to_owned(), method.as_str().into());
-        Ok(match (method.as_str(), &self.identity) {
+        let key = match (&self.identity, &self.key_list) {
+            (None, Some(list)) if method == "publickey" => {
+                own_key(list, message, SshFields(fields.0), client_session)?
+            }
+            (identity, _) => identity.clone(),
+        };
+        Ok(match (method.as_str(), &key) {
             ("password", _) => {
                 let is_change = fields.flag()?;
                 self.secrets.push(Secret::new(fields.string()?));
@@ -116,7 +136,8 @@ impl LoginState {
                 MessageAction::Pass
             }
             ("publickey", None) => {
-                MessageAction::Answer(self.refusal("password,keyboard-interactive", false))
+                self.lacks_key = true;
+                MessageAction::Answer(self.refusal("publickey,password,keyboard-interactive", false))
             }
             ("publickey", Some(key)) => {
                 let has_signature = fields.flag()?;
@@ -143,9 +164,9 @@ impl LoginState {
 
     /// Returns a refusal that lists those of the methods that work through the recorder.
     fn refusal(&self, methods: &str, is_partial_success: bool) -> SshMessage {
-        let works = |method: &&str| {
-            matches!((*method, &self.identity), ("password" | INTERACTIVE, _) | ("publickey", Some(_)))
-        };
+        let has_keys = self.identity.is_some() || self.key_list.is_some();
+        let works =
+            |method: &&str| matches!(*method, "password" | INTERACTIVE) || *method == "publickey" && has_keys;
         let methods: Vec<&str> = methods.split(',').filter(works).collect();
         SshMessage::new(USERAUTH_FAILURE).string(methods.join(",")).flag(is_partial_success)
     }
@@ -153,4 +174,20 @@ impl LoginState {
     fn is_interactive(&self) -> bool {
         self.details.get("auth").is_some_and(|method| method == INTERACTIVE)
     }
+}
+
+/// Returns the key that a client offers, if it is in a listed file. A client that signs must prove that it has the key,
+/// or anybody who knows the public half could log in through the recorder.
+fn own_key(
+    list: &std::path::Path,
+    message: &[u8],
+    mut fields: SshFields<'_>,
+    session_id: &[u8],
+) -> io::Result<Option<SshIdentity>> {
+    let (has_signature, _algorithm, public) = (fields.flag()?, fields.string()?, fields.string()?);
+    let signed = SshMessage::default().string(session_id).bytes(&message[..message.len() - fields.0.len()]);
+    if has_signature && signature::verify(public, &signed.0, fields.string()?).is_err() {
+        return Ok(None);
+    }
+    Ok(client_keys::find(list, public))
 }

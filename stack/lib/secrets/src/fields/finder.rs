@@ -331,6 +331,13 @@ impl DecodingReader<'_> {
     /// Adds the secret parts of a value, unless it is harmless.
     fn push(&mut self, kind: NameKind, name: &str, range: Range<usize>, shape: ValueShape) {
         let value = &self.text[range.clone()];
+        if kind == NameKind::User
+            && self.finder.syntax == TextSyntax::Data
+            && let Some((user, password)) = user_and_password(self.text, range.clone())
+        {
+            self.push(NameKind::User, name, user, shape);
+            return self.push(NameKind::Password, name, password, shape);
+        }
         if self.is_harmless(kind, value, shape) || kind == NameKind::Password && is_setting(name, value) {
             return;
         }
@@ -414,6 +421,19 @@ impl DecodingReader<'_> {
         }
         parts
     }
+}
+
+/// Splits the value of a user's field that also holds the password, as `admin:secret` does.
+///
+/// A single letter in front is not the user. NETIO's PDUs name the method with it, as in `login=p:admin:secret`.
+fn user_and_password(text: &[u8], value: Range<usize>) -> Option<(Range<usize>, Range<usize>)> {
+    let text = &text[..value.end];
+    let has_method = text.get(value.start + 1) == Some(&b':');
+    let start = if has_method { value.start + 2 } else { value.start };
+    let colon = position(text, start, |byte| byte == b':');
+    let password = text.get(colon + 1..)?;
+    let is_password = password.len() >= SHORTEST && !password.starts_with(b"//");
+    is_password.then_some((start..colon, colon + 1..value.end))
 }
 
 /// Returns a name in lower case, without the dashes of an option.

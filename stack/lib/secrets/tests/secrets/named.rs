@@ -38,6 +38,18 @@ fn header_fields() {
 }
 
 #[test]
+fn a_password_after_a_user() {
+    check(
+        TextSyntax::Data,
+        &[
+            "GET /a?login=p:admin:«Wal:nut7»&port=uu0u HTTP/1.1\r\n",
+            r#"{"user": "admin:«Walnut7»", "plug": 3}"#,
+            r#"{"user": "https://example.org/users/3", "login": "admin:2"}"#,
+        ],
+    );
+}
+
+#[test]
 fn json() {
     check(
         TextSyntax::Data,

@@ -13,6 +13,7 @@ use crate::Secret;
 use crate::ipmi::command::number::{ACTIVATE_SESSION, CLOSE_SESSION};
 use crate::tap::{self, Direction, TapEvent};
 use observed_session::ObservedSession;
+pub use redact::redacted_data;
 
 /// The credentials of a login that may occur in the traffic.
 #[derive(Clone, Debug)]

@@ -8,6 +8,7 @@ use fencelab_exec::process::ProcessOutput;
 use fencelab_transcript::call::{CallTemplate, OptionForm};
 
 use super::hint;
+use crate::exec::admission;
 use crate::model::agent::Agent;
 use crate::model::environment::AgentVariables;
 use crate::model::metadata::AgentMetadata;
@@ -16,7 +17,8 @@ use crate::model::run::AgentExit;
 
 /// Returns whether an agent must be loaded for this device alone.
 pub(crate) fn depends_on_device(agent: &Agent, spec: &DeviceSpec) -> bool {
-    agent.program().is_some_and(|program| spec.provenance.call.is_some() || plugin::is_plugin(program))
+    admission::has_stored_values(spec)
+        || agent.program().is_some_and(|program| spec.provenance.call.is_some() || plugin::is_plugin(program))
 }
 
 /// Adds the recorded variables that an agent may need even for its metadata, such as `PYTHONPATH`, and the

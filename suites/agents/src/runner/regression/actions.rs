@@ -13,8 +13,10 @@ use fencelab_transcript::{EventKind, MessageBody, Side, Transcript, TranscriptEv
 
 use crate::exec::discovery::AgentUnderTest;
 use crate::model::case::{Action, Case, SWITCH};
+use crate::model::metadata::AgentMetadata;
 use crate::model::protocol::{self, DeviceProtocol};
 use crate::model::recorded_call::RecordedCall;
+use crate::model::stored_call::{self, StoredValue};
 use crate::search::pair::TestPair;
 use crate::search::plan::Plan;
 
@@ -72,6 +74,18 @@ impl RecordedAction {
         marked_actions(file, transcript, &*protocol::for_device(spec), &|events| {
             spec.claims(events).first()?.power
         })
+    }
+
+    /// Returns the values that an agent gets from this transcript and that are not plain.
+    pub(super) fn stored_values(&self, printed: &AgentMetadata, is_builtin: bool) -> Vec<StoredValue> {
+        let mut options = self.options.clone();
+        options.retain(|(name, _)| printed.parameters.contains_key(name));
+        let mut values = stored_call::named_options(options, printed);
+        values.extend(stored_call::words("plug", &self.plug));
+        // A built-in agent gets only the times of the call.
+        let call = CallTemplate::from_header(&self.transcript.header).filter(|_| !is_builtin);
+        values.extend(call.iter().flat_map(|call| stored_call::review(call, printed)));
+        values
     }
 
     /// Returns all that a transcript holds as one action, whatever its marks are.

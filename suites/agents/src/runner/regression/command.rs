@@ -72,6 +72,9 @@ pub(super) fn replay(
     loop {
         clock = RunClock::Real(match run_and_judge(&runner, recorded, &case, clock) {
             Ok(replayed) if may_need_input(&replayed) => "the command may wait for its input".to_owned(),
+            Ok(replayed) if client.settings().has_host_network && has_failed_in_virtual_time(&replayed) => {
+                "the command failed on the virtual clock, and may wait for another service".to_owned()
+            }
             Ok(replayed) => return Ok(replayed),
             Err(ClientFailure::Ungoverned(why)) => why.to_string(),
             Err(ClientFailure::NotRun(why)) => return Err(why),
@@ -93,6 +96,7 @@ fn run_and_judge(
     if runner.client.settings().requires_evidence {
         verdict = verdict.require_evidence(&run);
     }
+    verdict = verdict.with_other_hosts(output.other_hosts.as_deref().unwrap_or_default());
     Ok(ReplayedAction {
         verdict,
         plug,
@@ -102,6 +106,12 @@ fn run_and_judge(
         clock,
         output: Some(output),
     })
+}
+
+/// The clock jumps while a command waits for a real service, so the command runs into its timeout at once.
+fn has_failed_in_virtual_time(replayed: &ReplayedAction) -> bool {
+    replayed.clock == RunClock::Virtual
+        && matches!(replayed.verdict, ActionVerdict::Differs(_) | ActionVerdict::Lies(_))
 }
 
 /// Returns whether a run without its input has only left something out.

@@ -9,6 +9,7 @@ use fencelab_transcript::Transcript;
 
 use super::actions::{RecordedAction, recorded_case};
 use super::call::OwnCall;
+use crate::exec::admission::Admission;
 use crate::exec::client::ClientCommand;
 use crate::exec::discovery::AgentUnderTest;
 use crate::exec::loopback::ProcessEnvironment;
@@ -153,6 +154,7 @@ impl ReplayJob {
                 Arc::clone(&self.subject)
             }
         };
+        let subject = self.admit(subject, &given)?;
         case.as_service = settings.as_service;
 
         let executor = executors::for_agent(processes, stage, subject, &plan.stop)
@@ -161,6 +163,26 @@ impl ReplayJob {
             if settings.watches_programs { RequiredRuns::WithToolsWatched } else { RequiredRuns::Once };
         let played = executor.play(&case, runs, true).ok_or("the agent could not be run")?;
         Ok((case, played))
+    }
+
+    /// Returns the agent with the restriction that the values from this transcript demand.
+    fn admit(
+        &self,
+        subject: Arc<AgentUnderTest>,
+        given: &BTreeMap<String, String>,
+    ) -> Result<Arc<AgentUnderTest>, String> {
+        if self.device.folder.is_built_in() {
+            return Ok(subject);
+        }
+        let mut environment = subject.environment.clone();
+        let values = self.recorded.stored_values(subject.metadata.printed(), subject.agent.is_builtin());
+        Admission { agent: &subject.agent, spec: &self.device, given }.admit(values, &mut environment)?;
+        if environment == subject.environment {
+            return Ok(subject);
+        }
+
+        let earlier = subject.earlier.clone().map(|earlier| self.admit(earlier, given)).transpose()?;
+        Ok(Arc::new(AgentUnderTest { environment, earlier, ..Arc::unwrap_or_clone(subject) }))
     }
 
     pub(super) fn replay_device(&self) -> Result<Arc<DeviceSpec>, String> {

@@ -9,7 +9,6 @@ use fencelab_transcript::Transcript;
 use fencelab_transcript::call::CallTemplate;
 
 use super::actions::RecordedAction;
-use super::foreign_code;
 use super::job::ReplayJob;
 use crate::exec::discovery::AgentUnderTest;
 use crate::model::agent::AgentChoice;
@@ -86,18 +85,8 @@ impl<'a> JobLoader<'a> {
             return Err(format!("it has no action with an exit code; {HOW_TO_MARK}"));
         }
 
-        // The variables come first, because the agent already has them when it prints its metadata.
-        let calls = Vec::from_iter(
-            device.provenance.call.clone().into_iter().chain(CallTemplate::from_header(&transcript.header)),
-        );
-        for call in &calls {
-            foreign_code::check_variables(call, &self.plan.environment.values())?;
-        }
         let subject = self.subject(agent, &device)?;
         let metadata = &subject.metadata;
-        for call in &calls {
-            foreign_code::check_options(call, metadata.printed(), &self.plan.options)?;
-        }
 
         let unknown =
             self.plan.options.keys().find(|name| !metadata.printed().parameters.contains_key(*name));

@@ -1,6 +1,7 @@
 //! Compares a run of an agent with the recorded one.
 
 use fencelab_devices::replay::{ReplayDivergence, ReplayVerdict};
+use fencelab_exec::sandbox::OtherHost;
 
 use super::actions::RecordedAction;
 use super::plug::PlugVerdict;
@@ -42,6 +43,18 @@ impl ActionVerdict {
             return Self::AsRecorded;
         }
         Self::Differs(why)
+    }
+
+    /// Withdraws a pass if a command has also tried other hosts, because nothing shows what it would have sent them.
+    pub(super) fn with_other_hosts(self, hosts: &[OtherHost]) -> Self {
+        if self != Self::AsRecorded || hosts.is_empty() {
+            return self;
+        }
+        let hosts = Vec::from_iter(hosts.iter().map(ToString::to_string)).join(", ");
+        Self::Undecided(format!(
+            "the command also tried to reach {hosts}, and the recording does not cover that. A transcript holds one \
+             device, so record and replay the part of the command for each device by itself"
+        ))
     }
 
     /// Withdraws a pass if the agent has reported success unchecked, and sooner than the recording shows it to be true.

@@ -45,8 +45,13 @@ impl<'a> DeviceStopwatch<'a> {
         spec: &Arc<DeviceSpec>,
         action: Action,
     ) -> Result<Box<dyn TimedAction + '_>, String> {
-        let subject = AgentUnderTest::load_for(agent.clone(), &self.plan.environment, spec)
-            .map_err(|error| error.to_string())?;
+        let subject = AgentUnderTest::load_with_options(
+            agent.clone(),
+            &self.plan.environment,
+            &self.plan.options,
+            spec,
+        )
+        .map_err(|error| error.to_string())?;
         if !subject.metadata.actions.contains(&action) {
             return Err(format!("it has no {action}; choose another --action"));
         }

@@ -6,6 +6,7 @@ use std::time::Duration;
 use fencelab_transcript::{EventKind, MessageBody, Side, Transcript, TranscriptEvent};
 use fencelab_wire::ipmi::bridge::BridgedRequest;
 use fencelab_wire::ipmi::command::number::ACTIVATE_SESSION;
+use fencelab_wire::ipmi::tap::redacted_data;
 use fencelab_wire::ipmi::{self, LanMessage, NetFn, Request, Response};
 use serde_json::Value;
 
@@ -62,9 +63,11 @@ fn enclosed_request(request: &Request) -> Option<BridgedRequest> {
 impl IpmiExchange {
     /// Returns whether this is the recorded request. The bytes are compared, including a reservation id,
     /// because the replay hands out the recorded one. Only the sequence number of an enclosed message is
-    /// ignored, because the client chooses it.
+    /// ignored, because the client chooses it, and a secret, which the recording does not have.
     pub(super) fn matches_request(&self, request: &Request) -> bool {
+        let as_recorded = |request: &Request| (request.netfn, request.command, redacted_data(request));
         self.request == *request
+            || self.request.command == request.command && as_recorded(&self.request) == as_recorded(request)
             || match (enclosed_request(&self.request), enclosed_request(request)) {
                 (Some(recorded), Some(actual)) => {
                     recorded.channel == actual.channel

@@ -8,7 +8,7 @@ use crate::ipmi::command::number::{
     SET_USER_PASSWORD,
 };
 use crate::ipmi::rmcpplus::PayloadType;
-use crate::ipmi::{LanBody, LanMessage, NetFn};
+use crate::ipmi::{LanBody, LanMessage, NetFn, Request};
 use serde_json::{Value, json};
 
 /// The LAN parameter that holds the SNMP community (IPMI 2.0 table 23-4).
@@ -25,14 +25,9 @@ pub(super) fn message(message: &LanMessage, community: bool) -> (Value, Vec<&'st
     let data = message.data();
     // A LanMessage is always representable.
     let mut value = serde_json::to_value(message).unwrap_or_default();
-    let bridged = match &message.body {
-        LanBody::Request(request) => innermost(request),
-        LanBody::Response(_) => None,
-    };
-    let secret = match &bridged {
-        Some((request, bridge_offset)) => secret(request.netfn, request.command, &request.data, community)
-            .map(|(start, name)| (bridge_offset + start, name)),
-        None => {
+    let secret = match &message.body {
+        LanBody::Request(request) => secret_in_request(request),
+        LanBody::Response(_) => {
             let (netfn, command, _) = message.command();
             secret(netfn, command, data, community)
         }
@@ -46,6 +41,20 @@ pub(super) fn message(message: &LanMessage, community: bool) -> (Value, Vec<&'st
         }
         _ => (value, Vec::new()),
     }
+}
+
+/// Returns the data of a request as a transcript holds it: in hex, with `xx` for each byte of a secret.
+#[must_use]
+pub fn redacted_data(request: &Request) -> String {
+    let end = request.data.len();
+    hex_redacted(&request.data, secret_in_request(request).map_or(end, |(start, _)| start)..end)
+}
+
+/// Like [`secret`], also for a request that is passed on to a controller behind the BMC.
+fn secret_in_request(request: &Request) -> Option<(usize, &'static str)> {
+    let carried = innermost(request);
+    let (inner, offset) = carried.as_ref().map_or((request, 0), |(inner, offset)| (inner, *offset));
+    secret(inner.netfn, inner.command, &inner.data, false).map(|(start, name)| (offset + start, name))
 }
 
 /// Returns the offset and the name of a secret in the data of a message.

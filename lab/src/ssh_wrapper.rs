@@ -1,0 +1,233 @@
+//! Stands in for ssh while a command is recorded or replayed, wherever in its scripts the command starts ssh.
+//!
+//! The recorder and a replay have a host key of their own, which ssh would refuse or remember as the device's. And with a
+//! shared connection, ssh would get past them to the real device.
+
+use std::collections::BTreeSet;
+use std::ffi::OsString;
+use std::fs::{self, File};
+use std::hash::{DefaultHasher, Hash, Hasher};
+use std::io::{self, Write};
+use std::net::SocketAddr;
+use std::os::unix::process::CommandExt;
+use std::path::{Path, PathBuf};
+use std::process::{Command, ExitCode, Stdio};
+
+use fencelab_exec::programs::is_program;
+use fencelab_serve::stand_in;
+use nix::unistd::{User, geteuid};
+
+use crate::scratch;
+
+/// The hidden verb that starts ssh. The folder, the real ssh, the port and the arguments of ssh follow.
+const VERB: &str = "run-ssh";
+/// The word in place of the port if ssh can reach nothing but fencelab.
+const ANY_PORT: &str = "any";
+/// The file in the folder that lists the files of the client's keys, for the recorder.
+const KEY_LIST: &str = "keys";
+
+/// ssh uses the first value that it gets for an option, so these override the command's and the user's.
+const OPTIONS: [&str; 5] = [
+    "-oControlPath=none",
+    "-oStrictHostKeyChecking=no",
+    "-oUserKnownHostsFile=/dev/null",
+    "-oGlobalKnownHostsFile=/dev/null",
+    "-oLogLevel=ERROR",
+];
+/// The options of ssh(1) that take a value.
+const VALUE_OPTIONS: &str = "BbcDEeFIiJLlmOoPpQRSWw";
+
+/// The folder of the wrappers for one command.
+pub(crate) struct SshWrapper(PathBuf);
+
+impl SshWrapper {
+    pub(crate) fn new() -> io::Result<Self> {
+        scratch::program_folder_until_exit().map(Self)
+    }
+
+    /// Starts the list of the files that may hold the client's key, and returns its path. ssh adds those that it uses.
+    pub(crate) fn list_keys(&self, named: impl Iterator<Item = PathBuf>) -> io::Result<PathBuf> {
+        let usual = homes().into_iter().flat_map(|home| fs::read_dir(home.join(".ssh"))).flatten().flatten();
+        let usual = usual.filter(|entry| entry.file_name().as_encoded_bytes().starts_with(b"id_"));
+        let lines = named.chain(usual.map(|entry| entry.path())).map(|path| format!("{}\n", path.display()));
+        fs::write(self.0.join(KEY_LIST), String::from_iter(lines))?;
+        Ok(self.0.join(KEY_LIST))
+    }
+
+    /// Returns the replacements for a sandbox: a wrapper for each installed ssh, and for other clients a `known_hosts`
+    /// that has our keys for the device.
+    pub(crate) fn replacements(
+        &self,
+        name: Option<&str>,
+        address: SocketAddr,
+    ) -> io::Result<Vec<(PathBuf, PathBuf)>> {
+        let mut replacements = Vec::new();
+        for (number, installed) in
+            BTreeSet::from_iter(installed().flat_map(fs::canonicalize)).into_iter().enumerate()
+        {
+            let (name, real) = (format!("ssh-{number}"), self.0.join(format!("real-{number}")));
+            fs::write(&real, "")?;
+            self.write_script(&self.0, &name, &real, ANY_PORT)?;
+            replacements.extend([(installed.clone(), real), (self.0.join(name), installed)]);
+        }
+
+        let known_hosts = self.0.join("known_hosts");
+        fs::write(&known_hosts, own_host_keys(name, address)?)?;
+        let places = homes().into_iter().flat_map(|home| home.join(".ssh/known_hosts").canonicalize());
+        replacements.extend(places.filter(|place| place.is_file()).map(|place| (known_hosts.clone(), place)));
+        Ok(replacements)
+    }
+
+    /// Puts a wrapper first on the `PATH` of a command that has no sandbox. Such a command may also log in to other
+    /// hosts, so the wrapper changes only a connection to `port`.
+    pub(crate) fn put_on_path(&self, command: &mut Command, port: u16) -> io::Result<()> {
+        let Some(real) = installed().next() else { return Ok(()) };
+        let folder = self.0.join("bin");
+        fs::create_dir(&folder)?;
+        self.write_script(&folder, "ssh", &std::path::absolute(real)?, &port.to_string())?;
+        command.env("PATH", crate::protocol::stand_ins::search_path(&folder));
+        Ok(())
+    }
+
+    fn write_script(&self, folder: &Path, name: &str, real: &Path, port: &str) -> io::Result<()> {
+        stand_in::write_script(
+            folder,
+            name,
+            &[VERB, &self.0.to_string_lossy(), &real.to_string_lossy(), port],
+        )
+    }
+}
+
+/// Returns the programs that are called ssh, in the order of `PATH`. scp and sftp start the one in `/usr/bin`.
+fn installed() -> impl Iterator<Item = PathBuf> {
+    let folders = Vec::from_iter(std::env::split_paths(&std::env::var_os("PATH").unwrap_or_default()));
+    folders
+        .into_iter()
+        .chain(["/usr/bin".into()])
+        .map(|folder| folder.join("ssh"))
+        .filter(|path| is_program(path))
+}
+
+/// ssh takes the home from the password file, and libraries take it from `HOME`.
+fn homes() -> BTreeSet<PathBuf> {
+    let account = User::from_uid(geteuid()).ok().flatten().map(|user| user.dir);
+    std::env::home_dir().into_iter().chain(account).collect()
+}
+
+/// Returns lines in the format of `known_hosts` (sshd(8)).
+fn own_host_keys(name: Option<&str>, address: SocketAddr) -> io::Result<String> {
+    let hosts = name.map(str::to_owned).into_iter().chain([address.ip().to_string()]);
+    let patterns = Vec::from_iter(hosts.map(|host| format!("{host},[{host}]:{}", address.port()))).join(",");
+    let mut text = String::new();
+    for key in fencelab_link::ssh::keys() {
+        text += &format!("{patterns} {}\n", key.public_key().to_openssh().map_err(io::Error::other)?);
+    }
+    Ok(text)
+}
+
+/// Becomes ssh if this program was started as its wrapper.
+pub(crate) fn run_if_asked() -> Option<ExitCode> {
+    let mut words = std::env::args_os().skip(1);
+    words.next().filter(|verb| verb == VERB)?;
+    let (folder, real, port) = (PathBuf::from(words.next()?), words.next()?, words.next()?);
+    let mut arguments = Vec::from_iter(words);
+
+    let key_list = File::options().append(true).open(folder.join(KEY_LIST)).ok();
+    let is_always_ours = port == ANY_PORT;
+    let settings =
+        if key_list.is_some() || !is_always_ours { settings(&real, &arguments) } else { String::new() };
+    let mut ssh = Command::new(&real);
+    if is_always_ours || values_of(&settings, "port").any(|value| port == value) {
+        if let Some(list) = key_list {
+            // Without the list, the recorder refuses the key and says what to do.
+            let _ = add_keys(list, &settings);
+        }
+        make_control_sockets_private(&mut arguments, &folder);
+        ssh.args(OPTIONS);
+    }
+    eprintln!("fencelab: cannot run ssh: {}", ssh.arg0("ssh").args(arguments).exec());
+    Some(ExitCode::from(u8::MAX))
+}
+
+/// Asks ssh which settings result from its arguments and its files.
+fn settings(real: &OsString, arguments: &[OsString]) -> String {
+    let output = Command::new(real).arg("-G").args(arguments).stdin(Stdio::null()).output();
+    output.map(|output| String::from_utf8_lossy(&output.stdout).into_owned()).unwrap_or_default()
+}
+
+fn values_of<'a>(settings: &'a str, name: &'a str) -> impl Iterator<Item = &'a str> {
+    settings.lines().filter_map(move |line| line.strip_prefix(name)?.strip_prefix(' '))
+}
+
+fn add_keys(mut list: File, settings: &str) -> io::Result<()> {
+    let mut lines = String::new();
+    for file in values_of(settings, "identityfile") {
+        let paths = match file.strip_prefix("~/").or(file.strip_prefix("%d/")) {
+            Some(rest) => Vec::from_iter(homes().into_iter().map(|home| home.join(rest))),
+            None => vec![std::path::absolute(file)?],
+        };
+        lines.extend(paths.iter().map(|path| format!("{}\n", path.display())));
+    }
+    list.write_all(lines.as_bytes())
+}
+
+/// `-S PATH` overrides every option. Its socket moves into our folder, so that a script can still share the connections
+/// that it opens itself, but no other.
+fn make_control_sockets_private(arguments: &mut [OsString], folder: &Path) {
+    let private = |path: &str| {
+        let mut hasher = DefaultHasher::new();
+        path.hash(&mut hasher);
+        if path == "none" {
+            path.to_owned()
+        } else {
+            format!("{}/{:08x}", folder.display(), hasher.finish() as u32)
+        }
+    };
+
+    let mut has_destination = false;
+    let mut words = arguments.iter_mut();
+    while let Some(word) = words.next() {
+        let text = word.to_string_lossy().into_owned();
+        if text == "--" || has_destination && !text.starts_with('-') {
+            // The remote command follows.
+            return;
+        }
+        has_destination |= !text.starts_with('-');
+        let Some(at) = text.find(|letter| VALUE_OPTIONS.contains(letter)).filter(|_| text.starts_with('-'))
+        else {
+            continue;
+        };
+        let (letters, attached) = text.split_at(at + 1);
+        let next = if attached.is_empty() { words.next() } else { None };
+        match next {
+            _ if !letters.ends_with('S') => {}
+            Some(value) => *value = private(&value.to_string_lossy()).into(),
+            None => *word = format!("{letters}{}", private(attached)).into(),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Returns the positions of the words that are changed.
+    fn changed(line: &str) -> Vec<usize> {
+        let before = Vec::from_iter(line.split(' ').map(OsString::from));
+        let mut after = before.clone();
+        make_control_sockets_private(&mut after, Path::new("/private"));
+        (0..before.len()).filter(|at| before[*at] != after[*at]).collect()
+    }
+
+    #[test]
+    fn a_control_socket_is_moved_in_each_spelling() {
+        assert_eq!(changed("-i key -S shared pdu off 3"), [3]);
+        assert_eq!(changed("-qSshared pdu off 3"), [0]);
+        assert_eq!(changed("pdu -MS shared off 3"), [2]);
+    }
+
+    #[test]
+    fn values_and_the_remote_command_stay() {
+        assert_eq!(changed("-l -S -oSendEnv=X -S none pdu power -S 3"), [0; 0]);
+    }
+}

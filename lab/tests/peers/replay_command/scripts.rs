@@ -1,0 +1,123 @@
+//! Scripts are recorded as they are, with the login that they find by themselves.
+
+use std::net::TcpListener;
+
+use fencelab_peers::{IpmiSim, IpmiSimSetup, PowerSource};
+
+use super::{shell, with_ipmitool, with_recording};
+use crate::fixture::{Exit, Fixture, Run};
+
+/// Records a script in which `$bmc` is ipmitool with all options but the password.
+fn record_script(fixture: &Fixture, text: &str) -> (Run, IpmiSim) {
+    let sim = IpmiSim::start(IpmiSimSetup { power: PowerSource::Script, ..IpmiSimSetup::default() });
+    let (address, user) = (sim.address, IpmiSim::LOGIN.0);
+    let bmc = format!("ipmitool -I lanplus -C3 -H {} -p {} -U {user}", address.ip(), address.port());
+    fixture.write("script", format!("bmc='{bmc}'\n{text}\n"));
+    (
+        shell(
+            fixture,
+            &format!("fencelab record --link ipmi --device {address} -o off.jsonl -- bash script"),
+        ),
+        sim,
+    )
+}
+
+#[test]
+fn the_replay_looks_for_the_password_where_the_recorder_found_it() {
+    let fixture = Fixture::new();
+    fixture.write("settings", format!("RACK=a7\nKEY={}\n", IpmiSim::LOGIN.1));
+
+    let (run, _) = record_script(&fixture, ". ./settings\n$bmc -P \"$KEY\" chassis power off");
+
+    run.assert_success();
+    assert!(fixture.read("off.jsonl").contains(r#""login-source":{"in":"file","name":"./settings""#));
+    fixture.write("settings", "RACK=a7\nKEY=in-the-pipeline\n");
+    shell(&fixture, "fencelab replay off.jsonl -- bash script").assert_success();
+}
+
+#[test]
+fn a_command_that_cannot_be_read_is_stopped_before_it_switches() {
+    let fixture = Fixture::new();
+    let backwards = String::from_iter(IpmiSim::LOGIN.1.chars().rev());
+
+    let (run, sim) = record_script(&fixture, &format!("$bmc -P $(echo {backwards} | rev) chassis power off"));
+
+    run.assert_exit(Exit::Refused).assert_prints("--credentials");
+    assert!(sim.is_on());
+}
+
+#[test]
+fn a_second_address_is_named_and_prevents_a_pass() {
+    let fixture = Fixture::new();
+    let text = format!("(: >/dev/tcp/192.0.2.6/23)\n$bmc -P {} chassis power off", IpmiSim::LOGIN.1);
+
+    let (run, _) = record_script(&fixture, &text);
+
+    run.assert_exit(Exit::Untested).assert_prints("192.0.2.6");
+    shell(&fixture, "fencelab replay off.jsonl -- bash script")
+        .assert_exit(Exit::Untested)
+        .assert_prints("192.0.2.6");
+}
+
+#[test]
+fn a_script_keeps_the_ids_of_the_user() {
+    let fixture = Fixture::new();
+    let text = format!("echo $(id -u) $(id -g) >>ids\n$bmc -P {} chassis power off", IpmiSim::LOGIN.1);
+
+    record_script(&fixture, &text).0.assert_success();
+    shell(&fixture, "fencelab replay off.jsonl -- bash script").assert_success();
+
+    let own = format!("{} {}\n", nix::unistd::geteuid(), nix::unistd::getegid());
+    assert_eq!(fixture.read("ids"), own.repeat(2));
+}
+
+#[test]
+fn a_new_password_is_in_no_report_and_need_not_be_the_recorded_one() {
+    let (fixture, command, sim) = with_ipmitool(&["off"]);
+    let set = command.replace("chassis power", "user set password 3");
+    let replay = |file: &str, password: &str| {
+        let run = shell(&fixture, &format!("fencelab replay {file} --json r.json -- {set} {password}"));
+        let shown = run.text() + &fixture.read("r.json");
+        assert!(!shown.contains("Birch5") && !shown.contains("426972636835"), "{shown}");
+        run
+    };
+
+    replay("off.jsonl", "Birch5NewPw").assert_exit(Exit::Findings).assert_prints("set-user-password");
+
+    let record = format!("fencelab record --link ipmi --device {} -o set.jsonl", sim.address);
+    shell(&fixture, &format!("{record} -- {set} Birch5OldPw")).assert_success();
+    replay("set.jsonl", "Birch5NewPw").assert_success();
+}
+
+#[test]
+fn a_token_in_a_path_is_compared_after_masking() {
+    let curl = |token: &str| format!("curl -sk https://192.0.2.5/api/{token}/outlets/3");
+    let client = format!("env STRIP_TOKEN=Tok8Finch2Lm {}", curl("Tok8Finch2Lm"));
+    let fixture = with_recording("generic/redfish --port 443", "redfish", "admin", &client);
+    assert!(!fixture.read("off.jsonl").contains("Tok8Finch2Lm"));
+
+    let line = format!("STRIP_TOKEN=Other9Token fencelab replay off.jsonl -- {}", curl("Other9Token"));
+    shell(&fixture, &line).assert_success().assert_never_prints("Other9Token");
+}
+
+#[test]
+fn a_command_with_placeholders_can_wait_for_another_service() {
+    let (fixture, ..) = with_ipmitool(&["off"]);
+    let vault = TcpListener::bind("127.0.0.1:0").unwrap();
+    let port = vault.local_addr().unwrap().port();
+    let wait = format!(
+        "import socket; s = socket.create_connection(('127.0.0.1', {port}), 30); s.send(b'?'); assert s.recv(1)"
+    );
+    // The service computes for a moment, and a virtual clock would skip the timeout meanwhile.
+    std::thread::spawn(move || {
+        for mut client in vault.incoming().flatten() {
+            let _ = std::io::Read::read(&mut client, &mut [0]);
+            let _ = std::process::Command::new("python3").args(["-c", "sum(range(10**7))"]).status();
+            let _ = std::io::Write::write(&mut client, b"!");
+        }
+    });
+    let off = "ipmitool -I lanplus -C3 -H $1 -p $2 -U lab -P fencelab chassis power off";
+    fixture.write("script", format!("python3 -c \"{wait}\" && {off}\n"));
+
+    shell(&fixture, "fencelab replay off.jsonl -- sh script {host} {port}").assert_success();
+}

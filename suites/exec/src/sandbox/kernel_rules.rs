@@ -1,0 +1,78 @@
+//! The rules of Landlock, with which a process gives up rights for itself and for all that it starts.
+//!
+//! Mounts can hide only what exists when they are made. These rules also cover a socket that appears later, and
+//! signals, but only on a kernel that is new enough.
+
+use std::ffi::OsString;
+use std::io;
+
+use landlock::{
+    ABI, Access, AccessFs, CompatLevel, Compatible, Ruleset, RulesetAttr, RulesetCreatedAttr, RulesetError,
+    Scope, path_beneath_rules,
+};
+use serde::{Deserialize, Serialize};
+
+use crate::namespaces::step;
+
+/// The newest rights that [`FileRules`] takes away. An older kernel enforces those that it knows.
+const NEWEST: ABI = ABI::V9;
+
+/// The only files that a process may use. Each path stands for all that is below it.
+#[derive(Debug, Default, Deserialize, Serialize)]
+pub(super) struct FileRules {
+    /// The folders whose names may be listed.
+    pub(super) listed: Vec<OsString>,
+    pub(super) readable: Vec<OsString>,
+    pub(super) writable: Vec<OsString>,
+}
+
+impl FileRules {
+    /// Returns whether this kernel can enforce such rules (Linux 5.13).
+    pub(super) fn are_supported() -> bool {
+        strict_rules().handle_access(AccessFs::from_all(ABI::V1)).and_then(Ruleset::create).is_ok()
+    }
+
+    pub(super) fn enforce(&self) -> io::Result<()> {
+        step("restricting the access to files", self.try_enforce())
+    }
+
+    fn try_enforce(&self) -> Result<(), RulesetError> {
+        strict_rules()
+            .handle_access(AccessFs::from_all(ABI::V1))?
+            .set_compatibility(CompatLevel::BestEffort)
+            .handle_access(AccessFs::from_all(NEWEST))?
+            .scope(Scope::from_all(NEWEST))?
+            .create()?
+            .add_rules(path_beneath_rules(&self.listed, AccessFs::ReadDir))?
+            .add_rules(path_beneath_rules(&self.readable, AccessFs::from_read(NEWEST)))?
+            .add_rules(path_beneath_rules(&self.writable, AccessFs::from_all(NEWEST)))?
+            .restrict_self()
+            .map(drop)
+    }
+}
+
+/// Keeps this process from sending signals to the processes outside, and from connecting to their Unix sockets other
+/// than `allowed`, as far as the kernel can. The process must have all rights in its user namespace.
+pub(super) fn cut_off(allowed: &[OsString]) -> io::Result<()> {
+    step("closing the ways to other processes", try_cut_off(allowed))
+}
+
+fn try_cut_off(allowed: &[OsString]) -> Result<(), RulesetError> {
+    let signals = || strict_rules().scope(Scope::Signal);
+    // Any rule about files also forbids moving a file to another folder, unless `Refer` is granted.
+    let sockets = signals().and_then(|rules| rules.handle_access(AccessFs::ResolveUnix | AccessFs::Refer));
+    let rules = match (sockets, signals()) {
+        (Ok(rules), _) => rules
+            .create()?
+            .add_rules(path_beneath_rules(["/"], AccessFs::Refer))?
+            .add_rules(path_beneath_rules(allowed, AccessFs::ResolveUnix))?,
+        (Err(_), Ok(rules)) => rules.create()?,
+        (Err(_), Err(_)) => return Ok(()),
+    };
+    // Programs such as ping keep their capabilities.
+    rules.no_new_privs(false).restrict_self().map(drop)
+}
+
+fn strict_rules() -> Ruleset {
+    Ruleset::default().set_compatibility(CompatLevel::HardRequirement)
+}
