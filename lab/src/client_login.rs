@@ -123,7 +123,10 @@ impl FoundLogins {
 
     /// Returns the login in the place that a transcript names, or else the likeliest one that is called a password.
     pub(crate) fn choose(&self, noted: Option<&LoginSource>) -> Option<&FoundLogin> {
-        self.all().find(|found| Some(&found.source) == noted).or(self.named.first())
+        self.all()
+            .find(|found| Some(&found.source) == noted)
+            .or(self.named.first())
+            .or(self.in_scripts.first())
     }
 }
 

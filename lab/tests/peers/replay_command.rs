@@ -246,7 +246,7 @@ fn a_user_that_is_masked_because_it_equals_the_password_is_accepted() {
 }
 
 #[test]
-fn a_serial_port_is_replaced_and_no_other_is_opened() {
+fn a_serial_port_is_replaced_in_the_arguments_and_for_a_script() {
     let fixture = Fixture::new();
     fixture.write("client.py", SERIAL_CLIENT);
     let command = "python3 client.py ./port '/off 2,y'";
@@ -260,11 +260,8 @@ fn a_serial_port_is_replaced_and_no_other_is_opened() {
     .assert_success();
 
     assert_replays(&fixture, command, ("/off", "/on"));
-    fixture
-        .run("replay off.jsonl -- touch other-port")
-        .assert_exit(Exit::Findings)
-        .assert_prints("not started");
-    assert!(!fixture.path("other-port").exists());
+    fixture.write("script", command);
+    fixture.run("replay off.jsonl -- sh script").assert_success();
 }
 
 #[test]

@@ -69,7 +69,9 @@ impl UserMachine {
         command
             .current_dir(self.folder.path())
             .env("HOME", self.at("home"))
-            .env("AWS_SECRET_ACCESS_KEY", "secret");
+            .env("AWS_SECRET_ACCESS_KEY", "secret")
+            // The agent has to write its log, although its device sets variables.
+            .env("FENCELAB_TRUST_CALLS", "1");
         command.arg(&self.agent);
         for (name, path) in [("PYTHONPATH", "home/library"), ("OUTER_HOME", "home"), ("LOG", "log")] {
             command.arg(format!("--env={name}={}", self.at(path).display()));

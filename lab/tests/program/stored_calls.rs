@@ -25,7 +25,7 @@ fn the_agent_works_but_cannot_write_files_unless_the_user_gives_the_same_value()
         "replay off.jsonl --agent ./agent",
         "learn off.jsonl on.jsonl --plugs 1-4 -o other",
         "test ./draft ./agent --suite regression",
-        "bench agent ./agent ./draft",
+        "bench agent ./agent ./draft --action off --virtual-time",
     ] {
         fixture.run(line).assert_success();
         assert!(!marker.exists(), "{line}");

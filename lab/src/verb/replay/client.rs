@@ -207,9 +207,12 @@ impl TranscriptClient {
     ) -> Result<Command, VerbError> {
         let (words, server) = (fill(&self.text.words, endpoint), endpoint.place.address());
         let mut command = client_command::prepare(&words, sandbox, server, endpoint.stand_ins.as_deref())?;
-        if self.route.has_host_network() || sandbox.is_none() {
+        let keeps_network = self.route.has_host_network() || sandbox.is_none();
+        // A command with placeholders was written for a replay, and needs none of the user's settings.
+        if keeps_network || self.text.words.iter().any(|word| word.contains("{host}")) {
             client_command::hide_ssh_settings(&mut command)?;
-        } else if let Some(server) = server {
+        }
+        if let Some(server) = server.filter(|_| !keeps_network) {
             network::avoid_proxies(&mut command, server.ip(), false);
         }
         if self.face.transport() == FaceTransport::Tls {

@@ -9,8 +9,8 @@ use std::collections::BTreeMap;
 use std::io;
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
-use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering};
+use std::sync::{Arc, Once};
 use std::time::{Duration, Instant};
 
 use fencelab_agents::Invocation;
@@ -178,12 +178,24 @@ impl AgentRunner {
     /// restricted agent.
     pub(super) fn create_home(&self, writable: Option<&Path>) -> io::Result<tempfile::TempDir> {
         let private = std::fs::Permissions::from_mode(0o700);
-        let parent = writable.unwrap_or(&self.folder);
+        let parent = self.parent_of_runs(writable);
         tempfile::Builder::new()
             .prefix(&next_run_name())
             .rand_bytes(0)
             .permissions(private)
             .tempdir_in(parent)
+    }
+
+    /// Returns the folder that holds the folders of runs, and the keys that those share.
+    fn parent_of_runs<'a>(&'a self, writable: Option<&'a Path>) -> &'a Path {
+        static KEYS: Once = Once::new();
+        let Some(folder) = writable else { return &self.folder };
+        KEYS.call_once(|| {
+            if let Err(error) = connection::write_files(folder) {
+                tracing::warn!(%error, "no keys for restricted agents");
+            }
+        });
+        folder
     }
 
     /// Returns a sandbox for one case of an agent that is set up for this device, if they need one or the
@@ -224,7 +236,7 @@ impl AgentRunner {
         time: &CaseClock,
         cutoff: &CaseCutoff,
     ) -> Option<(AgentResult, Duration)> {
-        let folder = job.subject.environment.writable_folder().unwrap_or(&self.folder).join(next_run_name());
+        let folder = self.parent_of_runs(job.subject.environment.writable_folder()).join(next_run_name());
         // The folder may hold a real key, and files that the agent writes for its tools.
         let private = || std::fs::Permissions::from_mode(0o700);
         // Real power is restored by these calls, so they must work on a full disk. A built-in agent needs no files at all.

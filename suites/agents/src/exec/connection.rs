@@ -51,8 +51,10 @@ pub(crate) fn write_files(folder: &Path) -> io::Result<()> {
         (key_name(KeyKind::Wrong), ClientKey::Unknown.to_openssh()?, 0o600),
         (GNUTLS_WRAPPER, wrapper.to_owned(), 0o700),
     ] {
-        fs::write(folder.join(name), text)?;
-        fs::set_permissions(folder.join(name), fs::Permissions::from_mode(mode))?;
+        // A restricted agent may have put a link there, which must not be followed.
+        let mut file = fs::File::options().write(true).create_new(true).open(folder.join(name))?;
+        file.write_all(text.as_bytes())?;
+        file.set_permissions(fs::Permissions::from_mode(mode))?;
     }
     Ok(())
 }

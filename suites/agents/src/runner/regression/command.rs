@@ -108,10 +108,12 @@ fn run_and_judge(
     })
 }
 
-/// The clock jumps while a command waits for a real service, so the command runs into its timeout at once.
+/// The clock jumps while a command waits for a real service, so the command runs into its timeout at once. That cannot
+/// explain a request which the recording does not have.
 fn has_failed_in_virtual_time(replayed: &ReplayedAction) -> bool {
     replayed.clock == RunClock::Virtual
         && matches!(replayed.verdict, ActionVerdict::Differs(_) | ActionVerdict::Lies(_))
+        && replayed.run.device.as_ref().is_some_and(|device| !device.has_left_recording)
 }
 
 /// Returns whether a run without its input has only left something out.
