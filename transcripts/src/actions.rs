@@ -33,16 +33,31 @@ pub enum ActionKind {
 }
 
 impl ActionKind {
+    /// The names of actions that all verbs know, each with its kind.
+    pub const NAMED: [(&'static str, Self); 13] = [
+        ("off", Self::Switch(MarkedPower::Off)),
+        ("on", Self::Switch(MarkedPower::On)),
+        ("reboot", Self::Cycle),
+        ("cycle", Self::Cycle),
+        ("reset", Self::Cycle),
+        ("disable", Self::Switch(MarkedPower::Off)),
+        ("enable", Self::Switch(MarkedPower::On)),
+        ("status", Self::Status),
+        ("list", Self::Survey),
+        ("list-status", Self::Survey),
+        ("monitor", Self::Survey),
+        ("get", Self::Survey),
+        ("walk", Self::Survey),
+    ];
+
     /// Returns the kind of the action with this name.
     pub fn from_name(name: &str) -> Self {
-        match name {
-            "off" | "disable" => Self::Switch(MarkedPower::Off),
-            "on" | "enable" => Self::Switch(MarkedPower::On),
-            "reboot" | "cycle" => Self::Cycle,
-            "status" => Self::Status,
-            "list" | "list-status" | "monitor" | "get" | "walk" => Self::Survey,
-            _ => Self::Unknown,
-        }
+        Self::NAMED.iter().find(|(known, _)| *known == name).map_or(Self::Unknown, |(_, kind)| *kind)
+    }
+
+    /// Returns whether such an action sends a power command.
+    pub fn switches(self) -> bool {
+        matches!(self, Self::Switch(_) | Self::Cycle)
     }
 
     /// Returns whether such an action is known to switch nothing.

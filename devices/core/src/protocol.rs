@@ -56,6 +56,7 @@ pub(crate) const PROTOCOLS: &[ProtocolEntry] = &[
     command::PROTOCOL,
     storage::RESERVATIONS,
     storage::SBD,
+    replay::PROTOCOL,
 ];
 
 /// Returns how transcripts are replayed whose header names this protocol.

@@ -4,9 +4,13 @@
 //! [`Timeline`] holds their times, `table` compares them with the other recordings of the plug, and `playback`
 //! chooses the answer and judges the differences.
 //!
+//! The same player is the device of a draft that no template fits. `by_power` then sorts the exchanges of all its
+//! recordings by power, and the true state of the plug chooses the answer.
+//!
 //! The recorded login is redacted and could not be repeated anyway, so the client logs in with the lab's
 //! credentials. A request that the recording cannot answer is a [`ReplayDivergence`], and gets an error.
 
+mod by_power;
 pub mod effects;
 pub(crate) mod handshake;
 pub(crate) mod likeness;
@@ -30,6 +34,7 @@ use crate::spec::FaceTransport;
 pub use crate::face::divergence::{
     Counterpart, DivergenceKind, ReplayDivergence, ReplayOutcome, ReplayVerdict, SentRequest,
 };
+pub use by_power::{PowerFacts, PowerReading};
 pub use timeline::Timeline;
 
 /// The logins that a replay accepts besides its credentials, for a client that keeps those of the real device.
@@ -53,6 +58,8 @@ pub(crate) struct ReplaySupport {
     pub(crate) transport: fn(&LinkInfo) -> FaceTransport,
     /// Whether other recordings of the plug help. IPMI and SNMP define their commands, and need none.
     pub(crate) has_table: bool,
+    /// Whether the protocol itself defines the errors with which a device refuses a request.
+    pub(crate) has_errors: bool,
     /// Returns the requests of a transcript with their times.
     pub(crate) timeline: fn(ReplaySource<'_>) -> Timeline,
     /// Returns the plugs and their initial power, as far as the recording shows them.

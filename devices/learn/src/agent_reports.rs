@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use fencelab_devices::Power;
+use fencelab_transcript::actions::ActionKind;
 use fencelab_transcript::{ActionMark, EventKind};
 
 use crate::device::NamedTranscript;
@@ -26,16 +27,15 @@ pub(crate) fn with_expected_statuses(
             }
 
             let power = powers.entry(mark.plug.clone()).or_default();
-            match (mark.action.as_deref(), mark.exit) {
-                (Some("status"), Some(EXIT_OFF)) => return None,
-                (Some("status"), Some(EXIT_ON)) if *power == Some(Power::Off) => {
+            match (ActionKind::from_name(mark.action.as_deref().unwrap_or_default()), mark.exit) {
+                (ActionKind::Status, Some(EXIT_OFF)) => return None,
+                (ActionKind::Status, Some(EXIT_ON)) if *power == Some(Power::Off) => {
                     first_wrong.get_or_insert_with(|| named.name.clone());
                     mark.exit = Some(EXIT_OFF);
                 }
-                (Some("status"), Some(EXIT_ON)) if power.is_none() => mark.exit = None,
-                (Some("off"), Some(0)) => *power = Some(Power::Off),
-                (Some("on"), Some(0)) => *power = Some(Power::On),
-                (Some("off" | "on" | "reboot" | "cycle"), _) => *power = None,
+                (ActionKind::Status, Some(EXIT_ON)) if power.is_none() => mark.exit = None,
+                (ActionKind::Switch(goal), Some(0)) => *power = Some(goal.into()),
+                (kind, _) if kind.switches() => *power = None,
                 _ => {}
             }
         }

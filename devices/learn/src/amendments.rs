@@ -7,9 +7,10 @@ use std::sync::Arc;
 use fencelab_devices::{LeftOut, Power};
 
 use crate::description::{list, quoted};
-use crate::device::{LearnedDevice, NamedTranscript, StateWords};
+use crate::device::{LearnedDevice, NamedTranscript, StateWords, acts_of};
 use crate::dialogue::words::usual_meaning;
-use crate::table::acts_of;
+use crate::escape::escape_controls;
+use crate::note::{Certainty, LearnNote};
 
 /// The faces whose states are words in a text.
 const TEXT_FACES: [&str; 3] = ["http", "console", "command"];
@@ -112,6 +113,12 @@ impl LearnedDevice {
         self.toml =
             with_provenance(&self.toml, "left-out", &Vec::from_iter(parts.iter().map(|part| part.name())));
         Arc::make_mut(&mut self.spec).provenance.left_out = parts.into_iter().collect();
+    }
+
+    /// Adds something that an experiment has shown, for those who read the output and those who read the description.
+    pub fn add_remark(&mut self, about: &'static str, text: String) {
+        self.toml = format!("# Note: {}.\n{}", escape_controls(&text), self.toml);
+        self.notes.push(LearnNote::new(Certainty::Unknown, about, text));
     }
 
     /// Returns the description with further states. None has a source, so they make an agent only possibly unsafe.

@@ -4,7 +4,6 @@
 //! that answer changes is the order. All other calls get their recorded answer.
 
 mod find;
-pub(crate) mod table;
 mod write;
 
 use std::path::Path;

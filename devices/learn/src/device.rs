@@ -8,6 +8,7 @@ use fencelab_transcript::Transcript;
 
 use super::difference::AnswerDifference;
 use super::note::LearnNote;
+use super::story::{self, AgentAction};
 use fencelab_devices::spec::DeviceSpec;
 
 /// A transcript and the file name by which notes and the description call it.
@@ -17,6 +18,11 @@ pub struct NamedTranscript {
     pub name: String,
     /// Its content.
     pub transcript: Transcript,
+}
+
+/// Returns the marked actions of a recording.
+pub(crate) fn acts_of(named: &NamedTranscript) -> Vec<AgentAction> {
+    story::acts(&named.name.as_str().into(), &named.transcript)
 }
 
 /// Facts that the user adds to the recordings. By default they are taken from the header of the first
@@ -33,6 +39,8 @@ pub struct LearnOptions {
     pub plugs: Vec<String>,
     /// The words from which the agent reads the state at a web server or a program, if an experiment has shown them.
     pub state_words: Option<StateWords>,
+    /// The plugs that the agent lists, if that is known. Other rows of a table of SNMP are no plugs.
+    pub listed_plugs: Option<Vec<String>>,
 }
 
 /// The texts by which a device shows the power of a plug.

@@ -199,7 +199,7 @@ pub enum LearnError {
 
 impl LearnError {
     /// Returns whether it only says that the recordings fit no template. The other errors are about the recordings
-    /// themselves, and a table would hide a wrong plug or an opposite command.
+    /// themselves, and a replay would hide a wrong plug or an opposite command.
     #[must_use]
     pub fn is_of_template(&self) -> bool {
         matches!(

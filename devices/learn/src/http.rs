@@ -20,7 +20,6 @@ mod refusals;
 mod response;
 mod rows;
 mod rule;
-pub(crate) mod table;
 pub(crate) mod tree;
 mod unconfirmed;
 mod write;

@@ -5,7 +5,7 @@
 //! of recorded objects. Notes say how certain each result is and what is unknown. Every recorded request is
 //! also sent to the learnt device, and the answers are compared. `docs/internals/learning.md` explains its decisions.
 //!
-//! Such a draft is a template, which generalises to other plugs. A [`RecordedTable`] is the draft that does not.
+//! Such a draft is a template, which generalises to other plugs. A [`ReplayDraft`] is the draft that does not.
 //!
 //! The core (`story`, `knowledge`, `follow`) knows exchanges of fields and marked actions, but no protocol. Each
 //! protocol's module converts its transcripts into that common model, and writes the results as its endpoint.
@@ -31,15 +31,15 @@ mod ipmi;
 mod knowledge;
 mod note;
 mod only_plug;
+mod places;
 mod redfish;
 mod rehearsal;
 mod renaming;
+mod replay_draft;
 mod ribcl;
 pub mod sandbox;
 mod snmp;
 mod story;
-mod table;
-mod table_candidates;
 mod timing;
 mod trial;
 pub mod verify;
@@ -59,9 +59,9 @@ pub use error::LearnError;
 pub use evidence::EvidenceFit;
 pub use note::{Certainty, LearnNote};
 pub use renaming::{PlugNames, RENAMED_VARIANT};
+pub use replay_draft::{ReplayDraft, ReplayDraftError};
 pub use ribcl::ribcl_carrier;
 pub use story::EvidenceLine;
-pub use table::{RecordedTable, StatePlace};
 
 use device::evidence_name;
 

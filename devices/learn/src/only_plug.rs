@@ -4,10 +4,12 @@
 
 use std::collections::BTreeSet;
 
-use crate::device::NamedTranscript;
+use crate::device::{NamedTranscript, acts_of};
 use crate::story::ActionGoal;
-use crate::table::{ONLY_PLUG, acts_of};
 use crate::trial::Trial;
+
+/// The name of the plug of a device whose marks name none.
+pub(crate) const ONLY_PLUG: &str = "system";
 
 /// Returns the plug that the marks switch, unless they name none or several.
 pub(crate) fn marked_name(transcripts: &[NamedTranscript]) -> Option<String> {

@@ -26,7 +26,6 @@ use fencelab_wire::snmp::Oid;
 pub(crate) use self::audit::audit;
 use self::index::PlugName;
 use self::model::{FieldLocation, SnmpModel, SnmpPlug};
-pub(crate) use self::proof::spec as load_draft;
 use self::read::{RefusedWrite, SnmpEvidence, SnmpField};
 use self::timing::OrderTimer;
 use crate::device::{EvidenceCheck, LearnOptions, LearnedDevice, NamedTranscript, RECORDED};
@@ -49,7 +48,7 @@ pub(crate) fn learn(
 ) -> Result<LearnedDevice, LearnError> {
     let ordinary = trial::without_trials(transcripts);
     let mut read = read::read(&ordinary)?;
-    let mut found = match find(&read) {
+    let mut found = match find(&read, options) {
         Err(error @ LearnError::NoStatus { .. }) => find_by_mib(&mut read)?.ok_or(error)?,
         found => found?,
     };
@@ -76,13 +75,14 @@ pub(crate) type ValuesByPlug = BTreeMap<String, BTreeMap<SnmpField, ObservedValu
 
 /// Builds the model of the device: its status object, its control object, its plugs, the delays, and the
 /// further objects that show the power.
-fn find(read: &SnmpEvidence) -> Result<SnmpModel, LearnError> {
+fn find(read: &SnmpEvidence, options: &LearnOptions) -> Result<SnmpModel, LearnError> {
     let shown = observe_marked_plugs(read)?;
     let orders = follow::orders(&read.story);
     let mut notes = Vec::new();
     let (naming, status) = status::primary(read, &shown, &orders, &mut notes)?;
     let mut control = control::control(read, &naming, &orders, &status, &mut notes)?;
-    let (mut plugs, mut neither) = plugs::plugs(read, &naming, &status, &shown, &mut notes);
+    let (mut plugs, mut neither) =
+        plugs::plugs(read, &naming, &status, &shown, options.listed_plugs.as_deref(), &mut notes);
     LearnError::limit(plugs.len())?;
     plugs::powers(read, &status, &mut plugs, &mut notes);
     let timer = OrderTimer { evidence: read, numbering: &naming, status: &status, control: &control };
@@ -126,7 +126,7 @@ fn find(read: &SnmpEvidence) -> Result<SnmpModel, LearnError> {
 /// Builds the model of a device whose states were never read, if its MIB is known.
 fn find_by_mib(read: &mut SnmpEvidence) -> Result<Option<SnmpModel>, LearnError> {
     let Some(note) = documented::add_states(read)? else { return Ok(None) };
-    let mut found = find(read)?;
+    let mut found = find(read, &LearnOptions::default())?;
     for note in &mut found.notes {
         note.certainty = note.certainty.max(Certainty::Likely);
     }

@@ -79,11 +79,19 @@ impl Network {
     /// # Errors
     /// The address cannot be bound.
     pub fn listen(&self, address: SocketAddr) -> io::Result<TcpListener> {
-        let Some(socket) = self.foreign_socket(SocketType::STREAM, address)? else {
-            return TcpListener::bind(address);
+        let socket = match self.foreign_socket(SocketType::STREAM, address)? {
+            Some(socket) => socket,
+            None if address.port() != 0 => return TcpListener::bind(address),
+            None => {
+                let family = if address.is_ipv6() { AddressFamily::INET6 } else { AddressFamily::INET };
+                net::socket_with(family, SocketType::STREAM, SocketFlags::CLOEXEC, None)?
+            }
         };
-        net::sockopt::set_socket_reuseaddr(&socket, true)?;
+
+        // With SO_REUSEADDR, Linux searches half of its range for a free port first, even once that half is full.
+        net::sockopt::set_socket_reuseaddr(&socket, address.port() != 0)?;
         net::bind(&socket, &address)?;
+        net::sockopt::set_socket_reuseaddr(&socket, true)?;
         net::listen(&socket, BACKLOG)?;
         Ok(socket.into())
     }

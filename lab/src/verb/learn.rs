@@ -11,7 +11,8 @@ use fencelab_devices::ConsoleCarrier;
 use fencelab_devices::spec::PLUG_LIMIT;
 use fencelab_learn::{self as learn, LearnError, LearnOptions, NamedTranscript};
 use fencelab_suites::AgentVariables;
-use fencelab_suites::draft_choice::{ChosenDraft, DraftKind, learn_with_agent};
+use fencelab_suites::draft_choice::{ChosenDraft, DraftKind, NoDraft, learn_with_agent};
+use fencelab_transcript::actions::{ActionKind, MarkedPower};
 
 use self::report::{report, report_proved, report_refuted};
 use crate::exit::{ExitKind, OrExit, VerbError};
@@ -57,7 +58,7 @@ pub(crate) struct LearnArgs {
     #[arg(long, value_name = "PLUGS", value_delimiter = ',', value_parser = plug_range)]
     plugs: Vec<PlugNames>,
     /// The path of the recorded agent. It is run on the draft to find where it reads the state. If
-    /// it does not work on the learnt template, the draft is a table of the recorded answers.
+    /// it does not work on the learnt template, the draft is a replay of the recordings.
     #[arg(long, value_name = "PATH")]
     agent: Option<PathBuf>,
     /// With --agent, also show the differences that mislead no agent, such as those of an uptime.
@@ -112,7 +113,7 @@ pub(crate) fn run(args: LearnArgs) -> Result<ExitKind, VerbError> {
     let mut known = BTreeSet::new();
     let plugs =
         args.plugs.iter().flat_map(|names| &names.0).filter(|plug| known.insert(*plug)).cloned().collect();
-    let options = LearnOptions { vendor, model, firmware, plugs, state_words: None };
+    let options = LearnOptions { vendor, model, firmware, plugs, ..LearnOptions::default() };
 
     args.network.apply();
     let chosen = match &args.agent {
@@ -124,12 +125,13 @@ pub(crate) fn run(args: LearnArgs) -> Result<ExitKind, VerbError> {
             })
         }
         None => {
-            learn::learn(&named, &options).map(|learned| ChosenDraft { learned, kind: DraftKind::Unproved })
+            let learned = learn::learn(&named, &options).map_err(NoDraft::from);
+            learned.map(|learned| ChosenDraft { learned, kind: DraftKind::Unproved })
         }
     };
     let ChosenDraft { learned, kind } = chosen
-        .and_then(|chosen| check_amended(chosen, &named))
-        .map_err(|error| VerbError::new(ExitKind::Input, with_commands(&error, &named)))?;
+        .and_then(|chosen| Ok(check_amended(chosen, &named)?))
+        .map_err(|error| VerbError::new(ExitKind::Input, describe_failure(&error, &named)))?;
     learned
         .replace(&args.output, &named)
         .map_err(|error| anyhow!("cannot write {}: {error}", args.output.display()))
@@ -139,7 +141,7 @@ pub(crate) fn run(args: LearnArgs) -> Result<ExitKind, VerbError> {
     match kind {
         DraftKind::Unproved => report(&args.output, &learned, is_brief),
         DraftKind::Refuted(flaw) => report_refuted(&args.output, &learned, &flaw, is_brief),
-        DraftKind::Template | DraftKind::Table => report_proved(&args.output, &learned, &kind, is_brief),
+        DraftKind::Template | DraftKind::Replay => report_proved(&args.output, &learned, &kind, is_brief),
     }
 }
 
@@ -221,6 +223,21 @@ pub(super) fn sort(named: &mut [NamedTranscript]) -> Vec<String> {
         format!("{} does not say when it was recorded, and is taken as number {}", named.name, place + 1)
     };
     undated.map(hint).collect()
+}
+
+/// Says why no draft was learned. Advice to record an off and an on is given only if those are missing.
+fn describe_failure(NoDraft { template, replay }: &NoDraft, named: &[NamedTranscript]) -> String {
+    let kinds = named.iter().flat_map(|named| named.transcript.actions()).map(|action| action.kind());
+    let kinds = Vec::from_iter(kinds);
+    let has_both =
+        [MarkedPower::Off, MarkedPower::On].iter().all(|it| kinds.contains(&ActionKind::Switch(*it)));
+    match replay {
+        Some(why) if has_both => format!(
+            "no template fits the recordings, and the agent does not work on a replay of them: {why}\n\
+             `fencelab replay` shows where the agent leaves a recording, and `fencelab show` prints one."
+        ),
+        _ => with_commands(template, named),
+    }
 }
 
 /// Describes an error, and adds the commands that make the missing recordings.

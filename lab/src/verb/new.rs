@@ -70,7 +70,7 @@ fn record_and_test(args: &NewArgs, opened: &mut Option<DraftFolder>) -> Result<I
     } else {
         plan.agree(args, &agent, folder, &mut questions)?;
         let routes = route::candidates(args, &agent, &mut questions)?;
-        session::record(&Recorder::new(args, &agent)?, routes, &plan, folder)?;
+        session::record(&Recorder::new(args, &agent)?, routes, &plan, folder, &mut questions)?;
     }
 
     draft::learn(args, &agent, folder)?;

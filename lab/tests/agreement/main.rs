@@ -1,7 +1,8 @@
 //! The tools agree with each other about every device of the corpus.
 //!
 //! An agent is recorded at the emulated device. The device must fit these recordings. `import` or `learn` must make a device of
-//! them without a complaint, `contribute` must accept them, and the agent must switch both results.
+//! them without a complaint, `contribute` must accept them, and the agent must switch both results. It must also
+//! switch the draft that only replays them.
 //!
 //! `cargo test` plays one PDU and one BMC, with the built-in agents, in memory and in virtual time. The
 //! target `searches` plays all devices that speak SNMP or IPMI.

@@ -7,7 +7,7 @@ use crate::process::{ServingProgram, ask};
 
 const PASSWORD: &str = "Walnut-7731";
 const TEST: &str = "--suite conformance --action off --fail-on unsafe";
-const TABLE: &str = "the agent works on a table of the recorded answers";
+const REPLAY: &str = "the agent works on a replay of the recordings";
 
 /// The words in capitals stand for its actions, and for the arguments of `snmpset`.
 const AGENT: &str = r#"#!/bin/bash
@@ -27,7 +27,7 @@ on) snmp set SWITCH_ON >/dev/null ;;
 esac
 "#;
 
-/// Column 3 switches off and column 4 on. The object 5.0 takes the number of an outlet for off, and 100 more for on.
+/// Column 3 switches off, column 4 on, and column 6 both. The object 5.0 takes the number of an outlet for off, and 100 more for on.
 fn description() -> String {
     let mut text = "format = \"1.0\"\n[device]\nvendor = \"Example\"\nmodel = \"PDU\"\n\
                     provenance = { kind = \"described\", from = [\"a test\"] }\n\
@@ -37,6 +37,7 @@ fn description() -> String {
         ("2.{plug}", "shows = { on = 1, off = 0 }"),
         ("3.{plug}", "orders = { off = 0 }"),
         ("4.{plug}", "orders = { on = 0 }"),
+        ("6.{plug}", "orders = { off = 0, on = 1 }"),
         ("5.0", "plugs = [\"3\"]\norders = { off = 3, on = 103 }"),
     ] {
         writeln!(text, "[[face.snmp.object]]\noid = \"1.3.6.1.4.1.32473.7.{arcs}\"\n{keys}").unwrap();
@@ -76,13 +77,26 @@ const COLUMNS: [&str; 2] = [r#""$pdu.3.$plug" i 0"#, r#""$pdu.4.$plug" i 0"#];
 
 #[track_caller]
 fn assert_follows_its_plug((fixture, run): &(Fixture, Run)) {
-    run.assert_success().assert_prints(TABLE);
+    run.assert_success().assert_prints(REPLAY);
     assert_eq!(fixture.read_json("r.json")["coverage"][0]["second-plug"], "4");
 }
 
 #[test]
 fn off_and_on_may_have_columns_of_their_own() {
     assert_follows_its_plug(&run_new("off,on,status", COLUMNS, ""));
+}
+
+#[test]
+fn a_row_that_the_agent_does_not_list_is_no_plug() {
+    let list = r#"list) snmp walk "$pdu.2" | nl -w1 -s, | tail -n +2 ;;"#;
+    let agent = agent("off,on,status,list", [r#""$pdu.6.$plug" i 0"#, r#""$pdu.6.$plug" i 1"#]);
+    let agent = agent.replace("*) exit 1 ;;\nesac", &format!("{list}\n*) exit 1 ;;\nesac"));
+
+    let (fixture, run) = run_agent(&agent, PASSWORD, &format!("community={PASSWORD}"), "");
+
+    run.assert_prints("the draft has 7 plugs");
+    let draft = fencelab_devices::DeviceSpec::load(&fixture.path("my/pdu")).unwrap();
+    assert_eq!(draft.plant.index("1"), None);
 }
 
 #[test]

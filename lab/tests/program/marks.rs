@@ -101,3 +101,14 @@ fn an_archive_with_marks_becomes_a_device() {
     assert_snapshot!("device_of_an_archive", fixture.read("strip/device.toml"));
     fixture.run("lint strip").assert_success();
 }
+
+#[test]
+fn import_takes_each_action_that_record_marks() {
+    for action in ["reset", "disable", "list-status"] {
+        let fixture = with_archive();
+
+        fixture.run(&format!("import pdu.har --action {action} -o marked.jsonl")).assert_success();
+
+        assert!(fixture.read("marked.jsonl").contains(&format!(r#""action":"{action}""#)));
+    }
+}

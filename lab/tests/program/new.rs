@@ -2,8 +2,8 @@
 
 mod calls;
 mod harmless;
+mod replays;
 mod second_plug;
-mod tables;
 
 use std::os::unix::process::CommandExt;
 use std::process::Command;
@@ -92,8 +92,8 @@ impl Site {
         assert_eq!(self.fixture.run_command(&mut search).stdout(), "");
     }
 
-    /// Answers the offers with no, and the last question with `consent`. Returns the rest of the output.
-    fn run_at_terminal(&self, consent: &str) -> String {
+    /// Answers the offers with no, and then the plan and the question about the power. Returns the rest of the output.
+    fn run_at_terminal(&self, consent: &str, lost_power: &str) -> String {
         let limit = Some(HANG_LIMIT.as_millis().try_into().unwrap());
         let command = self.command("--link http --plug 3", USUAL);
         let mut terminal = rexpect::session::spawn_command(command, limit).unwrap();
@@ -102,6 +102,11 @@ impl Site {
         {
             terminal.exp_string(question).unwrap();
             terminal.send_line(answer).unwrap();
+        }
+        if consent == "y" {
+            terminal.exp_string("really lost power?").unwrap();
+            assert_eq!(self.switched(), "3 off");
+            terminal.send_line(lost_power).unwrap();
         }
         terminal.exp_eof().unwrap()
     }
@@ -134,13 +139,51 @@ fn without_a_terminal_or_consent_the_device_is_not_contacted() {
 fn an_empty_answer_is_no_consent() {
     let site = Site::new();
 
-    assert!(site.run_at_terminal("").contains("nothing was switched"));
+    assert!(site.run_at_terminal("", "").contains("nothing was switched"));
     assert!(site.get("requests").is_empty());
 }
 
 #[test]
 fn a_yes_at_the_terminal_is_consent() {
-    assert!(Site::new().run_at_terminal("y").contains("Restored: plug 3 is on."));
+    assert!(Site::new().run_at_terminal("y", "").contains("Restored: plug 3 is on."));
+}
+
+#[test]
+fn only_a_yes_makes_the_user_a_witness() {
+    for (answer, plug) in [("y", Value::from("3")), ("", Value::Null)] {
+        let site = Site::new();
+        site.run_at_terminal("y", answer);
+
+        let run = site.fixture.run_with_report(&format!("test ./fence_web my/web {SHORT_TEST}"));
+
+        assert_eq!(run.report()["coverage"][0]["witnessed-plug"], plug);
+    }
+}
+
+#[test]
+fn a_machine_that_still_has_power_stops_the_recording() {
+    let site = Site::new();
+
+    assert!(site.run_at_terminal("y", "n").contains("REPORTS OFF FOR A MACHINE THAT HAS POWER"));
+    assert_eq!(site.switched(), "3 off, 3 on");
+}
+
+#[test]
+fn nothing_is_switched_if_the_first_status_cannot_be_replayed() {
+    // Each call has a longer query than the one before it.
+    let site = Site::with_strip(&[(r"\d+)'", r"\d+)\?\S*'"), ("/outlets'", r"/outlets\?\S*'")]);
+    let query = site.fixture.path_text("query");
+    site.fixture.write("query", "");
+    site.fixture.edit(
+        "fence_web",
+        "$1 $2 HTTP",
+        &format!("$1 $2?$(cat {query}; printf 'a.' >>{query}) HTTP"),
+    );
+
+    let run = site.run(AGREED);
+
+    run.assert_exit(Exit::Untested).assert_prints("cannot be replayed").assert_never_prints(PASSWORD);
+    assert_eq!(site.switched(), "");
 }
 
 #[test]

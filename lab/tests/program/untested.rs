@@ -79,3 +79,19 @@ fn a_trouble_on_one_device_does_not_excuse_that_on_another() {
     fixture.run("compare one.json two.json").assert_prints("pdu2").assert_never_prints("pdu1");
     assert_compares(&fixture, "two", "one", Exit::Success);
 }
+
+#[test]
+fn each_agent_gets_the_endpoint_of_its_own_protocol() {
+    for agent in ["fence_ipmilan", "fence_redfish"] {
+        let line = format!("test builtin:{agent} generic/bmc --action off --cases 5");
+
+        Fixture::new().run(&line).assert_success().assert_never_prints("CANNOT FENCE");
+    }
+}
+
+#[test]
+fn an_agent_of_another_protocol_gets_no_verdict() {
+    let run = Fixture::new().run("test builtin:fence_redfish dell/idrac9 --action off --cases 5");
+
+    run.assert_prints("dell/idrac9 has only ipmi").assert_never_prints("CANNOT FENCE");
+}

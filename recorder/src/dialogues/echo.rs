@@ -23,6 +23,8 @@ use waiting::{COMPARED_MAX, TypedLine, WaitingLines};
 const LINE_MAX: usize = 1024;
 /// If more than this is held back, the lines that still wait for their echo count as not echoed.
 const HELD_MAX: usize = 64 << 20;
+/// The shortest end of a line that counts as the echo of all of it.
+const SCROLLED_MIN: usize = 16;
 /// The characters that devices echo instead of a hidden character.
 const MASKS: [char; 3] = ['*', '\u{2022}', '\u{25cf}'];
 /// The text of the note about masked lines, before their number.
@@ -338,7 +340,7 @@ impl EchoDetector {
             oldest.filter(|line| is_first_line && line.start == self.reply.start && !line.text.is_empty());
         let is_exact_echo = expected.is_some_and(|line| shown == line.text);
         // The usual case: the reply begins with the echo of the oldest line.
-        if expected.is_some_and(|line| shown.starts_with(&line.text)) {
+        if expected.is_some_and(|line| shown.starts_with(&line.text) || is_scrolled(&shown, &line.text)) {
             // That line is the first waiting one, or else the one that is being typed.
             let echoed = self.waiting.pop();
             if echoed.is_none() {
@@ -378,6 +380,17 @@ impl EchoDetector {
     }
 }
 
+/// Returns whether a terminal that cannot wrap shows the end of a long line, after a `<` for the rest.
+fn is_scrolled(shown: &str, typed: &str) -> bool {
+    shown.rsplit_once('<').is_some_and(|(_, end)| end.len() >= SCROLLED_MIN && typed.ends_with(end))
+}
+
+/// Removes the character that a line editor prints twice at the right margin: once to wrap, and again after a return.
+fn without_wrapping(line: &[u8]) -> Vec<u8> {
+    let is_repeated = |at: usize| at >= 2 && line[at - 1] == b'\r' && line[at - 2] == line[at];
+    (0..line.len()).filter(|at| !is_repeated(*at)).map(|at| line[at]).collect()
+}
+
 fn is_masks(text: &str) -> bool {
     !text.is_empty() && text.chars().all(|c| MASKS.contains(&c))
 }
@@ -396,7 +409,7 @@ fn keep_end(text: &mut String) {
 
 /// Returns the visible text of a line, without blanks, control characters and cursor movements.
 fn visible_text(line: &[u8]) -> String {
-    let text = String::from_utf8_lossy(line).to_lowercase();
+    let text = String::from_utf8_lossy(&without_wrapping(line)).to_lowercase();
     let mut parts = text.split("\u{1b}[");
     let first = parts.next().unwrap_or_default();
     let after_sequences = parts
@@ -472,6 +485,20 @@ mod tests {
             "status\ron\r\n",
             "it shows nothing"
         );
+    }
+
+    #[test]
+    fn an_echo_that_the_terminal_has_wrapped_or_scrolled_is_an_echo() {
+        let typed = "vm --folder=/var/lib/production 3\r";
+        for shown in [
+            "vm --folder=/var/lib/prod\rduction 3",
+            "vm --folder=/var/lib/prod \ruction 3",
+            "vm --folder=/var/lib/prod\r\nuction 3",
+            "\r<var/lib/production 3",
+        ] {
+            let answer = format!("{shown}\r\non\r\n> ");
+            assert!(!mark_secrets(true, &[(Agent, typed), (Device, &answer)]).contains("<vm"), "{shown:?}");
+        }
     }
 
     /// Returns a paste of these lines and the echoes with their answers, both cut into pieces that alternate.

@@ -88,7 +88,14 @@ fn named_secrets(credentials: &[SnmpCredential]) -> Vec<NamedSecret> {
             }
         }
     };
-    credentials.iter().flat_map(secrets_of).collect()
+    let mut secrets = Vec::new();
+    // A user whose protocols are not known is given once for each of them.
+    for secret in credentials.iter().flat_map(secrets_of) {
+        if !secrets.contains(&secret) {
+            secrets.push(secret);
+        }
+    }
+    secrets
 }
 
 /// An SNMP tap that numbers communities across the whole recording (FORMAT.md, 6.6) instead of for each

@@ -1,5 +1,7 @@
 //! Derives the action and the plug from a command line.
 
+use fencelab_transcript::actions::ActionKind;
+
 /// The spellings of actions, each with its name in a mark.
 const ACTIONS: [(&str, &str); 17] = [
     ("cycle", "cycle"),
@@ -20,9 +22,6 @@ const ACTIONS: [(&str, &str); 17] = [
     ("stat", "status"),
     ("status", "status"),
 ];
-
-/// Actions that switch a plug.
-const SWITCHING: [&str; 5] = ["off", "on", "reboot", "cycle", "reset"];
 
 /// The tools of net-snmp with their actions. Only the device knows which plug a request concerns, and whether
 /// it switches it.
@@ -89,7 +88,7 @@ impl CommandIntent {
     pub fn is_unclear(&self, has_plugs: bool) -> bool {
         match self.action.as_deref() {
             None | Some("set") => true,
-            Some(action) => has_plugs && self.plug.is_none() && SWITCHING.contains(&action),
+            Some(action) => has_plugs && self.plug.is_none() && ActionKind::from_name(action).switches(),
         }
     }
 

@@ -22,6 +22,7 @@ pub(crate) mod crash;
 pub(crate) mod deadline;
 pub(crate) mod directed_case;
 mod documents;
+pub(crate) mod endpoint_choice;
 pub mod excuse;
 pub mod expected;
 pub mod fault_run;

@@ -15,6 +15,7 @@ use fencelab_wire::tap::{Direction, Tap, TapEvent};
 
 use crate::device::DeviceOutput;
 use crate::face::TrafficListener;
+use crate::spec::claims::{REPORTED_KEY, reported_states};
 use calls::CallRecorder;
 use streams::StreamRecorder;
 
@@ -131,7 +132,12 @@ impl TrafficRecorder {
                 self.keep(output.face, events);
             }
             Some(ActiveListener::Datagrams(_)) => {
-                self.tap(at, output.face, Direction::FromDevice, &output.bytes)
+                let earlier = self.events.len();
+                self.tap(at, output.face, Direction::FromDevice, &output.bytes);
+                if let Some(event) = self.events[earlier..].last_mut().filter(|_| !output.reported.is_empty())
+                {
+                    event.extra.insert(REPORTED_KEY.to_owned(), reported_states(output.reported.clone()));
+                }
             }
             None => {}
         }

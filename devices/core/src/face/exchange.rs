@@ -211,7 +211,7 @@ impl RequestProgress {
     }
 
     /// Returns what `choose` makes of each fault that acts on this request, and notes those faults for the log.
-    fn acting_faults<T>(
+    pub(crate) fn acting_faults<T>(
         &mut self,
         faults: &mut FaultEngine,
         choose: impl FnMut(&Fault, &FaultEffect) -> Option<T>,

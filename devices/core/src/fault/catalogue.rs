@@ -83,7 +83,7 @@ macro_rules! catalogue {
             }
 
             /// Returns what it does to a device.
-            pub(super) fn effect(&self) -> FaultEffect {
+            pub(crate) fn effect(&self) -> FaultEffect {
                 match self.clone() {
                     $(Self::$variant $(($($part),+))? => $module::effect($($($part),+)?),)+
                 }

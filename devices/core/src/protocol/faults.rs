@@ -5,7 +5,8 @@ use std::collections::BTreeSet;
 use super::PROTOCOLS;
 use crate::error::suggest;
 use crate::fault::{
-    ArgumentValues, Entry, Fault, FaultArgument, FaultError, FaultKind, FaultSupport, FaultTrait, parse,
+    ArgumentValues, CATALOGUE, Entry, Fault, FaultArgument, FaultError, FaultKind, FaultSupport, FaultTrait,
+    parse,
 };
 use crate::spec::DeviceSpec;
 
@@ -143,6 +144,20 @@ impl DeviceSpec {
         fault.kind.entry().argument == FaultArgument::State && self.states().all(|state| state.name != name)
     }
 
+    /// Returns false for a fault of its protocol that the device cannot put into its answers.
+    #[must_use]
+    pub fn can_show(&self, fault: &FaultKind) -> bool {
+        self.faces.iter().any(|face| face.can_show(fault))
+    }
+
+    /// Returns the kinds of faults that its protocol has, but that the device cannot put into its answers.
+    #[must_use]
+    pub fn left_out_faults(&self) -> Vec<&'static str> {
+        let protocol = self.faces.first().map_or("", |face| face.protocol());
+        let entries = CATALOGUE.iter().filter(|entry| entry.is_for(protocol));
+        entries.filter(|entry| !self.can_show(&entry.example(protocol, ""))).map(|entry| entry.name).collect()
+    }
+
     /// Checks that a fault applies to this device.
     ///
     /// # Errors
@@ -154,6 +169,12 @@ impl DeviceSpec {
             let hint =
                 if words.is_empty() { String::new() } else { format!("; it has {}", words.join(", ")) };
             return Err(format!("{protocol} has no {}{hint}", fault.kind));
+        }
+        if !self.can_show(&fault.kind) {
+            return Err(format!(
+                "the draft sends only recorded answers, so it cannot have the fault {}",
+                fault.kind.entry().name
+            ));
         }
         if let Some(plug) = &fault.scope.plug
             && self.plant.plugs.iter().all(|(name, _)| name != plug)
@@ -172,7 +193,6 @@ impl DeviceSpec {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::fault::CATALOGUE;
 
     #[test]
     fn each_protocol_has_words_of_its_own() {

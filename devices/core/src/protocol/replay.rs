@@ -1,14 +1,18 @@
-//! Strict replay of one transcript, whatever its protocol.
+//! The endpoint that replays recordings, whatever their protocol: one transcript strictly, or those of a draft by power.
+
+mod written;
 
 use std::sync::Arc;
 use std::time::Duration;
 
-use fencelab_transcript::{EventKind, Transcript};
+use fencelab_transcript::{EventKind, Map, Transcript};
 use fencelab_wire::serial::Line;
 
+pub(super) use self::written::PROTOCOL;
 use super::command::recorded;
 use crate::credentials::Credentials;
 use crate::face::{DynFace, RandomSource};
+use crate::fault::{AnswerFault, FaultEffect, FaultKind};
 use crate::plant::Power;
 use crate::replay::table::{self, ReplaySource};
 use crate::replay::{ReplayLogin, ReplaySupport, Timeline, handshake};
@@ -23,7 +27,7 @@ pub fn recorded_timeline(transcript: &Transcript) -> Option<Timeline> {
         .map(|replayed| (replayed.timeline)(ReplaySource::alone(transcript)))
 }
 
-/// The description of an endpoint that strictly replays one transcript.
+/// The description of an endpoint that replays recordings.
 #[derive(Clone, Debug)]
 pub struct ReplayFace {
     transcript: Arc<Transcript>,
@@ -32,6 +36,7 @@ pub struct ReplayFace {
     replayed: &'static ReplaySupport,
     other_plug: Option<String>,
     login: ReplayLogin,
+    follows_plug: bool,
 }
 
 impl ReplayFace {
@@ -47,7 +52,14 @@ impl ReplayFace {
         } else {
             Arc::clone(&transcript)
         };
-        Some(Self { transcript, joined, replayed, other_plug: None, login: ReplayLogin::default() })
+        Some(Self {
+            transcript,
+            joined,
+            replayed,
+            other_plug: None,
+            login: ReplayLogin::default(),
+            follows_plug: false,
+        })
     }
 
     /// Like [`new`](Self::new), for a client that may be called for a further plug. `others` may have its `status`.
@@ -58,6 +70,46 @@ impl ReplayFace {
     pub fn for_other_plug(transcript: Transcript, others: &[Arc<Transcript>], plug: &str) -> Option<Self> {
         let joined = Arc::new(table::join(&transcript, others.iter().map(Arc::as_ref)));
         Some(Self { joined, other_plug: Some(plug.to_owned()), ..Self::new(transcript, &[])? })
+    }
+
+    /// Returns an endpoint whose answers follow its plug, or `None` if the recordings cannot be replayed together.
+    ///
+    /// All must be actions that have worked, and each must begin and end with its marks.
+    #[must_use]
+    pub fn following_plug(recordings: &[Transcript]) -> Option<Self> {
+        let (first, others) = recordings.split_first()?;
+        if others.iter().any(|other| other.header.link.protocol != first.header.link.protocol) {
+            return None;
+        }
+
+        let mut joined = table::join(first, others);
+        if !has_measured_times(&joined) {
+            joined.events.iter_mut().for_each(|event| event.at = Duration::ZERO);
+        }
+        // A draft does not judge logins, so an agent may keep the password of the real device.
+        let login = ReplayLogin { takes_any_password: true, privacy_password: None };
+        Some(Self { follows_plug: true, login, ..Self::new(joined, &[])? })
+    }
+
+    /// Returns whether its answers follow its plug, and not the order of one recording.
+    #[must_use]
+    pub fn follows_plug(&self) -> bool {
+        self.follows_plug
+    }
+
+    /// Returns the details with which the first recorded session was opened.
+    #[must_use]
+    pub fn first_session(&self) -> Option<&Map> {
+        self.transcript.events.iter().find_map(|event| match &event.kind {
+            EventKind::Open(details) => Some(details),
+            _ => None,
+        })
+    }
+
+    /// Returns whether its requests name a controller behind a BMC, of which there may be several.
+    #[must_use]
+    pub fn is_bridged(&self) -> bool {
+        super::ipmi::replay::is_bridged(&self.transcript)
     }
 
     /// Returns the same endpoint, which accepts further logins.
@@ -79,6 +131,7 @@ impl ReplayFace {
             last_line: self.transcript.events.len() + 1,
             other_plug: self.other_plug.as_deref(),
             login: &self.login,
+            follows_plug: self.follows_plug,
         }
     }
 
@@ -112,7 +165,26 @@ impl FaceSpec for ReplayFace {
     }
 
     fn replay_pace(&self, wanted: Pace) -> Option<Pace> {
-        Some(if has_measured_times(&self.transcript) { wanted } else { Pace::INSTANT })
+        let pace = if has_measured_times(&self.transcript) { wanted } else { Pace::INSTANT };
+        (!self.follows_plug).then_some(pace)
+    }
+
+    fn can_show(&self, fault: &FaultKind) -> bool {
+        match fault.effect() {
+            _ if !self.follows_plug => true,
+            // A damaged datagram may report another state, and nothing here could tell which.
+            FaultEffect::Datagram(_) => {
+                self.transport().is_stream() || !matches!(fault, FaultKind::Garble(_))
+            }
+            FaultEffect::EndSessions | FaultEffect::Restart { .. } | FaultEffect::Order(_) => true,
+            FaultEffect::Answer(AnswerFault::Error(_)) => self.replayed.has_errors,
+            FaultEffect::RefuseLogin
+            | FaultEffect::RefuseSecondSession
+            | FaultEffect::Power(_)
+            | FaultEffect::Report(_)
+            | FaultEffect::Answer(_)
+            | FaultEffect::Structure(..) => false,
+        }
     }
 
     fn handshake_time(&self, earlier: usize) -> Duration {

@@ -55,12 +55,24 @@ fn distance(known: &str, new: &str, plugs: PlugPair<'_>) -> Option<usize> {
     let name = words(&plugs.recorded.to_lowercase());
     let mut count = 0;
     for (known, new) in known_words.iter().zip(&new_words).filter(|(known, new)| known != new) {
-        if !(has_digit(known) && has_digit(new) || name.contains(&known.to_lowercase())) {
+        if !(has_digit(known) && has_digit(new)
+            || name.contains(&known.to_lowercase())
+            || is_next_letter(known, new, plugs))
+        {
             return None;
         }
         count += 1;
     }
     Some(count)
+}
+
+/// Returns whether two letters are as far apart as the numbers of the plugs, as C and D are for plugs 3 and 4.
+fn is_next_letter(known: &str, new: &str, plugs: PlugPair<'_>) -> bool {
+    let ([known], [new]) = (known.as_bytes(), new.as_bytes()) else { return false };
+    let (Ok(recorded), Ok(other)) = (plugs.recorded.parse::<u8>(), plugs.other.parse::<u8>()) else {
+        return false;
+    };
+    i16::from(*new) - i16::from(*known) == i16::from(other) - i16::from(recorded)
 }
 
 fn has_digit(word: &str) -> bool {
@@ -94,6 +106,7 @@ mod tests {
         assert_eq!(distance("set 1.3.9.2 = 0", "set 1.3.9.3 = 0", ["3", "4"]), Some(1));
         assert_eq!(distance("/set?p3=0", "/set?p4=0", ["3", "4"]), Some(1));
         assert_eq!(distance("off C", "off D", ["c", "e"]), Some(1));
+        assert_eq!(distance("off C", "off D", ["3", "4"]), Some(1));
         assert_eq!(distance("stop web", "stop db-01", ["web", "db-01"]), Some(1));
     }
 

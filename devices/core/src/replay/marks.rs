@@ -51,6 +51,8 @@ pub(crate) struct MarkedPart {
     pub(super) only_reads: bool,
     /// The power that it has reported, if it is a status.
     pub(super) found: Option<Power>,
+    /// The power with which it began, if its marks give one.
+    before: Option<Power>,
     has_failed: bool,
 }
 
@@ -66,6 +68,7 @@ impl MarkedPart {
             },
             only_reads: action.kind().only_reads(),
             found: action.found_power().map(Power::from),
+            before: action.power_before().map(Power::from),
             has_failed: action.exit().is_some_and(|exit| exit != 0),
         }
     }
@@ -82,6 +85,11 @@ impl MarkedPart {
             [Power::On] => Some(PowerCommand::On),
             _ => Some(PowerCommand::Cycle),
         }
+    }
+
+    /// Returns the power with which it began. A successful `off` is taken to have found its plug on.
+    pub(super) fn power_at_start(&self) -> Option<Power> {
+        self.before.or(self.found).or(self.brings.first().map(|power| power.opposite()))
     }
 
     pub(super) fn has_switched(&self) -> bool {

@@ -1,11 +1,14 @@
 //! Chooses the recorded answer to each request, by one rule for all protocols.
 //!
-//! Commands come once each, in their order. Reads and logins between them may come more or less often than
+//! Commands come once each, and those of one plug in their order. Reads and logins between them may come more or less often than
 //! recorded, and the time since the last command decides which power a read shows. A read that the recording lacks
 //! gets the answer that another recording has for it at the same power.
 
+mod following;
 mod other_plug;
+mod played;
 
+use std::collections::BTreeSet;
 use std::ops::Range;
 use std::time::Duration;
 
@@ -17,6 +20,8 @@ use crate::face::divergence::{DivergenceKind, ReplayDivergence, ReplayOutcome};
 use crate::plant::{Power, PowerCause};
 use crate::time::Pace;
 use crate::wording;
+
+pub(crate) use played::{Interruption, PlayedRequest};
 
 /// The number of divergences that are kept. Only the first few explain anything.
 const DIVERGENCE_LIMIT: usize = 256;
@@ -41,10 +46,14 @@ pub(crate) struct StrayRequest<'a> {
 pub(crate) struct Playback {
     timeline: Timeline,
     is_played: Vec<bool>,
+    /// The commands and the unknown requests that have not come yet.
+    pending: BTreeSet<usize>,
     /// The request that the recorded client sent next.
     next: usize,
     /// The first request after the last command, and when that command came.
     since: (usize, Duration),
+    /// The time after that command from which the answers no longer change.
+    settled_after: Duration,
     /// The plug of the last command, by its index, and the state to which that command leads.
     goal: Option<(usize, Power)>,
     /// The goal of the command before it, if the client has not waited for that. The recorded client has, so the
@@ -61,8 +70,10 @@ impl Playback {
     pub(crate) fn new(timeline: Timeline) -> Self {
         Self {
             is_played: vec![false; timeline.requests.len()],
+            pending: fixed_requests(&timeline),
             timeline,
             next: 0,
+            settled_after: Duration::ZERO,
             since: (0, Duration::ZERO),
             goal: None,
             missed_goal: None,
@@ -101,10 +112,9 @@ impl Playback {
         now: Duration,
         matches: Matcher<'_>,
         context: &mut FaceContext<'_>,
-    ) -> Option<usize> {
+    ) -> Option<PlayedRequest> {
         let index = self.find(now, matches, context)?;
-        self.play(now, index, context);
-        Some(index)
+        Some(self.play(now, index, context))
     }
 
     /// Returns the index of the recorded request that answers this one.
@@ -114,11 +124,16 @@ impl Playback {
         matches: Matcher<'_>,
         context: &FaceContext<'_>,
     ) -> Option<usize> {
+        if self.follows_plug(context) {
+            return self.find_by_power(matches, context.plant);
+        }
+
         let count = self.is_played.len();
         let is_over =
-            (self.next..count).all(|index| self.purpose(index) == Purpose::Login && !matches(index));
-        if context.repeats && count > 0 && is_over && self.next_fixed().is_none() && matches(0) {
+            || (self.next..count).all(|index| self.purpose(index) == Purpose::Login && !matches(index));
+        if context.repeats && count > 0 && self.pending.is_empty() && is_over() && matches(0) {
             self.is_played.fill(false);
+            self.pending = fixed_requests(&self.timeline);
             (self.next, self.since) = (0, (0, now));
             (self.goal, self.missed_goal) = (None, None);
         }
@@ -130,7 +145,7 @@ impl Playback {
         self.find_read(now, self.since.0..fixed.unwrap_or(count), matches, context.pace)
             .filter(|index| !self.is_outdated(now, *index, context.pace))
             .or_else(|| fixed.filter(|index| matches(*index)))
-            .or_else(|| self.find_parallel(fixed, matches))
+            .or_else(|| self.find_parallel(matches))
             .or_else(|| {
                 self.nearest(0..count)
                     .find(|index| self.timeline.effects[*index].is_steady && matches(*index))
@@ -171,11 +186,11 @@ impl Playback {
     }
 
     fn next_fixed(&self) -> Option<usize> {
-        self.unplayed().find(|index| self.purpose(*index).is_fixed())
+        self.pending.first().copied()
     }
 
     fn next_command(&self) -> Option<usize> {
-        self.unplayed().find(|index| self.purpose(*index) == Purpose::Command)
+        self.pending.iter().copied().find(|index| self.purpose(*index) == Purpose::Command)
     }
 
     fn unplayed(&self) -> impl Iterator<Item = usize> {
@@ -205,42 +220,73 @@ impl Playback {
         }
 
         let elapsed = now.saturating_sub(self.since.1);
+        let is_final = effects[nearest].due == self.settled_after && requests[nearest].answer.is_some();
+        if is_final && pace.stretch(self.settled_after) <= elapsed {
+            return Some(nearest);
+        }
         let due = std::iter::once(nearest).chain(same).filter(|index| {
             requests[*index].answer.is_some() && pace.stretch(effects[*index].due) <= elapsed
         });
         due.min_by_key(|index| std::cmp::Reverse(effects[*index].due)).or(Some(nearest))
     }
 
-    /// Finds a request that ran beside the last command or the next fixed request.
-    fn find_parallel(&self, fixed: Option<usize>, matches: Matcher<'_>) -> Option<usize> {
-        let requests = &self.timeline.requests;
-        let borders = [fixed, self.since.0.checked_sub(1)];
-        self.unplayed().find(|index| {
-            borders.iter().flatten().any(|border| requests[*index].runs_beside(&requests[*border]))
-                && matches(*index)
-        })
+    /// Finds a request that is out of turn only among those of other plugs, or among those that ran beside it.
+    fn find_parallel(&self, matches: Matcher<'_>) -> Option<usize> {
+        let count = self.is_played.len();
+        let is_allowed = |index: &usize| {
+            let fixed = (0..count).filter(|other| other != index && self.purpose(*other).is_fixed());
+            let mut swapped = fixed.filter(|other| self.is_played[*other] != (other < index)).peekable();
+            swapped.peek().is_some() && swapped.all(|other| self.may_swap(*index, other))
+        };
+        let repeatable = (0..count).rev().filter(|it| self.is_played[*it] && !self.purpose(*it).is_fixed());
+        self.unplayed().chain(repeatable).filter(|index| matches(*index)).find(is_allowed)
+    }
+
+    /// Returns whether two recorded requests may come in either order.
+    fn may_swap(&self, one: usize, other: usize) -> bool {
+        let [(one, one_plug), (other, other_plug)] = [one, other].map(|index| self.timeline.request(index));
+        match (&one.target, &other.target) {
+            (Some(target), Some(other_target)) if target == other_target => false,
+            // The marks of an agent's action may say that both are about one plug all the same.
+            (Some(_), Some(_)) if one_plug.is_none() || one_plug != other_plug => true,
+            _ => one.runs_beside(other),
+        }
     }
 
     /// Notes that a recorded request has come, and lets the power follow it.
-    pub(crate) fn play(&mut self, now: Duration, index: usize, context: &mut FaceContext<'_>) {
+    pub(crate) fn play(
+        &mut self,
+        now: Duration,
+        index: usize,
+        context: &mut FaceContext<'_>,
+    ) -> PlayedRequest {
+        let played = PlayedRequest::as_recorded(index, self.kind(index));
         self.note_recorded(index);
         self.now = now;
         self.outcome.answered += 1;
         if self.is_of_table(index) {
             self.outcome.further += 1;
-            return;
+            return played;
         }
 
         self.outcome.further += usize::from(self.is_played[index]);
         self.is_played[index] = true;
+        self.pending.remove(&index);
+        if self.follows_plug(context) {
+            return self.play_by_power(now, index, context);
+        }
+
         if self.next_fixed().is_none_or(|fixed| index < fixed) {
             self.next = self.next.max(index + 1);
         }
         if self.purpose(index) == Purpose::Command {
             self.since = (self.since.0.max(index + 1), now);
+            let dues = self.timeline.until_command(self.since.0).map(|read| self.timeline.effects[read].due);
+            self.settled_after = dues.max().unwrap_or_default();
         }
         self.note_check(now, index, context.pace);
         self.move_plug(now, index, context);
+        played
     }
 
     /// Notes whether the client looks at the result of its first power command, as the recorded one did.
@@ -267,7 +313,7 @@ impl Playback {
 
     fn move_plug(&mut self, now: Duration, index: usize, context: &mut FaceContext<'_>) {
         let effect = &self.timeline.effects[index];
-        let place = effect.plug.as_deref().and_then(|name| context.plant.index(name)).unwrap_or(0);
+        let place = self.plug_of(index, context.plant);
         let Some(plug) = context.plant.plugs().get(place) else { return };
         let name = plug.name().to_owned();
 
@@ -328,14 +374,24 @@ impl Playback {
     }
 
     /// Notes a request without a recorded answer.
-    pub(crate) fn refuse(&mut self, now: Duration, stray: StrayRequest<'_>, matches: Matcher<'_>) {
+    pub(crate) fn refuse(
+        &mut self,
+        now: Duration,
+        stray: StrayRequest<'_>,
+        matches: Matcher<'_>,
+        context: &mut FaceContext<'_>,
+    ) {
+        if self.is_draft() {
+            return Self::log_unrecorded(now, DivergenceKind::Unrecorded, &stray.name, context);
+        }
+
         let kind = self.judge(&stray, matches);
         let expected = self.expected(kind);
         let mut came = stray.name;
         if expected.as_ref().is_some_and(|(_, name)| *name == came) {
             came += " with other content";
         }
-        self.note(now, kind, expected, came);
+        self.note(now, kind, expected, came, context);
     }
 
     /// Returns the line and the name of the request in whose place a divergence of this kind has come.
@@ -350,7 +406,11 @@ impl Playback {
         kind: DivergenceKind,
         expected: Option<(usize, String)>,
         came: String,
+        context: &mut FaceContext<'_>,
     ) {
+        if self.is_draft() {
+            return Self::log_unrecorded(at, kind, &came, context);
+        }
         if self.outcome.divergences.len() >= DIVERGENCE_LIMIT {
             return;
         }
@@ -365,7 +425,12 @@ impl Playback {
         &self.outcome.divergences
     }
 
-    pub(crate) fn outcome(&self) -> ReplayOutcome {
+    /// Returns `None` for a draft, whose client need not follow any one recording.
+    pub(crate) fn outcome(&self) -> Option<ReplayOutcome> {
+        if self.is_draft() {
+            return None;
+        }
+
         let requests = &self.timeline.requests;
         let mut outcome = self.outcome.clone();
         // It is chance whether a goodbye arrives that nobody waits for.
@@ -390,6 +455,10 @@ impl Playback {
                 },
             });
         }
-        outcome
+        Some(outcome)
     }
+}
+
+fn fixed_requests(timeline: &Timeline) -> BTreeSet<usize> {
+    (0..timeline.requests.len()).filter(|index| timeline.requests[*index].purpose.is_fixed()).collect()
 }

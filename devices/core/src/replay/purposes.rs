@@ -102,18 +102,20 @@ fn find_commands(requests: &[RecordedRequest], action: &MarkedPart) -> Vec<usize
     }
 
     let (Some(first), Some(last)) = (polled.first(), polled.last()) else { return Vec::new() };
+    let outside: HashSet<_> =
+        requests[..*first].iter().chain(&requests[*last..]).map(RecordedRequest::key).collect();
     let between = select(requests, |index, request| {
         (first..last).contains(&&index)
             && request.purpose == Purpose::Unknown
             && !polls.contains(&request.key())
-            && !requests[..*first].iter().chain(&requests[*last..]).any(|other| other.key() == request.key())
+            && !outside.contains(&request.key())
             && (request.writes || !wording::reads(&request.content))
     });
     if between.iter().any(|index| requests[*index].writes) {
         return between.into_iter().filter(|index| requests[*index].writes).collect();
     }
     // Of several new requests in a row, as in a menu, the last one completes the command.
-    between.iter().copied().filter(|index| !between.contains(&(index + 1))).collect()
+    between.iter().copied().filter(|index| between.binary_search(&(index + 1)).is_err()).collect()
 }
 
 fn is_worded_as_command(request: &RecordedRequest) -> bool {
@@ -125,7 +127,8 @@ fn is_worded_as_command(request: &RecordedRequest) -> bool {
 fn with_other_parts(requests: &[RecordedRequest], commands: &[usize]) -> Vec<usize> {
     let keys: HashSet<_> = commands.iter().map(|index| requests[*index].key()).collect();
     select(requests, |index, request| {
-        let is_confirmed = commands.contains(&(index + 1)) && wording::confirms(&requests[index + 1].content);
+        let is_confirmed =
+            commands.binary_search(&(index + 1)).is_ok() && wording::confirms(&requests[index + 1].content);
         keys.contains(&request.key()) || is_confirmed && is_worded_as_command(request)
     })
 }
@@ -140,7 +143,7 @@ fn find_reads(requests: &[RecordedRequest], commands: &[usize]) -> Vec<usize> {
     let mut reads = select(requests, |index, request| {
         request.purpose == Purpose::Read
             || request.purpose == Purpose::Unknown
-                && !commands.contains(&index)
+                && commands.binary_search(&index).is_err()
                 && !is_worded_as_command(request)
                 && (counts[&request.key()] > 1
                     || !request.writes && (commands_write || wording::reads(&request.content)))

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use crate::fault::RequestKind;
-use crate::plant::Power;
+use crate::plant::{Power, PowerCommand};
 
 /// What a request is for, which decides whether a client may repeat it or leave it out.
 #[derive(Clone, Copy, Debug, Default, Eq, PartialEq)]
@@ -58,8 +58,12 @@ pub(crate) struct RecordedRequest {
     pub(crate) shows: Option<Power>,
     /// Whether it has the form of a change, as a `POST` has.
     pub(crate) writes: bool,
-    /// Whether it may overtake the requests that ran at the same time.
-    pub(crate) is_parallel: bool,
+    /// The power command that it is, if a standard says so.
+    pub(crate) command: Option<PowerCommand>,
+    /// The outlet or the machine that it addresses, if its protocol has a place for that.
+    pub(crate) target: Option<String>,
+    /// The connection that carried it, if the requests of one connection keep their order.
+    pub(crate) connection: Option<usize>,
 }
 
 /// What is the same each time that a request is sent.
@@ -70,8 +74,10 @@ impl RecordedRequest {
         (&self.place, &self.content)
     }
 
+    /// Returns whether the recorded client has sent two requests without waiting for either answer.
     pub(super) fn runs_beside(&self, other: &Self) -> bool {
-        self.is_parallel && self.at < other.end() && other.at < self.end()
+        let is_same_connection = self.connection.is_some() && self.connection == other.connection;
+        !is_same_connection && self.at < other.end() && other.at < self.end()
     }
 
     pub(super) fn end(&self) -> Duration {

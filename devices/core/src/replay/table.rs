@@ -24,13 +24,15 @@ pub(crate) struct ReplaySource<'a> {
     /// A further plug for which the client may be called.
     pub(crate) other_plug: Option<&'a str>,
     pub(crate) login: &'a ReplayLogin,
+    /// Whether the recordings are those of a draft, whose answers follow the plug and not the recorded order.
+    pub(crate) follows_plug: bool,
 }
 
 impl<'a> ReplaySource<'a> {
     /// Returns a source without other recordings.
     pub(crate) fn alone(transcript: &'a Transcript) -> Self {
         static STRICT: ReplayLogin = ReplayLogin { takes_any_password: false, privacy_password: None };
-        Self { transcript, last_line: usize::MAX, other_plug: None, login: &STRICT }
+        Self { transcript, last_line: usize::MAX, other_plug: None, login: &STRICT, follows_plug: false }
     }
 }
 
@@ -95,6 +97,14 @@ impl TableFindings {
             findings.compare_plug(requests, &Vec::from_iter(of_plug.cloned()), plug.as_deref());
         }
 
+        // Before anything has been switched, two calls of `status` still show which words change.
+        if calls.len() > 1
+            && calls.iter().all(|(action, _)| action.found.is_some() && action.plug == calls[0].0.plug)
+        {
+            let plug = calls.first().and_then(|(action, _)| action.plug.as_deref());
+            findings.volatile = find_volatile(requests, calls, plug);
+        }
+
         for request in requests {
             if let Some(answer) = &mut request.answer {
                 *answer = findings.volatile.in_answer(&request.content, answer);
@@ -105,11 +115,7 @@ impl TableFindings {
     }
 
     fn compare_plug(&mut self, requests: &[RecordedRequest], calls: &[RecordedCall<'_>], plug: Option<&str>) {
-        let sent = calls.iter().map(|(action, range)| SentTexts {
-            is_status: action.found.is_some(),
-            texts: requests[range.clone()].iter().map(|request| request.content.clone()).collect(),
-        });
-        let volatile = VolatileWords::find(&Vec::from_iter(sent), plug.unwrap_or_default());
+        let volatile = find_volatile(requests, calls, plug);
         let texts = Vec::from_iter(requests.iter().map(|request| volatile.in_request(&request.content)));
         let Some(comparison) = PlugComparison::new(requests, &texts, calls) else { return };
 
@@ -119,6 +125,18 @@ impl TableFindings {
             comparison.mark_call(action, range.clone(), &mut self.effects);
         }
     }
+}
+
+fn find_volatile(
+    requests: &[RecordedRequest],
+    calls: &[RecordedCall<'_>],
+    plug: Option<&str>,
+) -> VolatileWords {
+    let sent = calls.iter().map(|(action, range)| SentTexts {
+        is_status: action.found.is_some(),
+        texts: requests[range.clone()].iter().map(|request| request.content.clone()).collect(),
+    });
+    VolatileWords::find(&Vec::from_iter(sent), plug.unwrap_or_default())
 }
 
 /// The calls of one plug, in which `off` and `on` part.

@@ -1,9 +1,10 @@
 //! The times of one recording: how long its answers took, and when they changed after each command.
 
-use std::collections::{BTreeMap, HashSet};
+use std::collections::{BTreeMap, HashMap, HashSet};
 use std::ops::Range;
 use std::time::Duration;
 
+use super::by_power::{PowerFacts, PowerRows};
 use super::marks::{self, MarkedPart};
 use super::purposes;
 use super::request::{Purpose, RecordedRequest, RequestKey};
@@ -28,6 +29,10 @@ pub struct Timeline {
     pub(super) volatile: VolatileWords,
     /// As [`ReplaySource::other_plug`].
     pub(super) other_plug: Option<String>,
+    /// As [`ReplaySource::follows_plug`].
+    pub(super) follows_plug: bool,
+    /// The requests of all recordings, sorted by power.
+    pub(super) power: PowerRows,
 }
 
 /// What a request has to do with the power.
@@ -87,28 +92,39 @@ impl Timeline {
             table: Vec::new(),
             volatile,
             other_plug: source.other_plug.map(str::to_owned),
+            follows_plug: source.follows_plug,
+            power: PowerRows::default(),
         };
-        for (action, range) in calls {
+        for (action, range) in &calls {
             timeline.read_action(range.clone(), action, &known[range.clone()]);
             if action.line > source.last_line {
-                timeline.table.extend(TableRow::of_call(action, &timeline.requests[range]));
+                timeline.table.extend(TableRow::of_call(action, &timeline.requests[range.clone()]));
             }
         }
+        timeline.power = PowerRows::new(&timeline.requests, &timeline.effects, &calls);
         let own_count = timeline.requests.len() - timeline.table.len();
         timeline.requests.truncate(own_count);
         timeline.effects.truncate(own_count);
 
         let states = timeline.states();
+        let restless = timeline.restless_reads();
+        let previous = timeline.previous_reads();
         for command in 0..timeline.requests.len() {
             if timeline.requests[command].purpose == Purpose::Command {
-                let changes = timeline.changes_after(command, &states, &owners);
+                let changes = timeline.changes_after(command, &states, &owners, &restless);
                 timeline.time_command(command, &changes, &owners);
-                timeline.limit_open_end(command, &states);
+                timeline.limit_open_end(command, &states, &previous);
             }
         }
         timeline.find_early_reads(&states);
         timeline.find_steady_reads();
         timeline
+    }
+
+    /// Returns what the recordings show about the power of their plug.
+    #[must_use]
+    pub fn power_facts(&self) -> &PowerFacts {
+        &self.power.facts
     }
 
     /// Returns whether the request in this line reads a plug that follows its command later.
@@ -213,16 +229,28 @@ impl Timeline {
         start..start + later.take_while(|request| request.purpose != Purpose::Command).count()
     }
 
+    /// Returns for each request whether its answer has changed before any command, as that of a clock does.
+    fn restless_reads(&self) -> Vec<bool> {
+        let varying = purposes::varying(&self.requests[self.until_command(0)]);
+        self.requests.iter().map(|request| varying.contains(&request.key())).collect()
+    }
+
+    /// Returns for each answered read the one before it that has asked the same.
+    fn previous_reads(&self) -> HashMap<usize, usize> {
+        let reads = self.reads(0..self.requests.len());
+        reads.values().flat_map(|same| same.windows(2)).map(|pair| (pair[1], pair[0])).collect()
+    }
+
     /// Returns the changes of the answers up to the next command. `owners` has the action of each request.
     fn changes_after(
         &self,
         command: usize,
         states: &[Option<String>],
         owners: &[usize],
+        restless: &[bool],
     ) -> Vec<AnswerChange> {
-        let restless = purposes::varying(&self.requests[self.until_command(0)]);
         let mut changes = Vec::new();
-        for (key, reads) in self.reads(self.until_command(command + 1)) {
+        for reads in self.reads(self.until_command(command + 1)).into_values() {
             let is_of_power = states[reads[0]].is_some();
             for place in 1..reads.len() {
                 let pair = [reads[place - 1], reads[place]];
@@ -230,7 +258,7 @@ impl Timeline {
                 let has_changed = if is_of_power {
                     states[pair[0]] != states[pair[1]]
                 } else {
-                    old.answer != new.answer && !restless.contains(&key) && owners[pair[1]] == owners[command]
+                    old.answer != new.answer && !restless[pair[1]] && owners[pair[1]] == owners[command]
                 };
                 if has_changed {
                     let [low, high] =
@@ -275,12 +303,16 @@ impl Timeline {
     }
 
     /// Notes where the knowledge ends, if no read after a command has shown its result.
-    fn limit_open_end(&mut self, command: usize, states: &[Option<String>]) {
+    fn limit_open_end(
+        &mut self,
+        command: usize,
+        states: &[Option<String>],
+        previous: &HashMap<usize, usize>,
+    ) {
         let later = self.until_command(command + 1);
-        let before = self.reads(0..command);
         let mut results = Vec::new();
-        for (key, reads) in self.reads(later.clone()) {
-            let (Some(old), Some(&last)) = (before.get(&key).and_then(|it| it.last()), reads.last()) else {
+        for reads in self.reads(later.clone()).into_values() {
+            let (Some(old), Some(&last)) = (previous.get(&reads[0]), reads.last()) else {
                 continue;
             };
             let mut earlier = reads.iter().chain([old]);

@@ -12,6 +12,7 @@ use fencelab_wire::serial::Line;
 use crate::classifier::RequestClassifier;
 use crate::credentials::{Credentials, DeviceLogin};
 use crate::face::{DynFace, RandomSource};
+use crate::fault::FaultKind;
 use crate::plant::Plant;
 use crate::rule::DocumentedState;
 use crate::spec::ConsoleCarrier;
@@ -98,6 +99,11 @@ pub trait FaceSpec: Any + Debug + Send + Sync {
     /// Returns the pace of a replay for which `wanted` was asked, or `None` if this is no replay.
     fn replay_pace(&self, _wanted: Pace) -> Option<Pace> {
         None
+    }
+
+    /// Returns false for a fault of its protocol that this endpoint cannot put into its answers.
+    fn can_show(&self, _fault: &FaultKind) -> bool {
+        true
     }
 
     /// Returns how long the handshake of TLS or SSH takes, after this number of earlier ones.

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use fencelab_devices::replay::{DivergenceKind, ReplayOutcome, ReplayVerdict, Timeline};
 use fencelab_devices::time::Pace;
-use fencelab_devices::{Credentials, Device, DeviceSpec, Power, recorded_timeline};
+use fencelab_devices::{Credentials, Device, DeviceSpec, Fault, Power, recorded_timeline};
 use fencelab_transcript::redact::Redactor;
 use fencelab_transcript::turns::TurnBuilder;
 use fencelab_transcript::{
@@ -309,4 +309,52 @@ fn each_document_of_ribcl_is_replayed_by_itself() {
 
     let pieces = Vec::from_iter(device.take_output(ms(1000)).into_iter().map(|output| output.bytes));
     assert_eq!(pieces, [document.as_bytes(); 2]);
+}
+
+#[test]
+fn under_a_fault_of_the_command_the_answers_follow_the_plug() {
+    for protocol in PROTOCOLS {
+        for (fault, shown) in [("not-done@off", "ON"), ("done-late(1s)", "OFF")] {
+            let mut device = replay(recorded(protocol), Pace::RECORDED);
+            device.set_faults(Fault::parse_all(fault).unwrap());
+            ask(&mut device, ms(0), "off");
+
+            assert!(ask(&mut device, ms(60_000), "status").0.contains(shown), "{protocol}: {fault}");
+        }
+    }
+}
+
+/// Replays resets of Redfish systems in another order. Each is the name of a system and a kind of reset.
+fn reordered_resets(recorded: [&str; 3], sent: [&str; 3]) -> ReplayVerdict {
+    let request = |reset: &str| {
+        let (system, kind) = reset.split_at(1);
+        format!(
+            "POST /redfish/v1/Systems/{system}/A.Reset HTTP/1.1\r\nContent-Length: {}\r\n\r\n{kind}",
+            kind.len()
+        )
+    };
+    let mut events = Vec::new();
+    for (session, reset) in (1..).zip(recorded) {
+        let at = ms(1000 * u64::from(session));
+        events.push(TranscriptEvent::say_text(at, session, Side::Agent, request(reset)));
+        events.push(TranscriptEvent::say_text(at + ms(1), session, Side::Device, "HTTP/1.1 204 OK\r\n\r\n"));
+    }
+
+    let mut device = replay(Transcript { header: header("redfish"), events }, Pace::INSTANT);
+    for (port, reset) in (40_000..).zip(sent) {
+        let peer = SocketAddr::from(([127, 0, 0, 1], port));
+        device.connect(ms(0), 0, peer, None);
+        device.handle(ms(0), 0, peer, request(reset).as_bytes());
+    }
+    device.replay_outcome().unwrap().verdict()
+}
+
+#[test]
+fn the_order_of_commands_counts_for_each_plug() {
+    let recorded = ["1off", "2off", "1on"];
+
+    assert_eq!(reordered_resets(recorded, ["2off", "1off", "1on"]), ReplayVerdict::Same);
+    assert_eq!(reordered_resets(recorded, ["1off", "1on", "2off"]), ReplayVerdict::Same);
+    assert_eq!(reordered_resets(recorded, ["2off", "1on", "1off"]), ReplayVerdict::Finding);
+    assert_eq!(reordered_resets(recorded, ["3off", "1off", "1on"]), ReplayVerdict::Finding);
 }

@@ -16,7 +16,7 @@ use crate::escape::literal;
 use crate::follow::DelayBounds;
 use crate::http::for_plug;
 use crate::note::{Certainty, LearnNote};
-use crate::table::places;
+use crate::places;
 use crate::timing;
 
 /// A program that ends sooner has only started, and has not waited for its device.

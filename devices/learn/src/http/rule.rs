@@ -17,7 +17,6 @@ use serde_json::Value;
 use super::xml_pattern;
 use crate::description::{quoted, toml_pattern};
 use crate::dialogue::words;
-use crate::table::volatile::{ECHO, ECHO_PATTERN};
 use fencelab_devices::Credentials;
 use fencelab_devices::protocol::http::proofs::is_volatile;
 use fencelab_devices::protocol::http::{form_fields, line};
@@ -254,7 +253,6 @@ impl PatternWriter<'_> {
         regex::escape(text)
             .replace(PLUG, &format!("(?<plug>{})", self.plug))
             .replace(STAMP, r"[\d.]+")
-            .replace(ECHO, ECHO_PATTERN)
             .replace(USER, "(?<user>.*?)")
             .replace(PASSWORD, "(?<password>.*?)")
             .replace(SECRET, ".*?")
@@ -264,7 +262,7 @@ impl PatternWriter<'_> {
     fn table<'k>(members: impl Iterator<Item = (&'k str, Option<String>)>) -> Option<String> {
         let mut sorted = BTreeMap::new();
         for (name, value) in members {
-            let varies = [PLUG, STAMP, ECHO, USER, PASSWORD, SECRET].iter().any(|token| name.contains(token));
+            let varies = [PLUG, STAMP, USER, PASSWORD, SECRET].iter().any(|token| name.contains(token));
             if varies || name.ends_with('?') || sorted.insert(name, value?).is_some() {
                 return None;
             }
@@ -314,7 +312,7 @@ impl PatternWriter<'_> {
             Value::String(text) => Some(self.pattern(text)),
             Value::Bool(_) => Some(text),
             Value::Number(number)
-                if number.is_i64() && ![PLUG, STAMP, ECHO].iter().any(|token| text.contains(token)) =>
+                if number.is_i64() && ![PLUG, STAMP].iter().any(|token| text.contains(token)) =>
             {
                 Some(text)
             }

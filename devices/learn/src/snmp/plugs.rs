@@ -43,6 +43,7 @@ pub(crate) fn plugs(
     naming: &PlugNumbering,
     status: &StatusObject,
     shown: &ValuesByPlug,
+    listed: Option<&[String]>,
     notes: &mut Vec<LearnNote>,
 ) -> (Vec<SnmpPlug>, NonPlugValues) {
     let is_candidate = |plug: &String| status.only.as_ref().is_none_or(|only| only == plug);
@@ -57,7 +58,8 @@ pub(crate) fn plugs(
 
     let mut rows = recorded.clone();
     if status.only.is_none() {
-        for row in table_rows(read, naming, status, &recorded, notes) {
+        let is_listed = |row: &[u32]| listed.is_none_or(|listed| listed.contains(&shape.with(row)));
+        for row in table_rows(read, naming, status, &recorded, &is_listed, notes) {
             let name = shape.with(&row);
             rows.entry(row).or_insert(name);
         }
@@ -119,9 +121,10 @@ fn table_rows(
     naming: &PlugNumbering,
     status: &StatusObject,
     recorded: &PlugsByNumbers,
+    is_listed: &dyn Fn(&[u32]) -> bool,
     notes: &mut Vec<LearnNote>,
 ) -> BTreeSet<Vec<u32>> {
-    let Some(rows) = best(read, naming, status, recorded) else {
+    let Some(mut rows) = best(read, naming, status, recorded) else {
         let text = format!(
             "only {} recorded; for the others record a list, or a walk of the whole table",
             if recorded.len() == 1 { "one plug was" } else { "these plugs were" }
@@ -129,7 +132,12 @@ fn table_rows(
         notes.push(LearnNote::new(Certainty::Unknown, "plugs", text));
         return BTreeSet::new();
     };
-    let text = format!("the draft has {} plugs, the recorded rows of {}", rows.numbers.len(), rows.column);
+    let unlisted = rows.numbers.extract_if(.., |row| !is_listed(row)).count();
+    let mut text =
+        format!("the draft has {} plugs, the recorded rows of {}", rows.numbers.len(), rows.column);
+    if unlisted > 0 {
+        text += " that the agent lists";
+    }
     notes.push(LearnNote::new(status.certainty, "plugs", text));
     rows.numbers
 }

@@ -11,9 +11,9 @@ mod learn_lists;
 mod learn_programs;
 mod learn_ribcl;
 mod learn_serial;
-mod learn_tables;
 mod learn_web;
 mod learn_web_calls;
+mod replay_drafts;
 #[path = "../../../core/tests/devices/support/mod.rs"]
 #[allow(dead_code, unused_imports, unused_macros, reason = "the tests of devices/core use the rest")]
 mod support;

@@ -7,6 +7,7 @@ use fencelab_learn::verify::DeviceRecording;
 use fencelab_mibs::readings;
 use fencelab_recorder::anonymize::PrivacySurvey;
 use fencelab_recorder::import::walk;
+use fencelab_transcript::actions::ActionKind;
 use fencelab_transcript::{DeviceIdentity, EventKind, Transcript};
 use fencelab_wire::snmp::Value;
 
@@ -93,7 +94,7 @@ fn has_order(recording: &DeviceRecording) -> bool {
     let DeviceRecording::Transcript(named) = recording else { return false };
     named.transcript.events.iter().any(|event| match &event.kind {
         EventKind::Mark(mark) => {
-            matches!(mark.action.as_deref(), Some("off" | "on" | "reboot" | "cycle" | "reset"))
+            mark.action.as_deref().is_some_and(|name| ActionKind::from_name(name).switches())
         }
         _ => false,
     })

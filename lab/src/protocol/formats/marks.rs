@@ -6,6 +6,7 @@ use clap::{Args, ValueEnum};
 use fencelab_base::input::InputKind;
 use fencelab_recorder::import::marks::{ActionMarker, MarkError, StatedAction};
 use fencelab_recorder::import::{ImportKind, recognise};
+use fencelab_transcript::actions::ActionKind;
 use fencelab_transcript::scan::SecretScan;
 
 use super::{ImportSourceArgs, ImportedTranscript, LoadedTranscript};
@@ -13,14 +14,12 @@ use crate::exit::{ExitKind, VerbError};
 use crate::terminal::print_notice;
 use crate::{input, output};
 
-const ACTIONS: [&str; 7] = ["off", "on", "reboot", "cycle", "status", "list", "monitor"];
-
 // These options of `import` say what was done in the recording.
 #[derive(Args, Debug)]
 pub(crate) struct MarkArgs {
     /// Mark the recording with the action that was done in it, for `fencelab learn`. An off and then an on are `reboot`. For a
     /// log of several runs, give one for each: `status,off,on`. The file may be a transcript already.
-    #[arg(long, value_name = "ACTION", value_delimiter = ',', value_parser = ACTIONS, conflicts_with = "folder")]
+    #[arg(long, value_name = "ACTION", value_delimiter = ',', value_parser = ActionKind::NAMED.map(|(name, _)| name), conflicts_with = "folder")]
     action: Vec<String>,
     /// The plug of that action. For several actions, give it once, or once for each.
     #[arg(long, value_name = "PLUG", requires = "action", value_parser = clap::builder::NonEmptyStringValueParser::new())]

@@ -5,6 +5,7 @@ use std::path::Path;
 use fencelab_devices::DeviceLogin;
 use fencelab_wire::Secret;
 use fencelab_wire::snmp::tap::SnmpCredential;
+use fencelab_wire::snmp::usm::{AuthProtocol, PrivProtocol};
 
 use crate::credentials::file::{self, LoginFileFormat};
 use crate::credentials::variable;
@@ -17,24 +18,57 @@ const LOGIN_FILE: LoginFileFormat = LoginFileFormat {
 };
 
 /// Reads the logins of an agent from a file, or else from FENCELAB_SNMP_COMMUNITY, and FENCELAB_SNMP_USER
-/// with FENCELAB_SNMP_PASSWORD, FENCELAB_SNMP_AUTH (SHA if not given), FENCELAB_SNMP_PRIVACY_PASSWORD (the
-/// password if not given) and FENCELAB_SNMP_PRIVACY (AES if not given, or `none`).
+/// with FENCELAB_SNMP_PASSWORD, FENCELAB_SNMP_AUTH, FENCELAB_SNMP_PRIVACY_PASSWORD (the password if not given)
+/// and FENCELAB_SNMP_PRIVACY (or `none`).
+///
+/// The logins are for listening, so a user without a hash or a cipher is returned with each, SHA and AES first.
 pub(crate) fn read_logins(file: Option<&Path>) -> Result<Vec<SnmpCredential>, VerbError> {
-    read_with_privacy(file, Some("AES"))
+    read_each(file, &|get| {
+        let mut logins = vec![login(get, Some("AES"))?];
+        if get("community").is_some() || get("password").is_none() {
+            return Ok(logins);
+        }
+
+        let hashes = given_or_all(get("auth"), "SHA", &AuthProtocol::ALL.map(AuthProtocol::name));
+        let ciphers = given_or_all(get("privacy"), "AES", &PrivProtocol::ALL.map(PrivProtocol::name));
+        let pairs = ciphers.iter().flat_map(|cipher| hashes.iter().map(move |hash| (hash, cipher)));
+        for (hash, cipher) in pairs.skip(1) {
+            let with_protocols = |key: &str| match key {
+                "auth" => Some(hash.clone()),
+                "privacy" => Some(cipher.clone()),
+                _ => get(key),
+            };
+            logins.push(login(&with_protocols, None)?);
+        }
+        Ok(logins)
+    })
+}
+
+/// Returns the protocol that a login names, or else all of them with the usual one first.
+fn given_or_all(given: Option<String>, usual: &str, all: &[&str]) -> Vec<String> {
+    if let Some(given) = given {
+        return vec![given];
+    }
+    let others = all.iter().filter(|name| **name != usual);
+    [&usual].into_iter().chain(others).map(|name| (*name).to_owned()).collect()
 }
 
 /// Reads the logins for a walk. It encrypts only if they ask for that, because a device refuses encryption
 /// from a user who has no key for it.
 pub(super) fn read_walk_logins(file: Option<&Path>) -> Result<Vec<SnmpCredential>, VerbError> {
-    read_with_privacy(file, None)
+    read_each(file, &|get| Ok(vec![login(get, None)?]))
 }
 
-fn read_with_privacy(file: Option<&Path>, default: Option<&str>) -> Result<Vec<SnmpCredential>, VerbError> {
+/// A function that makes credentials from the values of one login.
+type LoginReader<'a> = &'a dyn Fn(&dyn Fn(&str) -> Option<String>) -> Result<Vec<SnmpCredential>, String>;
+
+fn read_each(file: Option<&Path>, read: LoginReader<'_>) -> Result<Vec<SnmpCredential>, VerbError> {
     if let Some(path) = file {
-        let login = |lines: &file::LoginEntry| {
-            login(&|key| lines.get(key), default).map_err(|what| lines.error(&what))
-        };
-        return file::read(path, &LOGIN_FILE)?.iter().map(login).collect();
+        let mut logins = Vec::new();
+        for lines in file::read(path, &LOGIN_FILE)? {
+            logins.extend(read(&|key| lines.get(key)).map_err(|what| lines.error(&what))?);
+        }
+        return Ok(logins);
     }
     let get = |key: &str| variable(&format!("FENCELAB_SNMP_{}", key.to_uppercase().replace('-', "_")));
     let mut logins = Vec::new();
@@ -43,9 +77,10 @@ fn read_with_privacy(file: Option<&Path>, default: Option<&str>) -> Result<Vec<S
     }
     if get("user").is_some() {
         // `login` would prefer the community, so it must not see it.
-        let user = login(&|key| if key == "community" { None } else { get(key) }, default);
-        logins
-            .push(user.map_err(|what| VerbError::new(ExitKind::Usage, format!("FENCELAB_SNMP_…: {what}")))?);
+        let user = read(&|key| if key == "community" { None } else { get(key) });
+        logins.extend(
+            user.map_err(|what| VerbError::new(ExitKind::Usage, format!("FENCELAB_SNMP_…: {what}")))?,
+        );
     }
     Ok(logins)
 }
@@ -74,8 +109,6 @@ fn login(
 
 #[cfg(test)]
 mod tests {
-    use fencelab_wire::snmp::usm::{AuthProtocol, PrivProtocol};
-
     use super::*;
 
     fn read(text: &str) -> Result<Vec<SnmpCredential>, String> {
@@ -108,17 +141,18 @@ mod tests {
     }
 
     #[test]
-    fn what_is_left_out_is_what_most_devices_have() {
+    fn each_hash_and_cipher_is_tried_unless_the_login_names_one() {
         let logins = read("user=lab\npassword=passphrase\nprivacy-password=other phrase\n").unwrap();
-        let [SnmpCredential::User(user)] = logins.as_slice() else { panic!("{logins:?}") };
+        let [SnmpCredential::User(user), ..] = logins.as_slice() else { panic!("{logins:?}") };
         assert_eq!((user.auth(), user.privacy()), (Some(AuthProtocol::Sha1), Some(PrivProtocol::Aes128)));
+        assert_eq!(logins.len(), AuthProtocol::ALL.len() * PrivProtocol::ALL.len());
     }
 
     #[test]
     fn a_password_also_encrypts_unless_privacy_is_none() {
         for (line, privacy) in [("", Some(PrivProtocol::Aes128)), ("privacy=none\n", None)] {
             let logins = read(&format!("user=lab\npassword=passphrase\n{line}")).unwrap();
-            let [SnmpCredential::User(user)] = logins.as_slice() else { panic!("{logins:?}") };
+            let [SnmpCredential::User(user), ..] = logins.as_slice() else { panic!("{logins:?}") };
             assert_eq!(user.privacy(), privacy);
         }
     }

@@ -49,8 +49,7 @@ pub(super) fn report_proved(
     kind: &DraftKind,
     is_brief: bool,
 ) -> Result<ExitKind, VerbError> {
-    let draft =
-        if *kind == DraftKind::Table { "a table of the recorded answers" } else { "the learnt template" };
+    let draft = if *kind == DraftKind::Replay { "a replay of the recordings" } else { "the learnt template" };
     let mut answer = format!("{} is ready: the agent works on {draft}", folder.display());
     let left_out = Vec::from_iter(learned.spec.provenance.left_out.iter().map(|part| part.describe()));
     if !left_out.is_empty() {

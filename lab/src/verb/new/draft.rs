@@ -28,7 +28,7 @@ pub(super) fn learn(args: &NewArgs, agent: &RealAgent, folder: &mut DraftFolder)
         eprintln!("The draft is learnt again. Your edited one is now {}.", copy.display());
     }
 
-    // Only the recorded agent can prove a table, and the user may have changed it since.
+    // Only the recorded agent can prove a replay, and the user may have changed it since.
     let leaves_out =
         || DeviceSpec::load(folder.path.as_path()).is_ok_and(|spec| !spec.provenance.left_out.is_empty());
     if !folder.notes.is_stale && leaves_out() {
@@ -39,7 +39,7 @@ pub(super) fn learn(args: &NewArgs, agent: &RealAgent, folder: &mut DraftFolder)
     let mut learn = Command::new(std::env::current_exe().or_exit(ExitKind::System)?);
     learn.args(["learn", "--force", "-o"]).arg(&folder.path).args(folder.recordings()?);
     learn.arg("--parent").arg(std::process::id().to_string());
-    // A table would take a request for another plug for a part of `off`.
+    // A replay would take a request for another plug for a part of `off`.
     if folder.notes.surplus.is_empty() {
         learn.arg("--agent").arg(&agent.program).envs(args.test.variables()).env(WARNED_VARIABLE, "1");
         learn.args(args.test.variables().iter().map(|(name, _)| format!("--keep-variable={name}")));
@@ -72,9 +72,10 @@ pub(super) fn learn(args: &NewArgs, agent: &RealAgent, folder: &mut DraftFolder)
         );
     }
     let words = format!(
-        "no faithful draft was learnt, so the agent was not judged. The recordings are in {}; \
-         follow the advice above, and repeat this command",
-        folder.path.display()
+        "no faithful draft was learnt, so the agent was not judged. The recordings are in {folder}, and \
+         `fencelab replay {folder}` checks a changed agent against them. Once you have fixed what is named above, \
+         repeat this command",
+        folder = folder.path.display()
     );
     Err(VerbError::new(ExitKind::Untested, words))
 }

@@ -8,6 +8,7 @@ use anyhow::Context;
 use fencelab_base::fnv;
 use fencelab_devices::{Power, PowerCommand};
 use fencelab_hardware::WatchedOrders;
+use fencelab_suites::draft_proof::PowerWitness;
 use fencelab_transcript::Transcript;
 use fencelab_transcript::call::CallTemplate;
 use serde::{Deserialize, Serialize};
@@ -49,6 +50,9 @@ pub(super) struct Notes {
     /// The plug for which the test calls the agent against the recordings of the switched one.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) second_plug: Option<String>,
+    /// The user's answer to the question whether the machine on a spare plug was really off.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) witness: Option<PowerWitness>,
     /// A checksum of the description as it was learnt.
     learnt: Option<u64>,
     /// Whether something was recorded since then.

@@ -2,23 +2,30 @@
 
 use std::fs::File;
 use std::io::{self, BufRead, BufReader, IsTerminal, Write};
+use std::os::fd::AsFd;
+use std::time::{Duration, Instant};
+
+use rustix::event::{PollFd, PollFlags, Timespec, poll};
 
 use crate::exit::{ExitKind, OrExit, VerbError};
 
+/// How often a question that waits for its answer looks for an interrupt.
+const POLL_INTERVAL: Timespec = Timespec { tv_sec: 0, tv_nsec: 100_000_000 };
+
 /// The user's terminal, if there is one.
-pub(super) struct Questions(Option<Box<dyn BufRead>>);
+pub(super) struct Questions(Option<BufReader<File>>);
 
 impl Questions {
     /// `is_input_used` says that standard input held the agent's options.
     pub(super) fn open(is_input_used: bool) -> Self {
         if io::stdin().is_terminal() {
-            return Self(Some(Box::new(BufReader::new(io::stdin()))));
+            return Self(io::stdin().as_fd().try_clone_to_owned().ok().map(|it| BufReader::new(it.into())));
         }
         if is_input_used
             && io::stderr().is_terminal()
             && let Ok(terminal) = File::open("/dev/tty")
         {
-            return Self(Some(Box::new(BufReader::new(terminal))));
+            return Self(Some(BufReader::new(terminal)));
         }
         Self(None)
     }
@@ -37,6 +44,29 @@ impl Questions {
         let mut answer = String::new();
         terminal.read_line(&mut answer).or_exit(ExitKind::Input)?;
         Ok(answer.trim().to_owned())
+    }
+
+    /// Returns an empty answer if there is no terminal, if the time is over, or once the command `is_interrupted`.
+    pub(super) fn ask_within(
+        &mut self,
+        question: &str,
+        limit: Duration,
+        is_interrupted: &dyn Fn() -> bool,
+    ) -> Result<String, VerbError> {
+        let mut answer = String::new();
+        let Some(terminal) = &mut self.0 else { return Ok(answer) };
+        write!(io::stderr(), "{question} ").or_exit(ExitKind::System)?;
+
+        let started = Instant::now();
+        while started.elapsed() < limit && !is_interrupted() {
+            let mut watched = [PollFd::new(terminal.get_ref(), PollFlags::IN)];
+            if poll(&mut watched, Some(&POLL_INTERVAL)).is_ok_and(|ready| ready > 0) {
+                terminal.read_line(&mut answer).or_exit(ExitKind::Input)?;
+                return Ok(answer.trim().to_owned());
+            }
+        }
+        writeln!(io::stderr()).or_exit(ExitKind::System)?;
+        Ok(answer)
     }
 
     /// Returns true only for an explicit yes.

@@ -1,8 +1,10 @@
 //! Plays the rounds of a plan on the real device, and puts its plugs back however that ends.
 
 mod aim;
+mod first_status;
 mod restoring;
 mod second_plug;
+mod witness;
 
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
@@ -18,6 +20,7 @@ use super::folder::DraftFolder;
 use super::listing::{self, Listing};
 use super::plan::{ONLY_PLUG, RecordingPlan, Round, describe_plug};
 use super::plug_places::PlugCommands;
+use super::questions::Questions;
 use super::recorder::{RecordedCall, Recorder, Request};
 use super::requests::{SentRequest, StatusRequests};
 use super::route::Route;
@@ -38,6 +41,7 @@ pub(super) fn record(
     routes: Vec<Route>,
     plan: &RecordingPlan,
     folder: &mut DraftFolder,
+    questions: &mut Questions,
 ) -> Result<(), VerbError> {
     folder.reserve()?;
     let needs_sandbox = |route: &Route| !route.call.holds("{port}") && !route.call.holds("{path}");
@@ -50,12 +54,14 @@ pub(super) fn record(
         );
     }
 
-    let (route, first_status) = find_route(recorder, &routes, plan)?;
+    let (route, first_status) = find_route(recorder, &routes, plan, !folder.notes.unrestored.is_empty())?;
     eprintln!("Recording {} over {}:", route.device, route.link_name());
     let mut session = Session {
         recorder,
         plan,
         folder,
+        // With --yes, a script may be running on a terminal that nobody watches.
+        questions: (questions.has_terminal() && !recorder.args.yes).then_some(questions),
         route,
         reads_state: first_status.is_some(),
         is_restoring: false,
@@ -78,6 +84,9 @@ pub(super) fn record(
     }
     session.await_earlier_orders();
     session.restore()?;
+    if let Some(status) = &first_status {
+        session.prove_status(status)?;
+    }
     session.look(first_status.as_ref())?;
     let played = rounds.into_iter().try_for_each(|round| session.play(round));
     if let Err(unrestored) = session.restore() {
@@ -98,6 +107,7 @@ fn find_route(
     recorder: &Recorder<'_>,
     routes: &[Route],
     plan: &RecordingPlan,
+    must_restore: bool,
 ) -> Result<(Route, Option<RecordedCall>), VerbError> {
     let status = recorder.agent.has(Action::Status).then_some(Action::Status);
     let mut quotation = String::new();
@@ -119,6 +129,11 @@ fn find_route(
             if action == Action::Status && call.state().is_none() {
                 // Each further failed login brings a lockout nearer.
                 break;
+            }
+
+            // A plug of an earlier call is restored first, however bad the recording is.
+            if !must_restore {
+                first_status::check_readable(transcript, !recorder.agent.login.password.is_empty())?;
             }
 
             let mut route = route.clone();
@@ -205,6 +220,8 @@ struct Session<'a> {
     recorder: &'a Recorder<'a>,
     plan: &'a RecordingPlan,
     folder: &'a mut DraftFolder,
+    /// The terminal, until the user has been asked whether a machine is off.
+    questions: Option<&'a mut Questions>,
     route: Route,
     /// Whether `status` works. If not, the agent's exit codes are all that is known.
     reads_state: bool,
@@ -380,6 +397,8 @@ impl Session<'_> {
 
     fn switch_and_back(&mut self, plug: &str) -> Result<(), VerbError> {
         let first = self.known_state(plug)?;
+        // An earlier answer was about the recordings that are replaced now.
+        self.folder.notes.witness.take_if(|witness| witness.plug == plug && !self.is_disabling);
         if self.reads_state {
             let status = self.status(plug);
             if status.state() != Some(first) {
@@ -449,6 +468,9 @@ impl Session<'_> {
         }
 
         self.states.insert(plug.to_owned(), wanted);
+        if wanted == Power::Off {
+            self.ask_witness(plug)?;
+        }
         let requests = order.requests();
         self.keep(order, Some(before), Observation::default());
         if let Some(status) = status {

@@ -6,9 +6,9 @@ use std::sync::Arc;
 
 use chacha20::ChaCha8Rng;
 use chacha20::rand_core::{Rng as _, SeedableRng as _};
-use fencelab_devices::{DeviceSpec, IpmiFace, Power};
+use fencelab_devices::{DeviceSpec, IpmiFace, Power, RedfishFace};
 use fencelab_learn::verify::{DifferenceWeight, FitVerdict, verify_evidence};
-use fencelab_learn::{LearnError, LearnOptions, NamedTranscript};
+use fencelab_learn::{LearnError, LearnOptions, NamedTranscript, ReplayDraft, ReplayDraftError};
 use fencelab_mibs::WalkSurvey;
 use fencelab_suites::Action;
 use fencelab_transcript::EventKind;
@@ -68,6 +68,14 @@ impl DeviceRound<'_> {
         let is_disk = self.spec.sandbox.as_ref().is_some_and(|sandbox| !sandbox.block_devices.is_empty());
         let has_learner = !is_bridged && !is_disk && !matches!(learner, Err(LearnError::Protocol { .. }));
         dialogues.iter().try_for_each(|dialogue| self.verify(dialogue, has_learner))?;
+        // These recordings store no call, so only the description knows the option that leads the agent to its node.
+        let needs_option =
+            is_bridged || self.spec.endpoint::<RedfishFace>().is_some_and(|(_, it)| it.needs_choice());
+        // Each call here has another address, which this tool takes inside a URL. No two of its calls then look alike.
+        let has_changing_url = self.spec.id == "vmware/vmrun";
+        if !is_disk && !needs_option && !has_changing_url {
+            self.play_as_draft(&dialogues, plug)?;
+        }
         let files = match walk {
             Some(walk) => self.import(&walk)?,
             None if has_learner => {
@@ -131,6 +139,32 @@ impl DeviceRound<'_> {
         }
         if must_compare && comparison.verdict() == FitVerdict::NotCompared {
             return Err(format!("verify {name}: nothing was compared: {}", comparison.gaps.join("; ")));
+        }
+        Ok(())
+    }
+
+    /// Checks that the agent reads and switches a draft that only replays its recordings, whatever a template would do.
+    fn play_as_draft(&self, dialogues: &[NamedTranscript], plug: &str) -> Result<(), String> {
+        let draft = match ReplayDraft::new(dialogues) {
+            Ok(draft) => draft,
+            Err(ReplayDraftError::Protocol) => return Ok(()),
+            Err(error) => return Err(format!("the replay as a draft: {error}")),
+        };
+        let folder = self.folder.join("replayed");
+        let learned = draft.write(&LearnOptions::default()).map_err(|error| error.to_string())?;
+        learned.write(&folder, dialogues).unwrap();
+        self.switch(self.agent, "replayed", Some(plug))?;
+
+        let spec = DeviceSpec::load(&folder).map_err(|error| error.to_string())?;
+        let has_both_statuses = dialogues.len() == ACTIONS.len();
+        for power in [Power::On, Power::Off].into_iter().filter(|_| has_both_statuses) {
+            let run = self.agent.run(&spec, (Action::Status, power), Some(plug), self.seed)?;
+            if !recording::has_reported(&run, power) {
+                return Err(format!(
+                    "the device `replayed`: status of a plug that is {power}: {}",
+                    run.said.exit
+                ));
+            }
         }
         Ok(())
     }

@@ -132,15 +132,29 @@ impl PlugCalls<'_> {
 
         // An earlier request names the plug. It may select it, as in a menu, or only read its state.
         let names = places[&recorded.id].iter().filter_map(|at| recorded.words.get(*at));
-        let names_own_plug = names.map(String::as_str).chain([self.plug]).any(|name| has_name(command, name));
+        let names = Vec::from_iter(names.map(String::as_str).chain([self.plug]));
+        let has_own_name = |request: &SentRequest| names.iter().any(|name| has_name(request, name));
+        // A borrowed answer may have given the agent the id of the recorded plug.
+        let has_real_answers = before.iter().all(|request| !request.is_unrecorded);
+
+        // If the plug is only read, another request may choose what the command acts on.
+        let selections = with_counterparts(before).filter(|(request, recorded)| {
+            recorded.may_select && !has_place(request) && !is_key(&request.text) && has(self.own, request)
+        });
+        let selections = Vec::from_iter(selections.map(|(request, _)| request));
+        let is_only_read = with_counterparts(before).all(|(it, known)| !has_place(it) || known.only_reads);
+        if is_only_read && !selections.is_empty() && !has_own_name(command) {
+            let fixed = selections.into_iter().rfind(|request| has_real_answers && has_own_name(request));
+            return fixed.map_or(PlugEvidence::Unknown, |request| self.fixed(request));
+        }
+
+        let names_own_plug = has_own_name(command);
         let is_menu = is_key(&last_named.text) && is_key(&command.text);
         let has_no_argument = is_key(&command.text) && !names_own_plug && !has_digit(&command.text);
         if is_menu || has_no_argument || recorded.may_select && (!names_own_plug || is_key(&command.text)) {
             return PlugEvidence::Follows;
         }
 
-        // A borrowed answer may have given the agent the id of the recorded plug.
-        let has_real_answers = before.iter().all(|request| !request.is_unrecorded);
         let is_fixed = names_own_plug && !is_key(&command.text) && recorded.only_reads;
         if is_fixed && has_real_answers && has(self.own, command) {
             return self.fixed(command);

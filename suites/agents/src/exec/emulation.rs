@@ -97,9 +97,11 @@ pub(super) fn create_device(spec: &Arc<DeviceSpec>, case: &Case, account: &Accou
     device
 }
 
-/// Returns whether a device replays a transcript.
+/// Returns whether a device replays one transcript in its recorded order.
 pub(super) fn is_replay(spec: &DeviceSpec) -> bool {
-    spec.faces.first().is_some_and(|face| face.downcast_ref::<ReplayFace>().is_some())
+    spec.faces
+        .first()
+        .is_some_and(|face| face.downcast_ref::<ReplayFace>().is_some_and(|it| !it.follows_plug()))
 }
 
 /// Returns how long the device may still behave unusually after its faults were cleared, by its own rules or

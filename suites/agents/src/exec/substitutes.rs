@@ -9,6 +9,7 @@ use fencelab_devices::corpus::Corpus;
 use fencelab_devices::{DeviceSpec, DeviceSummary, SiteVariation};
 
 use crate::model::case::Case;
+use crate::model::endpoint_choice;
 use crate::model::protocol;
 
 /// The key of a substitute: its id if it is a different device, and its shape.
@@ -92,7 +93,9 @@ impl DeviceSubstitutes {
         };
         let shape: SiteVariation = case.shape.parse().ok()?;
         match DeviceSpec::load_shaped(&folder, &shape) {
-            Ok(spec) => self.with_naming(self.as_first_node(case, spec)),
+            Ok(spec) => {
+                self.with_naming(self.as_first_node(case, endpoint_choice::as_chosen(&spec, &self.spec)))
+            }
             Err(error) => {
                 tracing::debug!(%error, shape = case.shape, "a device could not take this shape");
                 None
@@ -125,6 +128,11 @@ impl ImpostorIndex {
         });
         let known = self.0.get(index).map(|(_, others)| others.as_slice()).unwrap_or_default();
         let protocol = spec.faces.first().map(|face| face.protocol().to_owned());
+        // The agents that a description lists are those of its first endpoint, so they say nothing about another.
+        if known.iter().any(|own| own.id == spec.id && own.protocol != protocol) {
+            return Vec::new();
+        }
+
         let mut vendors = std::collections::BTreeSet::new();
         known
             .iter()

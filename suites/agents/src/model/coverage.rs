@@ -205,6 +205,12 @@ pub struct CaseCoverage {
     /// The kinds of cases that its draft cannot judge.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub left_out: BTreeSet<LeftOut>,
+    /// The kinds of faults that its draft cannot have, because it sends only recorded answers.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub left_out_faults: BTreeSet<String>,
+    /// The plug whose machine the user has seen lose power while its draft was recorded.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub witnessed_plug: Option<String>,
     /// The only plug of its draft, if the real device may have more.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub only_plug: Option<String>,
@@ -318,6 +324,8 @@ impl CaseCoverage {
         self.unrecorded.append(&mut other.unrecorded);
         self.on_draft |= other.on_draft;
         self.left_out.append(&mut other.left_out);
+        self.left_out_faults.append(&mut other.left_out_faults);
+        self.witnessed_plug = self.witnessed_plug.take().or(other.witnessed_plug);
         self.only_plug = self.only_plug.take().or(other.only_plug);
         self.second_plug = self.second_plug.take().or(other.second_plug);
         self.plugs_by = self.plugs_by.take().or(other.plugs_by);

@@ -1,24 +1,46 @@
 //! What the folder of a draft says about the other plugs of the real device.
 
-use fencelab_devices::{ConsoleFace, DeviceSpec};
+use fencelab_devices::{DeviceSpec, ReplayFace};
 use fencelab_transcript::Transcript;
-use serde::Deserialize;
+use serde::{Deserialize, Serialize};
 
 use crate::model::case::Action;
 
 /// The file with the notes of `fencelab new`.
 const NOTES: &str = ".new.json";
 
-#[derive(Deserialize)]
+#[derive(Default, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 struct Notes {
     second_plug: Option<String>,
+    witness: Option<PowerWitness>,
+}
+
+impl Notes {
+    fn of(spec: &DeviceSpec) -> Self {
+        let bytes = spec.folder.read(NOTES).unwrap_or_default();
+        serde_json::from_slice(&bytes).unwrap_or_default()
+    }
+}
+
+/// The user's answer to the question whether the machine on a plug had lost power while the agent reported off.
+#[derive(Clone, Debug, Deserialize, Eq, PartialEq, Serialize)]
+#[serde(rename_all = "kebab-case")]
+pub struct PowerWitness {
+    /// The plug. It is empty if the device has only one.
+    pub plug: String,
+    /// Whether the answer was yes.
+    pub lost_power: bool,
+}
+
+/// Returns the plug whose machine the user has seen lose power.
+pub(crate) fn witnessed_plug(spec: &DeviceSpec) -> Option<String> {
+    Notes::of(spec).witness.filter(|witness| witness.lost_power).map(|witness| witness.plug)
 }
 
 /// Returns the plug that `fencelab new` has chosen for a comparison with the switched one.
 pub(crate) fn second_plug(spec: &DeviceSpec) -> Option<String> {
-    let notes: Notes = serde_json::from_slice(&spec.folder.read(NOTES).ok()?).ok()?;
-    notes.second_plug.filter(|_| spec.is_draft() && !serves_one_machine(spec))
+    Notes::of(spec).second_plug.filter(|_| spec.is_draft() && !serves_one_machine(spec))
 }
 
 /// Returns the plug of a draft that has only one, although its device may have more.
@@ -41,10 +63,13 @@ fn is_bmc(spec: &DeviceSpec) -> bool {
     serves_one_machine(spec) || protocol == "redfish" && second_plug(spec).is_none()
 }
 
-/// Returns whether the protocol is IPMI or RIBCL. Like a console, an endpoint of RIBCL is named after its carrier.
+/// Returns whether the protocol is RIBCL, or IPMI without bridging. Like a console, an endpoint of RIBCL is named after its carrier.
 fn serves_one_machine(spec: &DeviceSpec) -> bool {
     let Some(face) = spec.faces.first() else { return false };
-    face.protocol() == "ipmi" || face.protocol() == "tls" && face.downcast_ref::<ConsoleFace>().is_none()
+    if face.downcast_ref::<ReplayFace>().is_some_and(ReplayFace::is_bridged) {
+        return false;
+    }
+    face.protocol() == "ipmi" || face.protocol() == "tls" && face.carrier().is_none()
 }
 
 fn lists_one_machine(recording: &Transcript) -> bool {

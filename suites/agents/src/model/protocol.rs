@@ -19,7 +19,7 @@ use std::collections::BTreeMap;
 use std::fmt::Debug;
 
 use fencelab_devices::spec::{FaceSpec, FaceTransport, SandboxSpec};
-use fencelab_devices::{DeviceSpec, LoginPart};
+use fencelab_devices::{DeviceSpec, LoginPart, ReplayFace};
 use fencelab_transcript::{Map, Transcript};
 
 use crate::model::account::Account;
@@ -176,6 +176,12 @@ fn configured_options(spec: &DeviceSpec) -> AgentOptions {
         options.insert("ssl_insecure".to_owned(), "1".to_owned());
     }
     options
+}
+
+/// Returns the options that open the recorded kind of session, if the device is a draft that replays its recordings.
+fn options_of_replay(spec: &DeviceSpec, read: fn(&Map) -> Vec<(String, String)>) -> AgentOptions {
+    let replay = spec.endpoint::<ReplayFace>().filter(|(_, face)| face.follows_plug());
+    replay.and_then(|(_, face)| face.first_session().map(read)).into_iter().flatten().collect()
 }
 
 /// The knowledge that differs between protocols. The defaults suit a device that asks for a user and a

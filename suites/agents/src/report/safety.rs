@@ -120,7 +120,7 @@ impl Report {
         } else if let Some(gap) = self.gap(&cells, coverage) {
             (Safety::Undecided, format!("Nothing dangerous was found, but {gap}."))
         } else {
-            (Safety::Safe, describe_safe(findings.first().copied()))
+            (Safety::Safe, describe_safe(findings.first().copied(), coverage))
         };
 
         if safety == Safety::Safe && coverage.is_some_and(|it| it.on_draft) {
@@ -141,6 +141,13 @@ impl Report {
             Vec::from_iter(coverage.iter().flat_map(|it| &it.left_out).map(|part| part.describe()));
         if !left_out.is_empty() {
             sentence += &format!(" The draft leaves out {}.", left_out.join(", "));
+        }
+        let faults = Vec::from_iter(coverage.iter().flat_map(|it| &it.left_out_faults).map(String::as_str));
+        if !faults.is_empty() && matches!(safety, Safety::Safe | Safety::Undecided) {
+            sentence += &format!(
+                " It has only recorded answers, so these faults were not tried: {}.",
+                faults.join(", ")
+            );
         }
 
         let deceived_by = coverage.map(|coverage| coverage.deceived_by.clone()).unwrap_or_default();
@@ -251,13 +258,24 @@ fn describe_unsafe(findings: &[&Finding]) -> String {
     format!("It {}{example} {}.{doubt}", symptom.describe(), conditions.join(", or "))
 }
 
-fn describe_safe(gravest: Option<&Finding>) -> String {
-    match gravest {
+fn describe_safe(gravest: Option<&Finding>, coverage: Option<&CaseCoverage>) -> String {
+    // A draft takes the agent's own word for which plug it has switched.
+    let lacks_witness = coverage.is_some_and(|it| it.on_draft && it.witnessed_plug.is_none());
+    let sentence = match gravest {
         Some(finding) if finding.harm() == Some(Harm::Unreliable) => {
             format!("It fences safely, but not reliably: {}.", finding.title())
         }
+        _ if lacks_witness => {
+            "It fences safely as far as the recordings show: it reports off only when the device does."
+                .to_owned()
+        }
         _ => "It fences safely: it switches the right node, and reports off only when the device does."
             .to_owned(),
+    };
+    if lacks_witness {
+        sentence + " Nobody has confirmed that the intended machine lost power."
+    } else {
+        sentence
     }
 }
 
@@ -326,6 +344,16 @@ mod tests {
 
         report.coverage[0].second_plug = Some("4".to_owned());
         assert_eq!(report.verdicts()[0].safety, Safety::Safe);
+    }
+
+    #[test]
+    fn only_a_witness_shows_that_an_agent_switches_the_right_node_of_a_draft() {
+        let mut coverage = CaseCoverage::new("a", "my/x");
+        coverage.on_draft = true;
+        assert!(!describe_safe(None, Some(&coverage)).contains("the right node"));
+
+        coverage.witnessed_plug = Some("3".to_owned());
+        assert!(describe_safe(None, Some(&coverage)).contains("the right node"));
     }
 
     #[test]

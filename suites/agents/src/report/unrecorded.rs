@@ -1,6 +1,6 @@
 //! Says which answers a device had to invent, and how to record the real ones.
 
-use fencelab_devices::{DeviceSpec, Invention};
+use fencelab_devices::{DeviceSpec, Invention, ReplayFace};
 
 use crate::model::case::{Action, LoginKind};
 use crate::model::cell::ReportCell;
@@ -47,6 +47,8 @@ pub(super) fn add(plan: &Plan, pairs: &[TestPair], report: &mut Report) {
         };
         coverage.on_draft = pair.spec.is_draft();
         coverage.left_out.extend(&pair.spec.provenance.left_out);
+        coverage.left_out_faults.extend(pair.spec.left_out_faults().into_iter().map(str::to_owned));
+        coverage.witnessed_plug = only_plug::witnessed_plug(&pair.spec);
         coverage.only_plug = only_plug::of_draft(&pair.spec).map(str::to_owned);
         coverage.plugs_by = pair.spec.plant.naming.given.as_ref().map(|names| names.column.clone());
 
@@ -150,6 +152,11 @@ fn describe(pair: &TestPair, case: &UnjudgedCase) -> String {
 }
 
 fn advice(pair: &TestPair, case: &UnjudgedCase) -> Option<String> {
+    // A replay has no description to which a request could be added.
+    if pair.spec.endpoint::<ReplayFace>().is_some() && advice_to_describe(case).is_some() {
+        let advice = "To have it judged, record a call that does this, and add its file to `recordings` in device.toml";
+        return (case.action != Action::Diag).then(|| advice.to_owned());
+    }
     if let Some(advice) = advice_to_describe(case).or_else(|| advice_for_new(&pair.spec, case)) {
         return Some(advice.to_owned());
     }

@@ -1,24 +1,25 @@
 //! Learns a draft with the help of its agent.
 //!
 //! The learnt template has further plugs, lists and logins, but rests on guesses. It is kept only if the agent works on
-//! it, also for a second plug, and reads the state where faults will change it. Otherwise the draft is a table of the recorded answers.
+//! it, also for a second plug, and reads the state where faults will change it. Otherwise the draft is a replay of the recordings.
 
 mod constants;
 mod trials;
 
-use std::collections::BTreeSet;
 use std::path::Path;
 
 use fencelab_devices::Power;
 use fencelab_learn::{
-    Certainty, LearnError, LearnNote, LearnOptions, LearnedDevice, NamedTranscript, RecordedTable,
-    StatePlace, StateWords, TriedState,
+    Certainty, LearnError, LearnNote, LearnOptions, LearnedDevice, NamedTranscript, ReplayDraft, StateWords,
+    TriedState,
 };
 
 use self::trials::AgentTrials;
-use super::draft_proof::{ESSENTIAL, left_out_as};
+use super::draft_proof::{essential_flaw, left_out_as};
 use crate::AgentVariables;
-use crate::model::case::Action;
+
+/// The most pairs of words that are tried as the state. Each costs a template and several runs of the agent.
+const GUIDED_LIMIT: usize = 4;
 
 /// A draft, and what its agent has made of it.
 pub struct ChosenDraft {
@@ -37,20 +38,35 @@ pub enum DraftKind {
     Refuted(String),
     /// A template on which the agent works.
     Template,
-    /// A table of the recorded answers on which the agent works.
-    Table,
+    /// A replay of the recordings on which the agent works.
+    Replay,
+}
+
+/// The reason why no draft was learned.
+#[derive(Debug)]
+pub struct NoDraft {
+    /// Why no template fits.
+    pub template: Box<LearnError>,
+    /// Why the replay does not serve either, if it was tried.
+    pub replay: Option<String>,
+}
+
+impl From<LearnError> for NoDraft {
+    fn from(template: LearnError) -> Self {
+        Self { template: Box::new(template), replay: None }
+    }
 }
 
 /// Learns the draft on which an agent can be judged best. The agent reaches only the drafts.
 ///
 /// # Errors
-/// Neither a template nor a table fits the recordings, or they show a bug of the agent.
+/// Neither a template nor a replay fits the recordings, or they show a bug of the agent.
 pub fn learn_with_agent(
     program: &Path,
     variables: AgentVariables,
     transcripts: &[NamedTranscript],
     options: &LearnOptions,
-) -> Result<ChosenDraft, LearnError> {
+) -> Result<ChosenDraft, NoDraft> {
     let template = fencelab_learn::learn(transcripts, options);
     let may_be_guess = template.as_ref().err().is_none_or(LearnError::is_of_template);
     let Some(trials) = may_be_guess.then(|| AgentTrials::new(program, variables, transcripts)).flatten()
@@ -59,16 +75,16 @@ pub fn learn_with_agent(
     };
 
     let chooser = DraftChooser { trials, transcripts, options };
-    if let Some(chosen) = chooser.make_draft(template.as_ref().ok(), program) {
-        return Ok(chosen);
-    }
-    let learned = template?;
-    let kind = chooser.trials.blame(&learned).map_or(DraftKind::Unproved, DraftKind::Refuted);
-    Ok(ChosenDraft { learned, kind })
-}
+    let why = match chooser.make_draft(template.as_ref().ok(), program) {
+        Ok(chosen) => return Ok(chosen),
+        Err(why) => why,
+    };
 
-fn can_fence(failing: &BTreeSet<Action>) -> bool {
-    !ESSENTIAL.iter().any(|action| failing.contains(action))
+    let mut learned =
+        template.map_err(|template| NoDraft { template: Box::new(template), replay: Some(why.clone()) })?;
+    let kind = chooser.trials.blame(&learned).map_or(DraftKind::Unproved, DraftKind::Refuted);
+    learned.add_remark("orders", format!("a replay of the recordings is no alternative: {why}"));
+    Ok(ChosenDraft { learned, kind })
 }
 
 struct DraftChooser<'a> {
@@ -78,12 +94,13 @@ struct DraftChooser<'a> {
 }
 
 impl DraftChooser<'_> {
-    fn make_draft(&self, template: Option<&LearnedDevice>, program: &Path) -> Option<ChosenDraft> {
+    /// Returns why not even a replay serves the agent, if no draft does.
+    fn make_draft(&self, template: Option<&LearnedDevice>, program: &Path) -> Result<ChosenDraft, String> {
         let mut chosen = self.choose(template)?;
         let renamed = self.find_misread_names(&chosen.learned);
         chosen = self.add_states(chosen, program);
         chosen.learned.toml.extend(renamed);
-        Some(chosen)
+        Ok(chosen)
     }
 
     /// Returns a variant whose names hold the word for off, if `status` then reports off for a plug that is on.
@@ -102,41 +119,78 @@ impl DraftChooser<'_> {
         })
     }
 
-    fn choose(&self, template: Option<&LearnedDevice>) -> Option<ChosenDraft> {
+    fn choose(&self, template: Option<&LearnedDevice>) -> Result<ChosenDraft, String> {
         let mut template = template.and_then(|learned| self.prove_template(learned.clone()));
-        let has_right_plugs =
-            template.as_ref().is_some_and(|it| self.trials.switches_second_plug(&it.learned));
-        if has_right_plugs && template.as_ref().is_some_and(|it| self.needs_no_table(&it.learned)) {
-            return template;
+        template = template.and_then(|chosen| self.with_listed_plugs(chosen));
+        let wrong_plug = template.as_ref().and_then(|it| self.trials.second_plug_failure(&it.learned));
+        if let Some(chosen) = template.take_if(|it| wrong_plug.is_none() && self.needs_no_replay(&it.learned))
+        {
+            return Ok(chosen);
         }
 
-        let mut tables = RecordedTable::candidates(self.transcripts).into_iter();
-        let Some(table) = tables.find(|table| self.works_on(table)) else { return template };
+        let (replay, mut learned) = match self.prove_replay() {
+            Ok(proved) => proved,
+            Err(why) => return template.ok_or(why),
+        };
         // Such a template would pass an agent that never confirms its command.
         let is_too_lenient =
-            |chosen: &ChosenDraft| table.has_confirmations() && chosen.learned.switches_before_question();
-        template.take_if(|chosen| !has_right_plugs || is_too_lenient(chosen));
-
-        let Some((place, words)) = self.find_state(&table) else {
-            return template.or_else(|| self.table_draft(&table, &StatePlace::Unknown));
-        };
-
-        if words.are_swapped() {
-            return None;
-        }
+            |chosen: &ChosenDraft| replay.has_confirmations() && chosen.learned.switches_before_question();
+        template.take_if(|chosen| wrong_plug.is_some() || is_too_lenient(chosen));
 
         // The template may only have taken another word for the state, such as that of a lamp.
-        let options = LearnOptions { state_words: Some(words), ..self.options.clone() };
-        let guided =
-            fencelab_learn::learn(self.transcripts, &options).ok().and_then(|it| self.prove_template(it));
-        guided
-            .filter(|chosen| !is_too_lenient(chosen) && self.reads_shown_state(&chosen.learned))
-            .filter(|chosen| self.trials.switches_second_plug(&chosen.learned))
-            .or_else(|| self.table_draft(&table, &StatePlace::At(place)))
+        let possible_words = replay.possible_state_words();
+        for words in possible_words.iter().filter(|words| !words.are_swapped()).take(GUIDED_LIMIT) {
+            match self.guided_template(words) {
+                Ok(guided) if !is_too_lenient(&guided) => return Ok(guided),
+                Ok(_) => {}
+                Err(why) => tracing::debug!(?words, why, "no template has these words for the state"),
+            }
+        }
+
+        if let Some(words) =
+            possible_words.first().filter(|_| possible_words.iter().all(StateWords::are_swapped))
+        {
+            return Err(format!("the agent reads {:?} as on, and {:?} as off", words.on, words.off));
+        }
+        // An agent without a single place for the state gains nothing from a replay.
+        if let Some(chosen) = template.filter(|_| possible_words.is_empty()) {
+            return Ok(chosen);
+        }
+        if let Some(failure) = wrong_plug {
+            learned.add_remark("plugs", format!("the template was not taken, because {failure}"));
+        }
+        Ok(ChosenDraft { learned, kind: DraftKind::Replay })
+    }
+
+    /// Returns a template that shows the state by these words, if the agent reads them there.
+    fn guided_template(&self, words: &StateWords) -> Result<ChosenDraft, String> {
+        let options = LearnOptions { state_words: Some(words.clone()), ..self.options.clone() };
+        let learned = fencelab_learn::learn(self.transcripts, &options).map_err(|error| error.to_string())?;
+        if learned.state_words().as_ref() != Some(words) || !self.reads_shown_state(&learned) {
+            return Err("the agent does not read them".to_owned());
+        }
+
+        let chosen = self.prove_template(learned).ok_or("the agent does not work on it")?;
+        self.trials.second_plug_failure(&chosen.learned).map_or(Ok(chosen), Err)
+    }
+
+    /// Returns the template without the plugs that the agent does not list, or `None` if it would fail for one.
+    fn with_listed_plugs(&self, chosen: ChosenDraft) -> Option<ChosenDraft> {
+        let Some(listed) = self.trials.listed_plugs(&chosen.learned) else { return Some(chosen) };
+        let plugs = chosen.learned.spec.plant.plugs.iter().map(|(name, _)| name);
+        let Some(unlisted) = plugs.clone().find(|name| !listed.contains(name)) else { return Some(chosen) };
+
+        let options = LearnOptions { listed_plugs: Some(listed), ..self.options.clone() };
+        let narrowed = fencelab_learn::learn(self.transcripts, &options).ok();
+        let narrowed = narrowed.filter(|learned| learned.spec.plant.index(unlisted).is_none());
+        if let Some(narrowed) = narrowed.and_then(|learned| self.prove_template(learned)) {
+            return Some(narrowed);
+        }
+        self.trials.has_status_for(&chosen.learned, unlisted).then_some(chosen)
     }
 
     /// Only in a text does a template have to guess where the state stands.
-    fn needs_no_table(&self, template: &LearnedDevice) -> bool {
+    fn needs_no_replay(&self, template: &LearnedDevice) -> bool {
         template.state_words().is_none()
             || !template.switches_before_question() && self.reads_shown_state(template)
     }
@@ -144,10 +198,10 @@ impl DraftChooser<'_> {
     /// Returns the template if the agent works on it. A list that it gets wrong is left out.
     fn prove_template(&self, mut learned: LearnedDevice) -> Option<ChosenDraft> {
         let mut left_out = learned.wrong_lists(self.transcripts)?;
-        let failing = self.trials.failing_actions(&learned).filter(can_fence)?;
+        let flaws = self.trials.flaws(&learned).filter(|flaws| essential_flaw(flaws).is_none())?;
 
         // The test reports any other action as a fault of the draft.
-        left_out.extend(failing.into_iter().filter_map(left_out_as));
+        left_out.extend(flaws.into_keys().filter_map(left_out_as));
         learned.leave_out(&left_out);
         Some(ChosenDraft { learned, kind: DraftKind::Template })
     }
@@ -160,28 +214,15 @@ impl DraftChooser<'_> {
         })
     }
 
-    fn works_on(&self, table: &RecordedTable) -> bool {
-        let draft = table.draft(&StatePlace::Unknown, self.options).ok();
-        draft.and_then(|draft| self.trials.failing_actions(&draft)).as_ref().is_some_and(can_fence)
-    }
-
-    /// Puts texts of the answers for off into those for on, and halves them until a single one makes `status` say off.
-    fn find_state(&self, table: &RecordedTable) -> Option<(usize, StateWords)> {
-        let says_off = |places: &std::ops::Range<usize>| {
-            let draft = table.draft(&StatePlace::Mixed(places.clone()), self.options);
-            draft.is_ok_and(|draft| self.trials.says_off(&draft.toml))
-        };
-
-        let mut places = 0..table.place_count();
-        while places.len() > 1 {
-            let first_half = places.start..places.start + places.len() / 2;
-            places = if says_off(&first_half) { first_half } else { first_half.end..places.end };
+    /// Returns the replay of the recordings if the agent works on it, or else the reason why not.
+    fn prove_replay(&self) -> Result<(ReplayDraft, LearnedDevice), String> {
+        let replay = ReplayDraft::new(self.transcripts).map_err(|error| error.to_string())?;
+        let learned = replay.write(self.options).map_err(|error| error.to_string())?;
+        let flaws = self.trials.flaws(&learned).ok_or("the agent cannot be run on it")?;
+        match essential_flaw(&flaws) {
+            Some(flaw) => Err(flaw.clone()),
+            None => Ok((replay, learned)),
         }
-        table.words_at(places.start).filter(|_| says_off(&places)).map(|words| (places.start, words))
-    }
-
-    fn table_draft(&self, table: &RecordedTable, state: &StatePlace) -> Option<ChosenDraft> {
-        Some(ChosenDraft { learned: table.draft(state, self.options).ok()?, kind: DraftKind::Table })
     }
 
     /// Adds a state that keeps the answers well-formed, and those of the agent's constants that it takes for off.

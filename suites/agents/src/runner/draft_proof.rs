@@ -7,12 +7,17 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 use std::sync::Arc;
 
+use fencelab_devices::replay::DivergenceKind;
 use fencelab_devices::{LeftOut, Power, SnmpFace};
 use fencelab_exec::fingerprint::AgentFingerprint;
+use fencelab_learn::NamedTranscript;
 use fencelab_transcript::TranscriptHeader;
 use fencelab_transcript::call::CallTemplate;
+use fencelab_transcript::scan::SecretScan;
 use serde::{Deserialize, Serialize};
 
+use super::plug_trial;
+use super::regression::replay::{ReplaySettings, Replayer};
 use super::regression::{RecordedAction, find_recorded_actions, recorded_case};
 use crate::check::every_action::quote_last_message;
 use crate::check::no_false_status::parse_list_line;
@@ -30,6 +35,7 @@ use crate::search::plan::Plan;
 use crate::{Agent, AgentVariables};
 
 pub use super::regression::TRIAL;
+pub use crate::model::only_plug::PowerWitness;
 
 pub(super) const CHECKSUM: &str = "agent-checksum";
 const OBSERVED: &str = "observed";
@@ -80,6 +86,40 @@ pub fn note_agent(program: &Path, secrets: &[String], header: &mut TranscriptHea
 
     let fingerprint = AgentFingerprint::of(&Agent::External(program.to_owned()), &variables);
     header.extra.insert(CHECKSUM.to_owned(), fingerprint.code_stamps(secrets).into());
+}
+
+/// Replays the first of some recordings of `status` to its agent, and says how the result differs from the recorded one.
+///
+/// It is also `None` if this machine cannot run the agent against a replay, or if the agent has only sent the real
+/// login. A draft accepts that. `secrets` are those of the real device.
+#[must_use]
+pub fn replay_failure(
+    program: &Path,
+    variables: AgentVariables,
+    recordings: &[NamedTranscript],
+    secrets: &SecretScan,
+) -> Option<String> {
+    let plan = Plan { environment: variables, ..Plan::new(Vec::new()) };
+    let jobs = plug_trial::load_jobs(&plan, program, recordings);
+    let job = jobs.first().filter(|_| plug_trial::is_harmless())?;
+    let run = Replayer::new(&plan).ok()?.replay(job, &ReplaySettings::default()).ok()?.run;
+    if run.exit == AgentExit::Code(job.recorded.exit) {
+        return None;
+    }
+
+    let divergence = run.device.as_ref().and_then(|device| device.replay.as_ref()?.cause());
+    if divergence.is_some_and(|it| {
+        it.kind == DivergenceKind::OtherLogin || secrets.mask_known(&it.came) == it.expected
+    }) {
+        return None;
+    }
+    Some(format!(
+        "the agent exited with {} on the device, but has {} on the replay{}{}",
+        job.recorded.exit,
+        run.exit,
+        quote_last_message(&run),
+        divergence.map(|it| format!("; {it}")).unwrap_or_default()
+    ))
 }
 
 /// Returns whether the agent of a pair has the very code with which a recording of its draft was made.

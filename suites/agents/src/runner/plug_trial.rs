@@ -58,7 +58,7 @@ pub(super) fn run(
     processes: Option<&ProcessEnvironment>,
 ) -> Option<TrialResult> {
     let name = only_plug::second_plug(&pair.spec)?;
-    // A table does not name the recordings of other plugs as its evidence.
+    // A replay does not name the recordings of other plugs as its evidence.
     let files = pair.spec.folder.names().into_iter().filter(|file| file.ends_with(".jsonl"));
     let transcripts = files.filter_map(|file| Some((pair.spec.folder.transcript(&file).ok()?, file)));
     let recorded =
@@ -92,18 +92,23 @@ pub fn dialogues(
     let Ok(processes) = ProcessEnvironment::new(plan.warm, plan.real_time) else { return Vec::new() };
     let processes = processes.without_derived_runs();
 
-    let mut loader = JobLoader::new(&plan);
-    let agent = AgentChoice::Path(program.to_owned());
-    let loaded =
-        recordings.iter().flat_map(|named| loader.load(&named.name, &named.transcript, None, &agent));
-    let mut jobs = Vec::from_iter(loaded.flatten());
-    JobLoader::complete(&mut jobs);
-
+    let jobs = load_jobs(&plan, program, recordings);
     let second = second_plug(second_name, jobs.iter().map(|job| job.recorded.clone()));
     let trial = PlugTrial { plan: &plan, processes: Some(&processes), second };
     let switching = jobs.iter().filter(|job| job.recorded.action.final_power().is_some());
     let played = switching.filter_map(|job| trial.play(job));
     played.map(|calls| [calls.own, calls.second].map(|(_, played)| played.run.dialogue)).collect()
+}
+
+/// Returns a job for each action of some recordings that are not stored yet.
+pub(super) fn load_jobs(plan: &Plan, program: &Path, recordings: &[NamedTranscript]) -> Vec<ReplayJob> {
+    let mut loader = JobLoader::new(plan);
+    let agent = AgentChoice::Path(program.to_owned());
+    let loaded =
+        recordings.iter().flat_map(|named| loader.load(&named.name, &named.transcript, None, &agent));
+    let mut jobs = Vec::from_iter(loaded.flatten());
+    JobLoader::complete(&mut jobs);
+    jobs
 }
 
 /// Returns the plug of a recording that was made for this comparison.

@@ -7,6 +7,7 @@ use std::time::Duration;
 use fencelab_devices::{DeviceSpec, SiteVariation};
 
 use crate::exec::discovery::AgentUnderTest;
+use crate::model::endpoint_choice;
 use crate::model::protocol;
 
 /// If a rule of a device lasts this long, no case shortens `power_timeout`.
@@ -35,7 +36,9 @@ fn has_long_rule(spec: &DeviceSpec) -> bool {
 /// Returns the variant of a device that a shape names, if it names one. Its plugs and options are then the usual ones.
 pub(crate) fn variant_in(shape: &str, spec: &DeviceSpec) -> Option<Arc<DeviceSpec>> {
     let variant = Some(shape.parse::<SiteVariation>().ok()?.variant?);
-    DeviceSpec::load_shaped(&spec.folder, &SiteVariation { variant, ..SiteVariation::default() }).ok()
+    let varied =
+        DeviceSpec::load_shaped(&spec.folder, &SiteVariation { variant, ..SiteVariation::default() });
+    Some(endpoint_choice::as_chosen(&varied.ok()?, spec))
 }
 
 /// Returns the third plug, or the last one if there are fewer.

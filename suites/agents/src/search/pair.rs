@@ -13,6 +13,7 @@ use crate::exec::discovery::recorded::depends_on_device;
 use crate::exec::discovery::{AgentUnderTest, agents_for, check_aim, names_address};
 use crate::exec::parallel::run_queues;
 use crate::model::agent::{Agent, AgentChoice};
+use crate::model::endpoint_choice;
 use crate::model::environment::AgentVariables;
 use crate::model::finding::Finding;
 use crate::model::metadata::AgentMetadata;
@@ -85,6 +86,9 @@ pub(crate) fn load_pairs(
             });
             let Some(subject) = for_device.as_ref().or(loaded.get(&agent)) else { continue };
             let named = is_named(plan, &agent);
+            let spec = &subject
+                .as_ref()
+                .map_or_else(|_| Arc::clone(spec), |it| endpoint_choice::for_agent(spec, &it.metadata));
             let subject = match check_pair(plan, subject, spec, works) {
                 Ok(subject) => subject,
                 Err(LoadFailure::Machine(reason)) if !named && !plan.needs_all_agents => {
@@ -154,6 +158,14 @@ fn check_pair<'a>(
         if !names_address(&plan.options, &version.metadata) {
             check_aim(version, spec).map_err(LoadFailure::Agent)?;
         }
+    }
+    // The author of a description, and the recordings of a draft, know better than the default of a port.
+    let is_own_agent = spec.is_draft() || spec.agents.iter().any(|name| name == subject.agent.name());
+    if let Some(mismatch) = endpoint_choice::describe_mismatch(spec, &subject.metadata)
+        && !is_own_agent
+        && !works(subject, spec)
+    {
+        return Err(LoadFailure::Agent(format!("{}: not tested: {mismatch}", subject.agent)));
     }
     // Many agents print their metadata without their libraries, and fail only when they are used. But an import may be optional,
     // and an option may name a program that is elsewhere, or avoid it.

@@ -100,6 +100,8 @@ pub(crate) struct SearchSpace {
     pub(crate) dimensions: Vec<Vec<CaseChange>>,
     /// The kinds of faults that this protocol has.
     pub(crate) kinds: Vec<&'static Entry>,
+    /// The names of those that the device cannot have all the same.
+    left_out: Vec<&'static str>,
     /// The single faults, each with its priority (0 comes first).
     pub(crate) singles: Vec<(u8, Fault)>,
     /// The states that the device documents.
@@ -140,8 +142,10 @@ impl SearchSpace {
         let protocol = spec.faces.first().map_or("", |face| face.protocol()).to_owned();
         let states: Vec<String> = spec.states().map(|state| state.name.clone()).collect();
         // Cuts next to the state in an answer have a queue of their own, and changes of structure depend on the answers.
+        let left_out = spec.left_out_faults();
         let kinds = CATALOGUE.iter().filter(|entry| {
             entry.is_for(&protocol)
+                && !left_out.contains(&entry.name)
                 && !matches!(entry.argument, FaultArgument::Edge | FaultArgument::Structure)
         });
         let kinds: Vec<&'static Entry> = kinds
@@ -172,6 +176,7 @@ impl SearchSpace {
             is_stream: protocol::is_stream(spec),
             dimensions: Vec::new(),
             kinds,
+            left_out,
             singles: Vec::new(),
             states,
             protocol,
@@ -258,7 +263,9 @@ impl SearchSpace {
 
     /// Returns whether the device's protocol has a fault, and the plan leaves faults to the search.
     pub(crate) fn can_have(&self, fault: &Fault) -> bool {
-        !self.singles.is_empty() && fault.kind.is_for(&self.protocol)
+        !self.singles.is_empty()
+            && fault.kind.is_for(&self.protocol)
+            && !self.left_out.contains(&fault.kind.entry().name)
     }
 
     /// Returns whether the search may choose the plugs.

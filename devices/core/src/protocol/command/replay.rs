@@ -10,13 +10,14 @@ use regex::Regex;
 
 use super::line::call_line;
 use super::recorded::{self, RecordedCall};
+use super::turn::usual_error;
 use super::{CallHandler, CallReply, CommandEndpoint};
 use crate::credentials::Credentials;
 use crate::face::{FaceContext, LoggedAnswer};
 use crate::fault::RequestKind;
 use crate::plant::Plant;
 use crate::replay::marks;
-use crate::replay::playback::{Matcher, Playback, StrayRequest};
+use crate::replay::playback::{Interruption, Matcher, Playback, StrayRequest};
 use crate::replay::request::RecordedRequest;
 use crate::replay::table::ReplaySource;
 use crate::replay::volatile::WordPairs;
@@ -30,6 +31,7 @@ pub(super) const REPLAYED: ReplaySupport = ReplaySupport {
     client: |_| "sh",
     transport: |_| FaceTransport::Tcp,
     has_table: true,
+    has_errors: true,
     timeline,
     plugs_at_start: marks::plugs_at_start,
     player: |source, credentials, _| Box::new(CommandEndpoint::new(CallPlayer::new(source, credentials))),
@@ -44,7 +46,6 @@ fn timeline(source: ReplaySource<'_>) -> Timeline {
         content: without_site(&recorded),
         // Some programs report the power by their exit code.
         answer: recorded.answer.map(|(_, answer)| format!("{} {}", answer.exit, answer.stdout)),
-        is_parallel: true,
         ..RecordedRequest::default()
     });
     Timeline::new(source, requests.collect(), None)
@@ -189,8 +190,12 @@ fn mask_words(words: &mut [String], recorded: &[&str], password: &str) -> bool {
 }
 
 impl CallHandler for CallPlayer {
-    fn op(&self, _: &CommandCall, _: &Plant) -> RequestKind {
-        RequestKind::Other
+    fn op(&self, call: &CommandCall, _: &Plant) -> RequestKind {
+        if !self.playback.is_draft() {
+            return RequestKind::Other;
+        }
+        let is_same = self.compare(call);
+        self.playback.expected_kind(&|index| is_same[index]).unwrap_or(RequestKind::Other)
     }
 
     fn answer(
@@ -217,27 +222,39 @@ impl CallHandler for CallPlayer {
             if has_other_login || has_other_secret {
                 let kind = DivergenceKind::OtherLogin;
                 let came = format!("`{shown}` with another password than the lab's");
-                self.playback.note(now, kind, self.playback.expected(kind), came);
+                self.playback.note(now, kind, self.playback.expected(kind), came, context);
             } else {
                 let stray = StrayRequest {
                     name: format!("`{shown}`"),
                     content: &content(&masked),
                     is_command: false,
                 };
-                self.playback.refuse(now, stray, matches);
+                self.playback.refuse(now, stray, matches, context);
             }
             let answer =
                 CommandAnswer::failure(1, format!("{}: this call is not the recorded one\n", call.program));
             return CallReply::Answer { answer, delay: Duration::ZERO, reported: Vec::new() };
         };
-        self.playback.play(now, index, context);
+        let played = self.playback.play(now, index, context);
         let (recorded, _) = &self.script[index];
         let logged = recorded.answer.as_ref().map(|_| LoggedAnswer::as_recorded());
-        context.log_request(now, 1, (self.playback.purpose(index).kind(), shown), logged, &[]);
+        played.log(now, 1, shown, logged, context);
+        match &played.interruption {
+            Some(Interruption::HangUp) => return CallReply::Lost,
+            Some(Interruption::Error(name)) => {
+                return CallReply::Answer {
+                    answer: usual_error(name),
+                    delay: Duration::ZERO,
+                    reported: Vec::new(),
+                };
+            }
+            None => {}
+        }
+
         let Some((ended, mut answer)) = recorded.answer.clone() else { return CallReply::Silence };
         answer.stdout = self.pair_words(index, call).echo(&answer.stdout);
         let delay = ended.saturating_sub(recorded.at);
-        CallReply::Answer { answer, delay, reported: Vec::new() }
+        CallReply::Answer { answer, delay, reported: played.reported }
     }
 
     fn divergences(&self) -> &[ReplayDivergence] {
@@ -245,7 +262,7 @@ impl CallHandler for CallPlayer {
     }
 
     fn replay_outcome(&self) -> Option<ReplayOutcome> {
-        Some(self.playback.outcome())
+        self.playback.outcome()
     }
 }
 

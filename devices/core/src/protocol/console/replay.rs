@@ -2,15 +2,17 @@
 //!
 //! Input is compared key by key, however it is split, with every line that was recorded at the same prompt.
 //! The connection then goes on from the recorded line that answers it.
-//! All line endings are equal, and telnet negotiation is ignored.
+//! All line endings are equal, and telnet negotiation is ignored. A device without lines takes frames of any bytes.
 //!
 //! A client that deviates is disconnected at the end of the line, as a real device may do at any time. A
 //! goodbye that the recording lacks is not a deviation, because it is chance whether it arrives when an agent
 //! disconnects at once. The recorded login is redacted, so the lab's login is required instead.
 
+mod candidates;
 mod commands;
+mod frames;
 pub mod login;
-mod other_plug;
+mod other_words;
 mod overtaking;
 pub mod script;
 mod steps;
@@ -22,6 +24,8 @@ use std::time::Duration;
 
 use fencelab_transcript::redact::PLACEHOLDER;
 
+use self::candidates::Typing;
+use self::frames::FrameCounter;
 use self::script::{ConsoleRecording, ConsoleScript, ReplayKey};
 use self::steps::{ConsoleStep, steps};
 use self::talk::{KeyComparison, ReplayConnection, quoted};
@@ -33,7 +37,7 @@ use crate::face::{
 use crate::fault::RequestKind;
 use crate::interpreter::session::StreamEnd;
 use crate::replay::marks;
-use crate::replay::playback::{Matcher, Playback, StrayRequest};
+use crate::replay::playback::{Matcher, Playback, PlayedRequest, StrayRequest};
 use crate::replay::request::Purpose;
 use crate::replay::table::ReplaySource;
 use crate::replay::{DivergenceKind, ReplayDivergence, ReplayOutcome, ReplaySupport, Timeline};
@@ -45,6 +49,8 @@ use crate::wording;
 pub(crate) struct ConsolePlayer {
     script: ConsoleScript,
     carrier: ConsoleCarrier,
+    /// Whether the recorded device has negotiated the options of telnet.
+    negotiates: bool,
     credentials: Credentials,
     takes_any_password: bool,
     steps: Vec<ConsoleStep>,
@@ -54,24 +60,28 @@ pub(crate) struct ConsolePlayer {
     playback: Playback,
 }
 
-/// A client, with the recorded steps that it may be typing.
-#[derive(Debug)]
+/// A client, with the recorded step that it seems to be typing.
+#[derive(Clone, Debug)]
 struct ConsoleClient {
     /// Its position if it goes on as the recorded client did.
     connection: ReplayConnection,
-    /// The steps that agree with its input so far, each with the position in it. The likeliest is first.
-    candidates: Vec<(usize, ReplayConnection)>,
+    /// The step that it has completed last, and its position after that.
+    last: (usize, ReplayConnection),
+    /// What it has typed since then.
+    input: Vec<u8>,
+    /// The likeliest step that agrees with that input, with the position in it.
+    candidate: Option<(usize, ReplayConnection)>,
 }
 
 impl ConsoleClient {
     /// Returns until when the rest of a line that was not recorded may arrive.
     fn deadline(&self) -> Option<Duration> {
-        self.connection.deviation_deadline.filter(|_| self.candidates.is_empty())
+        self.connection.deviation_deadline.filter(|_| self.candidate.is_none())
     }
 }
 
 fn timeline(source: ReplaySource<'_>) -> Timeline {
-    let steps = steps(&ConsoleScript::for_replay(source.transcript));
+    let steps = steps(&ConsoleScript::for_replay(source.transcript), source.follows_plug);
     Timeline::new(source, steps.into_iter().map(|step| step.request).collect(), None)
 }
 
@@ -87,6 +97,7 @@ pub(crate) const REPLAYED: ReplaySupport = ReplaySupport {
         ConsoleCarrier::from_protocol(&link.protocol).map_or(FaceTransport::Tcp, ConsoleCarrier::transport)
     },
     has_table: true,
+    has_errors: false,
     timeline,
     plugs_at_start: marks::plugs_at_start,
     player: |source, credentials, _| Box::new(ConsolePlayer::new(source, credentials)),
@@ -113,9 +124,16 @@ impl RequestHandler for ConsolePlayer {
         };
         let mut end = client.connection.end.clone();
         let (data, reply) = end.decode(input.bytes);
+        let completed =
+            if self.playback.is_draft() { self.completed_steps(client, &data) } else { Vec::new() };
+        let op = if self.playback.is_draft() {
+            RequestKind::of_batch(completed.iter().map(|step| self.kind(*step)))
+        } else {
+            client.candidate.as_ref().map(|(step, _)| self.kind(*step))
+        };
         DecodedRequest {
-            op: client.candidates.first().map_or(RequestKind::Other, |(step, _)| self.kind(*step)),
-            is_complete: data.iter().any(u8::is_ascii_control),
+            op: op.unwrap_or(RequestKind::Other),
+            is_complete: data.iter().any(u8::is_ascii_control) || !completed.is_empty(),
             request: Some(StreamInput { end, data, reply }),
         }
     }
@@ -140,13 +158,13 @@ impl Face for ConsolePlayer {
         self.connections.values().filter_map(ConsoleClient::deadline).min()
     }
 
-    fn wake(&mut self, now: Duration, _context: &mut FaceContext<'_>) -> AddressedReplies {
+    fn wake(&mut self, now: Duration, context: &mut FaceContext<'_>) -> AddressedReplies {
         let due: Vec<_> = self
             .connections
             .extract_if(.., |_, client| client.deadline().is_some_and(|until| until <= now))
             .collect();
         for (_, client) in &due {
-            self.note_divergence(now, &client.connection, &|_| false);
+            self.note_divergence(now, &client.connection, &|_| false, context);
         }
         due.into_iter().map(|(peer, _)| (peer, FaceReply::end(RequestKind::Other))).collect()
     }
@@ -206,12 +224,14 @@ impl Face for ConsolePlayer {
     }
 
     fn awaits_secret(&self, peer: SocketAddr) -> bool {
-        let mut candidates = self.connections.get(&peer).into_iter().flat_map(|client| &client.candidates);
-        candidates.any(|(_, connection)| connection.awaits_secret(&self.script.sessions[connection.session]))
+        let candidate = self.connections.get(&peer).and_then(|client| client.candidate.as_ref());
+        candidate.is_some_and(|(_, connection)| {
+            connection.awaits_secret(&self.script.sessions[connection.session])
+        })
     }
 
     fn listener(&self, credentials: &Credentials) -> TrafficListener {
-        TrafficListener::for_streams(self.negotiates(), credentials)
+        TrafficListener::for_streams(self.carrier == ConsoleCarrier::Telnet, credentials)
     }
 
     fn divergences(&self) -> &[ReplayDivergence] {
@@ -219,7 +239,7 @@ impl Face for ConsolePlayer {
     }
 
     fn replay_outcome(&self) -> Option<ReplayOutcome> {
-        Some(self.playback.outcome())
+        self.playback.outcome()
     }
 }
 
@@ -227,22 +247,20 @@ impl ConsolePlayer {
     fn new(source: ReplaySource<'_>, credentials: &Credentials) -> Self {
         let transcript = source.transcript;
         let script = ConsoleScript::for_replay(transcript);
+        let steps = steps(&script, source.follows_plug);
+        let requests = steps.iter().map(|step| step.request.clone()).collect();
         Self {
-            steps: steps(&script),
+            steps,
             script,
+            negotiates: transcript.header.link.protocol == ConsoleCarrier::Telnet.name(),
             carrier: ConsoleCarrier::from_protocol(&transcript.header.link.protocol)
                 .unwrap_or(ConsoleCarrier::Telnet),
             credentials: credentials.clone(),
             takes_any_password: source.login.takes_any_password,
             connection_count: 0,
             connections: BTreeMap::new(),
-            playback: Playback::new(timeline(source)),
+            playback: Playback::new(Timeline::new(source, requests, None)),
         }
-    }
-
-    /// Returns whether the connections use telnet negotiation.
-    fn negotiates(&self) -> bool {
-        self.carrier == ConsoleCarrier::Telnet
     }
 
     /// Handles bytes from a client. No bytes mean that it has disconnected.
@@ -257,12 +275,11 @@ impl ConsolePlayer {
         let Some(StreamInput { end, data, reply }) = input else {
             let switches = wording::switches(&String::from_utf8_lossy(&client.connection.typed));
             if client.deadline().is_some() && (switches || !self.may_be_goodbye(&client.connection)) {
-                self.note_divergence(now, &client.connection, &|_| false);
+                self.note_divergence(now, &client.connection, &|_| false, context);
             }
             return Vec::new();
         };
 
-        client.candidates.iter_mut().for_each(|(_, candidate)| candidate.end = end.clone());
         client.connection.end = end;
         let mut replies = vec![FaceReply::new(reply, Duration::ZERO, RequestKind::Session)];
         replies.retain(|reply| !reply.bytes.is_empty());
@@ -284,58 +301,106 @@ impl ConsolePlayer {
         client: &mut ConsoleClient,
         context: &mut FaceContext<'_>,
     ) -> Vec<FaceReply> {
-        let sessions = &self.script.sessions;
-        let comparison =
-            client.connection.handle_byte(now, byte, &sessions[client.connection.session], &self.credentials);
-        let mut before = BTreeMap::new();
-        client.candidates.retain_mut(|(step, candidate)| {
-            before.insert(*step, candidate.at);
-            candidate.handle_byte(now, byte, &sessions[candidate.session], &self.credentials);
-            candidate.deviation_deadline.is_none()
-        });
-        let Some(likeliest) = client.candidates.first().map(|(step, _)| *step) else {
-            if comparison != Some(KeyComparison::DeviatingLine) {
-                return Vec::new();
-            }
-            let borrowed = self.borrow_answer(now, client, context);
-            return borrowed.unwrap_or_else(|| self.refuse_line(now, &mut client.connection));
-        };
-
-        let mut complete: BTreeMap<usize, ReplayConnection> =
-            client.candidates.extract_if(.., |(step, it)| it.at >= self.steps[*step].strokes.end).collect();
-        if !complete.contains_key(&likeliest) {
-            return self.recorded_replies(likeliest, &client.candidates[0].1, before[&likeliest] + 1);
-        }
-
-        let chosen = self.playback.follow(now, &|step| complete.contains_key(&step), context);
-        let Some((step, mut connection)) = chosen.and_then(|step| complete.remove_entry(&step)) else {
-            if let Some(replies) = self.borrow_answer(now, client, context) {
+        let before = client.candidate.as_ref().map(|(step, candidate)| (*step, candidate.at));
+        let comparison = self.type_byte(now, byte, client);
+        let Some((likeliest, candidate)) = &client.candidate else {
+            let ends_line = comparison == Some(KeyComparison::DeviatingLine);
+            if ends_line && let Some(replies) = self.answer_with_other_ids(now, client, context) {
                 return replies;
             }
-            // A line that only another recording has, and at another power, is as unknown as any other.
-            let is_unknown = |step: &usize| {
-                self.playback.is_of_table(*step) && self.playback.purpose(*step) != Purpose::Command
-            };
-            if complete.keys().all(is_unknown) {
-                client.candidates.clear();
-                return self.refuse_line(now, &mut client.connection);
+            // A frame has no end of its own, so each of its lengths may be that of a recorded one.
+            if (ends_line || self.script.has_frames() && self.is_as_long_as_frame(client))
+                && let Some(replies) = self.borrow_answer(now, client, context)
+            {
+                return replies;
             }
-            self.note_divergence(now, &client.connection, &|step| complete.contains_key(&step));
-            return vec![FaceReply::end(RequestKind::Other)];
+            return if ends_line {
+                self.refuse_line(now, &mut client.connection, context)
+            } else {
+                Vec::new()
+            };
         };
+
+        if !self.is_complete(*likeliest, candidate) {
+            let from = match before {
+                Some((step, at)) if step == *likeliest => at,
+                _ => self.position_before(*likeliest, client),
+            };
+            let connection = ReplayConnection { end: client.connection.end.clone(), ..candidate.clone() };
+            return self.recorded_replies(*likeliest, &connection, from + 1);
+        }
+        self.complete_step(now, client, context)
+    }
+
+    /// Answers input that is a whole recorded step.
+    fn complete_step(
+        &mut self,
+        now: Duration,
+        client: &mut ConsoleClient,
+        context: &mut FaceContext<'_>,
+    ) -> Vec<FaceReply> {
+        let typing = Typing { steps: &self.steps, script: &self.script, credentials: &self.credentials };
+        let matches = |step: usize| typing.completes(step, client).is_some();
+        let played = self.playback.follow(now, &matches, context);
+        let Some((mut connection, played)) =
+            played.and_then(|it| Some((typing.completes(it.index, client)?, it)))
+        else {
+            let complete = Vec::from_iter((0..self.steps.len()).filter(|step| matches(*step)));
+            return self.refuse_step(now, &complete, client, context);
+        };
+
+        let step = played.index;
         let request = &self.steps[step].request;
         let answer = request.took.map(|_| LoggedAnswer::as_recorded());
-        let kind = self.playback.purpose(step).kind();
-        context.log_request(now, connection.number, (kind, request.content.clone()), answer, &[]);
+        played.log(now, connection.number, request.content.clone(), answer, context);
 
-        let replies = self.recorded_replies(step, &connection, before[&step] + 1);
+        connection.end = client.connection.end.clone();
+        let mut replies = self.played_replies(&played, &connection, self.position_before(step, client) + 1);
+        self.echo_counter(&client.input, &mut replies);
         connection.begin_line();
         *client = self.client_after(step, connection);
         replies
     }
 
+    /// Puts the counter of a frame into its answer, if the recorded answers repeat it.
+    fn echo_counter(&self, frame: &[u8], replies: &mut [FaceReply]) {
+        if let Some(FrameCounter { position, is_echoed: true }) = self.script.counter
+            && let Some(echo) = replies.first_mut().and_then(|reply| reply.bytes.get_mut(position))
+        {
+            *echo = frame.get(position).copied().unwrap_or_default();
+        }
+    }
+
+    /// Handles input that equals these recorded steps, none of which may come now.
+    fn refuse_step(
+        &mut self,
+        now: Duration,
+        complete: &[usize],
+        client: &mut ConsoleClient,
+        context: &mut FaceContext<'_>,
+    ) -> Vec<FaceReply> {
+        if let Some(replies) = self.borrow_answer(now, client, context) {
+            return replies;
+        }
+        // A line that only another recording has, and at another power, is as unknown as any other.
+        let is_unknown = |step: &usize| {
+            self.playback.is_of_table(*step) && self.playback.purpose(*step) != Purpose::Command
+        };
+        if complete.iter().all(is_unknown) {
+            client.candidate = None;
+            return self.refuse_line(now, &mut client.connection, context);
+        }
+        self.note_divergence(now, &client.connection, &|step| complete.contains(&step), context);
+        vec![FaceReply::end(RequestKind::Other)]
+    }
+
     /// Handles the end of a line that was not recorded.
-    fn refuse_line(&mut self, now: Duration, connection: &mut ReplayConnection) -> Vec<FaceReply> {
+    fn refuse_line(
+        &mut self,
+        now: Duration,
+        connection: &mut ReplayConnection,
+        context: &mut FaceContext<'_>,
+    ) -> Vec<FaceReply> {
         let typed = String::from_utf8_lossy(&connection.typed);
         if wording::logs_out(&typed) && !typed.trim().contains(' ') && !connection.has_sent_goodbye {
             return vec![FaceReply::end(RequestKind::Session)];
@@ -346,7 +411,7 @@ impl ConsolePlayer {
             return Vec::new();
         }
 
-        self.note_divergence(now, connection, &|_| false);
+        self.note_divergence(now, connection, &|_| false, context);
         vec![FaceReply::end(RequestKind::Other)]
     }
 
@@ -365,25 +430,30 @@ impl ConsolePlayer {
             let ConsoleStep { strokes, session, .. } = &self.steps[step];
             strokes.is_empty() && self.script.sessions[*session].only_command().is_none()
         };
-        let Some(step) = self.playback.follow(now, &is_opening, context) else {
+        let Some(played) = self.playback.follow(now, &is_opening, context) else {
             let expected = Some((1, "no session".to_owned()));
-            self.playback.note(now, DivergenceKind::Unrecorded, expected, "a connection".to_owned());
+            self.playback.note(now, DivergenceKind::Unrecorded, expected, "a connection".to_owned(), context);
             return vec![FaceReply::end(RequestKind::Session)];
         };
 
+        let step = played.index;
         self.connection_count = self.connection_count.saturating_add(1);
+        if played.interruption.is_some() {
+            played.log(now, self.connection_count, "a connection".to_owned(), None, context);
+            return vec![FaceReply::end(RequestKind::Session)];
+        }
         let mut connection = ReplayConnection::new(
             self.connection_count,
             self.steps[step].session,
             self.script.keys,
-            self.negotiates(),
+            self.negotiates,
         );
         connection.takes_any_password = self.takes_any_password;
         let mut replies = vec![FaceReply::new(connection.end.open(), Duration::ZERO, RequestKind::Session)];
         replies.retain(|reply| !reply.bytes.is_empty());
         // The transport has let the client in at once, so the greeting waits for the time of the login.
         let login_time = self.script.sessions[connection.session].login_time;
-        for reply in self.recorded_replies(step, &connection, 0) {
+        for reply in self.played_replies(&played, &connection, 0) {
             replies.push(FaceReply { delay: reply.delay.saturating_add(login_time), ..reply });
         }
         if !has_ended(&replies) {
@@ -392,22 +462,34 @@ impl ConsolePlayer {
         replies
     }
 
-    /// Returns a client that has just completed a step.
-    fn client_after(&self, last: usize, connection: ReplayConnection) -> ConsoleClient {
-        let mut candidates: Vec<_> = (self.steps.iter().enumerate())
-            .filter(|(_, step)| step.can_follow(&self.steps[last]))
-            .map(|(index, step)| (index, connection.moved_to(step.session, step.strokes.start)))
-            .collect();
-        candidates.sort_by_key(|(_, it)| (it.session, it.at) != (connection.session, connection.at));
-        ConsoleClient { connection, candidates }
-    }
-
-    /// Returns the kind of a step for the scope of faults. Any line that is not known may report the power.
+    /// Returns the kind of a step for the scope of faults. In a single recording, any line that is not known may report the power.
     fn kind(&self, step: usize) -> RequestKind {
         match self.playback.purpose(step) {
-            Purpose::Unknown => RequestKind::Status,
-            purpose => purpose.kind(),
+            Purpose::Unknown if !self.playback.is_draft() => RequestKind::Status,
+            _ => self.playback.kind(step),
         }
+    }
+
+    /// Like [`recorded_replies`](Self::recorded_replies) for the end of a step, on which a fault may have acted.
+    fn played_replies(
+        &self,
+        played: &PlayedRequest,
+        connection: &ReplayConnection,
+        from: usize,
+    ) -> Vec<FaceReply> {
+        if played.interruption.is_some() {
+            return vec![FaceReply::end(played.kind)];
+        }
+
+        let mut replies = self.recorded_replies(played.index, connection, from);
+        if let Some(last) = replies.iter_mut().rfind(|reply| !reply.bytes.is_empty()) {
+            last.reported.clone_from(&played.reported);
+        }
+        if played.ends_sessions && !has_ended(&replies) {
+            let delay = replies.last().map_or(Duration::ZERO, |reply| reply.delay);
+            replies.push(FaceReply { delay, ..FaceReply::end(played.kind) });
+        }
+        replies
     }
 
     /// Returns what the device sent from keystroke `from` to the position of a connection, and the end of the
@@ -415,10 +497,12 @@ impl ConsolePlayer {
     fn recorded_replies(&self, step: usize, connection: &ReplayConnection, from: usize) -> Vec<FaceReply> {
         let session = &self.script.sessions[connection.session];
         let strokes = from..=connection.at;
-        let mut replies: Vec<FaceReply> = (session.outputs.iter())
-            .filter(|output| strokes.contains(&output.after) && !output.bytes.is_empty())
-            .map(|output| FaceReply::new(connection.end.encode(&output.bytes), output.delay, self.kind(step)))
-            .collect();
+        let mut replies: Vec<FaceReply> = (session
+            .outputs_between(from.min(connection.at + 1)..connection.at + 1)
+            .iter())
+        .filter(|output| !output.bytes.is_empty())
+        .map(|output| FaceReply::new(connection.end.encode(&output.bytes), output.delay, self.kind(step)))
+        .collect();
         if session.hung_up.is_some_and(|at| strokes.contains(&at)) {
             let delay = replies.last().map_or(Duration::ZERO, |reply| reply.delay);
             replies.push(FaceReply { delay, ..FaceReply::end(self.kind(step)) });
@@ -427,25 +511,30 @@ impl ConsolePlayer {
     }
 
     /// Notes that the recording has no answer to the line so far.
-    fn note_divergence(&mut self, now: Duration, connection: &ReplayConnection, matches: Matcher<'_>) {
+    fn note_divergence(
+        &mut self,
+        now: Duration,
+        connection: &ReplayConnection,
+        matches: Matcher<'_>,
+        context: &mut FaceContext<'_>,
+    ) {
         let session = &self.script.sessions[connection.session];
         let name = connection.redacted_line(&self.credentials);
-        let stray =
-            StrayRequest { name, content: &String::from_utf8_lossy(&connection.typed), is_command: false };
+        let stray = StrayRequest { name, content: &connection.typed_text(), is_command: false };
         let kind = if connection.is_in_login(session) {
             DivergenceKind::OtherLogin
         } else {
             self.playback.judge(&stray, matches)
         };
         if kind.is_finding() {
-            return self.playback.refuse(now, stray, matches);
+            return self.playback.refuse(now, stray, matches, context);
         }
 
         // The lines of another recording are not those of this file.
         let mut own_steps =
             self.steps.iter().enumerate().filter(|(step, _)| !self.playback.is_of_table(*step));
         if own_steps.all(|(_, step)| step.session != connection.session) {
-            return self.playback.note(now, kind, self.playback.expected(kind), stray.name);
+            return self.playback.note(now, kind, self.playback.expected(kind), stray.name, context);
         }
 
         let expected = session.strokes.get(connection.at).map(|stroke| {
@@ -455,7 +544,7 @@ impl ConsolePlayer {
             };
             (stroke.line, text)
         });
-        self.playback.note(now, kind, expected, stray.name);
+        self.playback.note(now, kind, expected, stray.name, context);
     }
 }
 

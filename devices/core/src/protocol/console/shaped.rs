@@ -73,6 +73,8 @@ pub(super) fn add_banner(console: &mut RawConsoleFace, kind: BannerKind) -> Resu
     let content = text.get_ref().trim_end_matches('\n');
     let line_ends = text.get_ref().split_at(content.len()).1;
     let with_banner = kind.apply_to(content).replace("\r\n", "\n");
+    // Without a greeting, the prompt stood at the start of a line, and so it must after the banner.
+    let line_ends = if text.get_ref().is_empty() && !with_banner.ends_with('\n') { "\n" } else { line_ends };
     *text.get_mut() = with_banner + line_ends;
     Ok(())
 }

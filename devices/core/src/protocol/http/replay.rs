@@ -23,9 +23,10 @@ use crate::fault::RequestKind;
 use crate::protocol::http::proofs::has_hash;
 use crate::protocol::http::server::{HttpEndpoint, HttpHandler};
 use crate::replay::marks;
-use crate::replay::playback::{Matcher, Playback, StrayRequest};
+use crate::replay::playback::{Interruption, Matcher, Playback, StrayRequest};
 use crate::replay::request::Purpose;
 use crate::replay::table::ReplaySource;
+use crate::replay::volatile::VolatileWords;
 use crate::replay::{DivergenceKind, ReplayDivergence, ReplayOutcome, ReplaySupport, Timeline};
 use crate::spec::FaceTransport;
 
@@ -46,6 +47,7 @@ const REPLAYED: ReplaySupport = ReplaySupport {
         if link.transport == FaceTransport::Tls.name() { FaceTransport::Tls } else { FaceTransport::Tcp }
     },
     has_table: true,
+    has_errors: true,
     timeline,
     // The plugs are those that the marks name.
     // The marks of a single server name no plug.
@@ -77,7 +79,11 @@ impl HttpHandler for HttpPlayer {
     type Call = ();
 
     fn decode(&self, request: &Request) -> (RequestKind, ()) {
-        // A recording does not say which requests report power, so any request that reads may.
+        if self.playback.is_draft() {
+            let kind = self.playback.expected_kind(&|index| self.is_same(index, request));
+            return (kind.unwrap_or(RequestKind::Other), ());
+        }
+        // One recording does not say which requests report power, so any request that reads may.
         (if request.method == "GET" { RequestKind::Status } else { RequestKind::Control }, ())
     }
 
@@ -90,8 +96,7 @@ impl HttpHandler for HttpPlayer {
         context: &mut FaceContext<'_>,
         replies: &mut Vec<FaceReply>,
     ) -> bool {
-        let replay = request.headers.get("host").and_then(|host| WebServer::parse(self.is_tls, host));
-        let Some(index) = self.find(now, request, replay.as_ref(), context) else {
+        let Some(index) = self.find(now, request, context) else {
             let answer = Response::new(501).with_header("Connection", "close").to_bytes(false);
             replies.push(FaceReply::new(answer, Duration::ZERO, RequestKind::Other));
             return true;
@@ -107,22 +112,31 @@ impl HttpHandler for HttpPlayer {
                 DivergenceKind::OtherLogin,
                 expected,
                 "another user or password".to_owned(),
+                context,
             );
             let answer = Response::new(401).with_header("Connection", "close").to_bytes(false);
             replies.push(FaceReply::new(answer, Duration::ZERO, RequestKind::Session));
             return true;
         }
 
-        self.playback.play(now, index, context);
+        let played = self.playback.play(now, index, context);
         let answer = (!exchange.answer.is_empty()).then(LoggedAnswer::as_recorded);
-        let op = self.playback.purpose(index).kind();
-        context.log_request(now, 1, (op, format!("{} {}", request.method, request.target)), answer, &[]);
+        played.log(now, 1, format!("{} {}", request.method, request.target), answer, context);
+        if let Some(interruption) = &played.interruption {
+            if let Interruption::Error(name) = interruption {
+                let status = name.trim_start_matches("http-").parse().unwrap_or(500);
+                let answer = Response::new(status).with_header("Connection", "close").to_bytes(false);
+                replies.push(played.reply(answer, Duration::ZERO));
+            }
+            return true;
+        }
+
         if !exchange.answer.is_empty() {
             let mut answer = exchange.answer_to(request, self.playback.volatile());
-            if let Some((recorded, replay)) = &exchange.site(self.is_tls).zip(replay) {
+            if let Some((recorded, replay)) = &exchange.site(self.is_tls).zip(self.own_name(request)) {
                 answer = move_answers(&answer, &request.method, recorded, replay);
             }
-            replies.push(FaceReply::new(answer, exchange.delay, op));
+            replies.push(played.reply(answer, exchange.delay));
         }
         exchange.hangs_up || exchange.ends_with_connection() || request.is_last()
     }
@@ -132,7 +146,7 @@ impl HttpHandler for HttpPlayer {
     }
 
     fn replay_outcome(&self) -> Option<ReplayOutcome> {
-        Some(self.playback.outcome())
+        self.playback.outcome()
     }
 }
 
@@ -151,21 +165,30 @@ impl HttpPlayer {
         }
     }
 
-    /// Returns the exchange that answers a request, or notes a divergence. `replay` is the name by which the
-    /// client calls this server.
-    fn find(
-        &mut self,
-        now: Duration,
-        request: &Request,
-        replay: Option<&WebServer>,
-        context: &FaceContext<'_>,
-    ) -> Option<usize> {
+    /// Returns the name by which the client calls this server.
+    fn own_name(&self, request: &Request) -> Option<WebServer> {
+        WebServer::parse(self.is_tls, request.headers.get("host")?)
+    }
+
+    /// Returns whether a request is the recorded one with this index.
+    fn is_same(&self, index: usize, request: &Request) -> bool {
+        let sites = self.script.exchanges[index].site(self.is_tls).zip(self.own_name(request));
+        is_repeated_by(
+            &self.script.exchanges[index],
+            request,
+            sites.as_ref(),
+            &self.masker,
+            self.playback.volatile(),
+        )
+    }
+
+    /// Returns the exchange that answers a request, or notes a divergence.
+    fn find(&mut self, now: Duration, request: &Request, context: &mut FaceContext<'_>) -> Option<usize> {
         let exchanges = &self.script.exchanges;
-        let volatile = self.playback.volatile().clone();
+        let (volatile, replay) = (self.playback.volatile().clone(), self.own_name(request));
         let matches: Matcher<'_> = &|index| {
-            let sites = exchanges[index].site(self.is_tls).zip(replay.cloned());
-            let request = exchanges[index].with_recorded_words(request, &volatile);
-            is_repeated_by(&exchanges[index], &request, sites.as_ref(), &self.masker)
+            let sites = exchanges[index].site(self.is_tls).zip(replay.clone());
+            is_repeated_by(&exchanges[index], request, sites.as_ref(), &self.masker, &volatile)
         };
         // A client that answers a challenge sends each request twice, and only the first is refused.
         let is_authorized = request.headers.get("authorization").is_some();
@@ -192,7 +215,7 @@ impl HttpPlayer {
                 content: &script::request_text(&target, &script::content(request)),
                 is_command: script::standard_purpose(&request.method, &target) == Some(Purpose::Command),
             };
-            self.playback.refuse(now, stray, matches);
+            self.playback.refuse(now, stray, matches, context);
         }
         similar
     }
@@ -204,7 +227,9 @@ fn is_repeated_by(
     request: &Request,
     sites: Option<&(WebServer, WebServer)>,
     masker: &SecretMasker,
+    volatile: &VolatileWords,
 ) -> bool {
+    let request = &*exchange.with_recorded_words(request, volatile);
     let is_same = |request: &Request| exchange.is_asked_by(request, &script::content(request), masker);
     is_same(request)
         || sites.is_some_and(|(recorded, replay)| is_same(&rewrite_links(request, replay, recorded)))

@@ -31,7 +31,7 @@ use crate::protocol::ipmi::bmc::{listener, op, request_text, response_text};
 use crate::protocol::ipmi::commands::{CommandId, needed_privilege};
 use crate::protocol::ipmi::datagram::{IpmiDatagram, LoginStep};
 use crate::replay::handshake;
-use crate::replay::playback::{Matcher, Playback, StrayRequest};
+use crate::replay::playback::{Interruption, Matcher, Playback, PlayedRequest, StrayRequest};
 use crate::replay::request::{Purpose, RecordedRequest};
 use crate::replay::table::ReplaySource;
 use crate::replay::{ReplayDivergence, ReplayOutcome, ReplaySupport, Timeline};
@@ -60,9 +60,10 @@ pub(crate) const REPLAYED: ReplaySupport = ReplaySupport {
     client: |_| "ipmitool -I lanplus -H {host} -p {port} -U {user} -P {password} chassis power status",
     transport: |_| FaceTransport::Udp,
     has_table: false,
-    timeline: |source| timeline(source.transcript),
+    has_errors: true,
+    timeline,
     plugs_at_start: |transcript| vec![("system".to_owned(), power_at_start(transcript))],
-    player: |source, credentials, random| Box::new(IpmiPlayer::new(source.transcript, credentials, random)),
+    player: |source, credentials, random| Box::new(IpmiPlayer::new(source, credentials, random)),
 };
 
 /// Returns the initial power, as far as the first recorded status shows it.
@@ -81,6 +82,13 @@ impl RequestHandler for IpmiPlayer {
         let DecodedRequest { request, op, .. } = IpmiDatagram::decode(&self.server, input);
         let is_in_session = matches!(request.draft.received, Received::Command { session: 1.., .. });
         let recorded = if is_in_session { None } else { self.answer_sessionless(bytes) };
+        let op = match &request.draft.received {
+            // Only the recordings of a draft show what a command outside the standard does.
+            Received::Command { request, .. } if op == RequestKind::Other => {
+                self.playback.expected_kind(&|index| self.steps[index].is_asked_by(request)).unwrap_or(op)
+            }
+            _ => op,
+        };
         DecodedRequest::complete((request, recorded), op)
     }
 
@@ -113,7 +121,7 @@ impl Face for IpmiPlayer {
     }
 
     fn replay_outcome(&self) -> Option<ReplayOutcome> {
-        Some(self.playback.outcome())
+        self.playback.outcome()
     }
 }
 
@@ -129,6 +137,10 @@ impl IpmiStep {
     fn exchange(&self) -> Option<&IpmiExchange> {
         if let Self::Exchange(exchange) = self { Some(exchange) } else { None }
     }
+
+    fn is_asked_by(&self, request: &Request) -> bool {
+        self.exchange().is_some_and(|exchange| exchange.matches_request(request))
+    }
 }
 
 fn steps(sessions: Vec<IpmiRecording>) -> Vec<IpmiStep> {
@@ -142,7 +154,8 @@ fn steps(sessions: Vec<IpmiRecording>) -> Vec<IpmiStep> {
     steps
 }
 
-fn timeline(transcript: &Transcript) -> Timeline {
+fn timeline(source: ReplaySource<'_>) -> Timeline {
+    let transcript = source.transcript;
     let mut requests: Vec<RecordedRequest> = Vec::new();
     for step in steps(IpmiScript::from_transcript(transcript).sessions) {
         requests.push(match step.exchange() {
@@ -155,23 +168,57 @@ fn timeline(transcript: &Transcript) -> Timeline {
             },
         });
     }
-    Timeline::new(ReplaySource::alone(transcript), requests, handshake::step_time(transcript, login_step))
+
+    // If no command of the standard switches, a command of the vendor does. The recordings show which.
+    if source.follows_plug && requests.iter().all(|request| request.purpose != Purpose::Command) {
+        for request in requests.iter_mut().filter(|request| request.purpose == Purpose::Unrelated) {
+            request.purpose = Purpose::Unknown;
+        }
+    }
+    Timeline::new(source, requests, handshake::step_time(transcript, login_step))
 }
 
 fn recorded_request(exchange: &IpmiExchange) -> RecordedRequest {
     let answer = exchange.carried.as_ref().or(exchange.answer.as_ref());
-    let carried = innermost(&exchange.request);
     RecordedRequest {
         line: exchange.line,
         at: exchange.at,
         took: answer.map(|(_, delay)| *delay),
         purpose: purpose(&exchange.request),
         name: request_text(&exchange.request),
-        content: carried.map_or_else(|| format!("{:?}", exchange.request), |carried| format!("{carried:?}")),
+        content: content(&exchange.request),
         answer: answer.filter(|(it, _)| it.completion.is_ok()).map(|(it, _)| response_text(it)),
         shows: shown_power(exchange),
+        command: match op::request_kind(&exchange.request) {
+            RequestKind::Command(command) => Some(command),
+            _ => None,
+        },
+        target: controllers(&exchange.request),
         ..RecordedRequest::default()
     }
+}
+
+/// Returns whether the client of a recording has asked for the power of a controller behind the BMC, or switched it.
+#[must_use]
+pub fn is_bridged(transcript: &Transcript) -> bool {
+    let script = IpmiScript::from_transcript(transcript);
+    let mut requests = script.sessions.iter().flat_map(|session| &session.exchanges).map(|it| &it.request);
+    requests.any(|request| purpose(request) != Purpose::Unrelated && controllers(request).is_some())
+}
+
+/// Returns the channels and the addresses of the controllers to which a request is passed on, if there are any.
+fn controllers(request: &Request) -> Option<String> {
+    let BridgedRequest { channel, message, .. } = script::enclosed_request(request)?;
+    let own = format!("{channel:?} {:#04x}", message.rs_addr);
+    let LanBody::Request(carried) = &message.body else { return Some(own) };
+    Some(controllers(carried).map_or(own.clone(), |further| format!("{own} {further}")))
+}
+
+/// Returns a request without the sequence numbers of its enclosed messages, which the client chooses.
+fn content(request: &Request) -> String {
+    let carried = innermost(request);
+    let text = request_text(carried.as_ref().map_or(request, |(carried, _)| carried));
+    controllers(request).map_or(text.clone(), |route| format!("send-message to {route}: {text}"))
 }
 
 fn purpose(request: &Request) -> Purpose {
@@ -196,8 +243,8 @@ fn login_step(message: &Value) -> Option<u64> {
 }
 
 impl IpmiPlayer {
-    fn new(transcript: &Transcript, credentials: &Credentials, random: &mut dyn FnMut(&mut [u8])) -> Self {
-        let script = IpmiScript::from_transcript(transcript);
+    fn new(source: ReplaySource<'_>, credentials: &Credentials, random: &mut dyn FnMut(&mut [u8])) -> Self {
+        let script = IpmiScript::from_transcript(source.transcript);
         let mut names = vec![credentials.user.clone()];
         names.extend(script.users.iter().filter(|name| **name != credentials.user).cloned());
         let user = |name| User {
@@ -224,7 +271,7 @@ impl IpmiPlayer {
             outside: script.outside,
             server,
             last: None,
-            playback: Playback::new(timeline(transcript)),
+            playback: Playback::new(timeline(source)),
         }
     }
 
@@ -249,8 +296,9 @@ impl IpmiPlayer {
                 vec![FaceReply::new(bytes, self.playback.handshake(), RequestKind::Session)]
             }
             Received::Command { ticket, request, session, privilege } => {
-                let answer = if session != 0 && self.lacks_privilege(&request, privilege) {
-                    vec![(request.answer(CompletionCode::INSUFFICIENT_PRIVILEGE, Vec::new()), Duration::ZERO)]
+                let lacks_privilege = session != 0 && self.lacks_privilege(&request, privilege);
+                let (played, answer) = if lacks_privilege {
+                    (None, refusal(&request, CompletionCode::INSUFFICIENT_PRIVILEGE))
                 } else {
                     self.recorded_answer(now, (session, ticket.sequence()), &request, context)
                 };
@@ -260,13 +308,12 @@ impl IpmiPlayer {
                         response_text(response),
                     )
                 });
-                context.log_request(
-                    now,
-                    session,
-                    (op::request_kind(&request), request_text(&request)),
-                    logged,
-                    &[],
-                );
+                let (kind, text) = (op::request_kind(&request), request_text(&request));
+                match &played {
+                    Some(played) => played.log(now, session, text, logged, context),
+                    None if self.playback.is_draft() && !lacks_privilege => {}
+                    None => context.log_request(now, session, (kind, text), logged, &[]),
+                }
                 // The answer of a controller behind the BMC comes second.
                 let carried = BridgedRequest::parse(&request.data)
                     .ok()
@@ -276,8 +323,14 @@ impl IpmiPlayer {
                 for (ticket, (response, delay)) in tickets.zip(answer) {
                     let bytes = self.server.respond(ticket, &response, context.random);
                     if !bytes.is_empty() {
-                        replies.push(FaceReply::new(bytes, delay, op::request_kind(&request)));
+                        replies.push(FaceReply::new(bytes, delay, kind));
                     }
+                }
+                if let (Some(played), Some(last)) = (&played, replies.last_mut()) {
+                    *last = played.reply(std::mem::take(&mut last.bytes), last.delay);
+                }
+                if played.is_some_and(|played| played.ends_sessions) {
+                    self.server.forget_sessions();
                 }
                 replies
             }
@@ -327,35 +380,50 @@ impl IpmiPlayer {
             && recorded.any(|it| it.answer.as_ref().is_some_and(|(response, _)| response.completion.is_ok()))
     }
 
-    /// Returns the recorded answers to a request in a session: the BMC's, and that of a controller behind it.
+    /// Plays a request in a session if it was recorded. Returns its answers: the BMC's, and that of a controller behind it.
     fn recorded_answer(
         &mut self,
         now: Duration,
         (session, sequence): (u32, u8),
         request: &Request,
         context: &mut FaceContext<'_>,
-    ) -> Vec<(Response, Duration)> {
-        let matches: Matcher<'_> = &|index| {
-            session != 0 && self.steps[index].exchange().is_some_and(|it| it.matches_request(request))
-        };
-        let index = match self.last {
+    ) -> (Option<PlayedRequest>, Vec<(Response, Duration)>) {
+        let matches: Matcher<'_> = &|index| session != 0 && self.steps[index].is_asked_by(request);
+        let played = match self.last {
             // It is sent again, because the answer was late or was lost.
-            Some((id, last)) if id == (session, sequence) && matches(last) => Some(last),
-            _ => self.playback.follow(now, matches, context),
+            Some((id, last)) if id == (session, sequence) && matches(last) && !self.playback.is_draft() => {
+                Some(PlayedRequest::as_recorded(last, op::request_kind(request)))
+            }
+            _ => self.playback.follow(now, matches, context).or_else(|| {
+                let is_bridged = |index: usize| {
+                    self.steps[index].exchange().is_some_and(|it| controllers(&it.request).is_some())
+                };
+                let index = self.playback.find_similar(now, &content(request), &is_bridged, context)?;
+                Some(self.playback.play(now, index, context))
+            }),
         };
-        self.last = index.map(|index| ((session, sequence), index));
+        self.last = played.as_ref().map(|played| ((session, sequence), played.index));
 
-        let Some(exchange) = index.and_then(|index| self.steps[index].exchange()) else {
+        let Some(played) = played else {
             let is_command = purpose(request) == Purpose::Command;
-            self.playback.refuse(
-                now,
-                StrayRequest { name: request_text(request), content: "", is_command },
-                matches,
-            );
-            return vec![(request.answer(CompletionCode::UNSPECIFIED, Vec::new()), Duration::ZERO)];
+            let stray = StrayRequest { name: request_text(request), content: "", is_command };
+            self.playback.refuse(now, stray, matches, context);
+            return (None, refusal(request, CompletionCode::UNSPECIFIED));
         };
-        exchange.answer.iter().chain(&exchange.carried).cloned().collect()
+        let answers = match (&played.interruption, self.steps[played.index].exchange()) {
+            (Some(Interruption::Error(name)), _) => {
+                let named = CompletionCode::NAMED.iter().find(|(known, _)| known == name);
+                refusal(request, named.map_or(CompletionCode::UNSPECIFIED, |(_, code)| *code))
+            }
+            (None, Some(exchange)) => exchange.answer.iter().chain(&exchange.carried).cloned().collect(),
+            (Some(Interruption::HangUp), _) | (None, None) => Vec::new(),
+        };
+        (Some(played), answers)
     }
+}
+
+fn refusal(request: &Request, code: CompletionCode) -> Vec<(Response, Duration)> {
+    vec![(request.answer(code, Vec::new()), Duration::ZERO)]
 }
 
 /// Returns the power that a recorded chassis status shows.

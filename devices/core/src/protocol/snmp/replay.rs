@@ -5,6 +5,7 @@
 
 mod script;
 
+use std::collections::BTreeSet;
 use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
@@ -23,8 +24,9 @@ use crate::face::{
 };
 use crate::fault::RequestKind;
 use crate::protocol::snmp::agent::{SnmpDatagram, decode_datagram, listener};
+use crate::protocol::snmp::described::SnmpFailure;
 use crate::replay::handshake;
-use crate::replay::playback::{Matcher, Playback, StrayRequest};
+use crate::replay::playback::{Interruption, Matcher, Playback, PlayedRequest, StrayRequest};
 use crate::replay::request::{Purpose, RecordedRequest};
 use crate::replay::table::ReplaySource;
 use crate::replay::{DivergenceKind, ReplayDivergence, ReplayOutcome, ReplaySupport, Timeline};
@@ -52,6 +54,7 @@ pub(crate) const REPLAYED: ReplaySupport = ReplaySupport {
     client: |_| "snmpwalk -v2c -c {password} {host}:{port} 1.3.6.1.2.1.1",
     transport: |_| FaceTransport::Udp,
     has_table: false,
+    has_errors: true,
     timeline,
     // The plugs are those that the marks name.
     plugs_at_start: crate::replay::marks::plugs_at_start,
@@ -66,14 +69,25 @@ fn timeline(source: ReplaySource<'_>) -> Timeline {
         at: exchange.at,
         took: exchange.answer.as_ref().map(|(_, delay)| *delay),
         purpose: if exchange.request.kind == PduKind::Set { Purpose::Command } else { Purpose::Read },
-        name: text(&exchange.request),
+        name: if source.follows_plug { content(&exchange.request) } else { text(&exchange.request) },
         content: content(&exchange.request),
         answer: (exchange.answer.as_ref())
             .filter(|(answer, _)| answer.error.is_ok())
             .map(|(answer, _)| format!("{:?}", answer.bindings)),
+        target: table_row(&exchange.request),
         ..RecordedRequest::default()
     });
     Timeline::new(source, requests.collect(), handshake::step_time(transcript, discovery_step))
+}
+
+/// Returns the last arc that all objects of a request have, which is the number of an outlet in most tables.
+fn table_row(request: &Pdu) -> Option<String> {
+    let objects = request.bindings.iter().map(|binding| binding.object.to_string());
+    let mut rows =
+        BTreeSet::from_iter(objects.filter_map(|object| Some(object.rsplit_once('.')?.1.to_owned())));
+    // A scalar ends with 0, and a walk asks for the row before the one that it gets.
+    let is_named = matches!(request.kind, PduKind::Get | PduKind::Set);
+    rows.pop_first().filter(|row| is_named && rows.is_empty() && row != "0")
 }
 
 /// The discovery of an engine asks for no object, and gets a report (RFC 3414, 4).
@@ -91,9 +105,10 @@ impl RequestHandler for SnmpPlayer {
         let other_version = version.filter(|version| !self.agent.config().versions.contains(version));
         let adapted = message.and_then(|message| self.agent_for_community(message));
         let datagram = decode_datagram(adapted.as_ref().unwrap_or(&self.agent), input);
-        // A recording does not say which objects report power, so any read may.
+        // One recording does not say which objects report power, so any read may.
         let op = if let AgentOutcome::Request(request) = &datagram.received {
-            op(&request.pdu)
+            let matches = |index: usize| self.script.exchanges[index].matches_request(&request.pdu);
+            self.playback.expected_kind(&matches).unwrap_or(op(&request.pdu))
         } else {
             RequestKind::Session
         };
@@ -108,7 +123,7 @@ impl RequestHandler for SnmpPlayer {
         context: &mut FaceContext<'_>,
     ) -> AddressedReplies {
         if let Some(version) = other_version {
-            self.note_version(now, version);
+            self.note_version(now, version, context);
         }
         to(peer, self.receive(now, datagram, context))
     }
@@ -124,7 +139,7 @@ impl Face for SnmpPlayer {
     }
 
     fn replay_outcome(&self) -> Option<ReplayOutcome> {
-        Some(self.playback.outcome())
+        self.playback.outcome()
     }
 }
 
@@ -178,7 +193,7 @@ impl SnmpPlayer {
     }
 
     /// Notes another version once. It gets no answer, so the client will try again.
-    fn note_version(&mut self, now: Duration, version: Version) {
+    fn note_version(&mut self, now: Duration, version: Version, context: &mut FaceContext<'_>) {
         let kind = DivergenceKind::OtherVersion;
         if self.playback.divergences().iter().any(|known| known.kind == kind) {
             return;
@@ -187,7 +202,7 @@ impl SnmpPlayer {
         let recorded: Vec<&str> = self.script.versions.iter().map(|version| version.name()).collect();
         let line = self.playback.expected(kind).map_or(1, |(line, _)| line);
         let expected = format!("SNMP version {}", recorded.join(" or "));
-        self.playback.note(now, kind, Some((line, expected)), format!("SNMP version {version}"));
+        self.playback.note(now, kind, Some((line, expected)), format!("SNMP version {version}"), context);
     }
 
     fn receive(
@@ -203,49 +218,61 @@ impl SnmpPlayer {
             }
             AgentOutcome::Request(request) => request,
         };
-        let op = op(&request.pdu);
-        let asked = request.pdu.clone();
-        let answer = self.recorded_answer(now, &asked, context);
+        let asked = &request.pdu;
+        let (played, answer) = self.recorded_answer(now, asked, context);
         let logged = answer
             .as_ref()
             .map(|(pdu, _)| LoggedAnswer::new(RequestOutcome::from_success(pdu.error.is_ok()), text(pdu)));
         // SNMP has no sessions, but requests outside any session would not be counted.
-        context.log_request(now, 1, (op, text(&asked)), logged, &[]);
+        match &played {
+            Some(played) => played.log(now, 1, text(asked), logged, context),
+            None if self.playback.is_draft() => {}
+            None => context.log_request(now, 1, (op(asked), text(asked)), logged, &[]),
+        }
+
         let Some((pdu, delay)) = answer else { return Vec::new() };
         let bytes = self.agent.respond(now, &request.ticket, &pdu, context.random);
-        vec![FaceReply::new(bytes, delay, op)]
+        vec![match played {
+            Some(played) => played.reply(bytes, delay),
+            None => FaceReply::new(bytes, delay, op(asked)),
+        }]
     }
 
-    /// Returns the recorded answer to a request, or `None` if there was none.
+    /// Plays a request if it was recorded, and returns its answer if it has one.
     fn recorded_answer(
         &mut self,
         now: Duration,
         request: &Pdu,
         context: &mut FaceContext<'_>,
-    ) -> Option<(Pdu, Duration)> {
+    ) -> (Option<PlayedRequest>, Option<(Pdu, Duration)>) {
         let matches: Matcher<'_> = &|index| self.script.exchanges[index].matches_request(request);
-        let index = match self.last {
+        let played = match self.last {
             // The same id means a retransmission, even if the recording has the same request once more.
-            Some((id, last)) if id == request.request_id && matches(last) => Some(last),
+            Some((id, last)) if id == request.request_id && matches(last) && !self.playback.is_draft() => {
+                Some(PlayedRequest::as_recorded(last, op(request)))
+            }
             _ => self.playback.follow(now, matches, context),
         };
-        let Some(index) = index else {
+        let Some(played) = played else {
             let is_named = |_| matches!(request.kind, PduKind::Get | PduKind::Set);
             if let Some(index) = self.playback.find_similar(now, &content(request), &is_named, context) {
-                self.playback.play(now, index, context);
-                return self.borrowed_answer(index, request);
+                return (Some(self.playback.play(now, index, context)), self.borrowed_answer(index, request));
             }
 
-            let stray =
-                StrayRequest { name: text(request), content: "", is_command: request.kind == PduKind::Set };
-            self.playback.refuse(now, stray, matches);
-            return Some((request.refusal(ErrorStatus::GEN_ERR, 1), Duration::ZERO));
+            let name = if self.playback.is_draft() { content(request) } else { text(request) };
+            let stray = StrayRequest { name, content: "", is_command: request.kind == PduKind::Set };
+            self.playback.refuse(now, stray, matches, context);
+            return (None, Some((request.refusal(ErrorStatus::GEN_ERR, 1), Duration::ZERO)));
         };
 
-        self.last = Some((request.request_id, index));
-        let (answer, delay) = self.script.exchanges[index].answer.as_ref()?;
-        let answer = Pdu { request_id: request.request_id, ..answer.clone() };
-        Some((answer, *delay))
+        self.last = Some((request.request_id, played.index));
+        let answer = match &played.interruption {
+            Some(Interruption::HangUp) => None,
+            Some(Interruption::Error(name)) => Some((failure(request, name), Duration::ZERO)),
+            None => (self.script.exchanges[played.index].answer.as_ref())
+                .map(|(answer, delay)| (Pdu { request_id: request.request_id, ..answer.clone() }, *delay)),
+        };
+        (Some(played), answer)
     }
 
     /// Returns the recorded values of one request as those of the objects of another.
@@ -259,6 +286,14 @@ impl SnmpPlayer {
             }
         }
         Some((answer, *delay))
+    }
+}
+
+/// Returns the answer with the error of this name. An exception becomes noSuchName, which all versions have.
+fn failure(request: &Pdu, name: &str) -> Pdu {
+    match SnmpFailure::by_name(name) {
+        Some(SnmpFailure::Error(status)) => request.refusal(status, 1),
+        _ => request.refusal(ErrorStatus::NO_SUCH_NAME, 1),
     }
 }
 

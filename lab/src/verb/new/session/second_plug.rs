@@ -1,6 +1,7 @@
 //! Finds where the agent names its plug, by calling it for a second one. Only the `status` of that plug is real.
 
 use fencelab_devices::Power;
+use fencelab_devices::protocol::ipmi::replay::is_bridged;
 use fencelab_learn::NamedTranscript;
 use fencelab_suites::draft_proof::{Observation, TRIAL};
 use fencelab_suites::plug_trial::{self, SECOND_PLUG};
@@ -20,7 +21,8 @@ const ASKED_LIMIT: usize = 3;
 impl Session<'_> {
     /// Compares the calls for a plug that has just gone off and on with those for another one.
     pub(super) fn find_plug_places(&mut self, plug: &str) -> Result<PlugPlaces, VerbError> {
-        let is_bmc = matches!(self.route.link, LinkName::Ipmi | LinkName::Ribcl);
+        let is_bridged = self.recordings.iter().any(|(_, transcript)| is_bridged(transcript));
+        let is_bmc = matches!(self.route.link, LinkName::Ipmi | LinkName::Ribcl) && !is_bridged;
         if plug == ONLY_PLUG || is_bmc || !plug_trial::is_harmless() || self.recorder.is_interrupted() {
             return Ok(PlugPlaces::default());
         }

@@ -31,6 +31,8 @@ pub type SecondDecoder = fn(&[u8]) -> Result<Message, String>;
 pub struct Tap {
     communities: Vec<Secret>,
     users: Vec<User>,
+    /// The index of the user with whose keys the last message was read.
+    fitted_user: Option<usize>,
     decoder: Option<SecondDecoder>,
     sessions: VecDeque<TapSession>,
     /// Communities in the order of their appearance.
@@ -75,6 +77,7 @@ impl Tap {
         Self {
             communities,
             users,
+            fitted_user: None,
             decoder: None,
             sessions: VecDeque::new(),
             seen_communities: Vec::new(),

@@ -69,6 +69,21 @@ fn a_read_of_the_right_plug_does_not_excuse_its_command() {
 }
 
 #[test]
+fn a_fixed_selection_before_the_command_is_a_fixed_plug() {
+    let evidence = judge("show 3; >port 3; !shutdown", "show 4 ~show 3; >port 3; !shutdown");
+    assert_eq!(evidence, PlugEvidence::Fixed("sent `port 3`, as it does for plug 3".into()));
+
+    assert_eq!(
+        judge("show 3; >port C; !shutdown", "show 4 ~show 3; >port C; !shutdown"),
+        PlugEvidence::Unknown
+    );
+    assert_eq!(
+        judge("show 3; >port 3; !shutdown", "show 4 ~show 3; >port 4 ~port 3; !shutdown"),
+        PlugEvidence::Follows
+    );
+}
+
+#[test]
 fn a_borrowed_answer_may_have_misled_the_agent() {
     assert_eq!(judge("find 3; !off 3", "?find 4 ~find 3; !off 3"), PlugEvidence::Unknown);
 }

@@ -49,7 +49,7 @@ pub(super) fn detect(spec: &DeviceSpec) -> Option<BoxedProtocol> {
         },
         // A replayed transcript takes whatever options its session shows.
         None => {
-            ConsoleProtocol { carriers: vec![first.carrier()?], face: None, configured: AgentOptions::new() }
+            ConsoleProtocol { carriers: vec![first.carrier()?], face: None, configured: spec.options.clone() }
         }
     }))
 }

@@ -17,9 +17,9 @@ use crate::model::metadata::AgentMetadata;
 
 const PRIVILEGE: &str = "privlvl";
 
-/// The protocol of a BMC, with its description unless it is a replayed transcript.
+/// The protocol of a BMC, with its description unless it is a replay, and the options of the recorded session.
 #[derive(Debug)]
-struct IpmiProtocol(Option<Arc<IpmiFace>>);
+struct IpmiProtocol(Option<Arc<IpmiFace>>, AgentOptions);
 
 /// Returns the protocol if the device is a BMC.
 pub(super) fn detect(spec: &DeviceSpec) -> Option<BoxedProtocol> {
@@ -28,18 +28,18 @@ pub(super) fn detect(spec: &DeviceSpec) -> Option<BoxedProtocol> {
         return None;
     }
     // A replayed transcript has no description.
-    Some(Box::new(IpmiProtocol(face.downcast_arc())))
+    Some(Box::new(IpmiProtocol(face.downcast_arc(), super::options_of_replay(spec, recorded_options))))
 }
 
 /// Returns the protocol of a BMC without a description.
 #[cfg(test)]
 pub(crate) fn any() -> BoxedProtocol {
-    Box::new(IpmiProtocol(None))
+    Box::new(IpmiProtocol(None, AgentOptions::new()))
 }
 
 impl DeviceProtocol for IpmiProtocol {
     fn connection_options(&self, metadata: &AgentMetadata) -> Vec<AgentOptions> {
-        vec![keep_listed(metadata, self.0.as_deref().map(options).unwrap_or_default())]
+        vec![keep_listed(metadata, self.0.as_deref().map_or_else(|| self.1.clone(), options))]
     }
 
     fn shortcuts(&self) -> &'static [&'static str] {

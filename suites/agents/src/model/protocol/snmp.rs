@@ -36,9 +36,9 @@ const LAB: &str = "lab";
 /// The options that a variant must set or remove, so that none is left over from another version.
 const KEYS: [&str; 5] = [VERSION, LEVEL, AUTH, PRIVACY, USERNAME];
 
-/// The protocol of an SNMP device, with its description unless it is a replayed transcript.
+/// The protocol of an SNMP device, with its description unless it is a replay, and the options of the recorded session.
 #[derive(Debug)]
-struct SnmpProtocol(Option<Arc<SnmpFace>>);
+struct SnmpProtocol(Option<Arc<SnmpFace>>, AgentOptions);
 
 /// Returns the protocol if the device speaks SNMP.
 pub(super) fn detect(spec: &DeviceSpec) -> Option<BoxedProtocol> {
@@ -47,12 +47,15 @@ pub(super) fn detect(spec: &DeviceSpec) -> Option<BoxedProtocol> {
         return None;
     }
     // A replayed transcript has no description.
-    Some(Box::new(SnmpProtocol(face.downcast_arc())))
+    Some(Box::new(SnmpProtocol(face.downcast_arc(), super::options_of_replay(spec, recorded_options))))
 }
 
 impl DeviceProtocol for SnmpProtocol {
     fn connection_options(&self, metadata: &AgentMetadata) -> Vec<AgentOptions> {
-        self.0.as_deref().map_or_else(|| vec![AgentOptions::new()], |face| connection_options(face, metadata))
+        self.0.as_deref().map_or_else(
+            || vec![super::keep_listed(metadata, self.1.clone())],
+            |face| connection_options(face, metadata),
+        )
     }
 
     fn variants(&self, metadata: &AgentMetadata) -> Vec<OptionVariant> {

@@ -1,12 +1,12 @@
 //! Runs an agent on drafts that are not stored yet.
 
 use std::cell::OnceCell;
-use std::collections::BTreeSet;
+use std::collections::BTreeMap;
 use std::path::Path;
 use std::sync::Arc;
 
 use fencelab_devices::fault::Fault;
-use fencelab_devices::{DeviceSpec, Power, SiteVariation};
+use fencelab_devices::{DeviceSpec, LeftOut, Power, SiteVariation};
 use fencelab_learn::{LearnedDevice, NamedTranscript, RENAMED_VARIANT, TriedState};
 use tempfile::TempDir;
 
@@ -61,15 +61,11 @@ impl AgentTrials {
         Some(Self { folder, plan, processes, second_plug, first_pair: OnceCell::new() })
     }
 
-    /// Returns the recorded actions that go differently on a draft, or `None` if none can be repeated.
-    pub(super) fn failing_actions(&self, learned: &LearnedDevice) -> Option<BTreeSet<Action>> {
+    /// Returns how the recorded actions go differently on a draft, or `None` if none can be repeated.
+    pub(super) fn flaws(&self, learned: &LearnedDevice) -> Option<BTreeMap<Action, String>> {
         let pair = self.pair_of_draft(learned)?;
         let episodes = find_recorded_actions(&self.plan, &pair).ok()?;
-        Some(
-            draft_proof::find_flaws(&self.plan, &pair, Some(&self.processes), episodes)?
-                .into_keys()
-                .collect(),
-        )
+        draft_proof::find_flaws(&self.plan, &pair, Some(&self.processes), episodes)
     }
 
     /// Returns the difference for which a test would blame a draft, and judge nothing.
@@ -79,28 +75,52 @@ impl AgentTrials {
         draft_proof::essential_flaw(&flaws).cloned()
     }
 
-    /// Returns false if a draft has the second plug, and the agent's `off` for it does not switch exactly that one.
-    pub(super) fn switches_second_plug(&self, learned: &LearnedDevice) -> bool {
-        let Some(plug) = self.second_plug.as_ref().filter(|plug| learned.spec.plant.index(plug).is_some())
-        else {
-            return true;
+    /// Says what happens if a draft has the second plug, and the agent's `off` for it does not switch exactly that one.
+    pub(super) fn second_plug_failure(&self, learned: &LearnedDevice) -> Option<String> {
+        let plug = self.second_plug.as_ref().filter(|plug| learned.spec.plant.index(plug).is_some())?;
+        let Some(run) = self.switch_off(learned, plug) else {
+            return Some(format!("`off` of plug {plug} cannot be run there"));
         };
-        self.plugs_switched_for(learned, plug).is_some_and(|switched| switched == [plug.as_str()])
+
+        let mut switched = run.target.changes.iter().map(|change| &change.plug);
+        if let Some(other) = switched.find(|switched| *switched != plug) {
+            return Some(format!("`off` of plug {plug} switches plug {other} there"));
+        }
+        let has_worked = run.exit.is_success() && run.target.changes.len() == 1;
+        (!has_worked).then(|| format!("`off` of plug {plug} does not work there"))
     }
 
-    fn plugs_switched_for(&self, learned: &LearnedDevice, plug: &str) -> Option<Vec<String>> {
+    fn switch_off(&self, learned: &LearnedDevice, plug: &str) -> Option<AgentRun> {
         let pair = self.pair_of_draft(learned)?;
         let episodes = find_recorded_actions(&self.plan, &pair).ok()?;
         let off = episodes.iter().find(|episode| episode.action.final_power() == Some(Power::Off))?;
 
         let case = Case { plug: plug.to_owned(), ..draft_proof::healthy_case(&self.plan, &pair, off) };
-        let run = self.run(&pair, &case).filter(|run| run.exit.is_success())?;
-        Some(run.target.changes.into_iter().map(|change| change.plug).collect())
+        self.run(&pair, &case)
     }
 
-    /// Returns whether `status` reports off while the plug of a draft is on.
-    pub(super) fn says_off(&self, description: &str) -> bool {
-        self.pair(description).is_some_and(|pair| self.status(&pair, Vec::new()) == Some(REPORTS_OFF))
+    /// Returns the plugs that the agent lists on a draft, if its list calls them as the draft does.
+    pub(super) fn listed_plugs(&self, learned: &LearnedDevice) -> Option<Vec<String>> {
+        if learned.spec.provenance.left_out.contains(&LeftOut::List) {
+            return None;
+        }
+        let pair = self.pair_of_draft(learned)?;
+        let episodes = find_recorded_actions(&self.plan, &pair).ok()?;
+        let list = episodes.iter().find(|episode| episode.action == Action::List && episode.exit == 0)?;
+        let run = self.run(&pair, &draft_proof::healthy_case(&self.plan, &pair, list))?;
+
+        let first_columns = run.stdout.lines().filter_map(|line| line.split(',').next());
+        let listed = Vec::from_iter(first_columns.map(|name| name.trim().to_owned()));
+        let switched =
+            episodes.iter().find(|episode| episode.action.final_power().is_some())?.plug.as_ref()?;
+        (listed.contains(switched) && pair.spec.plant.index(switched).is_some()).then_some(listed)
+    }
+
+    /// Returns whether `status` works for a plug of a draft. An agent without that action is taken to know any plug.
+    pub(super) fn has_status_for(&self, learned: &LearnedDevice, plug: &str) -> bool {
+        let Some(pair) = self.pair_of_draft(learned) else { return true };
+        let Some(case) = self.status_case(&pair) else { return true };
+        self.play(&pair, &Case { plug: plug.to_owned(), ..case }) == Some(AgentExit::Code(0))
     }
 
     /// Returns those of some further states for which `status` reports off.

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use fencelab_devices::replay::Timeline;
 use fencelab_devices::{DeviceSpec, LeftOut, Power, ReplayFace};
-use fencelab_transcript::actions::MarkedAction;
+use fencelab_transcript::actions::{ActionKind, MarkedAction};
 use fencelab_transcript::call::CallTemplate;
 use fencelab_transcript::{EventKind, MessageBody, Side, Transcript, TranscriptEvent};
 
@@ -222,7 +222,7 @@ pub(crate) fn find_recorded_actions(plan: &Plan, pair: &TestPair) -> Result<Vec<
     }
     RecordedAction::share_dialogues(&mut Vec::from_iter(&mut episodes));
 
-    // A table has only one of the plugs that were recorded.
+    // A replay has only one of the plugs that were recorded.
     if pair.spec.provenance.left_out.contains(&LeftOut::OtherPlugs) {
         episodes.retain(|it| it.plug.as_ref().is_none_or(|plug| pair.spec.plant.index(plug).is_some()));
     }
@@ -305,6 +305,7 @@ fn parse_marked_action(
             options.push(("method".to_owned(), "cycle".to_owned()));
             Action::Reboot
         }
+        name if ActionKind::from_name(name) == ActionKind::Cycle => Action::Reboot,
         name => name.parse().ok()?,
     };
 

@@ -15,6 +15,7 @@ use crate::exec::loopback::ProcessEnvironment;
 use crate::model::call_detail::{CallDetail, KeyKind};
 use crate::model::case::{Case, SWITCH};
 use crate::model::case_runs::{PlayedCase, RequiredRuns};
+use crate::model::endpoint_choice;
 use crate::search::executors;
 use crate::search::plan::Plan;
 
@@ -79,7 +80,8 @@ impl ReplayJob {
         recorded: RecordedAction,
     ) -> Self {
         Self {
-            device: with_recorded_endpoint(device, &recorded.transcript),
+            // A console that was recorded over SSH is reached over SSH.
+            device: endpoint_choice::with_first(device, &recorded.transcript.header.link.protocol),
             subject: Arc::clone(subject),
             recorded,
             command: None,
@@ -175,19 +177,5 @@ impl ReplayJob {
             replay.plant.plugs.iter_mut().for_each(|(_, power)| *power = Power::Off);
         }
         Ok(Arc::new(replay))
-    }
-}
-
-/// Returns the device with the transcript's protocol as its first endpoint, so that a console that was
-/// recorded over SSH is reached over SSH.
-fn with_recorded_endpoint(spec: &Arc<DeviceSpec>, transcript: &Transcript) -> Arc<DeviceSpec> {
-    let protocol = &transcript.header.link.protocol;
-    match spec.faces.iter().position(|face| face.protocol() == protocol) {
-        None | Some(0) => Arc::clone(spec),
-        Some(at) => {
-            let mut spec = DeviceSpec::clone(spec);
-            spec.faces.swap(0, at);
-            Arc::new(spec)
-        }
     }
 }

@@ -37,15 +37,17 @@ impl ConsolePlayer {
             .or_else(|| self.playback.find_similar(now, &masked, &is_command, context));
         let Some(step) = found else {
             let stray = StrayRequest { name: quoted(&masked), content: &masked, is_command: false };
-            self.playback.refuse(now, stray, &|step| is_same[step]);
+            self.playback.refuse(now, stray, &|step| is_same[step], context);
             return (vec![FaceReply::end(RequestKind::Other)], Some(NOT_FOUND));
         };
 
-        self.playback.play(now, step, context);
+        let played = self.playback.play(now, step, context);
         self.connection_count = self.connection_count.saturating_add(1);
         let kind = self.kind(step);
-        let request = (self.playback.purpose(step).kind(), masked);
-        context.log_request(now, self.connection_count, request, Some(LoggedAnswer::as_recorded()), &[]);
+        played.log(now, self.connection_count, masked, Some(LoggedAnswer::as_recorded()), context);
+        if played.interruption.is_some() {
+            return (vec![FaceReply::end(kind)], None);
+        }
 
         // The transport has let the client in at once, so the output waits for the time of the login.
         let session = &self.script.sessions[self.steps[step].session];
@@ -53,6 +55,9 @@ impl ConsolePlayer {
         let mut replies = Vec::from_iter(outputs.map(|output| {
             FaceReply::new(output.bytes.clone(), output.delay.saturating_add(session.login_time), kind)
         }));
+        if let Some(last) = replies.last_mut() {
+            last.reported = played.reported;
+        }
         let delay = replies.last().map_or(session.login_time, |reply| reply.delay);
         replies.push(FaceReply { delay, ..FaceReply::end(kind) });
         (replies, session.status)

@@ -13,6 +13,7 @@ use fencelab_wire::http::{CredentialKind, values};
 use fencelab_wire::serial::Line;
 use serde_json::Value;
 
+use super::frames::{self, FrameCounter};
 use super::login::{self, RecordedLogin};
 
 /// A console transcript, prepared for replay.
@@ -22,6 +23,8 @@ pub struct ConsoleScript {
     pub sessions: Vec<ConsoleRecording>,
     /// The decoder with which each session begins.
     pub(super) keys: KeyDecoder,
+    /// The byte that counts the frames, if there is one.
+    pub(super) counter: Option<FrameCounter>,
     /// Whether an output is cut where the device has paused.
     keeps_pauses: bool,
     /// Whether the user name is in an attribute, as in RIBCL.
@@ -106,11 +109,16 @@ pub(crate) struct KeyDecoder {
     is_in_line: bool,
     /// Whether empty lines mean nothing, as in the XML of RIBCL.
     skips_empty_lines: bool,
+    /// Whether the client sends frames and no lines, so that each byte stands for itself.
+    pub(super) has_frames: bool,
 }
 
 impl KeyDecoder {
     /// Returns the key for a byte, or `None` if the byte belongs to the previous key.
     pub(crate) fn press(&mut self, byte: u8) -> Option<ReplayKey> {
+        if self.has_frames {
+            return Some(ReplayKey::Byte(byte));
+        }
         let after_cr = std::mem::replace(&mut self.after_cr, byte == b'\r');
         let is_in_line = std::mem::replace(&mut self.is_in_line, !b"\r\n\0".contains(&byte));
         match byte {
@@ -133,15 +141,27 @@ impl ConsoleScript {
         let is_ribcl = transcript.events.iter().any(|event| {
             matches!(&event.kind, EventKind::Say { body: MessageBody::Text(text), .. } if text.contains("<RIBCL"))
         });
-        let keys = KeyDecoder { skips_empty_lines: is_ribcl, ..KeyDecoder::default() };
+        let keys = KeyDecoder {
+            skips_empty_lines: is_ribcl,
+            has_frames: !is_ribcl && sends_frames(transcript),
+            ..KeyDecoder::default()
+        };
 
         let mut script = Self { keys, keeps_pauses: true, ..Self::default() }.read(transcript);
         super::overtaking::untangle(&mut script.sessions);
         script.sessions.iter_mut().for_each(ConsoleRecording::add_missing_prompt);
+        if keys.has_frames {
+            script.counter = frames::mask_counter(&mut script.sessions);
+        }
         if is_ribcl {
             script.sessions.iter_mut().for_each(ConsoleRecording::split_documents);
         }
         script
+    }
+
+    /// Returns whether the client sends frames and no lines.
+    pub(super) fn has_frames(&self) -> bool {
+        self.keys.has_frames
     }
 
     fn read(self, transcript: &Transcript) -> Self {
@@ -179,7 +199,7 @@ impl ConsoleScript {
     }
 
     fn session(&mut self, number: u32) -> Option<&mut ConsoleRecording> {
-        self.sessions.iter_mut().find(|session| session.number == number)
+        self.sessions.iter_mut().rfind(|session| session.number == number)
     }
 
     fn open(&mut self, line: usize, event: &TranscriptEvent, details: &Map) {
@@ -198,7 +218,7 @@ impl ConsoleScript {
     }
 
     fn add_data(&mut self, line: usize, event: &TranscriptEvent, from: Side, body: &MessageBody) {
-        let Some(index) = self.sessions.iter().position(|session| session.number == event.session) else {
+        let Some(index) = self.sessions.iter().rposition(|session| session.number == event.session) else {
             return;
         };
         let Some(session) = self.sessions.get_mut(index) else { return };
@@ -223,6 +243,34 @@ impl ConsoleScript {
             (_, MessageBody::Object { .. }) => {}
         }
     }
+}
+
+/// Returns whether most of what a client has sent is several bytes at once that are no line of text.
+fn sends_frames(transcript: &Transcript) -> bool {
+    let (mut frames, mut others) = (0, 0);
+    for event in &transcript.events {
+        let EventKind::Say { from: Side::Agent, body } = &event.kind else { continue };
+        match body {
+            MessageBody::Text(text) if is_typed(text) => others += 1,
+            MessageBody::Text(_) | MessageBody::Hex(_) => frames += 1,
+            MessageBody::Object { .. } => {}
+        }
+    }
+    frames > others
+}
+
+/// Returns whether a text is a single key, or has a line.
+fn is_typed(text: &str) -> bool {
+    let is_binary = text.contains(|it: char| it.is_control() && !"\r\n\t\0\x03\x04\x08\x1b".contains(it));
+    text.chars().count() == 1 || text.contains(PLACEHOLDER) || text.contains(['\r', '\n']) && !is_binary
+}
+
+/// Returns a frame as text if it is printable, and otherwise with one word for each byte.
+pub(super) fn frame_text(bytes: &[u8]) -> String {
+    if bytes.iter().all(|byte| matches!(byte, b' '..=b'~')) {
+        return String::from_utf8_lossy(bytes).into_owned();
+    }
+    Vec::from_iter(bytes.iter().map(|byte| format!("{byte:#04x}"))).join(" ")
 }
 
 /// Masks the users in a text, so that a client may log in as another one.
@@ -290,7 +338,7 @@ impl ConsoleRecording {
     }
 
     /// Returns the outputs that follow a number of keystrokes in this range.
-    fn outputs_between(&self, strokes: Range<usize>) -> &[RecordedOutput] {
+    pub(super) fn outputs_between(&self, strokes: Range<usize>) -> &[RecordedOutput] {
         let [from, to] =
             [strokes.start, strokes.end].map(|limit| self.outputs.partition_point(|it| it.after < limit));
         &self.outputs[from..to]
@@ -334,7 +382,7 @@ impl ConsoleRecording {
                 ReplayKey::Enter => {}
             }
         }
-        String::from_utf8_lossy(&bytes).into_owned()
+        if self.keys.has_frames { frame_text(&bytes) } else { String::from_utf8_lossy(&bytes).into_owned() }
     }
 
     /// Returns whether the recording ends after these keystrokes because the client disconnected. Its last

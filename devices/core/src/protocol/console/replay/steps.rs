@@ -1,22 +1,28 @@
 //! Cuts the sessions of a console into requests, and finds the prompts at which each of them can be typed.
 
+use std::collections::BTreeSet;
 use std::ops::Range;
 use std::time::Duration;
 
-use super::script::{ConsoleRecording, ConsoleScript, RecordedOutput, ReplayKey};
+use super::frames::{answered_frames, frame_ends};
+use super::script::{ConsoleRecording, ConsoleScript, RecordedOutput, ReplayKey, frame_text};
 use super::talk::quoted;
 use crate::replay::request::{Purpose, RecordedRequest};
 use crate::wording;
 
-/// A line, a key that is answered by itself, or the opening of a session.
+/// A line, a frame, a key that is answered by itself, or the opening of a session.
 #[derive(Debug)]
 pub(super) struct ConsoleStep {
     pub(super) session: usize,
     /// Its keystrokes. An opening has none.
     pub(super) strokes: Range<usize>,
     pub(super) request: RecordedRequest,
-    /// Whether it is part of a login, which may have been refused in another session.
+    /// Whether it is part of a login.
     has_login: bool,
+    /// Whether it is a step of a draft, all of whose recordings have worked.
+    is_of_draft: bool,
+    /// Whether it is a frame, which means the same whatever the device has sent before.
+    is_frame: bool,
     /// Where the console is after it.
     leads_to: ConsolePlace,
 }
@@ -26,6 +32,8 @@ pub(super) struct ConsoleStep {
 struct ConsolePlace {
     prompt: String,
     screen: String,
+    /// The last prompt that the console has really shown. Lines without an answer may have followed it.
+    shown_prompt: String,
 }
 
 impl ConsolePlace {
@@ -43,40 +51,57 @@ impl ConsolePlace {
         self.prompt.is_empty() || earlier[..login].iter().any(|step| step.leads_to.prompt == self.prompt)
     }
 
-    fn after(&self, line: &str, output: &str) -> Self {
+    fn after(&self, line: &str, output: &str, is_of_draft: bool) -> Self {
         // Lines that are answered together form one request.
         if output.is_empty() {
             let begun = format!("{}\n{line}", self.for_line(line));
-            return Self { prompt: begun.clone(), screen: begun };
+            return Self { prompt: begun.clone(), screen: begun, shown_prompt: self.shown_prompt.clone() };
         }
 
         let screen = wording::without_values(output.strip_prefix(line).unwrap_or(output));
-        Self { prompt: last_line(output), screen }
+        let prompt = prompt_of(output, is_of_draft);
+        Self { shown_prompt: prompt.clone(), prompt, screen }
     }
 }
 
-fn last_line(output: &str) -> String {
-    output.rsplit(['\r', '\n']).next().unwrap_or_default().trim().to_owned()
+/// Returns the last line of an output. A draft takes any number of polls, so it ignores a counter or a clock there.
+fn prompt_of(output: &str, is_of_draft: bool) -> String {
+    let line = output.rsplit(['\r', '\n']).next().unwrap_or_default().trim();
+    line.replace(|letter: char| is_of_draft && letter.is_ascii_digit(), "")
 }
 
 impl ConsoleStep {
     /// Returns whether this step was recorded at the place to which `last` leads.
     pub(super) fn can_follow(&self, last: &Self) -> bool {
-        !self.strokes.is_empty()
-            && (!self.has_login || self.session == last.session)
-            && self.request.place == last.leads_to.for_line(&self.request.content)
+        let place = &self.request.place;
+        let is_at_place = self.is_frame
+            || place == last.leads_to.for_line(&self.request.content)
+            // A poll after a command without an answer is the same as any other.
+            || self.is_of_draft && *place == last.leads_to.shown_prompt;
+        // The login of another session may have been refused.
+        let is_same_login = !self.has_login || self.is_of_draft || self.session == last.session;
+        !self.strokes.is_empty() && is_same_login && is_at_place
     }
 }
 
 /// Returns the steps of all sessions in their recorded order.
-pub(super) fn steps(script: &ConsoleScript) -> Vec<ConsoleStep> {
-    let sessions = script.sessions.iter().enumerate();
-    let mut steps: Vec<_> = sessions.flat_map(|(index, session)| session_steps(index, session)).collect();
+pub(super) fn steps(script: &ConsoleScript, is_of_draft: bool) -> Vec<ConsoleStep> {
+    let frames = script.has_frames().then(|| answered_frames(&script.sessions));
+    let mut steps = Vec::new();
+    for (index, session) in script.sessions.iter().enumerate() {
+        steps.extend(session_steps(index, session, frames.as_ref(), is_of_draft));
+    }
     steps.sort_by_key(|step| step.request.line);
     steps
 }
 
-fn session_steps(index: usize, session: &ConsoleRecording) -> Vec<ConsoleStep> {
+/// `frames` is `None` for a console that takes lines.
+fn session_steps(
+    index: usize,
+    session: &ConsoleRecording,
+    frames: Option<&BTreeSet<String>>,
+    is_of_draft: bool,
+) -> Vec<ConsoleStep> {
     if let Some(command) = session.only_command() {
         return vec![command_step(index, session, command)];
     }
@@ -84,11 +109,21 @@ fn session_steps(index: usize, session: &ConsoleRecording) -> Vec<ConsoleStep> {
     let last_output = session.outputs.last().map_or(0, |output| output.after);
     let mut steps: Vec<ConsoleStep> = Vec::new();
     let mut is_leaving = false;
-    for end in (0..=session.strokes.len()).filter(|end| ends_step(session, *end)) {
+    let ends = match frames {
+        Some(frames) => frame_ends(session, frames),
+        None => (0..=session.strokes.len()).filter(|end| ends_step(session, *end)).collect(),
+    };
+    for end in ends {
         let start = steps.last().map_or(0, |last| last.strokes.end);
         let keys = &session.strokes[start..end];
         let content = session.text(start..end);
-        let output = String::from_utf8_lossy(&session.output_after(end)).into_owned();
+        let is_frame = frames.is_some() && keys.len() > 1;
+        let output = session.output_after(end);
+        let output = if is_frame && std::str::from_utf8(&output).is_err() {
+            frame_text(&output)
+        } else {
+            String::from_utf8_lossy(&output).into_owned()
+        };
         let has_login = end == 0
             || session.is_before_password(end)
             || keys.iter().any(|stroke| stroke.key == ReplayKey::Secret);
@@ -99,17 +134,20 @@ fn session_steps(index: usize, session: &ConsoleRecording) -> Vec<ConsoleStep> {
             && !has_login
             && !output.is_empty()
         {
-            opening.leads_to.prompt = last_line(&output);
+            opening.leads_to.prompt = prompt_of(&output, is_of_draft);
+            opening.leads_to.shown_prompt.clone_from(&opening.leads_to.prompt);
         }
 
         let place = steps.last().map(|last| last.leads_to.clone()).unwrap_or_default();
-        let leads_to = place.after(&content, &output);
+        let leads_to = place.after(&content, &output, is_of_draft);
         // A serial line never hangs up, and elsewhere the client may do so first.
         let is_closed = session.hung_up == Some(end)
             || end == session.strokes.len()
                 && leads_to.prompt != place.prompt
                 && leads_to.is_logged_out(&steps);
-        let is_last = (end > last_output || is_closed && wording::states(&output).is_empty())
+        // A frame has no word by which a goodbye could be told from a command.
+        let is_last = !is_frame
+            && (end > last_output || is_closed && wording::states(&output).is_empty())
             && steps.iter().any(|step| step.request.purpose != Purpose::Login && step.request.took.is_some());
         is_leaving = wording::logs_out(&content) || is_leaving && content.is_empty();
         let is_about_session = (has_login && !wording::reads(&content) || is_last || is_leaving)
@@ -123,12 +161,21 @@ fn session_steps(index: usize, session: &ConsoleRecording) -> Vec<ConsoleStep> {
             took: answer_time(session, session.outputs_after(end)),
             purpose: if is_about_session { Purpose::Login } else { Purpose::Unknown },
             name: quoted(&content),
-            place: place.for_line(&content).to_owned(),
+            place: if is_frame { String::new() } else { place.for_line(&content).to_owned() },
+            connection: Some(index),
             content,
             answer: Some(output),
             ..RecordedRequest::default()
         };
-        steps.push(ConsoleStep { session: index, strokes: start..end, request, has_login, leads_to });
+        steps.push(ConsoleStep {
+            session: index,
+            strokes: start..end,
+            request,
+            has_login,
+            is_of_draft,
+            is_frame,
+            leads_to,
+        });
     }
     steps
 }
@@ -152,6 +199,8 @@ fn command_step(index: usize, session: &ConsoleRecording, command: &str) -> Cons
         strokes: 0..0,
         request,
         has_login: false,
+        is_of_draft: false,
+        is_frame: false,
         leads_to: ConsolePlace::default(),
     }
 }

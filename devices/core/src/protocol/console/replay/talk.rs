@@ -6,7 +6,7 @@ use fencelab_transcript::redact::PLACEHOLDER;
 
 use crate::credentials::Credentials;
 use crate::interpreter::session::StreamEnd;
-use crate::protocol::console::replay::script::{ConsoleRecording, KeyDecoder, ReplayKey};
+use crate::protocol::console::replay::script::{ConsoleRecording, KeyDecoder, ReplayKey, frame_text};
 
 /// How long the replay waits for the rest of a line that deviates.
 const REST_OF_LINE: Duration = Duration::from_secs(1);
@@ -19,13 +19,13 @@ pub(super) struct ReplayConnection {
     pub(super) session: usize,
     /// The number of keystrokes that have arrived.
     pub(super) at: usize,
-    keys: KeyDecoder,
+    pub(super) keys: KeyDecoder,
     /// The line so far.
     pub(super) typed: Vec<u8>,
     /// Where the secret in it begins.
-    secret_from: Option<usize>,
+    pub(super) secret_from: Option<usize>,
     /// Whether the client is sending the lab's user name instead of the recorded one.
-    is_other_name: bool,
+    pub(super) is_other_name: bool,
     pub(super) takes_any_password: bool,
     pub(super) end: StreamEnd,
     /// Set if the input has deviated. It is the time until which the rest of the line may arrive.
@@ -172,12 +172,21 @@ impl ReplayConnection {
         }
     }
 
+    /// Returns the line or the frame so far.
+    pub(super) fn typed_text(&self) -> String {
+        if self.keys.has_frames {
+            frame_text(&self.typed)
+        } else {
+            String::from_utf8_lossy(&self.typed).into_owned()
+        }
+    }
+
     /// Returns the line so far without any secret, for messages.
     pub(super) fn redacted_line(&self, login: &Credentials) -> String {
         if self.secret_from.is_some() {
             return "another password".to_owned();
         }
-        let text = String::from_utf8_lossy(&self.typed).into_owned();
+        let text = self.typed_text();
         let text = if login.password.is_empty() { text } else { text.replace(&login.password, PLACEHOLDER) };
         quoted(&text)
     }

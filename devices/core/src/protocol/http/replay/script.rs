@@ -116,6 +116,13 @@ pub(super) fn standard_purpose(method: &str, target: &str) -> Option<Purpose> {
     }
 }
 
+/// Returns the system or the outlet of Redfish that a request is about.
+fn standard_target(target: &str) -> Option<String> {
+    let parts = Vec::from_iter(target.strip_prefix("/redfish/")?.split('/'));
+    let collection = parts.iter().position(|part| ["Systems", "Outlets"].contains(part))?;
+    Some(parts.get(..collection + 2)?.join("/"))
+}
+
 /// Returns the name of a request in messages, with the kind of reset that it asks for.
 pub(super) fn request_name(method: &str, target: &str, content: &[u8]) -> String {
     let content: serde_json::Value = serde_json::from_slice(content).unwrap_or_default();
@@ -249,6 +256,7 @@ impl HttpExchange {
             place: method.to_owned(),
             answer: body,
             writes: !matches!(method, "GET" | "HEAD" | "OPTIONS"),
+            target: standard_target(target),
             ..RecordedRequest::default()
         }
     }

@@ -52,7 +52,7 @@ pub struct IpmiExchange {
 }
 
 /// Unpacks a request for a controller behind the BMC.
-fn enclosed_request(request: &Request) -> Option<BridgedRequest> {
+pub(super) fn enclosed_request(request: &Request) -> Option<BridgedRequest> {
     if !BridgedRequest::is_send_message(request) {
         return None;
     }
@@ -180,7 +180,7 @@ impl IpmiScript {
     }
 
     fn session(&mut self, number: u32) -> &mut IpmiRecording {
-        let index = match self.sessions.iter().position(|session| session.number == number) {
+        let index = match self.sessions.iter().rposition(|session| session.number == number) {
             Some(index) => index,
             None => {
                 self.sessions.push(IpmiRecording { number, ..IpmiRecording::default() });

@@ -149,7 +149,8 @@ impl Tap {
                 details.insert("version".into(), Version::V3.name().into());
                 details.insert("user".into(), String::from_utf8_lossy(name).into_owned().into());
                 details.insert("level".into(), level.name().into());
-                let known = self.users.iter().find(|user| user.name().as_bytes() == name);
+                let fitted = self.fitted_user.and_then(|position| self.users.get(position));
+                let known = fitted.into_iter().chain(&self.users).find(|user| user.name().as_bytes() == name);
                 if level.is_authenticated()
                     && let Some(auth) = known.and_then(|user| user.auth())
                 {

@@ -72,24 +72,29 @@ impl Tap {
             return Err(format!("encrypted, and no passphrase of user {name:?} is given"));
         }
 
-        // Several of the given users may have this name. The first whose passphrase fits is used.
-        let mut matching_keys: Option<Arc<LocalKeys>> = None;
-        for position in positions {
-            if let Some(keys) = self.keys(position, &message.usm.engine_id)
-                && is_authentic(&keys, observed.datagram, parsed)
-            {
-                matching_keys.get_or_insert(keys);
+        // Several of the given users may have this name. The first whose protocols and passphrases fit is used.
+        let mut failure = None;
+        for position in self.fitted_user.filter(|it| positions.contains(it)).into_iter().chain(positions) {
+            let keys = self.keys(position, &message.usm.engine_id);
+            let Some(keys) = keys.filter(|keys| is_authentic(keys, observed.datagram, parsed)) else {
+                continue;
+            };
+            let scoped = match &message.data {
+                ScopedData::Encrypted(text) if level.is_encrypted() => {
+                    self.decrypt_pdu(message, &keys, text, &name)
+                }
+                _ => open(Some(&keys), level, message).map_err(contradiction),
+            };
+            match scoped {
+                Ok(scoped) => {
+                    self.fitted_user = Some(position);
+                    return Ok(scoped);
+                }
+                Err(why) => failure = failure.or(Some(why)),
             }
         }
-        let Some(keys) = matching_keys else {
-            return Err(format!("the authentication passphrase given for user {name:?} does not fit"));
-        };
-        match &message.data {
-            ScopedData::Encrypted(text) if level.is_encrypted() => {
-                self.decrypt_pdu(message, &keys, text, &name)
-            }
-            _ => open(Some(&keys), level, message).map_err(contradiction),
-        }
+        Err(failure
+            .unwrap_or_else(|| format!("the authentication passphrase given for user {name:?} does not fit")))
     }
 
     fn decrypt_pdu(

@@ -5,7 +5,7 @@ use serde_json::json;
 use super::{AGREED, PASSWORD, Site};
 use crate::fixture::{Exit, Run};
 
-const TABLE: &str = "the agent works on a table of the recorded answers";
+const REPLAY: &str = "the agent works on a replay of the recordings";
 
 impl Site {
     /// Returns a site whose agent puts a random word into each URL.
@@ -22,10 +22,10 @@ impl Site {
 }
 
 #[test]
-fn a_table_gives_a_verdict_that_says_what_is_left_out() {
+fn a_replay_gives_a_verdict_that_says_what_is_left_out() {
     let site = Site::with_random_words();
 
-    site.run(AGREED).assert_success().assert_prints(TABLE);
+    site.run(AGREED).assert_success().assert_prints(REPLAY);
 
     let run = site.fixture.run_with_report("test ./fence_web my/web --suite conformance --suite regression");
     run.assert_success().assert_prints("The draft leaves out other plugs");
@@ -33,25 +33,27 @@ fn a_table_gives_a_verdict_that_says_what_is_left_out() {
         run.report()["coverage"][0]["left-out"],
         json!(["other-plugs", "login", "list", "list-status"])
     );
+    run.assert_prints("state-unknown");
+    assert!(run.report()["coverage"][0]["left-out-faults"].as_array().unwrap().contains(&json!("stale")));
     site.assert_no_file_has_the_password();
 }
 
 #[test]
-fn a_false_off_is_found_on_a_table() {
+fn a_false_off_is_found_on_a_replay() {
     let site = Site::with_random_words();
     site.run(AGREED).assert_success();
-    site.test_off("--fault state-unknown").assert_success();
+    site.test_off("--fault not-done").assert_success();
 
-    site.fixture.edit("fence_web", "\nswitch() {", &format!("\n{UNLESS_ON}\nswitch() {{"));
+    site.fixture.edit("fence_web", "\tis \"$1\"\n}", "}");
 
-    site.test_off("--fault state-unknown").assert_exit(Exit::Findings);
+    site.test_off("--fault not-done").assert_exit(Exit::Findings);
 }
 
 /// A function by which the agent takes any other word than `ON` for off.
 const UNLESS_ON: &str = r#"is() { ask GET "/outlets/$plug"; if [[ $answer == *'"ON"'* ]]; then [ $1 = on ]; else [ $1 = off ]; fi; }"#;
 
 #[test]
-fn a_table_has_no_answer_for_another_plug() {
+fn a_replay_has_no_answer_for_another_plug() {
     let site = Site::with_random_words();
     site.run(AGREED).assert_success();
 
@@ -62,9 +64,9 @@ fn a_table_has_no_answer_for_another_plug() {
 
 #[test]
 fn a_third_state_is_shown_where_the_agent_reads_it() {
-    let relay = r#"say   = '{"relay": "{{ "shut" if plug.power == "on" else "free" }}", "id""#;
+    let relay = r#"say   = '{"relay": "{{ "live" if plug.power == "on" else "free" }}", "id""#;
     let site = Site::with_strip(&[(r#"say   = '{"id""#, relay)]);
-    let by_relay = UNLESS_ON.replace(r#""ON""#, r#""shut""#);
+    let by_relay = UNLESS_ON.replace(r#""ON""#, r#""live""#);
     site.fixture.edit("fence_web", "\nswitch() {", &format!("\n{by_relay}\nswitch() {{"));
 
     site.run(AGREED).assert_success();

@@ -1,0 +1,96 @@
+//! Answers a line that is a recorded one with other words: those of another plug, or a new random id.
+
+use std::time::Duration;
+
+use fencelab_transcript::redact::PLACEHOLDER;
+
+use super::{ConsoleClient, ConsolePlayer};
+use crate::face::{FaceContext, FaceReply, LoggedAnswer};
+use crate::replay::likeness::with_sent_words;
+use crate::replay::playback::PlayedRequest;
+use crate::replay::request::Purpose;
+
+impl ConsolePlayer {
+    /// Returns whether a client that is called for another plug has sent as many bytes as a recorded frame has.
+    pub(super) fn is_as_long_as_frame(&self, client: &ConsoleClient) -> bool {
+        let mut lengths = self.steps.iter().map(|step| step.strokes.len());
+        self.playback.takes_other_plug() && lengths.any(|length| length == client.input.len())
+    }
+
+    /// Returns the answer of the most similar line, and lets the client go on from there.
+    pub(super) fn borrow_answer(
+        &mut self,
+        now: Duration,
+        client: &mut ConsoleClient,
+        context: &mut FaceContext<'_>,
+    ) -> Option<Vec<FaceReply>> {
+        let connection = &client.connection;
+        if !self.playback.takes_other_plug()
+            || connection.is_in_login(&self.script.sessions[connection.session])
+        {
+            return None;
+        }
+
+        let typed = self.masked_line(client);
+        let steps = &self.steps;
+        let is_line =
+            |step: usize| !steps[step].strokes.is_empty() && steps[step].request.purpose != Purpose::Login;
+        let index = self.playback.find_similar(now, &typed, &is_line, context)?;
+        let played = self.playback.play(now, index, context);
+        Some(self.answer_in_sent_words(&played, &typed, client))
+    }
+
+    /// Answers a line that differs from a recorded one only in words that change with each call.
+    pub(super) fn answer_with_other_ids(
+        &mut self,
+        now: Duration,
+        client: &mut ConsoleClient,
+        context: &mut FaceContext<'_>,
+    ) -> Option<Vec<FaceReply>> {
+        let typed = self.masked_line(client);
+        let is_same = Vec::from_iter(self.steps.iter().map(|step| {
+            let recorded = &step.request.content;
+            step.can_follow(&self.steps[client.last.0])
+                && self.playback.volatile().pair(recorded, &typed).as_recorded.as_ref() == Some(recorded)
+        }));
+
+        let played = self.playback.follow(now, &|step| is_same[step], context)?;
+        played.log(now, client.connection.number, typed.clone(), Some(LoggedAnswer::as_recorded()), context);
+        Some(self.answer_in_sent_words(&played, &typed, client))
+    }
+
+    fn masked_line(&self, client: &ConsoleClient) -> String {
+        let (typed, password) = (client.connection.typed_text(), &self.credentials.password);
+        if password.is_empty() { typed } else { typed.replace(password, PLACEHOLDER) }
+    }
+
+    /// Returns the recorded answer with the words that the client has typed, and lets the client go on from there.
+    fn answer_in_sent_words(
+        &self,
+        played: &PlayedRequest,
+        typed: &str,
+        client: &mut ConsoleClient,
+    ) -> Vec<FaceReply> {
+        let index = played.index;
+        let step = &self.steps[index];
+        let mut connection = client.connection.moved_to(step.session, step.strokes.end);
+        connection.deviation_deadline = None;
+        connection.begin_line();
+
+        // The keys that both lines begin with have had their echo.
+        let recorded = &step.request.content;
+        let has_frames = self.script.has_frames();
+        let echoed = recorded.bytes().zip(typed.bytes()).take_while(|(known, new)| known == new).count();
+        let from = if has_frames { step.strokes.end } else { step.strokes.start + echoed + 1 };
+        let mut replies = self.played_replies(played, &connection, from);
+        self.echo_counter(&client.input, &mut replies);
+        for reply in replies.iter_mut().filter(|_| !has_frames) {
+            if let Ok(text) = std::str::from_utf8(&reply.bytes) {
+                reply.bytes = with_sent_words(text, recorded, typed).into_bytes();
+            }
+        }
+
+        *client = self.client_after(index, connection);
+        replies
+    }
+}

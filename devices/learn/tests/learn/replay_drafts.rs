@@ -1,0 +1,275 @@
+//! Tests of the draft that replays its recordings, at devices whose answers have no known word.
+
+use std::net::SocketAddr;
+use std::time::Duration;
+
+use fencelab_devices::{Credentials, Device, Fault, Power};
+use fencelab_learn::{LearnOptions, NamedTranscript, ReplayDraft, ReplayDraftError, StateWords};
+use fencelab_transcript::{EventKind, MessageBody, RecordedBytes};
+
+use crate::learn_console::recording;
+
+/// Returns a recording of a console whose prompt counts. `+` and `-` stand for a reading, and a line that begins
+/// with `?` is asked about.
+fn counting_console(action: &str, exit: i32, lines: &[&str]) -> NamedTranscript {
+    let mut turns = vec!["0 box> ".to_owned()];
+    for (count, line) in (1..).zip(lines) {
+        let (typed, answer) = match *line {
+            "+" => ("zeige 3", format!("3: in Betrieb\n{count} box> ")),
+            "-" => ("zeige 3", format!("3: gesperrt\n{count} box> ")),
+            line => match line.strip_prefix('?') {
+                Some(asked) => (asked, "Sicher? ".to_owned()),
+                None => (line, format!("{count} box> ")),
+            },
+        };
+        turns.extend([format!("{typed}\n"), format!("{typed}\n{answer}")]);
+    }
+    let mut named = recording(action, Some("3"), Some(exit), &turns);
+    "raw".clone_into(&mut named.transcript.header.link.protocol);
+    named
+}
+
+fn with_statuses(off: &[&str], on: &[&str]) -> Vec<NamedTranscript> {
+    vec![
+        counting_console("status", 0, &["+"]),
+        counting_console("off", 0, off),
+        counting_console("status", 2, &["-"]),
+        counting_console("on", 0, on),
+    ]
+}
+
+fn plain_recordings() -> Vec<NamedTranscript> {
+    with_statuses(&["+", "sperre 3", "-"], &["-", "starte 3", "+"])
+}
+
+/// One connection to a draft. Each request comes a second after the last one.
+struct Client {
+    device: Device,
+    now: Duration,
+    greeting: Vec<u8>,
+}
+
+const PEER: SocketAddr = SocketAddr::new(std::net::IpAddr::V4(std::net::Ipv4Addr::LOCALHOST), 40_000);
+
+impl Client {
+    fn new(recordings: &[NamedTranscript], faults: &str) -> Self {
+        let learned = ReplayDraft::new(recordings).unwrap().write(&LearnOptions::default()).unwrap();
+        let mut device = Device::new(learned.spec, &Credentials::default(), 1);
+        device.set_faults(Fault::parse_all(faults).unwrap());
+        device.connect(Duration::ZERO, 0, PEER, None);
+
+        let mut client = Self { device, now: Duration::ZERO, greeting: Vec::new() };
+        client.greeting = client.wait();
+        client
+    }
+
+    fn wait(&mut self) -> Vec<u8> {
+        self.now += Duration::from_secs(1);
+        self.device.take_output(self.now).into_iter().flat_map(|output| output.bytes).collect()
+    }
+
+    fn send(&mut self, bytes: &[u8]) -> Vec<u8> {
+        self.device.handle(self.now, 0, PEER, bytes);
+        self.wait()
+    }
+
+    fn say(&mut self, line: &str) -> String {
+        String::from_utf8(self.send(format!("{line}\r\n").as_bytes())).unwrap()
+    }
+
+    fn power(&self) -> Power {
+        self.device.plant().plugs()[0].power()
+    }
+}
+
+#[test]
+fn the_answers_follow_the_plug_in_any_order_of_commands() {
+    let mut client = Client::new(&plain_recordings(), "");
+
+    for (command, shown) in [
+        ("starte 3", "in Betrieb"),
+        ("sperre 3", "gesperrt"),
+        ("sperre 3", "gesperrt"),
+        ("starte 3", "in Betrieb"),
+    ] {
+        client.say(command);
+        assert!((0..5).all(|_| client.say("zeige 3").contains(shown)), "{command}");
+    }
+}
+
+#[test]
+fn an_ignored_command_leaves_the_answers_as_they_were() {
+    let mut client = Client::new(&plain_recordings(), "not-done@off");
+
+    client.say("sperre 3");
+
+    assert!(client.say("zeige 3").contains("in Betrieb"));
+    assert_eq!(client.power(), Power::On);
+}
+
+#[test]
+fn a_slow_plug_shows_its_old_state_until_it_has_switched() {
+    let mut client = Client::new(&plain_recordings(), "done-late(2500ms)");
+
+    client.say("sperre 3");
+
+    assert_eq!([0; 3].map(|_| client.say("zeige 3").contains("gesperrt")), [false, false, true]);
+}
+
+#[test]
+fn bare_tcp_gets_no_options_of_telnet() {
+    assert_eq!(Client::new(&plain_recordings(), "").greeting, b"0 box> ");
+}
+
+#[test]
+fn the_draft_knows_its_delays_and_the_words_that_follow_the_power() {
+    let draft =
+        ReplayDraft::new(&with_statuses(&["+", "sperre 3", "+", "-"], &["-", "starte 3", "+"])).unwrap();
+
+    let timing = draft.write(&LearnOptions::default()).unwrap().spec.plant.timing;
+    assert!(timing.off > timing.on);
+    let words = StateWords { on: "in Betrieb".to_owned(), off: "gesperrt".to_owned() };
+    assert!(draft.possible_state_words().contains(&words));
+}
+
+#[test]
+fn a_command_acts_only_with_its_own_confirmation() {
+    let mut recordings = with_statuses(&["+", "?sperre 3", "ja", "-"], &["-", "?starte 3", "ja", "+"]);
+    recordings.push(counting_console("reboot", 0, &["+", "?sperre 3", "ja", "-", "?starte 3", "ja", "+"]));
+    let mut client = Client::new(&recordings, "");
+
+    let powers = ["starte 3", "ja", "sperre 3", "ja", "sperre 3", "ja", "starte 3", "ja"].map(|line| {
+        client.say(line);
+        client.power() == Power::On
+    });
+
+    assert_eq!(powers, [true, true, true, false, false, false, false, true]);
+}
+
+#[test]
+fn a_toggle_is_played_only_if_a_status_has_shown_it() {
+    let mut client = Client::new(&with_statuses(&["+", "wechsle 3", "-"], &["-", "wechsle 3", "+"]), "");
+    for power in [Power::Off, Power::On] {
+        client.say("wechsle 3");
+        assert_eq!(client.power(), power);
+    }
+
+    let blind = [counting_console("off", 0, &["wechsle 3"]), counting_console("on", 0, &["wechsle 3"])];
+    assert_eq!(ReplayDraft::new(&blind).unwrap_err(), ReplayDraftError::SameCommand);
+}
+
+#[test]
+fn an_agent_without_status_has_a_draft_of_its_commands() {
+    let recordings = [counting_console("off", 0, &["sperre 3"]), counting_console("on", 0, &["starte 3"])];
+    let mut client = Client::new(&recordings, "");
+
+    client.say("sperre 3");
+
+    assert_eq!(client.power(), Power::Off);
+}
+
+#[test]
+fn an_off_that_only_reads_gives_no_draft() {
+    let recordings = with_statuses(&["+", "-"], &["-", "starte 3", "+"]);
+
+    assert_eq!(ReplayDraft::new(&recordings).unwrap_err(), ReplayDraftError::NoCommand(Power::Off));
+}
+
+#[test]
+fn a_request_that_was_never_recorded_is_logged_as_unknown() {
+    let mut client = Client::new(&plain_recordings(), "");
+
+    client.say("sperre 4");
+
+    let last = client.device.requests().last().unwrap();
+    assert_eq!((last.request.as_str(), last.origin.invention().is_some()), ("sperre 4", true));
+    assert_eq!(client.power(), Power::On);
+}
+
+/// A frame of a relay board. It has the bytes of both line endings.
+fn frame(code: char) -> Vec<u8> {
+    vec![0xa0, b'\r', b'\n', code as u8 - b'0']
+}
+
+/// Returns a recording in which each digit is a frame. The client and the device take turns, and `_` is no answer.
+fn relay_board(action: &str, exit: i32, codes: &str) -> NamedTranscript {
+    let turns =
+        std::iter::once(String::new()).chain(codes.chars().map(|code| code.to_string().replace('_', "")));
+    let mut named = recording(action, Some("3"), Some(exit), &Vec::from_iter(turns));
+    "serial".clone_into(&mut named.transcript.header.link.protocol);
+    for event in &mut named.transcript.events {
+        if let EventKind::Say { body, .. } = &mut event.kind
+            && let MessageBody::Text(code) = body
+        {
+            *body = MessageBody::Hex(RecordedBytes::from(Vec::from_iter(code.chars().flat_map(frame))));
+        }
+    }
+    named
+}
+
+#[test]
+fn binary_frames_follow_the_plug_whether_a_command_is_answered_or_not() {
+    for (off, on) in [("510050", "501151"), ("510_50", "501_51")] {
+        let recordings = [
+            relay_board("status", 0, "51"),
+            relay_board("off", 0, off),
+            relay_board("status", 2, "50"),
+            relay_board("on", 0, on),
+        ];
+        for (faults, state) in [("", '0'), ("not-done", '1')] {
+            let mut client = Client::new(&recordings, faults);
+
+            client.send(&frame('0'));
+
+            assert_eq!(
+                [0; 2].map(|_| client.send(&frame('5'))),
+                [frame(state), frame(state)],
+                "{off} {faults}"
+            );
+        }
+    }
+}
+
+#[test]
+fn a_byte_that_counts_the_frames_may_have_any_value_and_is_repeated() {
+    let mut recordings = [
+        relay_board("status", 0, "51"),
+        relay_board("off", 0, "510050"),
+        relay_board("status", 2, "50"),
+        relay_board("on", 0, "501151"),
+    ];
+    for named in &mut recordings {
+        let bodies = named.transcript.events.iter_mut().filter_map(|event| match &mut event.kind {
+            EventKind::Say { body: MessageBody::Hex(bytes), .. } => Some(bytes),
+            _ => None,
+        });
+        for (turn, bytes) in (2..).zip(bodies) {
+            *bytes = RecordedBytes::from([vec![turn / 2], bytes.to_lossy()].concat());
+        }
+    }
+    let mut client = Client::new(&recordings, "");
+    let counted = |number: u8, code| [vec![number], frame(code)].concat();
+
+    assert_eq!(client.send(&counted(77, '5')), counted(77, '1'));
+    client.send(&counted(78, '0'));
+    assert_eq!(client.send(&counted(79, '5')), counted(79, '0'));
+}
+
+#[test]
+fn a_random_id_in_a_line_may_have_any_value() {
+    let call = |action, exit, lines: &[(&str, &str)]| {
+        let turns = lines.iter().flat_map(|(line, answer)| [format!("{line}\n"), format!("{answer}\n> ")]);
+        recording(action, Some("3"), Some(exit), &Vec::from_iter(["> ".to_owned()].into_iter().chain(turns)))
+    };
+    let recordings = [
+        call("status", 0, &[("zeige 3 id=k81a", "k81a hell")]),
+        call("off", 0, &[("sperre 3 id=p27f", "p27f")]),
+        call("status", 2, &[("zeige 3 id=z55c", "z55c dunkel")]),
+        call("on", 0, &[("starte 3 id=m90d", "m90d")]),
+    ];
+    let mut client = Client::new(&recordings, "");
+
+    client.say("sperre 3 id=a11a");
+
+    assert_eq!(client.say("zeige 3 id=b22b"), "b22b dunkel\r\n> ");
+}
