@@ -1,26 +1,23 @@
 //! Renders the results of `bench fabric`: tables for the terminal, and a page with charts.
 
-mod answer;
-mod change;
 mod chart;
-mod comparison;
-mod evidence;
-mod gains;
+mod history;
 mod junit;
-mod key_figures;
-mod need;
-mod need_gain;
+mod matrix;
 mod page;
 mod page_top;
 mod replay;
 mod table;
-mod verdict;
 
 use fencelab_fabric::bench::{
     FabricReport, FigureComparison, LoadKind, MeasuredCase, MeasuringProgram, ToolComparison,
     TransportResults,
 };
 use fencelab_fabric::device::RdmaDevice;
+use fencelab_fabric::judge::{
+    BaselineComparison, FabricAnswer, FabricVerdict, RdmaGains, describe, format_number, format_seconds,
+    format_size, groups,
+};
 use fencelab_fabric::survey::HostTuning;
 use fencelab_fabric::transport::RdmaPriority;
 use serde::Serialize;
@@ -28,21 +25,12 @@ use serde::Serialize;
 use super::envelope::{Envelope, ReportKind};
 use crate::exit::{ExitKind, VerbError};
 use crate::terminal::harmless;
-use answer::FabricAnswer;
-use gains::RdmaGains;
-use key_figures::KeyFigure;
-use verdict::FabricVerdict;
 
-pub(crate) use change::FabricChange;
-pub(crate) use comparison::BaselineComparison;
-pub(crate) use gains::describe_plan;
+pub(crate) use history::history;
 pub(crate) use junit::render as junit;
-pub(crate) use key_figures::history;
+pub(crate) use matrix::terminal as matrices;
 pub(crate) use page::render as page;
 pub(crate) use table::{render as terminal, verdict};
-
-/// The share of busy processors below which other work does not disturb a benchmark.
-const QUIET: f64 = 0.1;
 
 /// The titles of the table that compares the key figures with a baseline.
 const KEY_TITLES: [&str; 5] = ["transport", "verdict", "figure", "baseline", "now"];
@@ -83,71 +71,14 @@ pub(crate) fn json(
     Envelope::around_answer(ReportKind::BenchFabric, exit, &body).render()
 }
 
-/// Returns whether RDMA was to be compared with IP, and could not be.
-pub(crate) fn lacks_comparison(report: &FabricReport) -> bool {
-    RdmaGains::why_none(report).is_some()
-}
-
 /// Returns the name of a transport and of its way of waiting.
 fn name(tested: &TransportResults) -> String {
     harmless(&tested.full_title())
 }
 
-/// Splits the transports into those on hardware and the emulated ones, the latter with the reason. The two
-/// never share a table.
-fn groups(report: &FabricReport) -> Vec<(Option<String>, Vec<&TransportResults>)> {
-    let mut groups: Vec<(Option<String>, Vec<&TransportResults>)> = Vec::new();
-    for tested in report.transports.iter().filter(|tested| tested.unavailable.is_none()) {
-        let emulated = report.emulated(tested);
-        let same = groups.iter_mut().find(|(why, _)| why.is_some() == emulated.is_some());
-        match same {
-            Some((_, group)) => group.push(tested),
-            None => groups.push((emulated, vec![tested])),
-        }
-    }
-    groups.sort_by_key(|(why, _)| why.is_some());
-    groups
-}
-
-/// Returns the transports that the answer is about: those on hardware, or else the emulated ones.
-fn leading_transports(report: &FabricReport) -> Vec<&TransportResults> {
-    let mut groups = groups(report).into_iter().map(|(_, group)| group);
-    groups.find(|group| group.iter().any(|tested| tested.has_figures())).unwrap_or_default()
-}
-
-fn has_same_load(a: &MeasuredCase, b: &MeasuredCase) -> bool {
-    a.load == b.load && a.bytes == b.bytes && a.offer == b.offer
-}
-
-/// Finds the case of a transport with the load and the size of `model`.
-fn same_case<'a>(tested: &'a TransportResults, model: &MeasuredCase) -> Option<&'a MeasuredCase> {
-    tested.cases.iter().find(|case| has_same_load(case, model))
-}
-
-/// Chooses one load for a key figure, and returns each transport that has measured it.
-fn shared_cases<'a>(
-    key: &KeyFigure,
-    transports: &[&'a TransportResults],
-) -> Vec<(&'a TransportResults, &'a MeasuredCase)> {
-    let Some(model) = key.choose(transports.iter().flat_map(|tested| &tested.cases)) else {
-        return Vec::new();
-    };
-    transports.iter().filter_map(|&tested| Some((tested, same_case(tested, model)?))).collect()
-}
-
-/// Returns a warning if other programs kept a machine busy.
-fn busy_warning(report: &FabricReport) -> Option<String> {
-    let loads = report.environments.iter().filter_map(|machine| Some((machine, machine.others_busy?)));
-    let (machine, load) = loads
-        .filter(|(machine, load)| {
-            *load > QUIET * f64::from(u32::try_from(machine.processors).unwrap_or(u32::MAX))
-        })
-        .max_by(|(_, a), (_, b)| a.total_cmp(b))?;
-    Some(format!(
-        "The machine was busy: other programs used {load:.1} of the {} processors of {}. An idle one gives \
-         better and steadier figures.",
-        machine.processors, machine.host
-    ))
+/// Describes the load of a case.
+fn describe_load(case: &MeasuredCase) -> String {
+    harmless(&describe(case.load, case.bytes, case.offer.as_deref()))
 }
 
 /// Returns the transports that could not be measured, grouped by the reason.
@@ -177,16 +108,6 @@ fn notes(report: &FabricReport) -> Vec<String> {
     let mut notes = Vec::from_iter(report.notes.iter().map(ToString::to_string).chain(unavailable));
     notes.dedup();
     notes
-}
-
-/// Describes the load of a case.
-fn describe_load(case: &MeasuredCase) -> String {
-    describe(case.load, case.bytes, case.offer.as_deref())
-}
-
-fn describe(load: LoadKind, bytes: usize, offer: Option<&str>) -> String {
-    let bytes = if bytes == 0 { String::new() } else { format!(" {}", format_size(bytes)) };
-    format!("{}{bytes}{}", load.name(), offer.map_or(String::new(), |offer| format!(", {}", harmless(offer))))
 }
 
 /// The titles of the table with the figures of other tools.
@@ -228,32 +149,6 @@ fn beside_tools_note(report: &FabricReport) -> Option<&'static str> {
     )
 }
 
-/// Formats a size in B, KiB or MiB.
-fn format_size(bytes: usize) -> String {
-    match bytes {
-        bytes if bytes >= 1 << 20 && bytes.is_multiple_of(1 << 20) => format!("{} MiB", bytes >> 20),
-        bytes if bytes >= 1 << 10 && bytes.is_multiple_of(1 << 10) => format!("{} KiB", bytes >> 10),
-        bytes => format!("{bytes} B"),
-    }
-}
-
-/// Formats a number with about three significant digits.
-fn format_number(value: f64) -> String {
-    let magnitude = value.abs();
-    match magnitude {
-        _ if magnitude == 0.0 => String::from("0"),
-        _ if magnitude >= 100.0 => super::page::rounded_thousands(value),
-        _ if magnitude >= 10.0 => format!("{value:.1}"),
-        _ if magnitude >= 1.0 => format!("{value:.2}"),
-        _ => format!("{value:.3}"),
-    }
-}
-
-/// Formats a duration, to the millisecond.
-fn format_seconds(value: f64) -> String {
-    format!("{} s", (value * 1e3).round() / 1e3)
-}
-
 /// Describes the settings of the parts that have results, and of no others.
 fn method(report: &FabricReport) -> String {
     let settings = &report.settings;
@@ -277,6 +172,9 @@ fn method(report: &FabricReport) -> String {
             "ping-pong of {} round trips after {} to warm up",
             settings.iterations, settings.warm_up
         ));
+    }
+    if report.transports.iter().any(|tested| !tested.pairs.is_empty()) {
+        parts.push(String::from("a matrix of short runs, with disjoint pairs side by side"));
     }
     if has(LoadKind::Stream) || has(LoadKind::WriteStream) {
         parts.push(format!("streams of {run_duration}"));

@@ -94,13 +94,6 @@ pub(super) fn thousands(number: u64) -> String {
     groups.join("\u{202f}")
 }
 
-/// Rounds a number, and formats it with narrow spaces between its thousands.
-pub(super) fn rounded_thousands(value: f64) -> String {
-    let digits = format!("{:.0}", value.abs());
-    let sign = if value < 0.0 { "-" } else { "" };
-    digits.parse().map_or_else(|_| digits.clone(), |whole| format!("{sign}{}", thousands(whole)))
-}
-
 /// Formats a coordinate that is a percentage. Two decimals are finer than any screen.
 pub(super) fn percent(value: f64) -> String {
     format!("{value:.2}%")

@@ -135,6 +135,12 @@ details > summary { cursor: pointer; color: var(--faint); margin: 8px 0; }
 footer { margin-top: 44px; color: var(--faint); font-size: 13px; }
 @media print { .card { break-inside: avoid; } button.copy { display: none; } .scroll.tall { max-height: none; } }
 .plate { overflow-x: auto; background: var(--card); border: 1px solid var(--line); border-radius: 10px; padding: 14px 18px; margin: 8px 0 18px; }
+.matrices { display: flex; flex-wrap: wrap; gap: 0 14px; } .matrices .plate { flex: 1 1 440px; min-width: 0; margin-bottom: 6px; }
+.matrix { border-collapse: separate; border-spacing: 3px; font-size: 12.5px; font-variant-numeric: tabular-nums; }
+.matrix :is(td, th), .matrix thead th { border: 0; padding: 4px 8px; text-align: center; background: none; }
+.matrix td { --tone: var(--good); border-radius: 5px; padding-bottom: 9px;
+  background: linear-gradient(90deg, var(--tone) var(--fill), var(--line) 0) bottom / 100% 6px no-repeat, var(--good-soft); }
+.matrix td.bad { --tone: var(--bad); color: var(--bad); background-color: var(--bad-soft); } .matrix td.empty { background: var(--soft); color: var(--faint); }
 svg.plot { width: 100%; min-width: 900px; height: auto; display: block; }
 .rows { display: grid; grid-template-columns: 42% minmax(0, 1fr); gap: 0 12px; align-items: center; font-size: 13px; }
 .rows > span { text-align: right; } .rows svg.plot { width: calc(100% - 110px); min-width: 0; height: 26px; overflow: visible; }

@@ -3,7 +3,6 @@
 mod agent;
 mod baseline;
 mod fabric;
-mod fabric_progress;
 mod hosts;
 mod node;
 mod recorded_load;

@@ -100,7 +100,7 @@ impl SshHosts {
     fn disturbed_bench(&mut self, disturb: impl FnOnce(&mut Self, Pid)) -> (ProgramOutput, FabricReport) {
         let mut bench = self.bench(ENDLESS).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap();
         let mut lines = BufReader::new(bench.stderr.take().unwrap()).lines().map_while(Result::ok);
-        assert!(lines.by_ref().any(|line| line.contains(" left: ")));
+        assert!(lines.by_ref().any(|line| line.contains(" left: ") && line.contains("ring")));
         // Each run has a new socket, so one is over when a second has been seen.
         let mut sockets = BTreeSet::new();
         wait_until("a run is over", || {
@@ -212,22 +212,18 @@ fn ipoib_means_the_real_one_where_the_hosts_have_it() {
 }
 
 #[test]
-fn a_network_that_loses_long_packets_or_is_bypassed_does_not_pass() {
+fn a_network_that_loses_long_packets_does_not_pass() {
     let hosts = SshHosts::start();
     for node in 0..HOSTS {
         // The segments of ssh stay short enough for the bridge.
         hosts.run_on(node, "ip link set eth0 mtu 9000 && ip route replace 10.77.0.0/24 dev eth0 advmss 1400");
     }
-    hosts.run_on(1, "ip route add 10.78.0.3/32 via 10.77.0.3");
     let options =
         "--transport udp --parts pairs --sizes 4096 --seconds 0.05 --iterations 1 --warm-up 0 --repeat 1";
     let ran = run(&mut hosts.bench(options));
     assert_eq!(ran.code, Some(5), "{}", ran.text());
-    for words in [
-        "b: eth0 has an MTU of 9000, but packets of 8952 bytes are lost",
-        "b: the rows name net1, but the route to 10.78.0.3 uses eth0",
-        "no message was answered",
-    ] {
+    for words in ["b: eth0 has an MTU of 9000, but packets of 8952 bytes are lost", "no message was answered"]
+    {
         assert!(ran.text().contains(words), "{words}: {}", ran.text());
     }
 }

@@ -2,6 +2,7 @@
 //! its logic, and nothing about the speed of an adapter.
 
 mod draws;
+mod gate;
 mod made_up;
 
 use made_up::{FIRST_IPOIB, IpoibShape, MadeUpHosts, MadeUpPort};
@@ -83,7 +84,7 @@ fn a_dead_infiniband_link_is_the_answer_and_does_not_pass_a_baseline() {
 
     assert_has(report["answer"]["headline"].as_str().unwrap(), "InfiniBand does not connect all hosts");
     assert_has(&compared.stdout, "RC (mlx5_0), events: its network no longer connects the hosts");
-    assert_ne!(compared.code, Some(0));
+    assert_eq!(compared.code, Some(1));
 }
 
 #[test]
@@ -149,4 +150,69 @@ fn each_side_gets_its_best_setup_and_the_page_draws_what_the_headline_says() {
     assert_eq!(hosts.log(), "a region has strict ordering\n".repeat(2));
     let page = std::fs::read_to_string(hosts.path("page.html")).unwrap();
     assert_has(page.split_once("<h2>").unwrap().0, "<b>Bulk data, a stream of sends (32 KiB)</b>");
+}
+
+#[test]
+fn the_matrix_comes_first_and_names_a_slow_host() {
+    let mut hosts = MadeUpHosts::with_count(3);
+    hosts.write_all("net/eth0", &[("speed", "40")]);
+    hosts.limit_ip("eth0", 40.0);
+    hosts.prepare_on(2, "tc qdisc replace dev eth0 root tbf rate 2mbit burst 34k latency 10ms");
+
+    let (report, text) = hosts.measure(&format!("{SHORT} --transport udp --html page.html"), 0);
+
+    let pairs = report["transports"][0]["pairs"].as_array().unwrap();
+    assert_eq!(
+        Value::from_iter(pairs.iter().map(|pair| pair["hosts"].clone())),
+        json!([["a", "b"], ["a", "c"], ["b", "c"]])
+    );
+    assert_has(&text, "First answer, from one short run between the hosts");
+    for shown in [text, std::fs::read_to_string(hosts.path("page.html")).unwrap()] {
+        assert_has(&shown, "Host c stands out with UDP over Ethernet (eth0, MTU 1500): the bandwidth falls");
+        assert_has(&shown, "wire of 0.04 Gbit/s");
+    }
+}
+
+#[test]
+fn of_ten_hosts_each_is_measured_with_seven_others() {
+    let mut hosts = MadeUpHosts::with_count(10);
+    hosts.limit_ip("eth0", 100.0);
+
+    let (_, text) = hosts.measure(&format!("{SHORT} --transport tcp"), 0);
+
+    assert_has(&text, "35 of the 45 pairs were measured");
+}
+
+/// Returns hosts with IPoIB, whose routes lead its packets over Ethernet. One of the two interfaces drops them.
+fn with_detour(interface: &str) -> MadeUpHosts {
+    let (mut hosts, _) = with_ipoib();
+    hosts.prepare("ip route add 10.77.1.$((3 - n))/32 via 10.77.0.$((3 - n))");
+    hosts.prepare(&format!(
+        "nft 'add table ip f; add chain ip f i {{ type filter hook input priority 0; }}; add rule ip f i iifname {interface} ip daddr {FIRST_IPOIB} drop'"
+    ));
+    hosts
+}
+
+#[test]
+fn ip_keeps_to_its_port_whatever_the_routes_say() {
+    let options = SHORT.replace("--sizes 64", "--sizes 32K --transport rc,ipoib");
+
+    let (report, _) = with_detour("eth0").measure(&options, 0);
+
+    assert_eq!(report["gains"][0]["against"], "ipoib");
+}
+
+#[test]
+fn the_gain_is_unknown_if_ip_gets_through_only_by_another_wire() {
+    let (report, _) = with_detour("ib0").measure(&format!("{SHORT} --transport rc,ipoib"), 8);
+
+    assert_has(
+        report["answer"]["headline"].as_str().unwrap(),
+        "IP could not be bound to the interface of its port",
+    );
+}
+
+#[test]
+fn the_check_names_hosts_without_an_adapter() {
+    assert_has(&MadeUpHosts::new().bench("--check").stdout, "b has no RDMA adapter");
 }

@@ -246,6 +246,7 @@ fn an_interrupted_bench_keeps_what_was_measured() {
         kinds: vec![TransportKind::Udp],
         networks: Vec::new(),
         all_networks: false,
+        silent_networks: Vec::new(),
         warnings: Vec::new(),
         notes: Vec::new(),
         tuning: Vec::new(),
@@ -266,6 +267,7 @@ fn an_interrupted_bench_keeps_what_was_measured() {
         queue_pairs: vec![1],
         offers: vec![OfferedLoad::Nothing],
         parts: BenchParts {
+            matrix: false,
             pairs: false,
             one_sided: false,
             rings: true,

@@ -3,6 +3,7 @@
 use fencelab_peers::captures;
 use serde_json::{Value, json};
 
+use crate::fixture::recordings::cluster;
 use crate::fixture::{Exit, Fixture, Run};
 
 /// Replays load.jsonl over TCP, and returns the recorded figures and the measured ones.
@@ -82,4 +83,16 @@ fn a_capture_that_breaks_off_is_saved_and_can_be_replayed() {
 
     let [recorded, replayed] = replay(&fixture);
     assert_eq!(replayed["received_bytes"], recorded["received_bytes"].as_f64().unwrap());
+}
+
+#[test]
+fn a_node_that_only_passes_the_token_on_belongs_to_the_ring() {
+    let fixture = Fixture::new();
+    let token = json!({"t": 0.2, "s": 1, "from": "agent", "totem": {"type": "token", "node": 3, "to": 1}});
+    fixture.write("load.jsonl", format!("{}{token}\n", cluster(&[(0.0, 1, 100), (0.1, 2, 100)])));
+
+    replay(&fixture);
+
+    let report = fixture.read_json("out.json");
+    assert_eq!([&report["recorded"]["nodes"], &report["settings"]["nodes"]], [3, 3]);
 }

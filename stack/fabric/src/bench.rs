@@ -5,12 +5,15 @@ mod comparison_plan;
 mod cpgbench;
 mod detection;
 mod figures;
+mod host_pair;
 mod inspection;
 mod ip_probe;
 mod labels;
 mod link_clocks;
+mod linked_nodes;
 mod load_kind;
 mod locks;
+mod matrix;
 mod one_sided;
 mod pairs;
 mod progress;
@@ -38,6 +41,7 @@ use crate::transport::{Error, TransportKind, WaitMode};
 pub use compare::{FigureComparison, RatioInterval, compare};
 pub use comparison_plan::PlannedComparison;
 pub use figures::{FIGURES, FigureDefinition, figure};
+pub use host_pair::{HostPair, PARTNERS_MAX, PairRun};
 pub use inspection::{HostInspection, inspect};
 pub use locks::{CONTENDED, UNCONTENDED};
 pub use rdma_probe::{ProbeScope, RdmaProbe};
@@ -65,6 +69,8 @@ pub struct BenchPlan {
     pub networks: Vec<PlannedNetwork>,
     /// Whether those are all that the hosts share, and no choice of the user.
     pub all_networks: bool,
+    /// The subnets that are left out because they carry no UDP.
+    pub silent_networks: Vec<String>,
     /// The warnings of [`inspect`], which go into the report.
     pub warnings: Vec<SetupWarning>,
     /// Its notes, which do too.
@@ -94,6 +100,8 @@ pub struct BenchPlan {
 /// The parts of the benchmark to run.
 #[derive(Clone, Copy, Debug)]
 pub struct BenchParts {
+    /// Short ping-pongs and streams between the pairs of all hosts.
+    pub matrix: bool,
     /// Ping-pong and streams between two nodes.
     pub pairs: bool,
     /// RDMA write and read between two nodes.
@@ -114,6 +122,9 @@ pub trait BenchObserver {
     /// time.
     fn progress(&mut self, doing: &str, done: f64, left: Duration);
 
+    /// Reports the first run of the matrix. The rest of the benchmark adds further runs.
+    fn first_matrix(&mut self, _report: &FabricReport) {}
+
     /// Reports the first result, which is a token timeout for each transport. The rest of the benchmark
     /// refines it and adds the other parts.
     fn first_answer(&mut self, report: &FabricReport);
@@ -126,13 +137,7 @@ pub trait BenchObserver {
 /// Nothing was measured, because the plan is invalid or a node cannot be started or reached.
 pub fn run(plan: &BenchPlan, observer: &mut dyn BenchObserver) -> Result<FabricReport, Error> {
     plan.check()?;
-    let mut report = FabricReport::new(plan.settings.clone());
-    report.networks = plan.networks.iter().map(|planned| planned.network.clone()).collect();
-    report.all_networks = plan.all_networks;
-    report.warnings.clone_from(&plan.warnings);
-    report.notes.clone_from(&plan.notes);
-    report.tuning.clone_from(&plan.tuning);
-    report.planned_comparisons = Some(plan.comparisons());
+    let mut report = plan.empty_report();
     match measure(plan, &mut report, &mut ProgressTracker::new(plan, observer)) {
         Err(Error::Stopped) => report.interrupt(),
         Err(error) if report.has_figures() => report.broken_off = Some(error.to_string()),
@@ -142,14 +147,20 @@ pub fn run(plan: &BenchPlan, observer: &mut dyn BenchObserver) -> Result<FabricR
     Ok(report)
 }
 
-/// Runs the parts of the plan in order, and adds their results to the report. The quick search for a timeout
-/// comes first, so that the user has an early answer. The parts for a pair use only the first two nodes.
+/// Runs the parts of the plan in order, and adds their results to the report. One run of the matrix and the quick
+/// search for a timeout come first, so that the user has early answers. The parts for a pair use only the first two nodes.
 fn measure(
     plan: &BenchPlan,
     report: &mut FabricReport,
     progress: &mut ProgressTracker<'_>,
 ) -> Result<(), Error> {
     let parts = plan.parts;
+    if plan.has_matrix() {
+        progress.enter(BenchStage::Matrix);
+        matrix::measure(plan, 1, report, progress)?;
+        report.annotate();
+        progress.observer.first_matrix(report);
+    }
     if parts.timeout {
         progress.enter(BenchStage::First);
         timeout::first(&mut BenchSession::start(plan, plan.nodes.clone(), report, progress)?)?;
@@ -159,14 +170,18 @@ fn measure(
         report.annotate();
         progress.observer.first_answer(report);
     }
+    if plan.has_matrix() {
+        progress.enter(BenchStage::Matrix);
+        matrix::measure(plan, plan.matrix_runs().saturating_sub(1), report, progress)?;
+    }
     if parts.pairs && plan.kinds.iter().any(|kind| !kind.is_corosync()) {
         progress.enter(BenchStage::Pairs);
-        let mut session = BenchSession::start(plan, plan.nodes.first(2), report, progress)?;
+        let mut session = BenchSession::start(plan, plan.nodes.pair([0, 1]), report, progress)?;
         pairs::measure(&mut session)?;
     }
     if parts.one_sided && plan.kinds.contains(&TransportKind::Rc) {
         progress.enter(BenchStage::OneSided);
-        one_sided::measure(&mut BenchSession::start(plan, plan.nodes.first(2), report, progress)?)?;
+        one_sided::measure(&mut BenchSession::start(plan, plan.nodes.pair([0, 1]), report, progress)?)?;
     }
     if !(parts.rings || parts.locks || parts.timeout || parts.detection) {
         return Ok(());
@@ -215,28 +230,30 @@ impl BenchPlan {
         Ok(())
     }
 
+    fn has_matrix(&self) -> bool {
+        self.parts.matrix && !self.is_quick() && !self.matrix_subjects().is_empty()
+    }
+
+    /// Returns the report before anything is measured.
+    #[must_use]
+    pub fn empty_report(&self) -> FabricReport {
+        let mut report = FabricReport::new(self.settings.clone());
+        report.hosts = self.nodes.host_names();
+        for kind in &self.kinds {
+            report.planned_transports.extend(self.waitings.iter().map(|waiting| (*kind, *waiting)));
+        }
+        report.networks = self.networks.iter().map(|planned| planned.network.clone()).collect();
+        report.all_networks = self.all_networks;
+        report.silent_networks.clone_from(&self.silent_networks);
+        report.warnings.clone_from(&self.warnings);
+        report.notes.clone_from(&self.notes);
+        report.tuning.clone_from(&self.tuning);
+        report.planned_comparisons = Some(self.comparisons());
+        report
+    }
+
     /// Returns whether the benchmark ends with its first result.
     fn is_quick(&self) -> bool {
         self.quick && self.parts.timeout
-    }
-}
-
-impl NodePlacement {
-    /// Returns the first `wanted` nodes.
-    fn first(&self, wanted: usize) -> Self {
-        match self {
-            Self::Here { count, command, ip } => {
-                Self::Here { count: wanted.min(*count), command: command.clone(), ip: *ip }
-            }
-            Self::Apart { count, command } => {
-                Self::Apart { count: wanted.min(*count), command: command.clone() }
-            }
-            Self::There(addresses) => Self::There(addresses.iter().take(wanted).copied().collect()),
-            Self::Hosts { hosts, launcher, script } => Self::Hosts {
-                hosts: hosts.iter().take(wanted).cloned().collect(),
-                launcher: launcher.clone(),
-                script: script.clone(),
-            },
-        }
     }
 }

@@ -91,6 +91,11 @@ impl RdmaDevice {
 }
 
 impl RdmaPort {
+    /// Returns the rate at which it carries data, in Mbit/s.
+    pub(crate) fn megabits(&self) -> Option<u32> {
+        data_megabits(&self.rate, self.link_layer == LinkLayer::Infiniband)
+    }
+
     fn read(root: &Path, device: &Path, number: u32) -> Self {
         let folder = device.join("ports").join(number.to_string());
         let value = |name: &str| read_value(&folder.join(name)).unwrap_or_default();
@@ -107,6 +112,15 @@ impl RdmaPort {
             .and_then(|name| read_value(&root.join("sys/class/net").join(name).join("mtu"))?.parse().ok());
         Self { number, link_layer, state, rate: value("rate"), mtu }
     }
+}
+
+/// Converts a rate such as `100 Gb/sec (4X EDR)` to the Mbit/s of data.
+#[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "the cast saturates")]
+pub(crate) fn data_megabits(rate: &str, is_infiniband: bool) -> Option<u32> {
+    let gigabits: f64 = rate.split(' ').next()?.parse().ok()?;
+    // InfiniBand up to QDR encodes 8 bits as 10, and sysfs shows the rate before that.
+    let is_early = is_infiniband && ["SDR", "DDR", "QDR"].iter().any(|speed| rate.contains(speed));
+    Some((gigabits * if is_early { 800.0 } else { 1000.0 }) as u32).filter(|megabits| *megabits > 0)
 }
 
 /// Returns the sorted names in a folder, or none if the folder is missing.

@@ -88,6 +88,17 @@ impl NetworkInterface {
     }
 }
 
+/// Returns the rate of the wire below an interface in Mbit/s: that of its RDMA port, or else its own.
+pub(crate) fn wire_megabits(root: &Path, interface: &str) -> Option<u32> {
+    let of_port = RdmaAttachment::of_interface(root, interface).and_then(|attachment| {
+        let device = RdmaDevice::read(root, &attachment.device);
+        device.ports.iter().find(|port| port.number == attachment.port)?.megabits()
+    });
+    // An interface that does not know its speed shows -1.
+    let speed = root.join("sys/class/net").join(interface).join("speed");
+    of_port.or_else(|| read_value(&speed)?.parse().ok().filter(|megabits| *megabits > 0))
+}
+
 /// Returns the driver of the RDMA adapter below an interface.
 fn adapter_driver(root: &Path, interface: &str) -> Option<String> {
     let attachment = RdmaAttachment::of_interface(root, interface)?;

@@ -1,6 +1,6 @@
 //! Measures cluster interconnects. It has transports ([`transport`]), a token ring with ordered multicast
-//! over them ([`ring`]), the loads that measure both ([`load`]), and the benchmark that runs them
-//! ([`mod@bench`]).
+//! over them ([`ring`]), the loads that measure both ([`load`]), the benchmark that runs them
+//! ([`mod@bench`]), and the verdicts on its report ([`judge`]).
 //!
 //! The ring is sans-I/O: it takes messages and the time, and returns what to send. So the same code runs in
 //! virtual time in tests, and over every transport in a measurement.
@@ -14,6 +14,7 @@ mod corosync;
 pub mod device;
 mod interface;
 pub mod ipoib;
+pub mod judge;
 mod launcher;
 pub mod load;
 mod locks;

@@ -29,6 +29,9 @@ pub enum NodeOrder {
         kind: TransportKind,
         /// The address to open it at. The default is the node's own.
         ip: Option<IpAddr>,
+        /// Whether IP sockets are bound to the interface with that address.
+        #[serde(default)]
+        binds: bool,
         /// The number of nodes.
         nodes: usize,
         /// The size of the longest message in bytes.
@@ -123,6 +126,9 @@ pub enum NodeAnswer {
         limits: TransportLimits,
         /// Its delivery guarantees.
         guarantees: DeliveryGuarantees,
+        /// Whether its IP packets are known to use the interface with the node's address.
+        #[serde(default)]
+        keeps_to_interface: bool,
     },
     /// The description of the host.
     Surveyed(Box<HostSurvey>),

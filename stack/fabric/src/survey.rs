@@ -3,7 +3,6 @@
 
 mod networks;
 mod omissions;
-mod routes;
 #[cfg(test)]
 mod tests;
 mod tuning;
@@ -16,17 +15,16 @@ use std::path::Path;
 use serde::{Deserialize, Serialize};
 
 use crate::attachment::RdmaAttachment;
-use crate::device::{LinkLayer, RdmaDevice, entry_names, read_value};
+use crate::device::{LinkLayer, RdmaDevice, data_megabits, entry_names, read_value};
 use crate::interface::{self, InterfaceAddress, NetworkInterface};
 use crate::transport::verbs::{self, VerbsPort};
-use routes::HostRoute;
 
 pub use networks::{NetworkEnd, SharedNetwork, Subnet};
 pub(crate) use networks::{infiniband_without_ip, network_of_nodes, shared_networks};
 pub(crate) use omissions::{omitted_networks, omitted_ports, unused_ipoib};
 pub use tuning::{HostTuning, IdleState, InterruptModeration, PcieLink};
 pub use warnings::SetupWarning;
-pub(crate) use warnings::{warnings, warnings_about_network};
+pub(crate) use warnings::{notes, warnings, warnings_about_network};
 
 /// The bit of `CAP_IPC_LOCK`, which lifts the limit on locked memory (capabilities(7)).
 const CAP_IPC_LOCK: u64 = 1 << 14;
@@ -40,7 +38,6 @@ pub struct HostSurvey {
     /// The address at which the node opens transports unless it is given another.
     own_ip: IpAddr,
     addresses: Vec<HostAddress>,
-    routes: Vec<HostRoute>,
     devices: Vec<RdmaDevice>,
     /// The state of each InfiniBand and RoCE port, beyond that in `devices`.
     ports: Vec<PortSurvey>,
@@ -67,6 +64,9 @@ struct HostAddress {
     is_enabled: bool,
     /// The RDMA port below the interface.
     rdma: Option<RdmaAttachment>,
+    /// The rate of its wire in Mbit/s.
+    #[serde(default)]
+    megabits: Option<u32>,
 }
 
 /// The state of an RDMA port, and its place in the machine.
@@ -102,6 +102,10 @@ impl HostSurvey {
     /// Returns the settings that can limit an adapter, if the host has one.
     pub(crate) fn tuning(&self) -> Option<HostTuning> {
         (!self.devices.is_empty()).then(|| HostTuning { host: self.host.clone(), ..self.tuning.clone() })
+    }
+
+    pub(crate) fn has_adapter(&self) -> bool {
+        !self.devices.is_empty()
     }
 
     /// Returns a warning if the node can open no RDMA device, or not the one that is named.
@@ -140,7 +144,6 @@ impl HostSurvey {
             host: read_value(&root.join("proc/sys/kernel/hostname")).unwrap_or_else(|| own_ip.to_string()),
             own_ip,
             addresses: addresses.iter().map(|address| HostAddress::read(root, address)).collect(),
-            routes: HostRoute::read_all(root),
             ports: devices.iter().flat_map(|device| PortSurvey::read_all(root, device)).collect(),
             tuning: if devices.is_empty() { HostTuning::default() } else { HostTuning::read(root, &devices) },
             devices,
@@ -166,6 +169,7 @@ impl HostAddress {
             is_down: matches!(state.as_deref(), Some("down" | "lowerlayerdown" | "notpresent" | "dormant")),
             is_enabled: flags.is_some_and(|flags| flags & IFF_UP != 0),
             rdma: RdmaAttachment::of_interface(root, &address.interface),
+            megabits: interface::wire_megabits(root, &address.interface),
         }
     }
 }
@@ -194,9 +198,9 @@ impl PortSurvey {
         ports.collect()
     }
 
-    /// Returns its rate in Gbit/s, which reads "100 Gb/sec (4X EDR)".
-    fn gigabits(&self) -> Option<f64> {
-        self.rate.split(' ').next()?.parse().ok()
+    /// Returns the rate at which it carries data, in Mbit/s.
+    fn megabits(&self) -> Option<u32> {
+        data_megabits(&self.rate, self.is_infiniband)
     }
 
     fn is_active(&self) -> bool {

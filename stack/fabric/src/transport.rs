@@ -10,6 +10,7 @@ mod batch;
 pub(crate) mod ipoib;
 mod kind;
 mod multicast;
+pub(crate) mod socket;
 mod tcp;
 pub(crate) mod udp;
 pub(crate) mod verbs;
@@ -62,6 +63,8 @@ impl WaitMode {
 pub struct EndpointOptions {
     /// The interface's address.
     pub ip: IpAddr,
+    /// The interface to which IP sockets are bound. Without one, the routes choose it.
+    pub interface: Option<String>,
     /// The number of nodes.
     pub nodes: usize,
     /// The longest message that will be sent, in bytes.
@@ -108,6 +111,9 @@ pub struct TransportCounters {
     pub refused: u64,
     /// Receiver not ready: the device at the other end had no buffer posted.
     pub rnr: u64,
+    /// Whether the device has no counter for that, so that `rnr` means nothing.
+    #[serde(default)]
+    pub is_rnr_unknown: bool,
     /// Segments or packets that the transport retransmitted.
     pub retransmits: u64,
     /// Links that were lost and reconnected.

@@ -1,7 +1,7 @@
 //! The process of one node, which carries out the orders of a benchmark on one transport at a time.
 
 use std::io::{BufRead, Write};
-use std::net::{IpAddr, Ipv4Addr};
+use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::os::unix::process::parent_id;
 use std::path::Path;
 use std::sync::Arc;
@@ -17,6 +17,7 @@ use crate::survey::HostSurvey;
 use crate::transport::verbs::OneSidedEnd;
 use crate::transport::{
     DeliveryGuarantees, EndpointOptions, Error, NodeId, TcpBundle, Transport, TransportKind, TransportLimits,
+    socket,
 };
 
 /// Carries out the orders from `orders` until that ends, and writes to `answers`. `ip` is the default address
@@ -53,6 +54,7 @@ pub fn work(
     });
     NodeWorker {
         ip: ip.unwrap_or(Ipv4Addr::LOCALHOST.into()),
+        wire: IpWire::Unknown,
         opened: None,
         member: None,
         one_sided: None,
@@ -69,6 +71,7 @@ type QueuedOrder = (Result<NodeOrder, String>, Arc<LoadControl>);
 /// The state of a node: its default address, and its transport before or after linking.
 struct NodeWorker {
     ip: IpAddr,
+    wire: IpWire,
     opened: Option<UnlinkedMember>,
     member: Option<RingMember>,
     one_sided: Option<OneSidedEnd>,
@@ -113,6 +116,7 @@ impl NodeWorker {
             NodeOrder::Open {
                 kind,
                 ip,
+                binds,
                 nodes,
                 message,
                 waiting,
@@ -125,7 +129,10 @@ impl NodeWorker {
             } => {
                 (self.opened, self.member, self.one_sided, self.bundle) = (None, None, None, None);
                 let ip = ip.unwrap_or(self.ip);
-                let options = EndpointOptions { ip, nodes, message, waiting, device, port, priority };
+                self.wire = if binds { IpWire::find(ip) } else { IpWire::Unknown };
+                let interface = self.wire.bound_interface();
+                let options =
+                    EndpointOptions { ip, interface, nodes, message, waiting, device, port, priority };
                 self.binding.move_near(adapter(kind, &options).as_deref());
                 measure::prepare();
 
@@ -203,9 +210,10 @@ impl NodeWorker {
     }
 
     fn link(&mut self, own: NodeId, addresses: &[String]) -> Result<NodeAnswer, Error> {
+        let keeps_to_interface = self.wire.is_used_for(own, addresses);
         if let Some(opened) = self.opened.take() {
             let (limits, guarantees) = self.member.insert(opened.link(own, addresses)?).capabilities();
-            return Ok(NodeAnswer::Linked { limits, guarantees });
+            return Ok(NodeAnswer::Linked { limits, guarantees, keeps_to_interface });
         }
 
         // There are two nodes, so the peer of node 0 is 1, and that of node 1 is 0.
@@ -220,7 +228,7 @@ impl NodeWorker {
             (None, None) => return Err(unfit("nothing is open")),
         };
         let guarantees = DeliveryGuarantees { reliable: true, ordered: true, multicast: false };
-        Ok(NodeAnswer::Linked { limits, guarantees })
+        Ok(NodeAnswer::Linked { limits, guarantees, keeps_to_interface })
     }
 
     fn linked(&mut self) -> Result<&mut RingMember, Error> {
@@ -229,6 +237,45 @@ impl NodeWorker {
 
     fn transport(&mut self) -> Result<&mut dyn Transport, Error> {
         self.linked()?.transport()
+    }
+}
+
+/// What keeps a node's IP packets on the interface that has its address.
+enum IpWire {
+    /// Nothing does.
+    Unknown,
+    /// The address is of loopback, so there is no other way.
+    Loopback,
+    /// The sockets are bound to this interface.
+    Bound(String),
+    /// The kernel refuses to bind them, so the routes decide.
+    Routed(IpAddr, String),
+}
+
+impl IpWire {
+    fn find(ip: IpAddr) -> Self {
+        if ip.is_loopback() {
+            return Self::Loopback;
+        }
+        match interface::name_with_address(ip) {
+            Some(name) if socket::can_bind(ip, &name) => Self::Bound(name),
+            Some(name) => Self::Routed(ip, name),
+            None => Self::Unknown,
+        }
+    }
+
+    fn bound_interface(&self) -> Option<String> {
+        if let Self::Bound(name) = self { Some(name.clone()) } else { None }
+    }
+
+    /// Returns whether the packets to all other nodes use the interface.
+    fn is_used_for(&self, own: NodeId, addresses: &[String]) -> bool {
+        let Self::Routed(ip, name) = self else { return !matches!(self, Self::Unknown) };
+        let mut peers = addresses.iter().enumerate().filter(|(node, _)| *node != own);
+        peers.all(|(_, peer)| {
+            peer.parse::<SocketAddr>()
+                .is_ok_and(|peer| socket::routed_interface(*ip, peer.ip()).as_ref() == Some(name))
+        })
     }
 }
 

@@ -32,12 +32,16 @@ pub(super) struct SeriesStyle {
 impl SeriesStyle {
     /// Returns the style of a transport, which is the same on all pages.
     pub(super) fn of(tested: &TransportResults) -> Self {
-        let colour_index =
-            TransportKind::ALL.iter().position(|kind| *kind == tested.kind).unwrap_or_default();
+        Self::of_route((tested.kind, tested.waiting, tested.network))
+    }
+
+    /// The same for a transport, its way of waiting, and the index of its network.
+    pub(super) fn of_route((kind, waiting, network): (TransportKind, WaitMode, Option<usize>)) -> Self {
+        let colour_index = TransportKind::ALL.iter().position(|other| *other == kind).unwrap_or_default();
         // The first five kinds are those that are compared across networks, so each network moves on by five colours.
         Self {
-            colour_index: colour_index + 5 * (tested.network.unwrap_or_default() % COLOURS),
-            is_polled: tested.waiting == WaitMode::Polled,
+            colour_index: colour_index + 5 * (network.unwrap_or_default() % COLOURS),
+            is_polled: waiting == WaitMode::Polled,
         }
     }
 

@@ -1,11 +1,11 @@
 //! Renders a comparison with a baseline as JUnit: a case for the verdict, and one for each key figure.
 
+use fencelab_fabric::judge::{BaselineComparison, FabricChange};
 use quick_junit::{TestCaseStatus, TestSuite};
 
-use super::change::FabricChange;
-use super::comparison::BaselineComparison;
 use crate::exit::VerbError;
 use crate::report::junit_file::{self, case};
+use crate::terminal::harmless;
 
 pub(crate) fn render(comparison: &BaselineComparison) -> Result<String, VerbError> {
     let overall = if comparison.lacks_answer() { junit_file::error() } else { status(comparison.verdict) };
@@ -13,10 +13,15 @@ pub(crate) fn render(comparison: &BaselineComparison) -> Result<String, VerbErro
 
     let mut suite = TestSuite::new("compared with the baseline");
     suite.add_property(("verdict", comparison.verdict.name()));
-    suite.add_test_case(case("fabric", "verdict", overall, text.trim_end()));
+    suite.add_test_case(case("fabric", "verdict", overall, &harmless(text.trim_end())));
     for figure in &comparison.figures {
         let text = format!("{}: {}", figure.verdict.name(), figure.sentence());
-        suite.add_test_case(case(&figure.transport, &figure.title, status(figure.verdict), &text));
+        suite.add_test_case(case(
+            &harmless(&figure.transport),
+            &harmless(&figure.title),
+            status(figure.verdict),
+            &harmless(&text),
+        ));
     }
 
     junit_file::render("bench fabric", None, [suite])

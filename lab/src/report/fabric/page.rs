@@ -3,14 +3,11 @@
 use fencelab_fabric::bench::{
     FIGURES, FabricReport, FigureComparison, FigureDefinition, LoadKind, MeasuredCase, TransportResults,
 };
+use fencelab_fabric::judge::{BaselineComparison, FabricVerdict, RdmaGains, has_same_load, noise, same_case};
 use maud::{Markup, html};
 
 use super::chart::{self, ChartBar, ChartSeries, ChartStrip, RUNS, SeriesStyle};
-use super::comparison::BaselineComparison;
-use super::evidence;
-use super::gains::RdmaGains;
-use super::verdict::FabricVerdict;
-use super::{describe_load, format_number, format_size, has_same_load, name, page_top, same_case};
+use super::{describe_load, format_number, format_size, name, page_top};
 use crate::report::page;
 
 /// Renders the whole page.
@@ -78,7 +75,7 @@ fn timeouts(transports: &[&TransportResults]) -> Markup {
     let rows: Vec<ChartBar> = transports
         .iter()
         .filter_map(|tested| {
-            let noise = evidence::noise(tested.timeout.as_ref()?);
+            let noise = noise(tested.timeout.as_ref()?);
             let interval = Some((noise.low, noise.high));
             Some(ChartBar {
                 label: name(tested),

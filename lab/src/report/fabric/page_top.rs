@@ -1,15 +1,14 @@
 //! Renders the top of the page: the answer, the charts that show it, and their figures.
 
 use fencelab_fabric::bench::FabricReport;
+use fencelab_fabric::judge::{
+    BaselineComparison, FabricAnswer, FabricChange, HostMatrix, KEY_FIGURES, KeyComparison, KeyKind,
+    NeedGain, RdmaGains, SideResult, leading_transports, replayed_case, shared_cases,
+};
 use maud::{Markup, html};
 
-use super::answer::FabricAnswer;
-use super::change::FabricChange;
 use super::chart::{self, ChartBar, SeriesStyle};
-use super::comparison::{BaselineComparison, KeyComparison};
-use super::gains::RdmaGains;
-use super::key_figures::{KEY_FIGURES, KeyKind};
-use super::{leading_transports, name, replay, shared_cases};
+use super::{matrix, name, replay};
 
 /// The grey of a baseline or a recording.
 const EARLIER: SeriesStyle = SeriesStyle { colour_index: 7, is_polled: false };
@@ -20,6 +19,7 @@ pub(super) fn render(report: &FabricReport, comparison: Option<&BaselineComparis
     let tone = match comparison {
         Some(comparison) => tone(comparison.verdict),
         None if report.is_incomplete() || leading_transports(report).is_empty() => "bad",
+        None if HostMatrix::all(report).iter().any(|matrix| !matrix.findings().is_empty()) => "odd",
         None if answer.cautions.is_empty() && RdmaGains::why_none(report).is_none() => "good",
         None => "odd",
     };
@@ -39,6 +39,7 @@ pub(super) fn render(report: &FabricReport, comparison: Option<&BaselineComparis
             (charts)
             p.faint { (chart::RUNS) @if comparison.is_some() { " For a loss, the bar is that of all runs." } }
         } }
+        (matrix::page(report))
         @if let Some(comparison) = comparison.filter(|it| !it.figures.is_empty()) { (key_table(comparison)) }
         (replay_tables(report))
     }
@@ -69,7 +70,14 @@ fn change_chart(figure: &KeyComparison) -> Markup {
 
 /// Draws the very runs that the headline is about.
 fn gain_charts(gains: &RdmaGains) -> Markup {
-    html! { @for gain in gains.leading().into_iter().take(2) { (titled_bars(&gain.title, &gain.bars(), gain.unit)) } }
+    html! { @for gain in gains.leading().into_iter().take(2) { (titled_bars(&gain.title, &gain_bars(gain), gain.unit)) } }
+}
+
+fn gain_bars(gain: &NeedGain) -> Vec<ChartBar> {
+    let bar = |side: &SideResult| {
+        ChartBar::from_runs(side.name(), SeriesStyle::of_route(side.route), side.runs.clone())
+    };
+    [&gain.rdma, &gain.ip].into_iter().filter_map(bar).collect()
 }
 
 /// Draws the first two key figures that were measured.
@@ -79,9 +87,10 @@ fn key_charts(report: &FabricReport) -> Markup {
         KEY_FIGURES.iter().filter(|key| !matches!(key.kind, KeyKind::Loss { .. })).filter_map(|key| {
             let cases = shared_cases(key, &transports);
             let bars = cases.iter().filter_map(|(tested, case)| {
-                ChartBar::from_runs(name(tested), SeriesStyle::of(tested), case.values(key.name))
+                ChartBar::from_runs(name(tested), SeriesStyle::of(tested), key.runs(case, &report.settings))
             });
-            Some(titled_bars(&key.title(cases.first()?.1), &Vec::from_iter(bars), key.unit))
+            let bars = Some(Vec::from_iter(bars)).filter(|bars| !bars.is_empty())?;
+            Some(titled_bars(&key.title(cases.first()?.1), &bars, key.unit))
         });
     html! { @for chart in charts.take(2) { (chart) } }
 }
@@ -97,7 +106,7 @@ fn replay_charts(report: &FabricReport) -> Markup {
             ChartBar::from_runs(
                 name(tested),
                 SeriesStyle::of(tested),
-                replay::case(tested)?.values(figure.name),
+                replayed_case(tested)?.values(figure.name),
             )
         });
         charts.push(titled_bars(

@@ -3,6 +3,7 @@
 use fencelab_fabric::bench::{
     FabricReport, FigureDefinition, LoadKind, MeasuredCase, TransportResults, figure,
 };
+use fencelab_fabric::judge::replayed_case;
 
 use super::{format_number, name};
 
@@ -24,17 +25,9 @@ const SHOWN: [(&str, &str); 12] = [
 
 pub(super) const TITLE: &str = "The replay beside the recording";
 
-pub(super) fn is_replayed(case: &MeasuredCase) -> bool {
-    case.load == LoadKind::Replay || case.offer.as_deref().is_some_and(|offer| offer.contains(" recorded "))
-}
-
-pub(super) fn case(tested: &TransportResults) -> Option<&MeasuredCase> {
-    tested.cases.iter().find(|case| is_replayed(case))
-}
-
 /// Returns the figures that one of these transports has, each with its short title.
 pub(super) fn figures(transports: &[&TransportResults]) -> Vec<(&'static FigureDefinition, &'static str)> {
-    let cases: Vec<_> = transports.iter().copied().filter_map(case).collect();
+    let cases: Vec<_> = transports.iter().copied().filter_map(replayed_case).collect();
     // A ring runs for a fixed time.
     let has = |case: &MeasuredCase, name| {
         case.median(name).is_some() && (name != "runtime_s" || case.load == LoadKind::Replay)
@@ -55,7 +48,7 @@ pub(super) fn table(
     let values = figures.iter().map(|figure| recorded.figures.get(figure.name).copied());
     let mut rows = vec![row(String::from("recorded"), values)];
     for tested in transports {
-        let Some(case) = case(tested) else { continue };
+        let Some(case) = replayed_case(tested) else { continue };
         rows.push(row(name(tested), figures.iter().map(|figure| case.median(figure.name))));
     }
     (rows.len() > 1).then_some((titles, rows))
@@ -68,40 +61,4 @@ fn row(name: String, values: impl Iterator<Item = Option<f64>>) -> Vec<String> {
         Some(value) => format_number(value),
     });
     std::iter::once(name).chain(cells).collect()
-}
-
-/// Returns what limits the comparison of the transports with each other and with the recording.
-pub(super) fn notes(report: &FabricReport) -> Vec<String> {
-    let Some(recorded) = &report.recorded else { return Vec::new() };
-    let mut notes = recorded.notes.clone();
-    if recorded.waiting_messages > 0 {
-        notes.push(format!(
-            "Messages that wait for a request or a reply, as the recorded times suggest: {}. So the duration \
-             and the rates are estimates, which leave out the time that every recorded reply took.",
-            recorded.waiting_messages
-        ));
-    }
-    if recorded.nodes != report.settings.nodes {
-        notes.push(format!(
-            "The recording has {} nodes, and the replay {}.",
-            recorded.nodes, report.settings.nodes
-        ));
-    }
-
-    for tested in &report.transports {
-        let Some(case) = case(tested) else { continue };
-        if case.values("lost").iter().any(|lost| *lost > 0.0) {
-            let stalls =
-                if recorded.waiting_messages > 0 { " The duration includes the waits for them." } else { "" };
-            notes.push(format!(
-                "{}: messages were lost, and the delay counts only the others.{stalls}",
-                name(tested)
-            ));
-        }
-        let clock_error = case.median("clock_error_us").unwrap_or(report.clock_error_us);
-        if case.median("transfer_p50_us").is_some_and(|delay| delay < clock_error) {
-            notes.push(format!("{}: the delay is below the error of the nodes' clocks.", name(tested)));
-        }
-    }
-    notes
 }

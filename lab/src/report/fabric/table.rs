@@ -2,15 +2,12 @@
 
 use comfy_table::{Cell, CellAlignment, ColumnConstraint, Table};
 use fencelab_fabric::bench::{FabricReport, LoadKind, MeasuredCase, TransportResults};
+use fencelab_fabric::judge::{
+    BaselineComparison, FabricAnswer, FabricChange, FabricVerdict, RdmaGains, TimeoutEvidence,
+};
 use fencelab_fabric::transport::TransportKind;
 
-use super::answer::FabricAnswer;
-use super::change::FabricChange;
-use super::comparison::BaselineComparison;
-use super::evidence::TimeoutEvidence;
-use super::gains::RdmaGains;
-use super::verdict::FabricVerdict;
-use super::{describe_load, format_number, format_seconds, format_size, name, replay};
+use super::{describe_load, format_number, format_seconds, format_size, matrix, name, replay};
 use crate::terminal::{self, TermPainter, TextRole, harmless, harmless_lines, wrap_untrusted};
 
 /// Renders the answer, the circumstances of the measurement, the figures of hardware, and then separately the
@@ -72,6 +69,7 @@ fn answer(
         text += &format!("{}\n", pen.paint(TextRole::Odd, wrap_untrusted(caution, 0, width)));
     }
 
+    text += &matrix::terminal(report, pen, width);
     if let Some(table) = comparison.and_then(|comparison| compared(comparison, pen)) {
         text += &table.section("Compared with the baseline", pen, width);
     }
@@ -504,7 +502,13 @@ fn compared(comparison: &BaselineComparison, pen: TermPainter) -> Option<Narrowa
     for figure in &comparison.figures {
         let [baseline, now] = figure.values().map(right);
         let verdict = Cell::new(pen.paint(role(figure.verdict), figure.verdict.name()));
-        table.add_row([Cell::new(&figure.transport), verdict, Cell::new(&figure.title), baseline, now]);
+        table.add_row([
+            Cell::new(harmless(&figure.transport)),
+            verdict,
+            Cell::new(harmless(&figure.title)),
+            baseline,
+            now,
+        ]);
     }
     NarrowableTable::from_table(table, &[3])
 }

@@ -7,11 +7,11 @@ use clap::{Args, ValueEnum};
 use fencelab_base::shell::shell_quote;
 use fencelab_base::shell::split_words;
 use fencelab_fabric::bench::{BenchPlan, HostInspection};
+use fencelab_fabric::judge::describe_plan;
 use fencelab_fabric::survey::Subnet;
 use fencelab_fabric::{HostLauncher, NodePlacement};
 
 use crate::exit::{ExitKind, VerbError};
-use crate::report::fabric::describe_plan;
 use crate::{output, terminal};
 
 /// The most nodes that a ring holds.
@@ -133,6 +133,11 @@ pub(super) fn print_check(
 ) -> Result<ExitKind, VerbError> {
     let settings = plan.tuning.iter().map(|host| terminal::harmless(&host.describe()));
     lines(inspection, plan).into_iter().chain(settings).try_for_each(output::line)?;
+    for host in inspection.hosts_without_adapter() {
+        output::line(terminal::harmless(&format!(
+            "{host} has no RDMA adapter, so only IP can be measured."
+        )))?;
+    }
     let has_no_answer = plan.comparisons().first().is_some_and(|planned| planned.ip.is_empty());
     if !inspection.warnings.is_empty() || needs_comparison && has_no_answer {
         return Ok(ExitKind::Findings);
@@ -146,20 +151,9 @@ pub(super) fn print_check(
     Ok(ExitKind::Success)
 }
 
-/// Prints what was found before a run. It is an error if the run needs a network and none is left.
-pub(super) fn announce(
-    inspection: &HostInspection,
-    plan: &BenchPlan,
-    needs_network: bool,
-) -> Result<(), VerbError> {
+/// Prints what was found before a run.
+pub(super) fn announce(inspection: &HostInspection, plan: &BenchPlan) {
     lines(inspection, plan).iter().for_each(|line| eprintln!("{line}"));
-    if needs_network && plan.networks.is_empty() {
-        return Err(VerbError::new(
-            ExitKind::Network,
-            String::from("no network connects all hosts; see the warnings above"),
-        ));
-    }
-    Ok(())
 }
 
 #[cfg(test)]

@@ -10,7 +10,7 @@ use fencelab_recorder::fabric::{
     Counter, LoadMessage, Statistics, TransferCollector, TransferKind, Transfers, load_of_events,
 };
 use fencelab_recorder::memory::MemoryBudget;
-use fencelab_transcript::LinkInfo;
+use fencelab_transcript::{EventKind, LinkInfo, MessageBody, TranscriptEvent};
 
 use crate::exit::{ExitKind, OrExit, VerbError};
 use crate::input;
@@ -75,6 +75,8 @@ struct RecordedTraffic {
     statistics: Statistics,
     multicasts: Vec<LoadMessage>,
     transfers: Transfers,
+    /// The ids of the nodes that send or get the token.
+    token_nodes: BTreeSet<u32>,
 }
 
 impl RecordedTraffic {
@@ -83,6 +85,7 @@ impl RecordedTraffic {
         let link = reader.header().link.clone();
         let mut counter = Counter::new(reader.header()).ok_or_else(|| failure(path, NO_MESSAGE))?;
         let mut collector = TransferCollector::default();
+        let mut token_nodes = BTreeSet::new();
         // The messages are copied for each node, and into its orders.
         let mut memory = MemoryBudget::with_share(8);
 
@@ -97,15 +100,22 @@ impl RecordedTraffic {
             }
             counter.take(&event);
             collector.take(&event);
+            token_nodes.extend(nodes_of_token(&event));
             Some(event)
         }));
-        read.map(|()| Self { link, statistics: counter.end(), multicasts, transfers: collector.end() })
+        read.map(|()| Self {
+            link,
+            statistics: counter.end(),
+            multicasts,
+            transfers: collector.end(),
+            token_nodes,
+        })
     }
 
-    /// Returns the ids of the nodes of corosync that send a message or get the token.
+    /// Returns the ids of the nodes of corosync that send a message, or send or get the token.
     fn ring_nodes(&self) -> BTreeSet<u32> {
         let senders = self.multicasts.iter().map(|message| message.node);
-        senders.chain(self.statistics.rotations.keys().copied()).collect()
+        senders.chain(self.token_nodes.iter().copied()).collect()
     }
 
     fn as_ring(&self) -> (OfferedLoad, RecordedFigures) {
@@ -225,6 +235,17 @@ impl RecordedTraffic {
             "Messages that are too short, because the capture lacks packets",
         );
     }
+}
+
+/// Returns the sender and the receiver of a token. A capture on one node sees its predecessor only as such a sender.
+fn nodes_of_token(event: &TranscriptEvent) -> Vec<u32> {
+    let EventKind::Say { body: MessageBody::Object { protocol, value }, .. } = &event.kind else {
+        return Vec::new();
+    };
+    if protocol != "totem" || value["type"] != "token" {
+        return Vec::new();
+    }
+    ["node", "to"].into_iter().filter_map(|field| u32::try_from(value[field].as_u64()?).ok()).collect()
 }
 
 fn new_figures(traffic: &str, nodes: usize, values: &[(&str, f64)]) -> RecordedFigures {

@@ -82,9 +82,9 @@ fn start(lab: &Lab, options: &str) -> Process {
     lab.node(1).spawn(line.split(' ').chain(options.split(' '))).unwrap()
 }
 
-/// Waits until a bench has results. It prints its progress at the first step, and then every ten seconds.
+/// Waits until a bench has results. It prints its progress every ten seconds, and the locks follow the matrix.
 fn wait_until_measuring(lab: &Lab, bench: &Process) {
-    while bench.output().matches(" left: ").count() < 2 {
+    while bench.output().matches(": locks, ").count() < 2 {
         assert!(!bench.is_over(), "{}", bench.output());
         assert!(lab.node(1).run(["sleep", "0.5"]).unwrap().is_success());
     }

@@ -1,4 +1,4 @@
-//! Two hosts with made-up adapters: network namespaces, a written sysfs, and the stand-in for libibverbs.
+//! Hosts with made-up adapters: network namespaces, a written sysfs, and the stand-in for libibverbs.
 
 use std::fmt::Write;
 use std::fs;
@@ -8,7 +8,7 @@ use std::process::Command;
 use fencelab_peers::{ProgramOutput, run};
 use serde_json::Value;
 
-const HOSTS: [&str; 2] = ["a", "b"];
+pub(super) const HOSTS: [&str; 10] = ["a", "b", "c", "d", "e", "f", "g", "h", "i", "j"];
 /// The subnet of the interface that [`MadeUpHosts::add_ipoib`] makes first.
 pub(super) const FIRST_IPOIB: &str = "10.77.1.0/24";
 
@@ -22,7 +22,7 @@ fi
 enter "$@"
 "#;
 
-/// A port, which both hosts have.
+/// A port, which all hosts have.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct MadeUpPort {
     pub(super) device: &'static str,
@@ -39,9 +39,10 @@ pub(super) enum IpoibShape {
     Bond,
 }
 
-/// The hosts `a` and `b`, which begin with only Ethernet.
+/// The hosts `a`, `b` and so on, which begin with only Ethernet.
 pub(super) struct MadeUpHosts {
     folder: tempfile::TempDir,
+    names: &'static [&'static str],
     /// The commands that set up their networks.
     script: String,
     port_count: u8,
@@ -50,6 +51,10 @@ pub(super) struct MadeUpHosts {
 
 impl MadeUpHosts {
     pub(super) fn new() -> Self {
+        Self::with_count(2)
+    }
+
+    pub(super) fn with_count(count: usize) -> Self {
         let folder = tempfile::tempdir().unwrap();
         let source = concat!(env!("CARGO_MANIFEST_DIR"), "/../stack/fabric/tests/infiniband/stand_in.c");
         let mut compiler = Command::new("cc");
@@ -58,8 +63,12 @@ impl MadeUpHosts {
         assert_eq!(compiled.code, Some(0), "this needs the package libibverbs-dev: {}", compiled.text());
         fs::write(folder.path().join("hop"), HOP).unwrap();
 
-        let script = String::from("mount -t tmpfs tmpfs /run; ip netns add a; ip netns add b\n");
-        let mut hosts = Self { folder, script, port_count: 0, subnet_count: 0 };
+        let names = &HOSTS[..count];
+        let script = format!(
+            "mount -t tmpfs tmpfs /run; for host in {}; do ip netns add $host; done\n",
+            names.join(" ")
+        );
+        let mut hosts = Self { folder, names, script, port_count: 0, subnet_count: 0 };
         hosts.write("net/lo/type", |_| String::from("772"));
         hosts.add_interface("eth0", 1, 1500);
         hosts
@@ -69,9 +78,9 @@ impl MadeUpHosts {
         self.folder.path().join(name)
     }
 
-    /// Writes a file below `/sys/class` on both hosts. `value` gets the number of the host, from 1.
+    /// Writes a file below `/sys/class` on each host. `value` gets the number of the host, from 1.
     pub(super) fn write(&self, file: &str, value: impl Fn(u8) -> String) {
-        for (number, host) in (1..).zip(HOSTS) {
+        for (number, host) in (1..).zip(self.names) {
             let path = self.path(host).join(file);
             fs::create_dir_all(path.parent().unwrap()).unwrap();
             fs::write(path, value(number) + "\n").unwrap();
@@ -86,9 +95,19 @@ impl MadeUpHosts {
 
     /// Runs a command in the network of each host before each bench.
     pub(super) fn prepare(&mut self, command: &str) {
-        for (number, host) in (1..).zip(HOSTS) {
-            writeln!(self.script, "n={number}; nsenter --net=/run/netns/{host} {command}").unwrap();
-        }
+        (0..self.names.len()).for_each(|host| self.prepare_on(host, command));
+    }
+
+    /// The same on one host, which is counted from 0.
+    pub(super) fn prepare_on(&mut self, host: usize, command: &str) {
+        writeln!(self.script, "n={}; nsenter --net=/run/netns/{} {command}", host + 1, HOSTS[host]).unwrap();
+    }
+
+    /// Replaces a file below `/sys/class` on one host, which is counted from 0.
+    pub(super) fn write_on(&self, host: usize, file: &str, value: impl ToString) {
+        let path = self.path(HOSTS[host]).join(file);
+        fs::create_dir_all(path.parent().unwrap()).unwrap();
+        fs::write(path, value.to_string() + "\n").unwrap();
     }
 
     pub(super) fn delay_orders(&self) {
@@ -102,6 +121,24 @@ impl MadeUpHosts {
         ));
     }
 
+    /// Delays the short packets that each host sends over its nth interface, by the nanoseconds in a file below its
+    /// `/sys/class`.
+    pub(super) fn delay_ip(&mut self, index: usize, file: &str) {
+        let source = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/fabric/infiniband/delay.c");
+        writeln!(self.script, "test -e delay || cc '{source}' -o delay").unwrap();
+        for host in self.names {
+            let port = format!("switch{index}{host}");
+            let chain =
+                format!("add chain netdev d {port} {{ type filter hook ingress device {port} priority 0; }}");
+            writeln!(
+                self.script,
+                "nft 'add table netdev d; {chain}; add rule netdev d {port} ip length <= 256 drop'"
+            )
+            .unwrap();
+            writeln!(self.script, "./delay {port} switch{index} $(cat {host}/{file})").unwrap();
+        }
+    }
+
     pub(super) fn limit_rdma(&self, port: MadeUpPort, megabits: f64) {
         self.write(&format!("{}/stand_in/bytes_per_s", port.folder()), |_| {
             format!("{:.0}", megabits * 125e3)
@@ -110,7 +147,7 @@ impl MadeUpHosts {
 
     fn add_driver(&self, folder: &str) {
         self.write_all(folder, &[("device/vendor", "0x15b3")]);
-        for host in HOSTS {
+        for host in self.names {
             let link = self.path(host).join(folder).join("device/driver");
             // Both ports of an adapter have one driver.
             let _ = std::os::unix::fs::symlink("../../../bus/pci/drivers/mlx5_core", link);
@@ -125,7 +162,14 @@ impl MadeUpHosts {
         );
         self.add_driver(&folder);
 
-        writeln!(self.script, "ip link add {name} netns a type veth peer name {name} netns b").unwrap();
+        let switch = format!("switch{}", self.subnet_count);
+        writeln!(self.script, "ip link add {switch} up type bridge").unwrap();
+        for host in self.names {
+            let cable = format!(
+                "{switch}{host} mtu 33000 master {switch} up type veth peer name {name} netns {host}"
+            );
+            writeln!(self.script, "ip link add {cable}").unwrap();
+        }
         self.prepare(&format!("ip address add 10.77.{}.$n/24 dev {name}", self.subnet_count));
         // Fragments that a limited link drops would block the receiver for half a minute, so 32 KiB fit into a packet.
         self.prepare(&format!("ip link set {name} mtu 33000 up"));
@@ -170,7 +214,7 @@ impl MadeUpHosts {
         let port = self.add_iwarp(device);
         self.write_all(&port.folder(), &[("gid_attrs/types/3", "RoCE v2")]);
         self.write(&format!("{}/gids/3", port.folder()), |host| {
-            format!("0000:0000:0000:0000:0000:ffff:0a4d:000{host}")
+            format!("0000:0000:0000:0000:0000:ffff:0a4d:000{host:x}")
         });
         port
     }
@@ -202,7 +246,7 @@ impl MadeUpHosts {
     }
 
     pub(super) fn bench(&self, options: &str) -> ProgramOutput {
-        self.run(&format!("\"$0\" bench fabric --hosts a,b --ssh 'bash hop' {options}"))
+        self.run(&format!("\"$0\" bench fabric --hosts {} --ssh 'bash hop' {options}", self.names.join(",")))
     }
 
     /// Sets up the hosts, and runs a command in which `$0` is fencelab. The namespaces end with it.

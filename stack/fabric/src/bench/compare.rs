@@ -71,12 +71,14 @@ pub fn compare(before: &FabricReport, now: &FabricReport) -> Result<Vec<FigureCo
     let mut moved_title = None;
     for new in &now.transports {
         let Some(old) = before.counterpart(now, new) else {
-            if before.transports.iter().any(|old| old.kind == new.kind && old.waiting == new.waiting) {
+            let is_same_transport =
+                |old: &TransportResults| old.kind == new.kind && old.waiting == new.waiting;
+            if new.has_figures() && before.transports.iter().any(is_same_transport) {
                 moved_title = Some(new.title());
             }
             continue;
         };
-        if !old.cases.is_empty() && !new.cases.is_empty() {
+        if old.has_figures() && new.has_figures() {
             check_same_kind(new.kind, before.emulated(old), now.emulated(new))?;
         }
         for case in &new.cases {
@@ -85,7 +87,15 @@ pub fn compare(before: &FabricReport, now: &FabricReport) -> Result<Vec<FigureCo
                 .iter()
                 .find(|old| old.load == case.load && old.bytes == case.bytes && old.offer == case.offer);
             if let Some(old_case) = old_case {
-                comparisons.extend(compare_case(new, old_case, case)?);
+                let runs = old_case.runs.len().min(case.runs.len());
+                if runs >= RUNS_MIN {
+                    comparisons.extend(compare_case(new, old_case, case));
+                } else if before.settings.repeat.min(now.settings.repeat) < RUNS_MIN {
+                    // Otherwise runs have failed, which must not keep the rest from being compared.
+                    return Err(format!(
+                        "{runs} runs are too few to compare: --repeat {RUNS_MIN} or more in both"
+                    ));
+                }
             }
         }
     }
@@ -105,8 +115,17 @@ impl FabricReport {
         self.transports.iter().filter(|old| old.kind == new.kind && old.waiting == new.waiting).find(|old| {
             (old.network.is_none() && new.network.is_none())
                 || network_name(self, old) == network_name(now, new)
+                || (new.kind.is_rdma() && is_same_infiniband(self.network(old), now.network(new)))
         })
     }
+}
+
+/// Returns whether two networks are on the same InfiniBand port, and at least one of them lacks its IPoIB.
+fn is_same_infiniband(one: Option<&SharedNetwork>, other: Option<&SharedNetwork>) -> bool {
+    let port = |network: &SharedNetwork| network.ends.first().map(|end| (end.device.clone(), end.port));
+    one.zip(other).is_some_and(|(one, other)| {
+        one.subnet.is_none() != other.subnet.is_none() && port(one) == port(other)
+    })
 }
 
 /// Returns the name of the interface, or else of the network, on which a transport was measured.
@@ -122,11 +141,7 @@ fn compare_case(
     transport: &TransportResults,
     old: &MeasuredCase,
     new: &MeasuredCase,
-) -> Result<Vec<FigureComparison>, String> {
-    let runs = old.runs.len().min(new.runs.len());
-    if runs < RUNS_MIN {
-        return Err(format!("{runs} runs are too few to compare: --repeat {RUNS_MIN} or more in both"));
-    }
+) -> Vec<FigureComparison> {
     let mut comparisons = Vec::new();
     for figure in FIGURES {
         let old_values = old.values(figure.name);
@@ -150,7 +165,7 @@ fn compare_case(
             ratio: bootstrap(&old_values, &new_values),
         });
     }
-    Ok(comparisons)
+    comparisons
 }
 
 /// Refuses to compare emulated results with those of hardware.

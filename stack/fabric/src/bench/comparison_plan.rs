@@ -27,7 +27,7 @@ struct NetworkRoute<'a> {
 impl PlannedComparison {
     /// Returns the comparisons for some networks. The first one gives the answer.
     fn plan(mut routes: Vec<NetworkRoute<'_>>, asked: &[TransportKind]) -> Vec<Self> {
-        if !asked.iter().any(|kind| is_socket(*kind) || kind.is_emulated()) {
+        if !asked.iter().any(|kind| kind.is_socket() || kind.is_emulated()) {
             return Vec::new();
         }
         routes.retain(|route| route.network.is_none_or(|(_, network)| network.has_rdma()));
@@ -53,7 +53,7 @@ impl NetworkRoute<'_> {
             return Vec::new();
         }
 
-        let mut sides = vec![select(TransportKind::is_emulated), select(is_socket)];
+        let mut sides = vec![select(TransportKind::is_emulated), select(TransportKind::is_socket)];
         if self.network.is_some_and(|(_, network)| network.is_ipoib()) {
             sides.reverse();
         }
@@ -64,10 +64,6 @@ impl NetworkRoute<'_> {
         let network = self.network.map(|(index, _)| index);
         sides.into_iter().map(|ip| PlannedComparison { network, rdma: rdma.clone(), ip }).collect()
     }
-}
-
-fn is_socket(kind: TransportKind) -> bool {
-    !kind.is_rdma() && !kind.is_corosync()
 }
 
 impl BenchPlan {
@@ -135,6 +131,15 @@ mod tests {
         assert_eq!(plan(&ipoib, [&[Rc], &[IpoibUd, Tcp, Rc]]), [(1, vec![Tcp]), (1, vec![IpoibUd])]);
         assert_eq!(plan(&ipoib, [&[Rc], &[Tcp]]), [(0, vec![])]);
         assert_eq!(plan(&ipoib, [&[Rc], &[Rc]]), []);
+    }
+
+    #[test]
+    fn without_ipoib_the_fastest_port_comes_first() {
+        let [mut fast, _] = networks();
+        for end in &mut fast.ends {
+            (end.device, end.megabits) = (Some(String::from("mlx5_2")), Some(200_000));
+        }
+        assert_eq!(plan(&fast, [&[Tcp, Rc], &[Tcp, Rc]]), [(1, vec![Tcp]), (0, vec![Tcp])]);
     }
 
     #[test]

@@ -3,7 +3,7 @@
 use std::net::Ipv4Addr;
 use std::time::Duration;
 
-use super::ip_probe::{IpProbe, IpProber};
+use super::ip_probe::{IpProbe, IpProber, unbound_note};
 use super::rdma_probe::RdmaProbe;
 use crate::node_group::{NodeGroup, NodePlacement};
 use crate::order::{NodeAnswer, NodeOrder};
@@ -22,7 +22,7 @@ pub struct HostInspection {
     pub networks: Vec<SharedNetwork>,
     /// The settings that would spoil a measurement.
     pub warnings: Vec<SetupWarning>,
-    /// The same about optional networks. They fail nothing.
+    /// The same about optional networks, and what limits a correct setup. They fail nothing.
     pub notes: Vec<SetupWarning>,
     /// Whether the user has named the networks, so that none of them is optional.
     pub are_networks_named: bool,
@@ -55,6 +55,18 @@ impl HostInspection {
             && !self.networks.iter().any(SharedNetwork::is_ipoib)
     }
 
+    /// Returns the subnets that do not carry UDP between all hosts.
+    #[must_use]
+    pub fn silent_networks(&self) -> Vec<String> {
+        self.ip_probes.iter().filter(|probe| probe.is_blocked).map(|probe| probe.network.name()).collect()
+    }
+
+    /// Returns the names of the hosts that have no RDMA adapter.
+    #[must_use]
+    pub fn hosts_without_adapter(&self) -> Vec<&str> {
+        self.hosts.iter().filter(|host| !host.has_adapter()).map(|host| host.host.as_str()).collect()
+    }
+
     /// Returns the settings of the hosts that have an adapter.
     #[must_use]
     pub fn tuning(&self) -> Vec<HostTuning> {
@@ -68,7 +80,11 @@ impl HostInspection {
             probe.network.is_infiniband()
                 && ends.all(|end| device.is_none() || end.device.as_deref() == device)
         };
-        let main = self.ip_probes.iter().filter(is_main).min_by_key(|probe| probe.is_blocked);
+        let main = self
+            .ip_probes
+            .iter()
+            .filter(is_main)
+            .min_by_key(|probe| (probe.is_blocked, probe.network.rdma_rank()));
         let Some(main) = main.filter(|_| !self.are_networks_named) else { return };
 
         let related =
@@ -124,7 +140,20 @@ pub fn inspect(nodes: &NodePlacement, wanted: &[Subnet], stop: &BenchStop) -> Re
         other_ipoib =
             survey::shared_networks(&hosts, &[]).into_iter().flatten().find(SharedNetwork::is_ipoib);
     }
-    Ok(HostInspection { networks, warnings, other_ipoib, hosts, ..HostInspection::default() })
+    // Nodes that were started by hand may be on a routed network too.
+    for network in networks.iter_mut().chain(&mut other_ipoib) {
+        if network.ends.iter().any(|end| !end.ip.is_loopback()) {
+            IpProber { group: NodeGroup::start(nodes, stop)?, nodes, stop }.choose_binding(network)?;
+        }
+    }
+    let notes = notes(&hosts, &networks);
+    Ok(HostInspection { networks, warnings, notes, other_ipoib, hosts, ..HostInspection::default() })
+}
+
+fn notes(hosts: &[HostSurvey], networks: &[SharedNetwork]) -> Vec<SetupWarning> {
+    let mut notes = survey::notes(hosts, networks);
+    notes.extend(networks.iter().filter_map(unbound_note));
+    notes
 }
 
 /// Warns if nodes that were started by hand have the same address of a real interface.
@@ -183,6 +212,7 @@ fn inspect_launched(
     warnings.extend(survey::warnings(&hosts, &networks));
     let are_networks_named = !wanted.is_empty();
     Ok(HostInspection {
+        notes: notes(&hosts, &networks),
         networks,
         warnings,
         are_networks_named,

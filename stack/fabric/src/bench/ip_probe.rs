@@ -33,9 +33,9 @@ pub(super) struct IpProber<'a> {
 
 impl IpProber<'_> {
     /// Probes a network. Without this, every measurement on a blocked one would wait for its time limit.
-    pub(super) fn probe(&mut self, network: SharedNetwork) -> Result<IpProbe, Error> {
+    pub(super) fn probe(&mut self, mut network: SharedNetwork) -> Result<IpProbe, Error> {
         let subnet = network.name();
-        if let Some((node, why)) = self.exchange(&network, TransportKind::Udp, PROBE_BYTES)? {
+        if let Some((node, why)) = self.choose_binding(&mut network)? {
             let warning = SetupWarning {
                 host: host_of(&network, node),
                 problem: format!("{subnet} is not measured: {why}"),
@@ -54,6 +54,21 @@ impl IpProber<'_> {
             warnings.push(firewall_warning(&network, host_of(&network, node), "TCP", "UDP"));
         }
         Ok(IpProbe { network, is_blocked: false, warnings })
+    }
+
+    /// Marks a network on which only sockets that are not bound to the interfaces get through. If neither kind does, it
+    /// returns a node that does not answer, with the reason.
+    pub(super) fn choose_binding(
+        &mut self,
+        network: &mut SharedNetwork,
+    ) -> Result<Option<(NodeId, String)>, Error> {
+        if self.exchange(network, TransportKind::Udp, PROBE_BYTES)?.is_none() {
+            return Ok(None);
+        }
+        network.unbound = true;
+        let failure = self.exchange(network, TransportKind::Udp, PROBE_BYTES)?;
+        network.unbound = failure.is_none();
+        Ok(failure)
     }
 
     /// Warns if a network carries short packets, but not those of the size that its interfaces allow.
@@ -103,6 +118,22 @@ fn host_of(network: &SharedNetwork, node: NodeId) -> String {
     network.ends.get(node).map(|end| end.host.clone()).unwrap_or_default()
 }
 
+/// Says that the packets of a network take another way than through its interfaces.
+pub(super) fn unbound_note(network: &SharedNetwork) -> Option<SetupWarning> {
+    let first = network.ends.first().filter(|_| network.unbound)?;
+    Some(SetupWarning {
+        host: first.host.clone(),
+        problem: format!(
+            "sockets that are bound to {} do not reach all hosts in {}, so IP follows the routes and is not compared with RDMA",
+            first.interface.name,
+            network.name()
+        ),
+        fix: String::from(
+            "if two interfaces share a wire, set `sysctl net.ipv4.conf.all.arp_ignore=1` on each host",
+        ),
+    })
+}
+
 /// Returns the warning about a link that carries one protocol, and not another.
 pub(super) fn firewall_warning(
     network: &SharedNetwork,
@@ -122,18 +153,28 @@ pub(super) fn firewall_warning(
     }
 }
 
-/// Sends a message from the first node to each other one over the linked transport, and again if it is lost.
-/// Returns a node that never answers.
+/// Sends a message from the first node to each other one over the linked transport. If one of them never answers, it
+/// returns the node that is to blame.
 pub(super) fn silent_node(group: &mut NodeGroup, bytes: usize) -> Result<Option<NodeId>, Error> {
-    'peers: for peer in 1..group.count() {
-        let load = PingPongLoad { role: PairRole::Asks, peer, bytes, iterations: 1, warm_up: 0 };
-        for _ in 0..PROBES {
-            let (initiator, _) = run_ping_pong(group, load)?;
-            if initiator.lost == 0 {
-                continue 'peers;
-            }
+    for peer in 1..group.count() {
+        if reaches(group, 0, peer, bytes)? {
+            continue;
         }
-        return Ok(Some(peer));
+        // If the first node reaches nobody although the next two reach each other, its own link is the bad one.
+        let is_first_alone =
+            peer == 1 && group.count() > 2 && reaches(group, 1, 2, bytes)? && !reaches(group, 0, 2, bytes)?;
+        return Ok(Some(if is_first_alone { 0 } else { peer }));
     }
     Ok(None)
+}
+
+/// Sends a message, and again if it is lost. Returns whether it was answered.
+fn reaches(group: &mut NodeGroup, from: NodeId, peer: NodeId, bytes: usize) -> Result<bool, Error> {
+    let load = PingPongLoad { role: PairRole::Asks, peer, bytes, iterations: 1, warm_up: 0, seconds: None };
+    for _ in 0..PROBES {
+        if run_ping_pong(group, from, load)?.0.lost == 0 {
+            return Ok(true);
+        }
+    }
+    Ok(false)
 }

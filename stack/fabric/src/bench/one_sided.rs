@@ -9,7 +9,7 @@ use super::session::BenchSession;
 use crate::load::{OneSidedLoad, OneSidedResult, OneSidedTest, PairRole};
 use crate::node_group::{LinkShape, NodeGroup};
 use crate::order::{NodeAnswer, NodeOrder};
-use crate::transport::{Error, MemoryOrder, RdmaOperation, TransportKind};
+use crate::transport::{Error, MemoryOrder, NodeId, RdmaOperation, TransportKind};
 
 /// A time limit that no run reaches, besides its planned duration.
 const RUN_LIMIT: Duration = Duration::from_secs(300);
@@ -61,7 +61,7 @@ pub(super) fn measure(session: &mut BenchSession<'_, '_>) -> Result<(), Error> {
                                 bytes,
                                 LinkShape::QueuePairs(queue_pairs, memory_order(test)),
                             )?;
-                            Ok(figures(test, bytes, &run_test(&mut session.group, test)?))
+                            Ok(figures(test, bytes, &run_test(&mut session.group, 0, test)?))
                         },
                     )?;
                     if let Some(run) = run {
@@ -80,7 +80,11 @@ fn memory_order(test: OneSidedTest) -> MemoryOrder {
 }
 
 /// Returns the result of the node that posts the operations, and that of its peer.
-pub(super) fn run_test(group: &mut NodeGroup, test: OneSidedTest) -> Result<[OneSidedResult; 2], Error> {
+pub(super) fn run_test(
+    group: &mut NodeGroup,
+    from: NodeId,
+    test: OneSidedTest,
+) -> Result<[OneSidedResult; 2], Error> {
     let limit = match test {
         OneSidedTest::Bandwidth { seconds, .. } => RUN_LIMIT + Duration::from_secs_f64(seconds),
         OneSidedTest::WriteLatency { .. } | OneSidedTest::ReadLatency { .. } => RUN_LIMIT,
@@ -89,11 +93,12 @@ pub(super) fn run_test(group: &mut NodeGroup, test: OneSidedTest) -> Result<[One
         NodeAnswer::OneSided(result) => Some(*result),
         _ => None,
     };
-    group.order(1, &NodeOrder::OneSided(OneSidedLoad { role: PairRole::Answers, test }))?;
-    group.order(0, &NodeOrder::OneSided(OneSidedLoad { role: PairRole::Asks, test }))?;
-    let initiator = group.answer(0, limit, result)?;
-    group.order(1, &NodeOrder::Stop)?;
-    Ok([initiator, group.answer(1, limit, result)?])
+    let to = usize::from(from == 0);
+    group.order(to, &NodeOrder::OneSided(OneSidedLoad { role: PairRole::Answers, test }))?;
+    group.order(from, &NodeOrder::OneSided(OneSidedLoad { role: PairRole::Asks, test }))?;
+    let initiator = group.answer(from, limit, result)?;
+    group.order(to, &NodeOrder::Stop)?;
+    Ok([initiator, group.answer(to, limit, result)?])
 }
 
 #[expect(clippy::cast_precision_loss, reason = "counts of a run are far below 2^52")]

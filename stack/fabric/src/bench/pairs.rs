@@ -9,7 +9,7 @@ use super::streams;
 use crate::load::{PairRole, PingPongLoad, PingPongResult};
 use crate::node_group::NodeGroup;
 use crate::order::{NodeAnswer, NodeOrder};
-use crate::transport::Error;
+use crate::transport::{Error, NodeId};
 
 /// A time limit that no run reaches.
 pub(super) const RUN_LIMIT: Duration = Duration::from_secs(120);
@@ -36,19 +36,22 @@ pub(super) fn measure(session: &mut BenchSession<'_, '_>) -> Result<(), Error> {
     Ok(())
 }
 
-/// Runs this load on the first node, and its counterpart on the peer. Returns their results in that order.
+/// Runs this load on one node, and its counterpart on the peer. Returns their results in that order.
 pub(super) fn run_ping_pong(
     group: &mut NodeGroup,
+    from: NodeId,
     load: PingPongLoad,
 ) -> Result<(PingPongResult, PingPongResult), Error> {
     let result = |answer| match answer {
         NodeAnswer::PingPong(result) => Some(*result),
         _ => None,
     };
-    group
-        .order(load.peer, &NodeOrder::PingPong(PingPongLoad { role: PairRole::Answers, peer: 0, ..load }))?;
-    group.order(0, &NodeOrder::PingPong(load))?;
-    let initiator = group.answer(0, RUN_LIMIT, result)?;
+    group.order(
+        load.peer,
+        &NodeOrder::PingPong(PingPongLoad { role: PairRole::Answers, peer: from, ..load }),
+    )?;
+    group.order(from, &NodeOrder::PingPong(load))?;
+    let initiator = group.answer(from, RUN_LIMIT, result)?;
     // The last messages may be lost, and the responder would then wait forever.
     group.order(load.peer, &NodeOrder::Stop)?;
     Ok((initiator, group.answer(load.peer, RUN_LIMIT, result)?))
@@ -62,8 +65,9 @@ fn ping_pong(plan: &BenchPlan, group: &mut NodeGroup, bytes: usize) -> Result<Ru
         bytes,
         iterations: plan.settings.iterations,
         warm_up: plan.settings.warm_up,
+        seconds: None,
     };
-    let (initiator, responder) = run_ping_pong(group, load)?;
+    let (initiator, responder) = run_ping_pong(group, 0, load)?;
     let latency = initiator.latency.quantiles();
     if latency.is_none() {
         return Err(Error::Unfit(String::from(

@@ -9,7 +9,7 @@ use std::time::{Duration, Instant};
 
 use super::report::NodeFailure;
 use super::subject::BenchSubject;
-use super::{BenchObserver, BenchPlan, one_sided, rings, timeout};
+use super::{BenchObserver, BenchPlan, host_pair, one_sided, rings, timeout};
 use crate::device::RdmaDevice;
 use crate::load::OfferedLoad;
 use crate::transport::TransportKind;
@@ -17,9 +17,10 @@ use crate::transport::TransportKind;
 /// The seconds that it takes to open and link a transport, and to form a ring.
 const LINK_SECONDS: f64 = 0.4;
 
-/// A stage of measuring a transport. The stages run in this order.
+/// A stage of measuring a transport.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 pub(super) enum BenchStage {
+    Matrix,
     /// The quick search for a token timeout, which gives the first result.
     First,
     Pairs,
@@ -64,6 +65,11 @@ impl TimeBudgets {
                     });
                 }
             };
+            if plan.has_matrix() && plan.matrix_subjects().contains(&subject) {
+                // Each run has a ping-pong and two streams.
+                let steps = host_pair::rounds(settings.nodes).len() * plan.matrix_runs();
+                add(BenchStage::Matrix, count(steps), LINK_SECONDS + 3.0 * plan.matrix_seconds());
+            }
             if parts.timeout && plan.waitings.first() == Some(&subject.waiting) {
                 add(BenchStage::First, count(timeout::QUICK_SEARCH.trials()), trial_seconds);
             }
@@ -153,6 +159,10 @@ impl BenchPlan {
     #[must_use]
     pub fn expected_first(&self) -> Option<Duration> {
         let mut budgets = TimeBudgets::from_plan(self);
+        if self.has_matrix() {
+            budgets.remove_if(|budget| budget.stage != BenchStage::Matrix);
+            return Some(budgets.estimate_remaining(0.0).div_f64(count(self.matrix_runs().max(1))));
+        }
         budgets.remove_if(|budget| budget.stage != BenchStage::First);
         (self.parts.timeout && !self.is_quick()).then(|| budgets.estimate_remaining(0.0))
     }

@@ -1,22 +1,22 @@
 //! The report of a benchmark, as it is stored in JSON.
 
 use std::collections::BTreeMap;
-use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
 use super::comparison_plan::PlannedComparison;
+use super::host_pair::HostPair;
+use super::linked_nodes::LinkedNodes;
 pub use super::load_kind::LoadKind;
 use super::recorded::RecordedFigures;
 use super::subject::BenchSubject;
 use super::timeout::RAISE_FACTOR;
 use super::tools::ToolResult;
 use crate::measure::{KernelTime, LatencyQuantiles, MachineCpuTime, MachineEnvironment};
-use crate::node_group::NodeGroup;
 use crate::survey::{HostTuning, SetupWarning, SharedNetwork};
 use crate::transport::{
-    DeliveryGuarantees, RdmaEndpoint, RdmaPriority, TransportCounters, TransportKind, TransportLimits,
-    WaitMode,
+    DeliveryGuarantees, NodeId, RdmaEndpoint, RdmaPriority, TransportCounters, TransportKind,
+    TransportLimits, WaitMode,
 };
 
 /// The results of one benchmark, with its settings and machines.
@@ -30,6 +30,12 @@ pub struct FabricReport {
     pub command: String,
     /// How it was measured.
     pub settings: BenchSettings,
+    /// The names of the hosts in the order of the nodes, from version 1.13 on. Nodes on this machine have none.
+    #[serde(default)]
+    pub hosts: Vec<String>,
+    /// The transports that were to be measured, each with a way of waiting, from version 1.13 on.
+    #[serde(default)]
+    pub planned_transports: Vec<(TransportKind, WaitMode)>,
     /// The nodes' machines, in their order.
     pub environments: Vec<MachineEnvironment>,
     /// The networks that were measured, if the benchmark has chosen them.
@@ -38,6 +44,9 @@ pub struct FabricReport {
     /// Whether it has looked for all networks of the hosts, from version 1.12 on. One that is missing has failed then.
     #[serde(default)]
     pub all_networks: bool,
+    /// The subnets that were tried and carry no UDP between all hosts, from version 1.13 on.
+    #[serde(default)]
+    pub silent_networks: Vec<String>,
     /// The settings of the hosts that may have spoiled the results.
     #[serde(default)]
     pub warnings: Vec<SetupWarning>,
@@ -66,9 +75,9 @@ pub struct FabricReport {
     /// Whether the user interrupted it.
     #[serde(default)]
     pub interrupted: bool,
-    /// The processor time of the nodes' machines when the benchmark began.
+    /// The machine of each node, with its processor time when the benchmark began.
     #[serde(skip)]
-    before: Vec<Option<MachineCpuTime>>,
+    machines: BTreeMap<NodeId, (MachineEnvironment, Option<MachineCpuTime>)>,
 }
 
 /// The settings of a benchmark: sizes, durations, repetitions and timeouts.
@@ -135,6 +144,12 @@ pub struct TransportResults {
     pub limits: Option<TransportLimits>,
     /// Its delivery guarantees.
     pub guarantees: Option<DeliveryGuarantees>,
+    /// Whether its IP packets may have used another interface than that of the network, from version 1.13 on.
+    #[serde(default)]
+    pub may_leave_interface: bool,
+    /// The matrix of the hosts, from version 1.13 on.
+    #[serde(default)]
+    pub pairs: Vec<HostPair>,
     /// The measured cases.
     pub cases: Vec<MeasuredCase>,
     /// The lowest token timeout without a false failover.
@@ -281,7 +296,7 @@ impl DetectionTimes {
 
 impl FabricReport {
     /// The version of the format that is written. Another major number is an incompatible format.
-    pub const FORMAT: &str = "1.12";
+    pub const FORMAT: &str = "1.13";
 
     pub(super) fn new(settings: BenchSettings) -> Self {
         Self {
@@ -289,9 +304,12 @@ impl FabricReport {
             started: String::new(),
             command: String::new(),
             settings,
+            hosts: Vec::new(),
+            planned_transports: Vec::new(),
             environments: Vec::new(),
             networks: Vec::new(),
             all_networks: false,
+            silent_networks: Vec::new(),
             warnings: Vec::new(),
             notes: Vec::new(),
             tuning: Vec::new(),
@@ -302,7 +320,7 @@ impl FabricReport {
             recorded: None,
             broken_off: None,
             interrupted: false,
-            before: Vec::new(),
+            machines: BTreeMap::new(),
         }
     }
 
@@ -317,6 +335,17 @@ impl FabricReport {
         self.transports.iter().any(TransportResults::has_figures)
     }
 
+    /// Returns the names of the hosts in the order of the nodes. Before version 1.13, only the networks have them.
+    #[must_use]
+    pub fn host_names(&self) -> Vec<&str> {
+        match self.networks.first() {
+            Some(network) if self.hosts.is_empty() => {
+                network.ends.iter().map(|end| end.host.as_str()).collect()
+            }
+            _ => self.hosts.iter().map(String::as_str).collect(),
+        }
+    }
+
     /// Returns whether a required measurement is missing although its transport is available.
     #[must_use]
     pub fn is_incomplete(&self) -> bool {
@@ -324,20 +353,25 @@ impl FabricReport {
             || self.transports.iter().any(|tested| !tested.optional && !tested.troubles.is_empty())
     }
 
-    /// Records the machines of these nodes, and the error of their clocks. The first call for a node keeps its
+    /// Records the machines and the ports of nodes that have linked a transport. The first call for a node keeps its
     /// processor time, and later calls measure from that how busy other programs have kept the machine.
-    pub(super) fn record_machines(&mut self, group: &NodeGroup) {
-        self.clock_error_us = Duration::from_nanos(group.clock_error()).as_secs_f64() * 1e6;
-        self.environments.clone_from(&group.environments);
-        for (node, cpu_time) in group.cpu_times.iter().enumerate() {
-            if self.before.len() <= node {
-                self.before.push(*cpu_time);
-            }
-            if let (Some(machine), Some(Some(before)), Some(cpu_time)) =
-                (self.environments.get_mut(node), self.before.get(node), cpu_time)
-            {
-                machine.others_busy = cpu_time.others_since(before);
-            }
+    pub(super) fn record_link(&mut self, subject: BenchSubject, linked: &LinkedNodes) {
+        for ((node, machine), cpu_time) in
+            linked.nodes.iter().zip(&linked.environments).zip(&linked.cpu_times)
+        {
+            let (known, before) = self.machines.entry(*node).or_insert_with(|| (machine.clone(), *cpu_time));
+            let others_busy = cpu_time.zip(*before).and_then(|(now, before)| now.others_since(&before));
+            *known = MachineEnvironment { others_busy, ..machine.clone() };
+        }
+        self.environments = (0..).map_while(|node| Some(self.machines.get(&node)?.0.clone())).collect();
+        self.results_mut(subject).may_leave_interface |= linked.transport.may_leave_interface;
+
+        // The lists of a transport are in the order of the nodes, so a later pair cannot fill them.
+        if linked.nodes.starts_with(&[0, 1]) {
+            self.clock_error_us = linked.clock_error_us;
+            let results = self.results_mut(subject);
+            results.devices.clone_from(&linked.devices);
+            results.endpoints.clone_from(&linked.endpoints);
         }
     }
 
@@ -371,6 +405,8 @@ impl TransportResults {
             troubles: Vec::new(),
             limits: None,
             guarantees: None,
+            may_leave_interface: false,
+            pairs: Vec::new(),
             cases: Vec::new(),
             timeout: None,
             detection: Vec::new(),
@@ -380,7 +416,10 @@ impl TransportResults {
     /// Returns whether anything was measured.
     #[must_use]
     pub fn has_figures(&self) -> bool {
-        !self.cases.is_empty() || self.timeout.is_some() || !self.detection.is_empty()
+        !self.cases.is_empty()
+            || self.timeout.is_some()
+            || !self.detection.is_empty()
+            || self.pairs.iter().any(|pair| !pair.runs.is_empty())
     }
 
     /// Adds a run to its case.
@@ -454,7 +493,9 @@ impl RunFigures {
         let sum = |field: fn(&TransportCounters) -> u64| counters.iter().map(field).sum::<u64>() as f64;
         self.put("dropped", sum(|counters| counters.dropped));
         self.put("refused", sum(|counters| counters.refused));
-        self.put("rnr", sum(|counters| counters.rnr));
+        if !counters.iter().any(|counters| counters.is_rnr_unknown) {
+            self.put("rnr", sum(|counters| counters.rnr));
+        }
         self.put("transport_retransmits", sum(|counters| counters.retransmits));
         self.put("reconnects", sum(|counters| counters.reconnects));
     }

@@ -2,10 +2,11 @@
 //! others continue.
 
 use super::BenchPlan;
+use super::linked_nodes::LinkedNodes;
 use super::progress::ProgressTracker;
 use super::report::FabricReport;
 use super::subject::BenchSubject;
-use crate::node_group::{LinkRequest, LinkShape, NodeGroup, NodePlacement};
+use crate::node_group::{LinkShape, NodeGroup, NodePlacement};
 use crate::transport::{Error, TransportLimits};
 
 /// The number of failures after which a transport is not tried again. Each may take a minute.
@@ -45,9 +46,14 @@ impl<'a, 'b> BenchSession<'a, 'b> {
         activity: &str,
         attempt: impl FnOnce(&mut Self) -> Result<T, Error>,
     ) -> Result<Option<T>, Error> {
+        // Over a dead link, each measurement would only wait for its time limit.
+        let dead = self.report.dead_pair(subject, self.group.count()).map(|pair| pair.hosts.join(" and "));
         let results = self.report.results_mut(subject);
         results.optional = self.plan.is_optional(subject);
-        if results.unavailable.is_some() || results.troubles.len() >= FAILURES_MAX {
+        if let Some(hosts) = dead.as_ref().filter(|_| results.troubles.is_empty()) {
+            results.troubles.push(format!("between {hosts}: nothing gets through"));
+        }
+        if dead.is_some() || results.unavailable.is_some() || results.troubles.len() >= FAILURES_MAX {
             self.progress.end_transport(subject);
             return Ok(None);
         }
@@ -91,16 +97,12 @@ impl<'a, 'b> BenchSession<'a, 'b> {
         message_bytes: usize,
         shape: LinkShape,
     ) -> Result<TransportLimits, Error> {
-        let (device, network) = (self.plan.device.as_deref(), self.plan.network(subject));
-        let request = LinkRequest::new(subject.kind, subject.waiting, message_bytes);
-        let priority = self.plan.settings.priority;
-        let linked = self.group.link(&LinkRequest { device, network, priority, shape, ..request })?;
+        let linked = self.group.link(&self.plan.link_request(subject, message_bytes, shape))?;
         // This must happen now: new nodes describe their machines only when they link, and emulated results
         // must be marked.
-        self.report.record_machines(&self.group);
+        self.report
+            .record_link(subject, &LinkedNodes::new(&self.group, (0..self.group.count()).collect(), linked));
         let results = self.report.results_mut(subject);
-        results.devices.clone_from(&self.group.devices);
-        results.endpoints.clone_from(&self.group.endpoints);
         // RDMA sizes its buffers for each link, so the report keeps the limits with the longest message. Those of
         // another shape count only if there are no others.
         if results

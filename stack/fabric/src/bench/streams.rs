@@ -37,7 +37,7 @@ pub(super) fn measure(
     let activity = format!("stream of {bytes} bytes");
     let run = session.attempt(subject, &activity, |session| {
         if subject.kind != TransportKind::Rc || !session.group.is_up_to_date() {
-            return session.group.with_kernel_time(|group| stream(group, load));
+            return session.group.with_kernel_time(|group| stream(group, load, DRAIN_TIME));
         }
         // The transport copies each message twice and has few buffers, which would limit a fast adapter.
         session.link_as(subject, bytes, LinkShape::QueuePairs(1, MemoryOrder::Relaxed))?;
@@ -52,7 +52,7 @@ pub(super) fn measure(
     let variant = connections_variant(CONNECTIONS);
     let run = session.attempt(subject, &format!("{activity} over {variant}"), |session| {
         session.link_as(subject, bytes, LinkShape::Connections(CONNECTIONS))?;
-        session.group.with_kernel_time(|group| stream(group, load))
+        session.group.with_kernel_time(|group| stream(group, load, DRAIN_TIME))
     })?;
     if let Some((results, kernel)) = run {
         session.report.results_mut(subject).add(
@@ -80,8 +80,13 @@ fn needs_connections(session: &mut BenchSession<'_, '_>, subject: BenchSubject, 
         || plan.comparisons().iter().any(|it| it.network == subject.network)
 }
 
-/// Returns the results of the sender and of the receiver.
-fn stream(group: &mut NodeGroup, load: StreamLoad) -> Result<[StreamResult; 2], Error> {
+/// Streams between two nodes, of which `load.peer` receives. Returns the results of the sender and of the receiver.
+pub(super) fn stream(
+    group: &mut NodeGroup,
+    load: StreamLoad,
+    drain: Duration,
+) -> Result<[StreamResult; 2], Error> {
+    let (from, to) = (usize::from(load.peer == 0), load.peer);
     let result = |answer| match answer {
         NodeAnswer::Stream(result) => Some(*result),
         _ => None,
@@ -90,24 +95,30 @@ fn stream(group: &mut NodeGroup, load: StreamLoad) -> Result<[StreamResult; 2], 
 
     // A receiver that begins late finds many messages at once, and would count them in too short a time.
     let announces = group.is_up_to_date();
-    group.order(1, &NodeOrder::Stream(StreamLoad { role: PairRole::Answers, peer: 0, announces, ..load }))?;
+    group.order(
+        to,
+        &NodeOrder::Stream(StreamLoad { role: PairRole::Answers, peer: from, announces, ..load }),
+    )?;
     if announces {
-        group.answer(1, RUN_LIMIT, |answer| matches!(answer, NodeAnswer::Done(_)).then_some(()))?;
+        group.answer(to, RUN_LIMIT, |answer| matches!(answer, NodeAnswer::Done(_)).then_some(()))?;
     }
-    group.order(0, &NodeOrder::Stream(load))?;
-    let sender = group.answer(0, limit, result)?;
+    group.order(from, &NodeOrder::Stream(load))?;
+    let sender = group.answer(from, limit, result)?;
 
     // Messages in flight get a fixed time, because some of them may never arrive.
-    let _ = group.next(DRAIN_TIME)?;
-    group.order(1, &NodeOrder::Stop)?;
-    let receiver = group.answer(1, RUN_LIMIT, result)?;
+    let _ = group.next(drain)?;
+    group.order(to, &NodeOrder::Stop)?;
+    let receiver = group.answer(to, RUN_LIMIT, result)?;
     Ok([sender, receiver])
 }
 
 /// Sends as `ib_send_bw` does. A send completes when it has arrived, so the sender's count and time hold for both.
-fn stream_without_copies(group: &mut NodeGroup, load: StreamLoad) -> Result<[StreamResult; 2], Error> {
+pub(super) fn stream_without_copies(
+    group: &mut NodeGroup,
+    load: StreamLoad,
+) -> Result<[StreamResult; 2], Error> {
     let test = OneSidedTest::Bandwidth { operation: RdmaOperation::Send, seconds: load.seconds };
-    let results = one_sided::run_test(group, test)?;
+    let results = one_sided::run_test(group, usize::from(load.peer == 0), test)?;
     let OneSidedResult { operations, seconds, .. } = results[0];
     let bytes = operations.saturating_mul(load.bytes as u64);
     Ok(results.map(|it| StreamResult {
@@ -120,7 +131,7 @@ fn stream_without_copies(group: &mut NodeGroup, load: StreamLoad) -> Result<[Str
 }
 
 #[expect(clippy::cast_precision_loss, reason = "counts of a run are far below 2^52")]
-fn figures([sender, receiver]: [StreamResult; 2], kernel: Option<Vec<KernelTime>>) -> RunFigures {
+pub(super) fn figures([sender, receiver]: [StreamResult; 2], kernel: Option<Vec<KernelTime>>) -> RunFigures {
     let mut run = RunFigures::default();
     // A receiver that was kept waiting finds many messages at once, so its own time can be shorter than the transfer was.
     let seconds = receiver.seconds.max(sender.seconds);

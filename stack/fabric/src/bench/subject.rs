@@ -1,6 +1,7 @@
 //! Decides which transport is measured on which network.
 
 use super::BenchPlan;
+use crate::node_group::{LinkRequest, LinkShape};
 use crate::survey::SharedNetwork;
 use crate::transport::{TransportKind, WaitMode};
 
@@ -107,6 +108,22 @@ impl BenchPlan {
         planned.is_some_and(|planned| planned.optional.contains(&subject.kind))
     }
 
+    /// Returns the request that links a subject on all nodes.
+    pub(super) fn link_request(
+        &self,
+        subject: BenchSubject,
+        bytes: usize,
+        shape: LinkShape,
+    ) -> LinkRequest<'_> {
+        LinkRequest {
+            device: self.device.as_deref(),
+            network: self.network(subject),
+            priority: self.settings.priority,
+            shape,
+            ..LinkRequest::new(subject.kind, subject.waiting, bytes)
+        }
+    }
+
     /// Returns the network of a subject.
     pub(super) fn network(&self, subject: BenchSubject) -> Option<&SharedNetwork> {
         self.networks.get(subject.network?).map(|planned| &planned.network)
@@ -147,8 +164,14 @@ pub(super) mod tests {
                     interface: NetworkInterface { name: name.into(), kind, mtu, driver, mode },
                     device: device.map(String::from),
                     port: device.map(|_| 1),
+                    megabits: None,
                 };
-                SharedNetwork { subnet: Some("10.0.0.0/8".into()), ends: vec![end; 2], blocked: false }
+                SharedNetwork {
+                    subnet: Some("10.0.0.0/8".into()),
+                    ends: vec![end; 2],
+                    blocked: false,
+                    unbound: false,
+                }
             },
         )
     }

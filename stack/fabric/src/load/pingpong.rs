@@ -1,6 +1,7 @@
 //! Measures latency as perftest, qperf and sockperf do: one node sends a message, and another sends it back
 //! at once.
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use quanta::Instant;
@@ -12,11 +13,15 @@ use crate::transport::{Destination, Error, NodeId, Transport, TransportCounters}
 
 /// The time after which an unanswered message counts as lost.
 const ANSWER_LIMIT: Duration = Duration::from_secs(1);
+/// In a ping-pong with a time limit, the shortest wait for an answer before the next message is sent.
+const PATIENCE_MIN: Duration = Duration::from_millis(5);
+/// The silence after which such a ping-pong gives up.
+const SILENCE_LIMIT: Duration = Duration::from_secs(3);
 /// The interval at which the responder checks whether it should stop.
 const STOP_CHECK_INTERVAL: Duration = Duration::from_millis(100);
 
 /// The parameters of a ping-pong on one node.
-#[derive(Clone, Copy, Debug, Deserialize, Eq, PartialEq, Serialize)]
+#[derive(Clone, Copy, Debug, Deserialize, PartialEq, Serialize)]
 pub struct PingPongLoad {
     /// The role of this node.
     pub role: PairRole,
@@ -28,6 +33,9 @@ pub struct PingPongLoad {
     pub iterations: u64,
     /// The number of round trips before them that are not measured.
     pub warm_up: u64,
+    /// The time after which it ends even if round trips are left. It then also goes on soon after a loss.
+    #[serde(default)]
+    pub seconds: Option<f64>,
 }
 
 /// The role of a node in a load between two nodes.
@@ -64,9 +72,10 @@ pub(crate) fn ping_pong(
     load: &PingPongLoad,
     control: &LoadControl,
 ) -> Result<PingPongResult, Error> {
-    let mut result = match load.role {
-        PairRole::Asks => ask(transport, load, control)?,
-        PairRole::Answers => answer(transport, load, control)?,
+    let mut result = match (load.role, load.seconds) {
+        (PairRole::Asks, None) => ask(transport, load, control)?,
+        (PairRole::Asks, Some(seconds)) => ask_for(seconds, transport, load, control)?,
+        (PairRole::Answers, _) => answer(transport, load, control)?,
     };
     result.counters = transport.counters();
     Ok(result)
@@ -103,6 +112,61 @@ fn ask(
     }
     result.seconds = start.elapsed().as_secs_f64();
     result.usage = ResourceUsage::now().since(usage);
+    Ok(result)
+}
+
+/// Asks for a limited time, however bad the link is.
+///
+/// A message that is overdue is followed by the next one. It counts as lost only if its answer has not come by the
+/// end, so a busy peer is not taken for a lossy link. The run ends with an answer, or after a long silence.
+fn ask_for(
+    seconds: f64,
+    transport: &mut dyn Transport,
+    load: &PingPongLoad,
+    control: &LoadControl,
+) -> Result<PingPongResult, Error> {
+    let duration = Duration::try_from_secs_f64(seconds).unwrap_or_default();
+    let mut result = PingPongResult::default();
+    let mut message = vec![0; load.bytes];
+    let mut buffer = vec![0; load.bytes + 1];
+    let mut unanswered = BTreeMap::new();
+    let mut patience = PATIENCE_MIN;
+    let mut last_answer = Instant::now();
+    let mut start = Instant::now();
+
+    for round in 0_u64.. {
+        if round == load.warm_up {
+            start = Instant::now();
+        }
+        mark(&mut message, round);
+        let sent = Instant::now();
+        unanswered.insert(round, sent);
+        transport.send(Destination::Node(load.peer), &message)?;
+
+        while unanswered.contains_key(&round) && sent.elapsed() < patience {
+            let received = transport.receive(&mut buffer, patience.saturating_sub(sent.elapsed()))?;
+            let answer = buffer.first_chunk().filter(|_| received.is_some_and(|it| it.bytes == load.bytes));
+            let asked = answer.and_then(|mark| unanswered.remove_entry(&u64::from_le_bytes(*mark)));
+            let Some((answered_round, asked_at)) = asked else { continue };
+            last_answer = Instant::now();
+            if answered_round >= load.warm_up {
+                result.latency.record(u64::try_from(asked_at.elapsed().as_nanos() / 2).unwrap_or(u64::MAX));
+            }
+        }
+
+        // The wait adapts as that of TCP does, so that a slow link gets no queue of messages.
+        let is_answered = !unanswered.contains_key(&round);
+        let next_patience = if is_answered { sent.elapsed() * 4 } else { patience * 2 };
+        patience = next_patience.clamp(PATIENCE_MIN, ANSWER_LIMIT);
+        let is_over = round >= load.warm_up
+            && (round + 1 - load.warm_up >= load.iterations || start.elapsed() >= duration);
+        if (is_over && is_answered) || last_answer.elapsed() >= SILENCE_LIMIT || control.is_stopped() {
+            break;
+        }
+    }
+
+    result.lost = unanswered.len() as u64;
+    result.seconds = start.elapsed().as_secs_f64();
     Ok(result)
 }
 

@@ -49,7 +49,7 @@ impl fmt::Display for RingNodeStatus {
         }
         let pause = Duration::try_from_secs_f64(*longest_pause).unwrap_or_default();
         write!(f, "; it lost the token {} times, stood still for {pause:.1?} at most", tally.token_losses)?;
-        let TransportCounters { dropped, refused, rnr, retransmits, reconnects } = counters;
+        let TransportCounters { dropped, refused, rnr, retransmits, reconnects, .. } = counters;
         for (count, words) in [
             (dropped, "dropped"),
             (refused, "refused by the device"),

@@ -28,6 +28,9 @@ pub struct MachineEnvironment {
     pub is_virtual: bool,
     /// The network interface that has the node's address.
     pub interface: Option<NetworkInterface>,
+    /// The rate of the wire below that interface in Mbit/s, if it is known.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub interface_megabits: Option<u32>,
     /// The machine's RDMA devices.
     pub devices: Vec<RdmaDevice>,
     /// How many processors other programs kept busy during the benchmark, if that is known.
@@ -84,6 +87,7 @@ pub fn environment(ip: IpAddr) -> MachineEnvironment {
     let cpuinfo = read("/proc/cpuinfo");
     let online = read("/sys/devices/system/cpu/online");
     let governor = read("/sys/devices/system/cpu/cpu0/cpufreq/scaling_governor");
+    let name = interface::name_with_address(ip);
     MachineEnvironment {
         host: read("/proc/sys/kernel/hostname"),
         kernel: read("/proc/sys/kernel/osrelease"),
@@ -93,7 +97,8 @@ pub fn environment(ip: IpAddr) -> MachineEnvironment {
         governor: if governor.is_empty() { None } else { Some(governor) },
         is_virtual: field(&cpuinfo, "flags")
             .is_some_and(|flags| flags.split(' ').any(|flag| flag == "hypervisor")),
-        interface: interface::name_with_address(ip).map(|name| NetworkInterface::read(Path::new("/"), &name)),
+        interface_megabits: name.as_ref().and_then(|name| interface::wire_megabits(Path::new("/"), name)),
+        interface: name.map(|name| NetworkInterface::read(Path::new("/"), &name)),
         devices: RdmaDevice::all(Path::new("/")),
         others_busy: None,
     }

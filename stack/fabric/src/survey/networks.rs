@@ -1,5 +1,6 @@
 //! Finds the networks that all hosts are connected to.
 
+use std::cmp::Reverse;
 use std::collections::BTreeSet;
 use std::fmt;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
@@ -66,6 +67,9 @@ pub struct SharedNetwork {
     /// Whether it lacks a subnet only because its IPoIB carries no packets.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub blocked: bool,
+    /// Whether its packets get through only if the sockets are not bound to the interfaces, as in a routed mesh.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub unbound: bool,
 }
 
 /// The connection of one host to a network.
@@ -81,6 +85,9 @@ pub struct NetworkEnd {
     pub device: Option<String>,
     /// The port of that device.
     pub port: Option<u32>,
+    /// The rate of its wire in Mbit/s, from version 1.13 on.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub megabits: Option<u32>,
 }
 
 impl SharedNetwork {
@@ -102,9 +109,28 @@ impl SharedNetwork {
         self.has_rdma() && (self.is_ipoib() || self.subnet.is_none())
     }
 
-    /// Returns a key that sorts the networks with RDMA: IPoIB, then InfiniBand without IP, and then Ethernet.
-    pub(crate) fn rdma_rank(&self) -> (bool, bool) {
-        (!self.is_infiniband(), !self.is_ipoib())
+    /// Returns a key that sorts the networks with RDMA: IPoIB, also if it is blocked, and then the fastest ports. Among
+    /// equally fast ones, InfiniBand comes first.
+    pub(crate) fn rdma_rank(&self) -> (bool, bool, Reverse<Option<u32>>, bool) {
+        let megabits = self.ends.iter().map(|end| end.megabits).min().flatten();
+        (!self.is_ipoib(), !self.blocked, Reverse(megabits), !self.is_infiniband())
+    }
+
+    /// Returns the network between only two of its hosts.
+    pub(crate) fn between(&self, nodes: [usize; 2]) -> Self {
+        let ends = nodes.iter().filter_map(|node| self.ends.get(*node).cloned()).collect();
+        Self { ends, subnet: self.subnet.clone(), ..*self }
+    }
+
+    /// Returns the names of its RDMA adapters, such as `mlx5_0` or `mlx5_0/mlx4_0`.
+    pub(crate) fn adapters(&self) -> String {
+        let mut names = Vec::new();
+        for name in self.ends.iter().filter_map(|end| end.device.as_deref()) {
+            if !names.contains(&name) {
+                names.push(name);
+            }
+        }
+        names.join("/")
     }
 
     /// Returns its subnet, or else the first host's port, as in `InfiniBand (mlx5_1, port 1)`.
@@ -136,11 +162,13 @@ impl SharedNetwork {
             interface: address.interface.clone(),
             device: address.rdma.as_ref().map(|rdma| rdma.device.clone()),
             port: address.rdma.as_ref().map(|rdma| rdma.port),
+            megabits: address.megabits,
         };
         Self {
             subnet: Some(subnet.to_string()),
             ends: hosts.iter().zip(addresses).map(end).collect(),
             blocked: false,
+            unbound: false,
         }
     }
 
@@ -234,7 +262,8 @@ fn list_addresses(host: &HostSurvey) -> String {
 fn network_in(hosts: &[HostSurvey], subnet: Subnet) -> Result<SharedNetwork, String> {
     let mut addresses = Vec::new();
     for host in hosts {
-        let found = host.addresses.iter().find(|address| !address.is_down && subnet.contains(address.ip));
+        let inside = host.addresses.iter().filter(|address| !address.is_down && subnet.contains(address.ip));
+        let found = inside.min_by_key(|address| Reverse(address.megabits));
         addresses.push(
             found.ok_or_else(|| {
                 format!("{} has no address in {subnet} on an interface that is up", host.host)
@@ -290,7 +319,12 @@ fn network_of_ports(
     let mut ends = Vec::new();
     for (ports, end) in ports_by_host.iter().zip(&setup.ends) {
         let port = ports.get(index)?;
-        ends.push(NetworkEnd { device: Some(port.device.clone()), port: Some(port.number), ..end.clone() });
+        ends.push(NetworkEnd {
+            device: Some(port.device.clone()),
+            port: Some(port.number),
+            megabits: port.megabits(),
+            ..end.clone()
+        });
     }
-    Some(SharedNetwork { subnet: None, ends, blocked: false })
+    Some(SharedNetwork { subnet: None, ends, blocked: false, unbound: setup.unbound })
 }

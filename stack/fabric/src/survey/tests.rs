@@ -72,6 +72,10 @@ fn warnings_about(hosts: &[HostSurvey]) -> Vec<String> {
     warnings(hosts, &shared_networks(hosts, &[]).unwrap()).iter().map(ToString::to_string).collect()
 }
 
+fn notes_about(hosts: &[HostSurvey]) -> Vec<String> {
+    notes(hosts, &shared_networks(hosts, &[]).unwrap()).iter().map(ToString::to_string).collect()
+}
+
 #[test]
 fn each_link_between_all_hosts_is_found_once() {
     let hosts = [host(1, &[]), host(2, &[]), host(3, &[])];
@@ -136,15 +140,7 @@ fn an_ethernet_interface_has_the_roce_port_that_names_it() {
 fn each_spoiling_setting_gives_one_warning_with_its_fix() {
     let limit =
         ("proc/self/limits", "Max locked memory         8388608              8388608              bytes");
-    let hex = |ip: [u8; 4]| format!("{:08X}", u32::from_ne_bytes(ip));
-    let routes = format!(
-        "Iface Destination Gateway Flags RefCnt Use Metric Mask MTU Window IRTT\n\
-         ib0 {} 00000000 0001 0 0 0 {} 0 0 0\neth0 {} 00000000 0005 0 0 0 FFFFFFFF 0 0 0",
-        hex([10, 1, 0, 0]),
-        hex([255, 255, 0, 0]),
-        hex([10, 1, 1, 1])
-    );
-    let cases: [(FileChanges<'_>, &str, &str); 15] = [
+    let cases: [(FileChanges<'_>, &str, &str); 14] = [
         (&[("PORT/state", "2: INIT")], "no subnet manager", "`systemctl start opensm`"),
         (&[("PORT/rate", "25 Gb/sec (1X EDR)")], "runs at 25 Gb/sec (1X EDR), but that of h1", "`iblinkinfo"),
         (&[("sys/class/net/ib0/operstate", "down")], "ib0 is down", "`ip link set ib0 up`"),
@@ -152,11 +148,6 @@ fn each_spoiling_setting_gives_one_warning_with_its_fix() {
             &[("sys/class/net/ib0/operstate", "down"), ("sys/class/net/ib0/flags", "0x1003")],
             "ib0 has no carrier",
             "`ibstat`",
-        ),
-        (
-            &[("proc/net/route", &routes)],
-            "the rows name ib0, but the route to 10.1.1.1 uses eth0",
-            "`ip route get 10.1.1.1",
         ),
         (&[("sys/class/net/eth0/mtu", "9000")], "eth0 has an MTU of 9000", "`ip link set eth0 mtu 1500`"),
         (
@@ -255,7 +246,8 @@ const SECOND_IS_ACTIVE: (&str, &str) = ("sys/class/infiniband/mlx5_1/ports/1/sta
 fn what_only_libibverbs_knows_is_checked_too() {
     let with = |verbs| warnings_about(&[host(1, &[]), HostSurvey { verbs, ..host(2, &[]) }]);
     assert_eq!(with(Err("install it".into())), ["h2: mlx5_0 cannot be used. Fix: install it"]);
-    let small = with(Ok(vec![VerbsPort { device: "mlx5_0".into(), number: 1, mtu: 2048 }]));
+    let verbs = Ok(vec![VerbsPort { device: "mlx5_0".into(), number: 1, mtu: 2048 }]);
+    let small = notes_about(&[host(1, &[]), HostSurvey { verbs, ..host(2, &[]) }]);
     assert!(
         matches!(&small[..], [one] if one.contains("an MTU of 2048, but that of h1 is 4096")),
         "{small:?}"
@@ -277,14 +269,14 @@ fn a_host_on_which_rdma_cannot_run_is_named() {
 }
 
 #[test]
-fn roce_ports_of_different_rates_give_a_warning() {
+fn roce_ports_of_different_rates_give_a_note() {
     let roce = |number, rate| {
         host(
             number,
             &[("PORT/link_layer", "Ethernet"), ("PORT/gid_attrs/ndevs/0", "eth0"), ("PORT/rate", rate)],
         )
     };
-    let found = warnings_about(&[roce(1, "100 Gb/sec (4X EDR)"), roce(2, "10 Gb/sec (1X QDR)")]);
+    let found = notes_about(&[roce(1, "100 Gb/sec (4X EDR)"), roce(2, "10 Gb/sec (1X QDR)")]);
     assert!(
         found.iter().any(|it| it.contains("runs at 10 Gb/sec") && it.ends_with("`ethtool eth0`")),
         "{found:?}"
@@ -323,13 +315,13 @@ fn a_network_that_is_left_out_is_named() {
 }
 
 #[test]
-fn a_subnet_with_two_interfaces_of_a_host_gives_a_warning() {
+fn a_subnet_with_two_interfaces_of_a_host_is_measured_on_the_faster_one() {
     let mut hosts = [host(1, &[]), host(2, &[])];
     hosts[1].addresses[3].ip = "10.2.0.2".parse().unwrap();
     let networks = shared_networks(&hosts, &["10.0.0.0/8".parse().unwrap()]).unwrap();
-    let found = warnings(&hosts, &networks);
+    let found = notes(&hosts, &networks);
     let is_named =
-        |it: &SetupWarning| it.host == "h2" && it.problem.starts_with("eth0 and ib0 are both in 10.0.0.0/8");
+        |it: &SetupWarning| it.host == "h2" && it.problem.starts_with("ib0 and eth0 are both in 10.0.0.0/8");
     assert!(found.iter().any(is_named), "{found:?}");
 }
 
@@ -359,4 +351,29 @@ fn each_active_port_is_measured_or_named() {
     );
     let roce = [SECOND_IS_ACTIVE, ("sys/class/infiniband/mlx5_1/ports/1/link_layer", "Ethernet")];
     assert!(outcome(&[], &roce)[0].starts_with("h2: port 1 of mlx5_1 is not measured: it has no address"));
+}
+
+#[test]
+fn mixed_adapters_give_a_note_and_no_warning() {
+    // The second host has an older adapter, and its spare port has the name of the port that the first host uses.
+    let mut older = host(2, &[("PORT/rate", "56 Gb/sec (4X FDR)")]);
+    older.ports[0].device = String::from("mlx4_0");
+    older.ports[1].device = String::from("mlx5_0");
+    older.addresses[5].rdma.as_mut().unwrap().device = String::from("mlx4_0");
+    older.verbs = Ok(vec![VerbsPort { device: "mlx4_0".into(), number: 1, mtu: 4096 }]);
+    let hosts = [host(1, &[]), older];
+
+    assert_eq!(warnings_about(&hosts), [""; 0]);
+    assert!(matches!(&notes_about(&hosts)[..], [one] if one.starts_with("h2: port 1 of mlx4_0 runs at 56")));
+}
+
+#[test]
+fn the_rate_of_a_wire_is_that_of_its_data() {
+    let changes = [("PORT/rate", "40 Gb/sec (4X QDR)"), ("sys/class/net/eth0/speed", "25000")];
+    let networks =
+        shared_networks(&[host(1, &changes), host(2, &[("sys/class/net/eth0/speed", "-1")])], &[]).unwrap();
+    let rates = |network: &SharedNetwork| Vec::from_iter(network.ends.iter().map(|end| end.megabits));
+
+    assert_eq!(rates(&networks[0]), [Some(25_000), None]);
+    assert_eq!(rates(&networks[1]), [Some(32_000), Some(100_000)]);
 }

@@ -5,7 +5,7 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
-use super::{HostRoute, HostSurvey, NetworkEnd, PortSurvey, SharedNetwork, Subnet};
+use super::{HostSurvey, NetworkEnd, PortSurvey, SharedNetwork, Subnet};
 
 /// The locked memory that is enough for the longest messages between a few nodes.
 const LOCKED_MEMORY_NEEDED: u64 = 64 << 20;
@@ -40,13 +40,9 @@ pub(crate) fn warnings(hosts: &[HostSurvey], networks: &[SharedNetwork]) -> Vec<
         found.extend(host_checks.into_iter().flatten());
         for network in networks {
             let Some(end) = network.ends.get(node) else { continue };
-            let end_checks = [
-                closed_device(host, end),
-                second_interface(host, end, network).or_else(|| other_route(host, end, network)),
-                different_interface(end, network),
-            ];
+            let end_checks = [closed_device(host, end), different_interface(end, network)];
             found.extend(end_checks.into_iter().flatten());
-            found.extend(different_port(node, hosts, network));
+            found.extend(slower_port(node, hosts, network).filter(|_| has_lost_lanes(host, end)));
             if let Some(port) = port_of(host, end) {
                 let port_checks = [
                     distant_adapter(host, port),
@@ -64,6 +60,26 @@ pub(crate) fn warnings(hosts: &[HostSurvey], networks: &[SharedNetwork]) -> Vec<
             }
         }
     }
+    all
+}
+
+/// Returns what limits a measurement although the hosts may be set up correctly, for example with mixed adapters.
+pub(crate) fn notes(hosts: &[HostSurvey], networks: &[SharedNetwork]) -> Vec<SetupWarning> {
+    let mut all = Vec::new();
+    for (node, host) in hosts.iter().enumerate() {
+        for network in networks {
+            let Some(end) = network.ends.get(node) else { continue };
+            let found = [
+                slower_port(node, hosts, network).filter(|_| !has_lost_lanes(host, end)),
+                smaller_port_mtu(node, hosts, network),
+                second_interface(host, end, network),
+            ];
+            for (problem, fix) in found.into_iter().flatten() {
+                all.push(SetupWarning { host: host.host.clone(), problem, fix });
+            }
+        }
+    }
+    all.dedup();
     all
 }
 
@@ -93,11 +109,7 @@ fn inactive_ports<'a>(host: &'a HostSurvey, hosts: &'a [HostSurvey]) -> impl Ite
                 String::from("`systemctl start opensm` on one host, or enable the subnet manager of the switch"),
             ));
         }
-        // Many adapters have a second port without a cable. That is no problem if the host has an active port, and
-        // no other host uses the port of this name.
-        let is_same = |other: &&PortSurvey| other.device == *device && other.number == *number;
-        let is_used_elsewhere = hosts.iter().flat_map(|host| &host.ports).filter(is_same).any(PortSurvey::is_active);
-        if !is_used_elsewhere && host.ports.iter().any(PortSurvey::is_active) {
+        if is_spare(port, host, hosts) {
             return None;
         }
         let fix = match (port.is_infiniband, physical_state.as_str()) {
@@ -109,6 +121,23 @@ fn inactive_ports<'a>(host: &'a HostSurvey, hosts: &'a [HostSurvey]) -> impl Ite
         };
         Some((format!("port {number} of {device} is {state} ({physical_state})"), fix))
     })
+}
+
+/// Returns whether a port is probably meant to have no cable, as the second port of many adapters is.
+fn is_spare(port: &PortSurvey, host: &HostSurvey, hosts: &[HostSurvey]) -> bool {
+    let active_count = |host: &HostSurvey| host.ports.iter().filter(|port| port.is_active()).count();
+    let mut attachments = host.addresses.iter().filter_map(|address| address.rdma.as_ref());
+    let has_address = attachments.any(|rdma| rdma.device == port.device && rdma.port == port.number);
+
+    // With mixed adapters, another host may use a port of the same name, while this host uses another one instead.
+    let is_missed_by = |other: &HostSurvey| {
+        let is_used = other
+            .ports
+            .iter()
+            .any(|it| it.is_active() && it.device == port.device && it.number == port.number);
+        is_used && (has_address || active_count(other) > active_count(host))
+    };
+    active_count(host) > 0 && !hosts.iter().any(is_missed_by)
 }
 
 fn down_interfaces(host: &HostSurvey) -> impl Iterator<Item = Finding> + '_ {
@@ -195,12 +224,8 @@ fn distant_adapter(host: &HostSurvey, port: &PortSurvey) -> Option<Finding> {
 /// Finds a slot that limits a port. A limit of the adapter itself has no fix, and is only recorded.
 fn narrow_pcie(host: &HostSurvey, port: &PortSurvey) -> Option<Finding> {
     let link = host.tuning.pcie.iter().find(|link| link.device == port.device && !link.is_at_maximum)?;
-    // InfiniBand up to QDR encodes 8 bits as 10, and sysfs shows the rate before that.
-    let is_early = port.is_infiniband && ["SDR", "DDR", "QDR"].iter().any(|speed| port.rate.contains(speed));
-    let rate = port
-        .gigabits()
-        .map(|rate| if is_early { rate * 4.0 / 5.0 } else { rate })
-        .filter(|rate| link.gigabits() < *rate)?;
+    let rate =
+        port.megabits().map(|megabits| f64::from(megabits) / 1e3).filter(|rate| link.gigabits() < *rate)?;
     Some((
         format!(
             "the PCIe link of {} ({} GT/s x{}) carries at most {:.0} of the port's {rate} Gbit/s",
@@ -235,37 +260,16 @@ fn moderation(host: &HostSurvey, end: &NetworkEnd) -> Option<Finding> {
     ))
 }
 
-/// Finds another interface in the same subnet, by which the packets might leave instead.
+/// Finds another interface in the same subnet. IP is measured on only one of them.
 fn second_interface(host: &HostSurvey, end: &NetworkEnd, network: &SharedNetwork) -> Option<Finding> {
     let subnet: Subnet = network.subnet.as_ref()?.parse().ok()?;
     let mut inside = host.addresses.iter().filter(|address| !address.is_down && subnet.contains(address.ip));
     let name = &end.interface.name;
     let other = &inside.find(|address| address.interface != end.interface)?.interface.name;
     Some((
-        format!(
-            "{name} and {other} are both in {subnet}; the rows name {name}, but the routes decide which is used"
-        ),
-        format!(
-            "name a narrower subnet with --network, or see that `ip route get PEER from {}` shows {name}",
-            end.ip
-        ),
+        format!("{name} and {other} are both in {subnet}, and IP is measured only on {name}"),
+        format!("to measure {other}, name a subnet with only its addresses in --network"),
     ))
-}
-
-/// Finds a peer whose route uses another interface than the one that the report names.
-fn other_route(host: &HostSurvey, end: &NetworkEnd, network: &SharedNetwork) -> Option<Finding> {
-    // The routes of loopback are in another table.
-    if network.subnet.is_none() || end.interface.is_loopback() {
-        return None;
-    }
-    let name = &end.interface.name;
-    network.ends.iter().map(|peer| peer.ip).filter(|peer| *peer != end.ip).find_map(|peer| {
-        let used = HostRoute::interface_to(&host.routes, peer).filter(|used| used != name)?;
-        Some((
-            format!("the rows name {name}, but the route to {peer} uses {used}"),
-            format!("change the routes until `ip route get {peer} from {}` shows {name}", end.ip),
-        ))
-    })
 }
 
 /// Compares an interface with the others on its network. The mode comes first, because it limits the MTU.
@@ -298,7 +302,6 @@ struct ComparedPort<'a> {
     port: &'a PortSurvey,
     /// Its MTU, if it is an InfiniBand port that libibverbs shows.
     mtu: Option<u32>,
-    gigabits: Option<f64>,
 }
 
 impl<'a> ComparedPort<'a> {
@@ -309,42 +312,48 @@ impl<'a> ComparedPort<'a> {
         let verbs_port =
             verbs_ports.find(|shown| shown.device == port.device && u32::from(shown.number) == port.number);
         let mtu = if port.is_infiniband { verbs_port.map(|shown| shown.mtu) } else { None };
-        Some(Self { host, port, mtu, gigabits: port.gigabits() })
+        Some(Self { host, port, mtu })
     }
 }
 
-/// Compares the rate of a port with the best on its network, and for InfiniBand also its MTU.
-fn different_port(node: usize, hosts: &[HostSurvey], network: &SharedNetwork) -> Vec<Finding> {
-    let Some(ComparedPort { port, mtu, gigabits, .. }) = ComparedPort::find(node, hosts, network) else {
-        return Vec::new();
-    };
-    let others: Vec<_> =
-        (0..hosts.len()).filter_map(|other| ComparedPort::find(other, hosts, network)).collect();
+/// Returns whether an InfiniBand link runs on a single lane. No adapter is built that way, so the others have failed.
+fn has_lost_lanes(host: &HostSurvey, end: &NetworkEnd) -> bool {
+    port_of(host, end).is_some_and(|port| port.is_infiniband && port.rate.contains("(1X"))
+}
+
+/// Finds a port that is slower than another one on its network.
+fn slower_port(node: usize, hosts: &[HostSurvey], network: &SharedNetwork) -> Option<Finding> {
+    let port = ComparedPort::find(node, hosts, network)?.port;
+    let megabits = port.megabits()?;
+    let mut others = (0..hosts.len()).filter_map(|other| ComparedPort::find(other, hosts, network));
+    let fast = others.find(|other| other.port.megabits() > Some(megabits))?;
+
     let PortSurvey { device, number, rate, .. } = port;
-    let mut found = Vec::new();
-    if let Some(gigabits) = gigabits
-        && let Some(ComparedPort { host: other, port: fast, .. }) =
-            others.iter().find(|other| other.gigabits.is_some_and(|theirs| theirs > gigabits))
-    {
-        let tool = match network.ends.get(node) {
-            Some(end) if !port.is_infiniband => format!("ethtool {}", end.interface.name),
-            _ => format!("iblinkinfo -C {device} -P {number}"),
-        };
-        found.push((
-            format!("port {number} of {device} runs at {rate}, but that of {} at {}", other.host, fast.rate),
-            format!("check its cable and the port of the switch with `{tool}`"),
-        ));
-    }
-    if let Some(mtu) = mtu
-        && let Some(ComparedPort { host: other, mtu: Some(larger), .. }) =
-            others.iter().find(|other| other.mtu.is_some_and(|theirs| theirs > mtu))
-    {
-        found.push((
-            format!("port {number} of {device} has an MTU of {mtu}, but that of {} is {larger}", other.host),
-            format!(
-                "compare `ibv_devinfo -d {device}` on both; the subnet manager sets the MTU of each link"
-            ),
-        ));
-    }
-    found
+    let tool = match network.ends.get(node) {
+        Some(end) if !port.is_infiniband => format!("ethtool {}", end.interface.name),
+        _ => format!("iblinkinfo -C {device} -P {number}"),
+    };
+    Some((
+        format!(
+            "port {number} of {device} runs at {rate}, but that of {} at {}",
+            fast.host.host, fast.port.rate
+        ),
+        format!("if the adapter can do more, look at its link with `{tool}`"),
+    ))
+}
+
+/// Finds an InfiniBand port whose MTU is smaller than that of another one on its network.
+fn smaller_port_mtu(node: usize, hosts: &[HostSurvey], network: &SharedNetwork) -> Option<Finding> {
+    let ComparedPort { port: PortSurvey { device, number, .. }, mtu, .. } =
+        ComparedPort::find(node, hosts, network)?;
+    let mtu = mtu?;
+    let mut others = (0..hosts.len()).filter_map(|other| ComparedPort::find(other, hosts, network));
+    let other = others.find(|other| other.mtu > Some(mtu))?;
+    Some((
+        format!(
+            "port {number} of {device} has an MTU of {mtu}, but that of {} is {}",
+            other.host.host, other.mtu?
+        ),
+        format!("compare `ibv_devinfo -d {device}` on both; the subnet manager sets the MTU of each link"),
+    ))
 }

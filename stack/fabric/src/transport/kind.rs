@@ -80,6 +80,12 @@ impl TransportKind {
         matches!(self, Self::Rc | Self::Ud | Self::IpoibUd | Self::IpoibRc)
     }
 
+    /// Returns whether it uses the kernel's IP sockets on a network interface.
+    #[must_use]
+    pub fn is_socket(self) -> bool {
+        matches!(self, Self::Udp | Self::Multicast | Self::Tcp)
+    }
+
     /// Returns whether it uses RDMA itself, and not to carry IP.
     #[must_use]
     pub fn is_verbs(self) -> bool {

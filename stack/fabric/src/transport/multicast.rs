@@ -30,7 +30,7 @@ pub(super) fn open(options: &EndpointOptions) -> Result<Box<dyn UnlinkedTranspor
     let IpAddr::V4(ip) = options.ip else {
         return Err(Error::Unfit(format!("multicast here is of IPv4, and {} is not", options.ip)));
     };
-    let unicast = udp::bind(SocketAddr::new(options.ip, 0))?;
+    let unicast = udp::bind(SocketAddr::new(options.ip, 0), options.interface.as_deref())?;
     let address = unicast.local_addr().map_err(Error::system("an address"))?.to_string();
     let EndpointOptions { waiting, message, .. } = *options;
     Ok(Box::new(UnlinkedMulticast { unicast, ip, waiting, message, address }))

@@ -17,7 +17,7 @@ use super::{
     DeliveryGuarantees, Destination, EndpointOptions, Error, NodeId, ReceivedMessage, Transport,
     TransportCounters, TransportLimits, UnlinkedTransport, WaitMode,
 };
-use super::{check_length, wait};
+use super::{check_length, socket, wait};
 pub(crate) use bundle::TcpBundle;
 use connector::TcpConnector;
 use link::FramedConnection;
@@ -32,15 +32,21 @@ const RECONNECT_SLEEP_MAX: Duration = Duration::from_millis(50);
 /// A node's end before the others are known.
 struct UnlinkedTcp {
     listener: TcpListener,
+    interface: Option<String>,
     waiting: WaitMode,
     address: String,
 }
 
 pub(super) fn open(options: &EndpointOptions) -> Result<Box<dyn UnlinkedTransport>, Error> {
-    let listener =
-        TcpListener::bind((options.ip, 0)).map_err(Error::system(format!("TCP at {}", options.ip)))?;
+    let listener = socket::listen(options.ip, options.interface.as_deref())
+        .map_err(Error::system(format!("TCP at {}", options.ip)))?;
     let address = listener.local_addr().map_err(Error::system("an address"))?.to_string();
-    Ok(Box::new(UnlinkedTcp { listener, waiting: options.waiting, address }))
+    Ok(Box::new(UnlinkedTcp {
+        listener,
+        interface: options.interface.clone(),
+        waiting: options.waiting,
+        address,
+    }))
 }
 
 impl UnlinkedTransport for UnlinkedTcp {
@@ -49,7 +55,7 @@ impl UnlinkedTransport for UnlinkedTcp {
     }
 
     fn link(self: Box<Self>, own: NodeId, addresses: &[String]) -> Result<Box<dyn Transport>, Error> {
-        Ok(Box::new(TcpTransport::link(self.listener, self.waiting, own, addresses)?))
+        Ok(Box::new(TcpTransport::link(self.listener, self.interface, self.waiting, own, addresses)?))
     }
 }
 
@@ -81,11 +87,12 @@ fn retransmitted_segments() -> u64 {
 impl TcpTransport {
     fn link(
         listener: TcpListener,
+        interface: Option<String>,
         waiting: WaitMode,
         own: NodeId,
         addresses: &[String],
     ) -> Result<Self, Error> {
-        let mut connector = TcpConnector::new(listener, own, super::udp::parse(addresses)?)?;
+        let mut connector = TcpConnector::new(listener, interface, own, super::udp::parse(addresses)?)?;
         let links = connector.connect_all(LINK_LIMIT)?;
         let initial_retransmits = retransmitted_segments();
         Ok(Self { links, connector, reconnects: 0, waiting, next: 0, refused: 0, initial_retransmits })
@@ -238,8 +245,8 @@ mod tests {
         let addresses = listeners.each_ref().map(|listener| listener.local_addr().unwrap().to_string());
         let [first, second] = listeners;
         let theirs = addresses.clone();
-        let other = thread::spawn(move || TcpTransport::link(second, waiting, 1, &theirs).unwrap());
-        [TcpTransport::link(first, waiting, 0, &addresses).unwrap(), other.join().unwrap()]
+        let other = thread::spawn(move || TcpTransport::link(second, None, waiting, 1, &theirs).unwrap());
+        [TcpTransport::link(first, None, waiting, 0, &addresses).unwrap(), other.join().unwrap()]
     }
 
     /// Sends from one node to the other until a message arrives, and returns it.

@@ -31,23 +31,25 @@ struct UnlinkedUdp {
 }
 
 pub(super) fn open(options: &EndpointOptions) -> Result<Box<dyn UnlinkedTransport>, Error> {
-    open_at(SocketAddr::new(options.ip, 0), options.waiting, options.message)
+    open_at(SocketAddr::new(options.ip, 0), options.interface.as_deref(), options.waiting, options.message)
 }
 
 /// Opens this node's end at a given address, for messages of a given size.
 pub(crate) fn open_at(
     address: SocketAddr,
+    interface: Option<&str>,
     waiting: WaitMode,
     message: usize,
 ) -> Result<Box<dyn UnlinkedTransport>, Error> {
-    let socket = bind(address)?;
+    let socket = bind(address, interface)?;
     let address = socket.local_addr().map_err(Error::system("an address"))?.to_string();
     Ok(Box::new(UnlinkedUdp { socket, waiting, message, address }))
 }
 
 /// Binds a socket with buffers for bursts.
-pub(super) fn bind(address: SocketAddr) -> Result<UdpSocket, Error> {
-    let socket = UdpSocket::bind(address).map_err(Error::system(format!("UDP at {address}")))?;
+pub(super) fn bind(address: SocketAddr, interface: Option<&str>) -> Result<UdpSocket, Error> {
+    let socket =
+        super::socket::udp(address, interface).map_err(Error::system(format!("UDP at {address}")))?;
     enlarge_buffers(&socket);
     Ok(socket)
 }

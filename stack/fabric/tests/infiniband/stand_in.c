@@ -5,7 +5,8 @@
  *
  * STAND_IN_FABRIC    a folder that all processes share. The file `log` there has the complaints.
  * STAND_IN_ADAPTERS  a folder like /sys/class/infiniband. A port may have the further files `stand_in/mtu` (an ibv_mtu),
- *                    `stand_in/flags` and `stand_in/bytes_per_s`.
+ *                    `stand_in/flags`, `stand_in/bytes_per_s`, `stand_in/short_ns` (what a short message takes instead),
+ *                    `stand_in/is_dead` and `stand_in/loses_one_in`. RC counts such a loss in `hw_counters`, and still delivers.
  *
  * ibv_post_send returns when its requests have completed. All processes share one lock, so none may be frozen. */
 #define _GNU_SOURCE
@@ -32,7 +33,7 @@
 #undef ibv_query_port
 #undef ibv_reg_mr
 
-enum { READS = 16, INLINE = 128, GRH = 40, PORTS = 2, GIDS = 4, KEYS = 4, OBJECTS = 64, DEPTH = 4096 };
+enum { READS = 16, INLINE = 128, GRH = 40, PORTS = 2, GIDS = 4, KEYS = 4, SHORT = 256, OBJECTS = 64, DEPTH = 4096 };
 
 struct port {
     enum ibv_port_state state;
@@ -40,7 +41,7 @@ struct port {
     int is_ethernet, flags, has_gid[GIDS], is_roce_v2[GIDS];
     uint16_t lid, pkeys[KEYS];
     union ibv_gid gids[GIDS];
-    long bytes_per_s;
+    long bytes_per_s, short_ns, is_dead, loses_one_in;
 };
 struct adapter { struct ibv_context context; struct port ports[PORTS]; int port_count; };
 struct channel { struct ibv_comp_channel channel; int number; };
@@ -115,6 +116,7 @@ __attribute__((constructor)) static void join_fabric(void) {
     close(memory);
     /* The others move data with process_vm_writev(2). */
     prctl(PR_SET_PTRACER, PR_SET_PTRACER_ANY);
+    srandom(getpid());
 }
 
 static int is_alive(pid_t process) { return process && kill(process, 0) == 0; }
@@ -147,6 +149,9 @@ static struct port read_port(struct ibv_device *device, int number) {
     struct port port = {.state = NUMBER("state", 0), .lid = NUMBER("lid", 0), .flags = NUMBER("stand_in/flags", 0)};
     port.mtu = NUMBER("stand_in/mtu", 0) ?: IBV_MTU_4096;
     port.bytes_per_s = NUMBER("stand_in/bytes_per_s", 0);
+    port.short_ns = NUMBER("stand_in/short_ns", 0);
+    port.is_dead = NUMBER("stand_in/is_dead", 0);
+    port.loses_one_in = NUMBER("stand_in/loses_one_in", 0);
     port.is_ethernet = *port_file(device, number, "link_layer", 0) == 'E';
     for (int index = 0; index < KEYS; index++) port.pkeys[index] = NUMBER("pkeys/%d", index);
 
@@ -188,6 +193,7 @@ static int has_gid(struct port *port, union ibv_gid *gid) {
 static struct pair *route(struct pair *from, struct ibv_ah_attr *path, uint32_t number) {
     struct pair *to = &fabric->pairs[number % OBJECTS];
     if (!is_alive(to->process) || to->number != number || to->state < IBV_QPS_RTR || to->type != from->type) return NULL;
+    if (to->port.is_dead || from->port.is_dead) return NULL;
     if (to->port.lid != path->dlid || to->port.gids->global.subnet_prefix != from->port.gids->global.subnet_prefix) return NULL;
     if (to->port.pkeys[to->attr.pkey_index] != from->port.pkeys[from->attr.pkey_index]) return NULL;
     if (path->is_global ? !has_gid(&to->port, &path->grh.dgid) : to->port.flags & IBV_QPF_GRH_REQUIRED) return NULL;
@@ -278,9 +284,19 @@ static void wait_for_wire(struct port *port, uint32_t length) {
     struct timespec time;
     clock_gettime(CLOCK_MONOTONIC, &time);
     int64_t now = time.tv_sec * SECOND + time.tv_nsec;
-    free_at = (now > free_at + PAUSE ? now : free_at) + length * SECOND / port->bytes_per_s;
+    if (port->short_ns && length <= SHORT) free_at = now + port->short_ns;
+    else free_at = (now > free_at + PAUSE ? now : free_at) + length * SECOND / port->bytes_per_s;
     time = (struct timespec){free_at / SECOND, free_at % SECOND};
     clock_nanosleep(CLOCK_MONOTONIC, TIMER_ABSTIME, &time, NULL);
+}
+
+/* Counts a packet that was sent again, as mlx5 does. */
+static void count_retransmission(struct ibv_device *device, int port) {
+    char path[PATH_MAX];
+    long count = atol(port_file(device, port, "hw_counters/packet_seq_err", 0));
+    snprintf(path, sizeof path, "%s/%s/ports/%d/hw_counters/packet_seq_err", getenv("STAND_IN_ADAPTERS"), device->name, port);
+    FILE *stream = fopen(path, "r+");
+    if (stream) fprintf(stream, "%ld\n", count + 1), fclose(stream);
 }
 
 static int post_send(struct ibv_qp *qp, struct ibv_send_wr *wr, struct ibv_send_wr **bad) {
@@ -295,7 +311,9 @@ static int post_send(struct ibv_qp *qp, struct ibv_send_wr *wr, struct ibv_send_
         NEED(++pair->unsignaled <= pair->cap.max_send_wr, ENOMEM);
         NEED(!is_inline || (!is_read && sge.length <= pair->cap.max_inline_data), EINVAL);
         NEED(is_inline || !wr->num_sge || may_access(pair, sge.lkey, 0, sge.addr, sge.length, is_read ? IBV_ACCESS_LOCAL_WRITE : 0), EINVAL);
-        enum ibv_wc_status status = transfer(pair, wr, (char *)sge.addr, sge.length);
+        int is_lost = pair->port.loses_one_in && random() % pair->port.loses_one_in == 0, is_ud = pair->type == IBV_QPT_UD;
+        if (is_lost && !is_ud) count_retransmission(qp->context->device, pair->attr.port_num);
+        enum ibv_wc_status status = is_lost && is_ud ? IBV_WC_SUCCESS : transfer(pair, wr, (char *)sge.addr, sge.length);
         if (status != IBV_WC_SUCCESS || wr->send_flags & IBV_SEND_SIGNALED) {
             pair->unsignaled = 0;
             complete(qp->send_cq->handle, (struct ibv_wc){.wr_id = wr->wr_id, .status = status});

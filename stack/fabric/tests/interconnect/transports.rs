@@ -20,6 +20,7 @@ const LONG: usize = 65_536;
 fn place(nodes: usize, waiting: WaitMode) -> EndpointOptions {
     EndpointOptions {
         ip: HERE,
+        interface: None,
         nodes,
         message: LONG,
         waiting,

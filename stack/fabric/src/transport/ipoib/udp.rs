@@ -35,7 +35,8 @@ impl UnlinkedTransport for UnlinkedIpoib {
 
     fn link(self: Box<Self>, own: NodeId, addresses: &[String]) -> Result<Box<dyn Transport>, Error> {
         let interface = self.prepared.start(own, addresses)?;
-        let socket = udp::open_at(SocketAddr::new(interface.ip.into(), PORT), self.waiting, self.message)?;
+        let socket =
+            udp::open_at(SocketAddr::new(interface.ip.into(), PORT), None, self.waiting, self.message)?;
         let sockets: Vec<_> = (0..addresses.len())
             .filter_map(node_ip)
             .map(|ip| SocketAddr::new(ip.into(), PORT).to_string())

@@ -2,16 +2,16 @@
 //! sends its own number in four little-endian bytes.
 
 use std::io::{Read, Write};
-use std::net::{SocketAddr, TcpListener, TcpStream};
+use std::net::{IpAddr, SocketAddr, TcpListener, TcpStream};
 use std::time::Duration;
 
 use quanta::Instant;
 use rustix::event::{PollFd, PollFlags};
 use rustix::io::Errno;
-use rustix::net::{AddressFamily, SocketFlags, SocketType};
+use rustix::net::SocketType;
 
 use super::link::FramedConnection;
-use crate::transport::{Error, NodeId, wait};
+use crate::transport::{Error, NodeId, socket, wait};
 
 /// The delay before a failed attempt to connect is repeated.
 const RETRY_DELAY: Duration = Duration::from_millis(100);
@@ -24,6 +24,7 @@ const ACCEPT_INTERVAL: Duration = Duration::from_millis(10);
 /// The listener and the pending connections of a node.
 pub(super) struct TcpConnector {
     listener: TcpListener,
+    interface: Option<String>,
     own: NodeId,
     nodes: Vec<SocketAddr>,
     /// The outgoing attempt for each node.
@@ -43,13 +44,26 @@ struct ConnectAttempt {
 }
 
 impl TcpConnector {
-    pub(super) fn new(listener: TcpListener, own: NodeId, nodes: Vec<SocketAddr>) -> Result<Self, Error> {
+    pub(super) fn new(
+        listener: TcpListener,
+        interface: Option<String>,
+        own: NodeId,
+        nodes: Vec<SocketAddr>,
+    ) -> Result<Self, Error> {
         listener.set_nonblocking(true).map_err(Error::system("a listener"))?;
         let attempts = nodes
             .iter()
             .map(|_| ConnectAttempt { stream: None, started_at: None, last_error: None })
             .collect();
-        Ok(Self { listener, own, nodes, attempts, accepted: Vec::new(), last_step: Instant::now() })
+        Ok(Self {
+            listener,
+            interface,
+            own,
+            nodes,
+            attempts,
+            accepted: Vec::new(),
+            last_step: Instant::now(),
+        })
     }
 
     /// Makes all connections for the first time.
@@ -122,7 +136,7 @@ impl TcpConnector {
             let delay = if attempt.stream.is_some() { ATTEMPT_LIMIT } else { RETRY_DELAY };
             if attempt.started_at.is_none_or(|started_at| started_at.elapsed() >= delay) {
                 attempt.started_at = Some(Instant::now());
-                attempt.stream = match begin_connect(SocketAddr::new(own_ip, 0), *address) {
+                attempt.stream = match begin_connect(own_ip, self.interface.as_deref(), *address) {
                     Ok(stream) => Some(stream),
                     Err(error) => {
                         attempt.last_error = Some(error);
@@ -197,13 +211,15 @@ fn store_link(links: &mut [Option<FramedConnection>], node: NodeId, link: Framed
 }
 
 /// Starts to connect without waiting. It uses this node's own address, by which the other recognises it.
-fn begin_connect(from: SocketAddr, to: SocketAddr) -> std::io::Result<TcpStream> {
-    let family = if to.is_ipv4() { AddressFamily::INET } else { AddressFamily::INET6 };
-    let flags = SocketFlags::NONBLOCK | SocketFlags::CLOEXEC;
-    let socket = rustix::net::socket_with(family, SocketType::STREAM, flags, None)?;
-    rustix::net::bind(&socket, &from)?;
-    match rustix::net::connect(&socket, &to) {
-        Ok(()) | Err(Errno::INPROGRESS) => Ok(socket.into()),
+pub(super) fn begin_connect(
+    from: IpAddr,
+    interface: Option<&str>,
+    to: SocketAddr,
+) -> std::io::Result<TcpStream> {
+    let stream = TcpStream::from(socket::open(SocketType::STREAM, SocketAddr::new(from, 0), interface)?);
+    stream.set_nonblocking(true)?;
+    match rustix::net::connect(&stream, &to) {
+        Ok(()) | Err(Errno::INPROGRESS) => Ok(stream),
         Err(error) => Err(error.into()),
     }
 }

@@ -5,8 +5,8 @@ use std::path::PathBuf;
 
 use crate::transport::TransportCounters;
 
-/// The counters for "receiver not ready" from the other end, in rxe and in mlx5.
-const NOT_READY: [&str; 2] = ["rcvd_rnr_err", "rnr_nak_retry_err"];
+/// The counters for "receiver not ready" from the other end, in rxe, mlx5 and mlx4.
+const NOT_READY: [&str; 3] = ["rcvd_rnr_err", "rnr_nak_retry_err", "sq_num_rnr"];
 /// The counters for retransmissions, in rxe and in mlx5, which has one for each cause.
 const RETRANSMITS: [&str; 4] =
     ["completer_retry_err", "local_ack_timeout_err", "packet_seq_err", "implied_nak_seq_err"];
@@ -16,14 +16,21 @@ const NO_BUFFER: [&str; 1] = ["out_of_buffer"];
 /// The values of the counters at one time.
 #[derive(Clone, Copy, Debug, Default, Eq, PartialEq)]
 pub(super) struct CounterValues {
-    pub(super) not_ready: u64,
+    /// `None` if the driver has none of these counters.
+    pub(super) not_ready: Option<u64>,
     pub(super) retransmits: u64,
     pub(super) no_buffer: u64,
 }
 
 impl From<CounterValues> for TransportCounters {
     fn from(CounterValues { not_ready, retransmits, no_buffer }: CounterValues) -> Self {
-        Self { dropped: no_buffer, rnr: not_ready, retransmits, ..Self::default() }
+        Self {
+            dropped: no_buffer,
+            rnr: not_ready.unwrap_or(0),
+            is_rnr_unknown: not_ready.is_none(),
+            retransmits,
+            ..Self::default()
+        }
     }
 }
 
@@ -49,7 +56,7 @@ impl HardwareCounters {
     pub(super) fn since(&self) -> CounterValues {
         let now = self.read();
         CounterValues {
-            not_ready: now.not_ready.saturating_sub(self.initial.not_ready),
+            not_ready: now.not_ready.map(|count| count.saturating_sub(self.initial.not_ready.unwrap_or(0))),
             retransmits: now.retransmits.saturating_sub(self.initial.retransmits),
             no_buffer: now.no_buffer.saturating_sub(self.initial.no_buffer),
         }
@@ -58,15 +65,15 @@ impl HardwareCounters {
     fn read(&self) -> CounterValues {
         CounterValues {
             not_ready: self.sum(&NOT_READY),
-            retransmits: self.sum(&RETRANSMITS),
-            no_buffer: self.sum(&NO_BUFFER),
+            retransmits: self.sum(&RETRANSMITS).unwrap_or(0),
+            no_buffer: self.sum(&NO_BUFFER).unwrap_or(0),
         }
     }
 
-    fn sum(&self, names: &[&str]) -> u64 {
+    fn sum(&self, names: &[&str]) -> Option<u64> {
         let read =
             |name: &&str| std::fs::read_to_string(self.folder.join(name)).ok()?.trim().parse::<u64>().ok();
-        names.iter().filter_map(read).fold(0, u64::saturating_add)
+        names.iter().filter_map(read).reduce(u64::saturating_add)
     }
 }
 
@@ -81,9 +88,19 @@ mod tests {
         write("rcvd_rnr_err", "5\n");
         write("out_of_buffer", "no number\n");
         let counters = HardwareCounters::in_folder(folder.path().to_owned());
-        assert_eq!(counters.since(), CounterValues::default());
+        assert_eq!(counters.since(), CounterValues { not_ready: Some(0), ..CounterValues::default() });
         write("rcvd_rnr_err", "7\n");
         write("completer_retry_err", "1\n");
-        assert_eq!(counters.since(), CounterValues { not_ready: 2, retransmits: 1, no_buffer: 0 });
+        assert_eq!(counters.since(), CounterValues { not_ready: Some(2), retransmits: 1, no_buffer: 0 });
+    }
+
+    #[test]
+    fn rnr_is_unknown_without_a_counter() {
+        let folder = tempfile::tempdir().unwrap();
+        let counters = HardwareCounters::in_folder(folder.path().to_owned());
+        assert!(TransportCounters::from(counters.since()).is_rnr_unknown);
+
+        std::fs::write(folder.path().join("sq_num_rnr"), "3\n").unwrap();
+        assert_eq!(counters.since().not_ready, Some(3));
     }
 }

@@ -83,6 +83,7 @@ fn without_complaints(test: impl FnOnce()) {
 fn options(device: &str, nodes: usize, message: usize, waiting: WaitMode) -> EndpointOptions {
     EndpointOptions {
         ip: [127, 0, 0, 1].into(),
+        interface: None,
         nodes,
         message,
         waiting,

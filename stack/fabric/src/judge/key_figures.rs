@@ -1,35 +1,50 @@
 //! The few figures that matter to a cluster. They lead a report, decide its comparison with a baseline, and
 //! make up its history.
 
-use fencelab_fabric::bench::{
-    BenchSettings, FabricReport, LoadKind, MeasuredCase, RunFigures, UNCONTENDED, median,
-};
+use crate::bench::{BenchSettings, CONTENDED, LoadKind, MeasuredCase, RunFigures, UNCONTENDED, median};
 
-use super::change::LossCount;
+use super::change::{LATENCY_SCHEDULING_US, LossCount};
 use super::describe_load;
 use super::replay::is_replayed;
-use crate::report::history::HistoryEntry;
 
-/// A figure that is taken from one case of each transport.
-pub(super) struct KeyFigure {
+/// A figure of some cases. A baseline is compared in all of them, and a summary shows one.
+pub struct KeyFigure {
     /// Its name in the JSON. For a time or a rate, it is that of a figure of the runs.
     pub(super) name: &'static str,
     pub(super) label: &'static str,
-    pub(super) unit: &'static str,
-    pub(super) kind: KeyKind,
-    is_measured_by: fn(&MeasuredCase) -> bool,
+    /// Its unit.
+    pub unit: &'static str,
+    /// What it measures.
+    pub kind: KeyKind,
+    pub(super) is_measured_by: fn(&MeasuredCase) -> bool,
+    /// For a 99th percentile, the name of its distribution. It counts only in runs with enough messages.
+    tail_of: Option<&'static str>,
 }
 
 /// What a key figure measures, which decides how it is compared.
 #[derive(Clone, Copy, PartialEq)]
-pub(super) enum KeyKind {
+pub enum KeyKind {
     /// A time, with what the wait for a shared processor can add to it.
-    Time { scheduling_us: f64 },
+    Time {
+        /// That addition, in microseconds.
+        scheduling_us: f64,
+    },
     /// A rate, with the unit of a million divided by it.
-    Rate { inverse_unit: &'static str },
+    Rate {
+        /// That unit.
+        inverse_unit: &'static str,
+    },
     /// A share of the messages, with the figures that add up to it.
-    Loss { signs: &'static [&'static str] },
+    Loss {
+        /// The names of those figures.
+        signs: &'static [&'static str],
+    },
 }
+
+/// With fewer messages in a run, the 99th percentile is only the slowest one.
+const TAIL_MESSAGES_MIN: u64 = 100;
+/// What the wait for a shared processor can add to the delay of a message that is sent on a timer, in microseconds.
+const TIMER_SCHEDULING_US: f64 = 5000.0;
 
 /// A reliable transport shows a loss only by sending something again.
 const ALL_SIGNS: &[&str] =
@@ -37,29 +52,33 @@ const ALL_SIGNS: &[&str] =
 /// Recorded messages may be few and long, so the packets that a transport repeats are counted apart.
 const REPLAY_SIGNS: &[&str] = &["lost", "retransmits", "token_retransmits", "token_losses"];
 
-pub(super) const KEY_FIGURES: &[KeyFigure] = &[
-    time("latency_p50_us", "latency p50", 50.0, |case| case.load == LoadKind::PingPong),
+/// All key figures, in the order in which they are shown.
+pub const KEY_FIGURES: &[KeyFigure] = &[
+    time("latency_p50_us", "latency p50", LATENCY_SCHEDULING_US, |case| case.load == LoadKind::PingPong),
     bandwidth(|case| case.load == LoadKind::Stream && case.offer.is_none()),
     loss(|case| case.load == LoadKind::PingPong),
-    time("latency_p50_us", "latency p50", 50.0, |case| case.load == LoadKind::WriteLatency),
+    time("latency_p50_us", "latency p50", LATENCY_SCHEDULING_US, |case| case.load == LoadKind::WriteLatency),
+    time("read_p50_us", "round trip p50", LATENCY_SCHEDULING_US, |case| case.load == LoadKind::ReadLatency),
+    bandwidth(|case| case.load == LoadKind::Stream && case.offer.is_some()),
     bandwidth(|case| case.load == LoadKind::WriteStream),
     bandwidth(|case| case.load == LoadKind::ReadStream),
     time("rotation_p50_us", "token rotation p50", 200.0, is_calm_ring),
-    // corosync does not time its token.
-    time("rtt_avg_us", "ordered round trip", 5000.0, |case| {
-        is_calm_ring(case) && case.median("token_losses").is_some()
+    // The token of a calm ring is mostly alone, so only the messages show what a slow link does to them.
+    time("rtt_avg_us", "ordered round trip", TIMER_SCHEDULING_US, is_calm_ring),
+    tail("rtt_p99_us", "ordered round trip p99", "rtt", |case| {
+        case.load == LoadKind::Ring && is_replayed(case)
     }),
-    KeyFigure {
-        name: "messages_per_s",
-        label: "ordered rate",
-        unit: "msg/s",
-        kind: KeyKind::Rate { inverse_unit: "us/message" },
-        is_measured_by: |case| case.load == LoadKind::Ring && is_flood(case),
-    },
+    rate("messages_per_s", "ordered rate", "msg/s", "us/message", |case| {
+        case.load == LoadKind::Ring && is_flood(case)
+    }),
     loss(|case| case.load == LoadKind::Ring && !is_replayed(case)),
     time("lock_p50_us", "wait for a lock p50", 200.0, is_free_lock),
     loss(is_free_lock),
-    time("transfer_p50_us", "delay p50", 5000.0, |case| case.load == LoadKind::Replay),
+    rate("locks_per_s", "rate of locks", "locks/s", "us/lock", |case| {
+        case.offer.as_deref() == Some(CONTENDED)
+    }),
+    time("transfer_p50_us", "delay p50", TIMER_SCHEDULING_US, |case| case.load == LoadKind::Replay),
+    tail("transfer_p99_us", "delay p99", "transfer", |case| case.load == LoadKind::Replay),
     KeyFigure { kind: KeyKind::Loss { signs: REPLAY_SIGNS }, ..loss(is_replayed) },
     KeyFigure {
         name: "resent_percent",
@@ -75,12 +94,37 @@ const fn time(
     scheduling_us: f64,
     is_measured_by: fn(&MeasuredCase) -> bool,
 ) -> KeyFigure {
-    KeyFigure { name, label, unit: "us", kind: KeyKind::Time { scheduling_us }, is_measured_by }
+    KeyFigure {
+        name,
+        label,
+        unit: "us",
+        kind: KeyKind::Time { scheduling_us },
+        is_measured_by,
+        tail_of: None,
+    }
+}
+
+const fn tail(
+    name: &'static str,
+    label: &'static str,
+    distribution: &'static str,
+    is_measured_by: fn(&MeasuredCase) -> bool,
+) -> KeyFigure {
+    KeyFigure { tail_of: Some(distribution), ..time(name, label, TIMER_SCHEDULING_US, is_measured_by) }
+}
+
+const fn rate(
+    name: &'static str,
+    label: &'static str,
+    unit: &'static str,
+    inverse_unit: &'static str,
+    is_measured_by: fn(&MeasuredCase) -> bool,
+) -> KeyFigure {
+    KeyFigure { name, label, unit, kind: KeyKind::Rate { inverse_unit }, is_measured_by, tail_of: None }
 }
 
 const fn bandwidth(is_measured_by: fn(&MeasuredCase) -> bool) -> KeyFigure {
-    let kind = KeyKind::Rate { inverse_unit: "us/MB" };
-    KeyFigure { name: "megabytes_per_s", label: "bandwidth", unit: "MB/s", kind, is_measured_by }
+    rate("megabytes_per_s", "bandwidth", "MB/s", "us/MB", is_measured_by)
 }
 
 /// A stream has no such figure: its sender outruns any link, so a faster sender would lose more.
@@ -91,6 +135,7 @@ const fn loss(is_measured_by: fn(&MeasuredCase) -> bool) -> KeyFigure {
         unit: "%",
         kind: KeyKind::Loss { signs: ALL_SIGNS },
         is_measured_by,
+        tail_of: None,
     }
 }
 
@@ -108,10 +153,7 @@ fn is_free_lock(case: &MeasuredCase) -> bool {
 
 impl KeyFigure {
     /// Chooses the case with the longest messages for a rate, and otherwise the one with the lightest load.
-    pub(super) fn choose<'a>(
-        &self,
-        cases: impl Iterator<Item = &'a MeasuredCase>,
-    ) -> Option<&'a MeasuredCase> {
+    pub fn choose<'a>(&self, cases: impl Iterator<Item = &'a MeasuredCase>) -> Option<&'a MeasuredCase> {
         let cases = cases.filter(|case| (self.is_measured_by)(case));
         match self.kind {
             KeyKind::Rate { .. } => cases.max_by_key(|case| case.bytes),
@@ -120,22 +162,23 @@ impl KeyFigure {
         }
     }
 
-    pub(super) fn title(&self, case: &MeasuredCase) -> String {
+    /// Returns its name for people, with the load of a case.
+    pub fn title(&self, case: &MeasuredCase) -> String {
         format!("{} ({})", self.label, describe_load(case))
     }
 
     /// Returns its value in each run.
-    pub(super) fn runs(&self, case: &MeasuredCase, settings: &BenchSettings) -> Vec<f64> {
+    pub fn runs(&self, case: &MeasuredCase, settings: &BenchSettings) -> Vec<f64> {
         match self.kind {
             KeyKind::Loss { signs } => {
                 losses(signs, case, settings).iter().map(|run| 100.0 * run.share()).collect()
             }
-            _ => case.values(self.name),
+            _ => self.tail_of.map_or_else(|| case.values(self.name), |name| tails(case, name)),
         }
     }
 
     /// Returns the median of the runs. Losses are rare, so those of all runs are added.
-    pub(super) fn value(&self, case: &MeasuredCase, settings: &BenchSettings) -> Option<f64> {
+    pub fn value(&self, case: &MeasuredCase, settings: &BenchSettings) -> Option<f64> {
         match self.kind {
             KeyKind::Loss { signs } => Some(100.0 * LossCount::total(&losses(signs, case, settings)).share()),
             _ => median(self.runs(case, settings)),
@@ -143,9 +186,15 @@ impl KeyFigure {
     }
 
     /// Converts a value so that less is better.
-    pub(super) fn cost(&self, value: f64) -> f64 {
+    pub fn cost(&self, value: f64) -> f64 {
         if matches!(self.kind, KeyKind::Rate { .. }) { 1e6 / value } else { value }
     }
+}
+
+/// Returns the 99th percentile of a distribution in each run that has enough messages.
+fn tails(case: &MeasuredCase, name: &str) -> Vec<f64> {
+    let distributions = case.runs.iter().filter_map(|run| run.quantiles.get(name));
+    distributions.filter(|it| it.count >= TAIL_MESSAGES_MIN).map(|it| it.p99).collect()
 }
 
 /// Returns the losses of each run.
@@ -177,24 +226,4 @@ fn messages(load: LoadKind, run: &RunFigures, settings: &BenchSettings) -> f64 {
         }
         _ => figure(run, "received"),
     }
-}
-
-/// Returns the key figures of all transports for a tracker.
-pub(crate) fn history(report: &FabricReport) -> Vec<HistoryEntry> {
-    let mut entries = Vec::new();
-    for tested in &report.transports {
-        // The label has the MTU and the mode, whose effect a history should show within one series.
-        let network =
-            report.network(tested).map_or(String::new(), |network| format!(" on {}", network.name()));
-        for key in KEY_FIGURES {
-            let Some(case) = key.choose(tested.cases.iter()) else { continue };
-            let Some(value) = key.value(case, &report.settings) else { continue };
-            entries.push(HistoryEntry {
-                name: format!("{}{network}, {}: {}", tested.kind, tested.waiting.name(), key.title(case)),
-                unit: if let KeyKind::Rate { inverse_unit } = key.kind { inverse_unit } else { key.unit },
-                value: key.cost(value),
-            });
-        }
-    }
-    entries
 }

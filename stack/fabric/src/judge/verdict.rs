@@ -1,42 +1,45 @@
 //! The verdict: which token timeouts held and failed, how the transports compare, and what to configure.
 
-use fencelab_fabric::bench::{
-    EstimateDifference, FabricReport, TransportResults, TransportSummary, summarize,
-};
-use fencelab_fabric::transport::{TransportKind, WaitMode};
+use crate::bench::{EstimateDifference, FabricReport, TransportResults, TransportSummary, summarize};
+use crate::transport::{TransportKind, WaitMode};
 use serde::Serialize;
 
 use super::evidence::{
     self, COROSYNC_DEFAULT_MS, LONG_ENOUGH_S, MeasurementDoubt, TimeoutAdvice, TimeoutEvidence, TimeoutRuns,
 };
-use super::{format_number, format_seconds, name};
+use super::{format_number, format_seconds};
 
 /// The verdict on a group of comparable transports: either all of them are emulated, or none is.
 #[derive(Serialize)]
-pub(super) struct FabricVerdict {
-    pub(super) emulated: bool,
-    pub(super) transports: Vec<TransportVerdict>,
-    pub(super) overall: String,
+pub struct FabricVerdict {
+    /// Whether the transports are emulated.
+    pub emulated: bool,
+    /// The verdict on each.
+    pub transports: Vec<TransportVerdict>,
+    /// How they compare.
+    pub overall: String,
     /// Transports with the same advice share a line.
-    pub(super) advice: Vec<String>,
-    pub(super) notes: Vec<String>,
+    pub advice: Vec<String>,
+    /// What limits the verdict.
+    pub notes: Vec<String>,
 }
 
 /// The verdict on one transport in one way of waiting.
 #[derive(Serialize)]
-pub(super) struct TransportVerdict {
+pub struct TransportVerdict {
     kind: TransportKind,
     waiting: WaitMode,
     network: Option<usize>,
     #[serde(flatten)]
     evidence: TimeoutEvidence,
-    pub(super) text: String,
+    /// The timeouts that held and failed, in words.
+    pub text: String,
     advice: TimeoutAdvice,
 }
 
 impl FabricVerdict {
     /// Returns the verdict on hardware and that on emulated transports, each if a token timeout was measured there.
-    pub(super) fn all(report: &FabricReport) -> Vec<Self> {
+    pub fn all(report: &FabricReport) -> Vec<Self> {
         let groups = super::groups(report);
         groups
             .iter()
@@ -66,11 +69,15 @@ impl FabricVerdict {
             let advice = TimeoutAdvice::from_evidence(&evidence, emulated);
             let words = advice_text(&advice);
             match advised.iter_mut().find(|(_, other)| *other == words) {
-                Some((names, _)) => names.push(name(tested)),
-                None => advised.push((vec![name(tested)], words)),
+                Some((names, _)) => names.push(tested.full_title()),
+                None => advised.push((vec![tested.full_title()], words)),
             }
-            let text =
-                format!("{}: {}{}", name(tested), describe_timeouts(&evidence), compared(tested, plain_ip));
+            let text = format!(
+                "{}: {}{}",
+                tested.full_title(),
+                describe_timeouts(&evidence),
+                compared(tested, plain_ip)
+            );
             transports.push(TransportVerdict {
                 kind: tested.kind,
                 waiting: tested.waiting,
@@ -99,7 +106,7 @@ impl FabricVerdict {
     }
 
     /// Returns all sentences, in the order in which they are shown.
-    pub(super) fn lines(&self) -> impl Iterator<Item = &String> {
+    pub fn lines(&self) -> impl Iterator<Item = &String> {
         let transports = self.transports.iter().map(|transport| &transport.text);
         transports.chain([&self.overall]).chain(&self.advice).chain(&self.notes)
     }
@@ -202,7 +209,7 @@ fn compared(tested: &TransportResults, plain_ip: Option<&TransportResults>) -> S
     let Some(plain_ip) = plain_ip.filter(|plain_ip| !plain_ip.is_same_route(tested)) else {
         return String::new();
     };
-    let other = name(plain_ip);
+    let other = plain_ip.full_title();
     match difference(tested, plain_ip) {
         EstimateDifference::Less(by) => {
             format!(" The result is {} ms lower than that of {other}.", format_number(by.value))
@@ -273,11 +280,11 @@ fn notes(report: &FabricReport, is_emulated: bool) -> Vec<String> {
 
 #[cfg(test)]
 mod tests {
-    use fencelab_fabric::bench::SafeTimeout;
+    use crate::bench::SafeTimeout;
 
     use super::*;
-    use crate::report::fabric::evidence::tests::search;
-    use crate::report::fabric::tests::stored_report;
+    use crate::judge::evidence::tests::search;
+    use crate::judge::tests::stored_report;
 
     /// Returns the verdict on hardware with these searches.
     fn verdict(searches: &[(TransportKind, SafeTimeout)]) -> FabricVerdict {

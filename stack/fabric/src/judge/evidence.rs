@@ -1,7 +1,7 @@
 //! Summarises the search for a token timeout, and derives the advice that follows from it.
 
-use fencelab_fabric::bench::{IntervalEstimate, SafeTimeout};
-use fencelab_fabric::transport::TransportKind;
+use crate::bench::{IntervalEstimate, SafeTimeout};
+use crate::transport::TransportKind;
 use serde::Serialize;
 
 /// The default of `token` in corosync.conf(5) of corosync 3.1.7.
@@ -18,32 +18,35 @@ pub(super) fn corosync_minimum_ms() -> f64 {
 
 /// The summary of all runs with one token timeout.
 #[derive(Clone, Copy, Debug, PartialEq, Serialize)]
-pub(super) struct TimeoutRuns {
-    pub(super) token_ms: f64,
-    pub(super) runs: usize,
+pub struct TimeoutRuns {
+    /// The timeout in milliseconds.
+    pub token_ms: f64,
+    /// The number of runs.
+    pub runs: usize,
     /// The number of runs in which a healthy node was taken for failed.
-    pub(super) failures: usize,
+    pub failures: usize,
     /// The total duration of the runs without a failure.
-    pub(super) held_s: f64,
+    pub held_s: f64,
 }
 
 /// The summary of the timeout search on one transport.
 #[derive(Debug, Serialize)]
-pub(super) struct TimeoutEvidence {
+pub struct TimeoutEvidence {
     /// The timeout at which the search ended.
-    pub(super) result_ms: f64,
+    pub result_ms: f64,
     /// The timeouts that held in every run, in ascending order.
     pub(super) held: Vec<TimeoutRuns>,
     /// The timeouts that failed at least once, in ascending order.
     pub(super) failed: Vec<TimeoutRuns>,
     /// The longest time between two tokens. corosync does not report it.
-    pub(super) longest_gap_ms: Option<f64>,
+    pub longest_gap_ms: Option<f64>,
     /// Whether the search was interrupted.
     pub(super) unfinished: bool,
 }
 
 impl TimeoutEvidence {
-    pub(super) fn from_search(search: &SafeTimeout) -> Self {
+    /// Summarises a search.
+    pub fn from_search(search: &SafeTimeout) -> Self {
         let mut all: Vec<TimeoutRuns> = Vec::new();
         for &(token_ms, runs, failures) in search.tried.iter().filter(|(_, runs, _)| *runs > 0) {
             let passes = u32::try_from(runs.saturating_sub(failures)).unwrap_or(u32::MAX);
@@ -69,11 +72,12 @@ impl TimeoutEvidence {
     }
 
     /// Returns the runs with the timeout at which the search ended.
-    pub(super) fn result(&self) -> Option<&TimeoutRuns> {
+    pub fn result(&self) -> Option<&TimeoutRuns> {
         self.held.iter().chain(&self.failed).find(|tried| is_same(tried.token_ms, self.result_ms))
     }
 
-    pub(super) fn highest_failed_ms(&self) -> Option<f64> {
+    /// Returns the highest timeout that has failed.
+    pub fn highest_failed_ms(&self) -> Option<f64> {
         self.failed.last().map(|tried| tried.token_ms)
     }
 }
@@ -84,7 +88,7 @@ fn is_same(a_ms: f64, b_ms: f64) -> bool {
 }
 
 /// Returns the range within which a difference between two searches counts as noise. Its ends need not have been tried.
-pub(super) fn noise(search: &SafeTimeout) -> IntervalEstimate {
+pub fn noise(search: &SafeTimeout) -> IntervalEstimate {
     let (low, high) = search.interval();
     let high = high.max(TimeoutEvidence::from_search(search).highest_failed_ms().unwrap_or(0.0));
     IntervalEstimate { value: search.milliseconds, low, high }
@@ -137,7 +141,7 @@ pub(super) mod tests {
     use super::*;
 
     /// Returns a search that ended at `result_ms`, with runs of `seconds`.
-    pub(in crate::report::fabric) fn search(
+    pub(in crate::judge) fn search(
         result_ms: f64,
         seconds: f64,
         tried: &[(f64, usize, usize)],

@@ -4,9 +4,10 @@ use std::io::IsTerminal;
 use std::time::{Duration, Instant};
 
 use fencelab_fabric::bench::{BenchObserver, BenchPlan, FabricReport};
+use fencelab_fabric::judge::HostMatrix;
 use indicatif::{ProgressBar, ProgressStyle};
 
-use super::fabric::ReportFiles;
+use super::publish::ReportFiles;
 use crate::exit::ExitKind;
 use crate::report::fabric as render;
 use crate::terminal::{self, TermPainter};
@@ -43,6 +44,25 @@ impl<'a> FabricProgress<'a> {
         Self { bar, last: None, pen, files }
     }
 
+    /// Shows an early result, and writes the files with what has been measured so far.
+    fn show_early(&self, report: &FabricReport, text: &str) {
+        // The files are marked as unfinished, in case the program ends before it writes them again.
+        let mut unfinished = report.clone();
+        unfinished.broken_off =
+            Some(String::from("this is the first answer; the rest was still being measured"));
+        let written = self.files.write(&mut unfinished, None, ExitKind::Untested);
+        let show = || {
+            eprintln!("\n{text}");
+            if let Err(failure) = written {
+                eprintln!("fencelab: {:#}", failure.error);
+            }
+        };
+        match &self.bar {
+            Some(bar) => bar.suspend(show),
+            None => show(),
+        }
+    }
+
     pub(super) fn end(&self) {
         if let Some(bar) = &self.bar {
             bar.finish_and_clear();
@@ -63,23 +83,22 @@ impl BenchObserver for FabricProgress<'_> {
         }
     }
 
-    fn first_answer(&mut self, report: &FabricReport) {
-        // The files are marked as unfinished, in case the program ends before it writes them again.
-        let mut unfinished = report.clone();
-        unfinished.broken_off =
-            Some(String::from("this is the first answer; the rest was still being measured"));
-        let written = self.files.write(&mut unfinished, None, ExitKind::Untested);
-        let text = render::verdict(report, self.pen, terminal::width());
-        let show = || {
-            eprintln!("\nFirst answer, from a few short runs. Longer ones follow.{text}");
-            if let Err(failure) = written {
-                eprintln!("fencelab: {:#}", failure.error);
-            }
-        };
-        match &self.bar {
-            Some(bar) => bar.suspend(show),
-            None => show(),
+    fn first_matrix(&mut self, report: &FabricReport) {
+        let width = terminal::width();
+        let mut text =
+            String::from("First answer, from one short run between the hosts. More runs follow.\n");
+        for finding in HostMatrix::all(report).iter().flat_map(HostMatrix::findings) {
+            text += &format!("{}\n", terminal::wrap_untrusted(&finding, 0, width));
         }
+        self.show_early(report, &(text + &render::matrices(report, self.pen, width)));
+    }
+
+    fn first_answer(&mut self, report: &FabricReport) {
+        let verdict = render::verdict(report, self.pen, terminal::width());
+        self.show_early(
+            report,
+            &format!("First answer, from a few short runs. Longer ones follow.{verdict}"),
+        );
     }
 }
 

@@ -1,9 +1,9 @@
 //! Judges for one need by what factor RDMA is better than IP, or why that is unknown.
 
-use fencelab_fabric::bench::{FabricReport, RatioInterval, TransportResults};
+use crate::bench::{FabricReport, RatioInterval, TransportResults};
+use crate::transport::{TransportKind, WaitMode};
 use serde::Serialize;
 
-use super::chart::{ChartBar, SeriesStyle};
 use super::need::{ClusterNeed, Measurement, RunSource};
 use super::{evidence, format_number, format_size};
 
@@ -14,13 +14,16 @@ const CLEAR_GAIN: f64 = 1.25;
 
 /// The comparison for one need, between the best transport of each side.
 #[derive(Serialize)]
-pub(super) struct NeedGain {
+pub struct NeedGain {
     pub(super) need: ClusterNeed,
     /// What both sides have done.
     operation: &'static str,
-    pub(super) rdma: SideResult,
-    pub(super) ip: SideResult,
-    pub(super) unit: &'static str,
+    /// The best transport of RDMA.
+    pub rdma: SideResult,
+    /// The best transport of IP.
+    pub ip: SideResult,
+    /// The unit of their values.
+    pub unit: &'static str,
     /// How many times better RDMA is.
     factor: f64,
     /// The confidence interval of the factor, from the scatter of the runs alone.
@@ -29,7 +32,7 @@ pub(super) struct NeedGain {
     pub(super) text: String,
     /// The need with the size of its messages.
     #[serde(skip)]
-    pub(super) title: String,
+    pub title: String,
     /// Whether the messages had a size that can show the need.
     #[serde(skip)]
     pub(super) has_right_size: bool,
@@ -37,17 +40,19 @@ pub(super) struct NeedGain {
 
 /// The result of the best transport of one side.
 #[derive(Serialize)]
-pub(super) struct SideResult {
+pub struct SideResult {
     transport: String,
     /// The number of connections or queue pairs of a stream, if it has several.
     variant: Option<String>,
     pub(super) value: f64,
     /// The bound of the value's systematic error.
     error: Option<f64>,
+    /// The value of each run.
     #[serde(skip)]
-    runs: Vec<f64>,
+    pub runs: Vec<f64>,
+    /// The transport, its way of waiting, and the index of its network.
     #[serde(skip)]
-    style: SeriesStyle,
+    pub route: (TransportKind, WaitMode, Option<usize>),
     /// How often the receiver was not ready in a run.
     #[serde(skip)]
     rnr: f64,
@@ -154,12 +159,6 @@ impl NeedGain {
         }
         (outcome, text)
     }
-
-    /// Returns the bars of both sides, with the runs that were judged.
-    pub(super) fn bars(&self) -> Vec<ChartBar> {
-        let bar = |side: &SideResult| ChartBar::from_runs(side.name(), side.style, side.runs.clone());
-        [&self.rdma, &self.ip].into_iter().filter_map(bar).collect()
-    }
 }
 
 impl SideResult {
@@ -170,12 +169,13 @@ impl SideResult {
             value: best.median,
             error: need.systematic_error(report, best),
             runs: best.runs.clone(),
-            style: SeriesStyle::of(best.transport),
+            route: (best.transport.kind, best.transport.waiting, best.transport.network),
             rnr: best.case.and_then(|case| case.median("rnr")).unwrap_or_default(),
         }
     }
 
-    fn name(&self) -> String {
+    /// Returns the name of the transport, with its variant.
+    pub fn name(&self) -> String {
         match &self.variant {
             Some(variant) => format!("{}, {variant}", self.transport),
             None => self.transport.clone(),

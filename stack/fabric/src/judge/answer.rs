@@ -1,25 +1,30 @@
 //! The answer with which the terminal, the page and the JSON begin.
 
-use fencelab_fabric::bench::FabricReport;
+use crate::bench::{FabricReport, TransportResults};
 use serde::Serialize;
 
 use super::comparison::BaselineComparison;
 use super::evidence::COROSYNC_DEFAULT_MS;
 use super::gains::RdmaGains;
 use super::key_figures::{KEY_FIGURES, KeyKind};
+use super::matrix::HostMatrix;
 use super::verdict::FabricVerdict;
 use super::{busy_warning, format_number, leading_transports, replay, shared_cases};
 
 /// One sentence, its reasons, and what limits it.
 #[derive(Serialize)]
-pub(super) struct FabricAnswer {
-    pub(super) headline: String,
-    pub(super) reasons: Vec<String>,
-    pub(super) cautions: Vec<String>,
+pub struct FabricAnswer {
+    /// The sentence.
+    pub headline: String,
+    /// The sentences that explain it.
+    pub reasons: Vec<String>,
+    /// What limits it.
+    pub cautions: Vec<String>,
 }
 
 impl FabricAnswer {
-    pub(super) fn new(report: &FabricReport, comparison: Option<&BaselineComparison>) -> Self {
+    /// Returns the verdict on the baseline if there is one, and otherwise what the figures show.
+    pub fn new(report: &FabricReport, comparison: Option<&BaselineComparison>) -> Self {
         let mut cautions = cautions(report);
         if let Some(comparison) = comparison {
             cautions.extend(comparison.notes.clone());
@@ -30,7 +35,13 @@ impl FabricAnswer {
         let is_compared =
             RdmaGains::main(report).is_some_and(|it| it.leading().iter().all(|gain| gain.need.is_of_link()));
         let ranges = if is_compared { Vec::new() } else { ranges(report) };
-        let mut sentences = about_rdma(report).into_iter().chain(timeout_advice(report)).chain(ranges);
+        let mut first = about_rdma(report);
+        let after_headline = first.len().min(1);
+        first.splice(
+            after_headline..after_headline,
+            HostMatrix::all(report).iter().flat_map(HostMatrix::findings),
+        );
+        let mut sentences = first.into_iter().chain(timeout_advice(report)).chain(ranges);
         let headline = sentences.next().unwrap_or_else(|| String::from("There are no results."));
         Self { headline, reasons: sentences.collect(), cautions }
     }
@@ -71,13 +82,20 @@ fn about_rdma(report: &FabricReport) -> Vec<String> {
 fn about_main(report: &FabricReport, gains: &RdmaGains) -> Vec<String> {
     let subject = format!("That is {}.", gains.title());
     if let Some(recorded) = &report.recorded {
-        let headline = format!("For this {} traffic, {}.", recorded.traffic, gains.summary());
+        let headline =
+            format!("For this {} traffic{}, {}.", recorded.traffic, gains.on_card(), gains.summary());
         return [headline, subject].into_iter().chain(gains.lines()).collect();
     }
 
-    let mut sentences = vec![format!("Compared with {}, {}.", gains.against(), gains.summary()), subject];
+    let mut sentences =
+        vec![format!("Compared with {}{}, {}.", gains.against(), gains.on_card(), gains.summary()), subject];
     let of_link = gains.leading().into_iter().filter(|gain| gain.need.is_of_link());
     sentences.extend(of_link.map(|gain| gain.text.clone()));
+    if let [first, second, _, ..] = report.host_names()[..]
+        && gains.leading().iter().all(|gain| gain.need.is_of_link())
+    {
+        sentences.push(format!("These figures were measured between {first} and {second}."));
+    }
     sentences.extend(gains.summary_for_cluster().map(|summary| format!("For a cluster, {summary}.")));
     sentences
 }
@@ -105,12 +123,30 @@ fn timeout_advice(report: &FabricReport) -> Option<String> {
     })
 }
 
-/// Gives the range of each key figure over the transports. It names no winner, which may be one by chance.
+/// Gives the ranges of the key figures for each network, with its name.
 fn ranges(report: &FabricReport) -> Vec<String> {
     let transports = leading_transports(report);
+    if report.networks.is_empty() {
+        return ranges_of(report, &transports, "");
+    }
+
+    let mut sentences = Vec::new();
+    for (index, network) in report.networks.iter().enumerate() {
+        let on_network = Vec::from_iter(transports.iter().copied().filter(|row| row.network == Some(index)));
+        let place = match &network.subnet {
+            Some(subnet) => format!(" on {subnet}, {},", network.link()),
+            None => format!(" on {}", network.name()),
+        };
+        sentences.extend(ranges_of(report, &on_network, &place));
+    }
+    sentences
+}
+
+/// Gives the range of each key figure over some transports. It names no winner, which may be one by chance.
+fn ranges_of(report: &FabricReport, transports: &[&TransportResults], place: &str) -> Vec<String> {
     let mut sentences = Vec::new();
     for key in KEY_FIGURES {
-        let cases = shared_cases(key, &transports);
+        let cases = shared_cases(key, transports);
         let values: Vec<f64> =
             cases.iter().filter_map(|(_, case)| key.value(case, &report.settings)).collect();
         let (Some((_, case)), Some(range)) = (cases.first(), range(&values)) else { continue };
@@ -127,15 +163,16 @@ fn ranges(report: &FabricReport) -> Vec<String> {
             recorded.and_then(|recorded| recorded.figures.get(key.name)).map_or(String::new(), |value| {
                 format!(", and was {} {} in the recording", format_number(*value), key.unit)
             });
-        sentences.push(format!("The {} is {range} {}{recorded}.", key.title(case), key.unit));
+        sentences.push(format!("The {}{place} is {range} {}{recorded}.", key.title(case), key.unit));
     }
 
     let detections = transports.iter().flat_map(|tested| &tested.detection);
     let times: Vec<f64> = detections.filter_map(|detection| detection.median_ms()).collect();
     if let Some(range) = range(&times) {
         let token_ms = report.settings.detection_token_ms;
-        sentences
-            .push(format!("With a token timeout of {token_ms} ms, a failed node is out after {range} ms."));
+        sentences.push(format!(
+            "With a token timeout of {token_ms} ms, a failed node{place} is out after {range} ms."
+        ));
     }
     sentences
 }

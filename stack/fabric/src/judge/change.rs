@@ -5,15 +5,22 @@
 
 use serde::Serialize;
 
+use crate::bench::HostPair;
+
 /// The number of runs that each side needs.
 const RUNS_MIN: usize = 5;
 /// A smaller factor is no change.
-const TOLERANCE: f64 = 1.25;
+pub(super) const TOLERANCE: f64 = 1.25;
 /// Runs are steady if the scatters of both sides together are within this factor. A link keeps its pace that
 /// well, and a share of a processor seldom does.
 const STEADY: f64 = 1.06;
 /// The factor that a shared processor may explain, unless the link sets the pace.
-const SHARED_TOLERANCE: f64 = 10.0;
+pub(super) const SHARED_TOLERANCE: f64 = 10.0;
+
+/// A receiver that works for less than this part of the time is waiting for the link.
+pub(super) const MOSTLY_WAITING: f64 = 0.15;
+/// What the wait for a shared processor can add to a latency, in microseconds.
+pub(super) const LATENCY_SCHEDULING_US: f64 = 50.0;
 
 /// A smaller rise in the share of lost messages is no change.
 const LOSS_TOLERANCE: f64 = 0.002;
@@ -27,15 +34,20 @@ const CHANCE: f64 = 0.001;
 /// How a figure or a whole run compares with the baseline, the gravest first.
 #[derive(Clone, Copy, Debug, Eq, Ord, PartialEq, PartialOrd, Serialize)]
 #[serde(rename_all = "lowercase")]
-pub(crate) enum FabricChange {
+pub enum FabricChange {
+    /// It is clearly worse.
     Worse,
+    /// Noise hides the answer, or something could not be compared.
     Undecided,
+    /// It is clearly better.
     Better,
+    /// It has not changed.
     Same,
 }
 
 impl FabricChange {
-    pub(super) fn name(self) -> &'static str {
+    /// Returns its name in reports.
+    pub fn name(self) -> &'static str {
         match self {
             Self::Worse => "worse",
             Self::Undecided => "undecided",
@@ -126,6 +138,11 @@ pub(super) struct LossCount {
 }
 
 impl LossCount {
+    /// Returns the losses of each run of a pair.
+    pub(super) fn of_pair(pair: &HostPair) -> Vec<Self> {
+        pair.runs.iter().map(|run| Self { lost: run.lost as f64, sent: run.messages as f64 }).collect()
+    }
+
     pub(super) fn total(runs: &[Self]) -> Self {
         Self { lost: runs.iter().map(|run| run.lost).sum(), sent: runs.iter().map(|run| run.sent).sum() }
     }

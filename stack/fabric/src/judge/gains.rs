@@ -3,10 +3,10 @@
 #[cfg(test)]
 mod tests;
 
-use fencelab_fabric::bench::{CONNECTIONS, FabricReport, PlannedComparison, TransportResults};
-use fencelab_fabric::device::LinkLayer;
-use fencelab_fabric::survey::SharedNetwork;
-use fencelab_fabric::transport::{TransportKind, WaitMode};
+use crate::bench::{CONNECTIONS, FabricReport, PlannedComparison, TransportResults};
+use crate::device::LinkLayer;
+use crate::survey::SharedNetwork;
+use crate::transport::{TransportKind, WaitMode};
 use serde::Serialize;
 
 use super::format_number;
@@ -15,7 +15,7 @@ use super::need_gain::{ComparedSide, GainOutcome, NeedGain, WORTH_MENTIONING};
 
 /// The result of a planned comparison in one way of waiting.
 #[derive(Serialize)]
-pub(super) struct RdmaGains {
+pub struct RdmaGains {
     emulated: bool,
     waiting: WaitMode,
     /// The network, if RDMA was measured on several.
@@ -29,6 +29,9 @@ pub(super) struct RdmaGains {
     /// The index of the network, and its name, if the benchmark has chosen the networks.
     #[serde(skip)]
     place: Option<(usize, String)>,
+    /// The adapters of that network, unless IPoIB already says which network it is.
+    #[serde(skip)]
+    card: Option<String>,
 }
 
 /// The kind of IP that RDMA is compared with.
@@ -42,7 +45,7 @@ enum IpReference {
 
 impl RdmaGains {
     /// Returns the results in the order of the plan.
-    pub(super) fn all(report: &FabricReport) -> Vec<Self> {
+    pub fn all(report: &FabricReport) -> Vec<Self> {
         let mut all = Vec::new();
         for planned in report.comparisons() {
             all.extend(
@@ -55,13 +58,13 @@ impl RdmaGains {
     }
 
     /// Returns the result on the network that was planned to give the answer.
-    pub(super) fn main(report: &FabricReport) -> Option<Self> {
+    pub fn main(report: &FabricReport) -> Option<Self> {
         let network = report.comparisons().first().filter(|_| !is_infiniband_broken(report))?.network;
         Self::all(report).into_iter().find(|gains| gains.place.as_ref().map(|(index, _)| *index) == network)
     }
 
     /// Says why that network has no result.
-    pub(super) fn why_none(report: &FabricReport) -> Option<String> {
+    pub fn why_none(report: &FabricReport) -> Option<String> {
         if is_infiniband_broken(report) {
             return Some(String::from(
                 "It is unknown what RDMA gains over IPoIB: InfiniBand does not connect all hosts.",
@@ -82,6 +85,11 @@ impl RdmaGains {
             Some(network) if network.blocked => Some(format!(
                 "It is unknown what RDMA gains on {}: a firewall seems to block its IPoIB.",
                 network.name()
+            )),
+            Some(network) if !network.is_infiniband() => Some(format!(
+                "It is unknown what RDMA gains on {} ({}): {why}.",
+                network.name(),
+                network.adapters()
             )),
             Some(network) => Some(format!("It is unknown what RDMA gains on {}: {why}.", network.name())),
             // The nodes need not have an adapter.
@@ -106,6 +114,9 @@ impl RdmaGains {
         // The emulation of IPoIB opens the same port as RDMA.
         if !first_ip.kind.is_emulated() && first_rdma.endpoints.iter().any(|end| !end.carries_ip) {
             return Err("IP has used another wire than the RDMA port");
+        }
+        if ip.measured.iter().any(|row| row.may_leave_interface) {
+            return Err("IP could not be bound to the interface of its port, and may have used another wire");
         }
 
         let (mut needs, mut not_judged) = (Vec::new(), Vec::new());
@@ -132,10 +143,15 @@ impl RdmaGains {
             needs,
             not_judged,
             place,
+            card: report
+                .network(first_rdma)
+                .filter(|network| !network.is_ipoib())
+                .map(SharedNetwork::adapters),
         })
     }
 
-    pub(super) fn title(&self) -> String {
+    /// Returns what is compared with what.
+    pub fn title(&self) -> String {
         format!(
             "RDMA{} compared with {}, {}{}",
             self.place.as_ref().map_or_else(String::new, |(_, name)| format!(" on {name}")),
@@ -143,6 +159,11 @@ impl RdmaGains {
             self.waiting.name(),
             if self.emulated { " (EMULATED)" } else { "" }
         )
+    }
+
+    /// Returns the words that name the card after a noun, such as ` on mlx5_2`.
+    pub(super) fn on_card(&self) -> String {
+        self.card.as_ref().map_or_else(String::new, |card| format!(" on {card}"))
     }
 
     pub(super) fn against(&self) -> &'static str {
@@ -154,7 +175,7 @@ impl RdmaGains {
     }
 
     /// Returns the needs that the first sentence is about: latency and bandwidth, or else all that were measured.
-    pub(super) fn leading(&self) -> Vec<&NeedGain> {
+    pub fn leading(&self) -> Vec<&NeedGain> {
         let choices: [fn(&NeedGain) -> bool; 3] =
             [|gain| gain.need.is_of_link() && gain.has_right_size, |gain| gain.has_right_size, |_| true];
         let chosen =
@@ -199,7 +220,7 @@ impl RdmaGains {
     }
 
     /// Returns a sentence for each need.
-    pub(super) fn lines(&self) -> impl Iterator<Item = String> {
+    pub fn lines(&self) -> impl Iterator<Item = String> {
         let missing = |need: &ClusterNeed| {
             format!("{}: not judged, because one side has no result.", need.definition().title)
         };
@@ -267,7 +288,7 @@ fn noun(gain: &NeedGain) -> String {
 }
 
 /// Describes the comparisons of a plan, whose indexes refer to `networks`.
-pub(crate) fn describe_plan(comparisons: &[PlannedComparison], networks: &[&SharedNetwork]) -> Vec<String> {
+pub fn describe_plan(comparisons: &[PlannedComparison], networks: &[&SharedNetwork]) -> Vec<String> {
     let names = |kinds: &[TransportKind]| Vec::from_iter(kinds.iter().map(|kind| kind.name())).join(", ");
     let mut lines = Vec::new();
     for PlannedComparison { network, rdma, ip } in comparisons {

@@ -1,6 +1,6 @@
 //! The things that a cluster wants from its interconnect, and the measurements that show each.
 
-use fencelab_fabric::bench::{
+use crate::bench::{
     BULK_BYTES, CONTENDED, FabricReport, LoadKind, MeasuredCase, NodeFailure, TransportResults, UNCONTENDED,
     median,
 };

@@ -1,11 +1,11 @@
 //! Tests of the comparisons, on reports whose figures are made up.
 
-use fencelab_fabric::bench::{CONTENDED, LoadKind, MeasuredCase, RunFigures, UNCONTENDED};
+use crate::bench::{CONTENDED, LoadKind, MeasuredCase, RunFigures, UNCONTENDED};
 use serde_json::{Value, json};
 
 use super::*;
-use crate::report::fabric::evidence::tests::search;
-use crate::report::fabric::tests::stored_report;
+use crate::judge::evidence::tests::search;
+use crate::judge::tests::stored_report;
 
 /// Returns a case with five runs that scatter by 2 % around a value.
 fn case(load: LoadKind, bytes: usize, offer: Option<&str>, figure: &str, value: f64) -> MeasuredCase {
@@ -140,6 +140,32 @@ fn rdma_is_not_compared_with_ip_on_another_wire() {
     };
     assert!(why_none(false).unwrap().contains("another wire"));
     assert_eq!(why_none(true), None);
+}
+
+#[test]
+fn ip_that_may_have_left_its_interface_gives_no_gain() {
+    let mut report = report();
+    report.transports[1].may_leave_interface = true;
+    assert!(
+        headline(&report).starts_with("It is unknown what RDMA gains on 10.0.0.0/8: IP could not be bound")
+    );
+}
+
+#[test]
+fn without_ipoib_the_headline_names_the_card() {
+    let mut report = report();
+    report.networks[1].ends.iter_mut().for_each(|end| end.interface.kind = 1);
+    assert!(headline(&report).starts_with("Compared with plain IP on mlx5_0, RDMA is better"));
+}
+
+#[test]
+fn figures_that_follow_an_unknown_gain_name_their_network() {
+    let mut report = report();
+    report.transports.remove(1);
+    let reasons = crate::judge::FabricAnswer::new(&report, None).reasons;
+    let expected =
+        "The latency p50 (ping-pong 64 B) on 192.168.0.0/24, Ethernet (eth0, MTU 2044), is 0.250 us.";
+    assert!(reasons.iter().any(|reason| reason == expected), "{reasons:?}");
 }
 
 #[test]

@@ -1,0 +1,114 @@
+//! Renders the matrix of the hosts: tables for the terminal, and shaded grids for the page.
+
+use comfy_table::{Cell, CellAlignment};
+use fencelab_fabric::bench::FabricReport;
+use fencelab_fabric::judge::{HostMatrix, MatrixCell, format_number};
+use maud::{Markup, html};
+
+use crate::terminal::{self, TermPainter, TextRole, harmless, wrap_untrusted};
+
+const TITLE: &str = "The pairs of hosts";
+const LEGEND: &str = "The host of a row sends to the host of a column. A cell has the bandwidth in Gbit/s, its share of the \
+                      wire's rate, and the latency one way. A ! marks what stands out.";
+/// The characters that a column takes in the terminal, unless the name of its host is longer.
+const COLUMN_WIDTH: usize = 17;
+
+/// Returns the two lines of a cell.
+fn cell_lines(cell: MatrixCell) -> [String; 2] {
+    match cell {
+        MatrixCell::Empty => [String::from("-"), String::new()],
+        MatrixCell::Dead => [String::from("! dead"), String::new()],
+        MatrixCell::Measured { latency_us, gigabits, wire_share, stands_out } => {
+            let share = wire_share.map_or_else(String::new, |share| format!(" ({:.0} %)", share * 100.0));
+            let mark = if stands_out { "! " } else { "" };
+            [format!("{mark}{}{share}", format_number(gigabits)), format!("{} us", format_number(latency_us))]
+        }
+    }
+}
+
+fn is_bad(cell: MatrixCell) -> bool {
+    matches!(cell, MatrixCell::Dead | MatrixCell::Measured { stands_out: true, .. })
+}
+
+/// Renders each matrix of a report. The text is empty if there is none.
+pub(crate) fn terminal(report: &FabricReport, pen: TermPainter, width: Option<u16>) -> String {
+    let matrices = HostMatrix::all(report);
+    let Some(first) = matrices.first() else { return String::new() };
+    let mut text = format!("\n{}\n", pen.paint(TextRole::Strong, TITLE));
+    for line in std::iter::once(LEGEND.to_owned()).chain(first.coverage()) {
+        text += &format!("{}\n", wrap_untrusted(&line, 0, width));
+    }
+
+    // Columns that do not fit go into further tables.
+    let name_width =
+        first.hosts.iter().map(|host| harmless(host).chars().count() + 3).max().unwrap_or_default();
+    let room = width.map_or(usize::MAX, usize::from).saturating_sub(name_width + 2);
+    let columns = (room / COLUMN_WIDTH.max(name_width)).clamp(1, 8);
+    for matrix in &matrices {
+        text += &format!("\n{}\n", wrap_untrusted(&matrix.title(), 0, width));
+        for receivers in matrix.hosts.chunks(columns) {
+            text += &table(matrix, receivers, pen);
+        }
+    }
+    text
+}
+
+fn table(matrix: &HostMatrix<'_>, receivers: &[String], pen: TermPainter) -> String {
+    let right = |text: String| Cell::new(text).set_alignment(CellAlignment::Right);
+    let titles = receivers.iter().map(|host| right(harmless(host)));
+    let mut table = terminal::table(std::iter::once(Cell::new("")).chain(titles), None);
+
+    for sender in matrix.hosts {
+        let cells = Vec::from_iter(receivers.iter().map(|receiver| matrix.cell(sender, receiver)));
+        if cells.iter().all(|cell| *cell == MatrixCell::Empty) {
+            continue;
+        }
+        let mut row = vec![Cell::new(harmless(sender))];
+        for cell in cells {
+            let [first, second] = cell_lines(cell);
+            let first = if is_bad(cell) { pen.paint(TextRole::Bad, first).to_string() } else { first };
+            row.push(right(format!("{first}\n{second}")));
+        }
+        table.add_row(row);
+    }
+    format!("{table}\n")
+}
+
+/// Draws each matrix of a report.
+pub(super) fn page(report: &FabricReport) -> Markup {
+    let matrices = HostMatrix::all(report);
+    html! { @if let Some(first) = matrices.first() {
+        h2 { (TITLE) }
+        p.faint { (LEGEND) " A bar fills its cell at the rate of the wire, or else at that of the best pair. " (first.coverage().unwrap_or_default()) }
+        div.matrices { @for matrix in &matrices { (grid(matrix)) } }
+    } }
+}
+
+fn grid(matrix: &HostMatrix<'_>) -> Markup {
+    let rows = Vec::from_iter(
+        matrix.hosts.iter().map(|from| Vec::from_iter(matrix.hosts.iter().map(|to| matrix.cell(from, to)))),
+    );
+    let bandwidth =
+        |cell: &MatrixCell| if let MatrixCell::Measured { gigabits, .. } = cell { *gigabits } else { 0.0 };
+    let best = rows.iter().flatten().map(bandwidth).fold(f64::MIN_POSITIVE, f64::max);
+    let fill = |cell: &MatrixCell| match cell {
+        MatrixCell::Measured { wire_share: Some(share), .. } => *share,
+        _ => bandwidth(cell) / best,
+    };
+
+    html! { div.plate {
+        p { b { (matrix.title()) } }
+        table.matrix {
+            thead { tr { th {} @for host in matrix.hosts { th { "to " (host) } } } }
+            tbody { @for (host, cells) in matrix.hosts.iter().zip(&rows) { tr {
+                th { (host) }
+                @for cell in cells {
+                    @let [first, second] = cell_lines(*cell);
+                    td.bad[is_bad(*cell)].empty[*cell == MatrixCell::Empty] style={ "--fill: " (format!("{:.0}%", fill(cell).clamp(0.0, 1.0) * 100.0)) } {
+                        b { (first) } br; (second)
+                    }
+                }
+            } } }
+        }
+    } }
+}

@@ -1,0 +1,68 @@
+//! Tells a bad host from a bad link, by which pairs of a matrix are bad.
+
+use super::wording::list;
+use crate::bench::HostPair;
+
+/// The most pairs that a sentence names.
+const NAMED_PAIRS_MAX: usize = 4;
+
+/// The part of a fabric that explains its bad pairs.
+#[derive(Debug, Default, PartialEq)]
+pub(super) struct FaultPlace {
+    /// The hosts that are bad with each of their partners.
+    pub(super) hosts: Vec<String>,
+    /// The bad pairs that have none of those hosts.
+    pub(super) pairs: Vec<[String; 2]>,
+    /// Whether there are several pairs and all are bad, so that no host stands out.
+    is_everywhere: bool,
+}
+
+impl FaultPlace {
+    /// Finds the place. Each pair that was measured comes with whether it is bad.
+    pub(super) fn find(measured: &[(&HostPair, bool)]) -> Option<Self> {
+        let bad = Vec::from_iter(measured.iter().filter(|(_, is_bad)| *is_bad).map(|(pair, _)| &pair.hosts));
+        if bad.is_empty() {
+            return None;
+        }
+        if bad.len() == measured.len() && bad.len() > 1 {
+            return Some(Self { is_everywhere: true, ..Self::default() });
+        }
+
+        let mut hosts = Vec::new();
+        for host in bad.iter().copied().flatten() {
+            let own = Vec::from_iter(measured.iter().filter(|(pair, _)| pair.hosts.contains(host)));
+            if own.len() > 1 && own.iter().all(|(_, is_bad)| *is_bad) && !hosts.contains(host) {
+                hosts.push(host.clone());
+            }
+        }
+        let pairs =
+            bad.into_iter().filter(|pair| !pair.iter().any(|host| hosts.contains(host))).cloned().collect();
+        Some(Self { hosts, pairs, is_everywhere: false })
+    }
+
+    /// Returns every host that it names.
+    pub(super) fn all_hosts(&self) -> Vec<String> {
+        let mut hosts = [self.hosts.clone(), self.pairs.concat()].concat();
+        hosts.sort();
+        hosts.dedup();
+        hosts
+    }
+
+    /// Returns words such as `on every link of c` or `between a and b`.
+    pub(super) fn describe(&self) -> String {
+        if self.is_everywhere {
+            return String::from("between all hosts");
+        }
+        let mut parts = Vec::new();
+        if !self.hosts.is_empty() {
+            parts.push(format!("on every link of {}", list(&self.hosts)));
+        }
+        parts.extend(
+            self.pairs.iter().take(NAMED_PAIRS_MAX).map(|[one, other]| format!("between {one} and {other}")),
+        );
+        if self.pairs.len() > NAMED_PAIRS_MAX {
+            parts.push(format!("in {} more pairs", self.pairs.len() - NAMED_PAIRS_MAX));
+        }
+        parts.join(", and ")
+    }
+}
