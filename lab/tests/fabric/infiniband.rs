@@ -212,6 +212,31 @@ fn the_gain_is_unknown_if_ip_gets_through_only_by_another_wire() {
     );
 }
 
+/// A library with which `setsockopt` refuses to bind, as Linux before 5.7 does for ordinary users.
+const REFUSING_KERNEL: &str = "#include <errno.h>
+#include <sys/socket.h>
+#include <sys/syscall.h>
+#include <unistd.h>
+int setsockopt(int socket, int level, int name, const void *value, socklen_t length) {
+    if (level == SOL_SOCKET && name == SO_BINDTODEVICE) return errno = EPERM, -1;
+    return syscall(SYS_setsockopt, socket, level, name, value, length);
+}";
+
+#[test]
+fn where_binding_is_refused_the_routes_decide_whether_the_gain_is_known() {
+    for (hosts, code) in [(with_ipoib().0, 0), (with_detour("ib0"), 8)] {
+        std::fs::write(hosts.path("refuse.c"), REFUSING_KERNEL).unwrap();
+        assert_eq!(hosts.run("cc -shared -fPIC refuse.c -o refuse.so").code, Some(0));
+        let command = "--remote-command \"LD_PRELOAD=./refuse.so $0\"";
+
+        let (report, _) = hosts.measure(&format!("{SHORT} --transport rc,ipoib {command}"), code);
+
+        assert_eq!(report["transports"][0]["may_leave_interface"], code != 0);
+        // The probe has got through, so only the routes can have told.
+        assert_eq!(report["networks"][0]["unbound"], Value::Null);
+    }
+}
+
 #[test]
 fn the_check_names_hosts_without_an_adapter() {
     assert_has(&MadeUpHosts::new().bench("--check").stdout, "b has no RDMA adapter");

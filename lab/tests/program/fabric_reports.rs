@@ -225,3 +225,11 @@ fn repeated_segments_are_no_loss_of_a_replay() {
     let history = folder.read_json("history.json");
     assert_eq!(json!([history[2]["value"], history[3]["value"]]), json!([0.0, 50.0]), "{history}");
 }
+
+#[test]
+fn a_baseline_without_a_matrix_names_the_pair_that_it_covers() {
+    with_reports(&stored("1.12"), &stored("1.12"))
+        .run(COMPARE)
+        .assert_success()
+        .assert_prints("THE SAME as the baseline, in 3 of 3 key figures, for the pair of alpha and beta.");
+}

@@ -19,11 +19,15 @@ fn cell_lines(cell: MatrixCell) -> [String; 2] {
         MatrixCell::Empty => [String::from("-"), String::new()],
         MatrixCell::Dead => [String::from("! dead"), String::new()],
         MatrixCell::Measured { latency_us, gigabits, wire_share, stands_out } => {
-            let share = wire_share.map_or_else(String::new, |share| format!(" ({:.0} %)", share * 100.0));
+            let share = wire_share.map_or_else(String::new, |share| format!(" ({} %)", percent(share)));
             let mark = if stands_out { "! " } else { "" };
             [format!("{mark}{}{share}", format_number(gigabits)), format!("{} us", format_number(latency_us))]
         }
     }
+}
+
+fn percent(share: f64) -> String {
+    if share < 0.01 { String::from("<1") } else { format!("{:.0}", share * 100.0) }
 }
 
 fn is_bad(cell: MatrixCell) -> bool {

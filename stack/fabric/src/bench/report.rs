@@ -535,6 +535,11 @@ mod tests {
         serde_json::from_value::<FabricReport>(stored.clone()).unwrap();
         stored.as_object_mut().unwrap().retain(|name, _| name != "verdicts" && name != "gains");
         assert_opens(&stored);
+        let mut stored: Value =
+            serde_json::from_str(include_str!("../../tests/data/report-1.12.json")).unwrap();
+        let derived = ["kind", "format", "exit", "answer", "comparison", "verdicts", "gains"];
+        stored.as_object_mut().unwrap().retain(|name, _| !derived.contains(&name.as_str()));
+        assert_opens(&stored);
     }
 
     fn assert_opens(old: &Value) {

@@ -36,7 +36,8 @@ impl FabricAnswer {
             RdmaGains::main(report).is_some_and(|it| it.leading().iter().all(|gain| gain.need.is_of_link()));
         let ranges = if is_compared { Vec::new() } else { ranges(report) };
         let mut first = about_rdma(report);
-        let after_headline = first.len().min(1);
+        // The second sentence says what the headline is about.
+        let after_headline = first.len().min(2);
         first.splice(
             after_headline..after_headline,
             HostMatrix::all(report).iter().flat_map(HostMatrix::findings),

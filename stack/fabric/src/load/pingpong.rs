@@ -15,6 +15,9 @@ use crate::transport::{Destination, Error, NodeId, Transport, TransportCounters}
 const ANSWER_LIMIT: Duration = Duration::from_secs(1);
 /// In a ping-pong with a time limit, the shortest wait for an answer before the next message is sent.
 const PATIENCE_MIN: Duration = Duration::from_millis(5);
+/// Fewer round trips cannot show a loss. To reach them, such a ping-pong may take this multiple of its time.
+const ROUNDS_MIN: u64 = 100;
+const OVERTIME: u32 = 6;
 /// The silence after which such a ping-pong gives up.
 const SILENCE_LIMIT: Duration = Duration::from_secs(3);
 /// The interval at which the responder checks whether it should stop.
@@ -33,7 +36,7 @@ pub struct PingPongLoad {
     pub iterations: u64,
     /// The number of round trips before them that are not measured.
     pub warm_up: u64,
-    /// The time after which it ends even if round trips are left. It then also goes on soon after a loss.
+    /// The time after which it usually ends, even if round trips are left. It then also goes on soon after a loss.
     #[serde(default)]
     pub seconds: Option<f64>,
 }
@@ -158,8 +161,9 @@ fn ask_for(
         let is_answered = !unanswered.contains_key(&round);
         let next_patience = if is_answered { sent.elapsed() * 4 } else { patience * 2 };
         patience = next_patience.clamp(PATIENCE_MIN, ANSWER_LIMIT);
-        let is_over = round >= load.warm_up
-            && (round + 1 - load.warm_up >= load.iterations || start.elapsed() >= duration);
+        let rounds = (round + 1).saturating_sub(load.warm_up);
+        let limit = if rounds < ROUNDS_MIN { duration.saturating_mul(OVERTIME) } else { duration };
+        let is_over = rounds > 0 && (rounds >= load.iterations || start.elapsed() >= limit);
         if (is_over && is_answered) || last_answer.elapsed() >= SILENCE_LIMIT || control.is_stopped() {
             break;
         }
