@@ -262,13 +262,13 @@ fn the_gate_fails_for_regressions_and_only_for_them() {
     let mut draws = Vec::from_iter(
         (0..worse_count).map(|_| Some(regressions().new_tree(&mut runner).unwrap().current())),
     );
-    draws.resize(worse_count + unchanged_count, None);
+    draws.splice(..0, vec![None; unchanged_count]);
 
     let baselines = in_parallel(&sites, |site| site.baseline());
     let jobs = Vec::from_iter(draws.into_iter().zip(sites.iter().zip(&baselines).cycle()));
     let results = in_parallel(&jobs, |(regression, (site, baseline))| site.compare(baseline, *regression));
 
-    let (worse, unchanged) = results.split_at(worse_count);
+    let (unchanged, worse) = results.split_at(unchanged_count);
     let count = |results: &[(String, bool)], wanted: &str| {
         results.iter().filter(|(verdict, _)| verdict == wanted).count()
     };

@@ -1,7 +1,8 @@
 //! Compares the matrix of a transport with that of a baseline. The worst pair decides each figure.
 
 use super::change::{
-    self, Disturbance, FabricChange, LATENCY_SCHEDULING_US, LossCount, MOSTLY_WAITING, TOLERANCE,
+    self, Disturbance, FabricChange, LATENCY_SCHEDULING_US, LossCount, MOSTLY_WAITING, SHARED_TOLERANCE,
+    TOLERANCE,
 };
 use super::key_comparison::{ComparedTransport, KeyComparison, spurious_share};
 use super::place::FaultPlace;
@@ -49,19 +50,27 @@ impl ComparedTransport<'_> {
         let mut verdict = change::of_costs(baseline_runs.clone(), runs.clone(), disturbance);
         let mut factor = now / baseline;
 
-        // Busy processors scatter the medians, but each run still has a round trip that did not have to wait for them.
-        let [old_floor, floor] =
-            [old, new].map(|pair| Vec::from_iter(pair.runs.iter().map(|run| run.least_latency_us)));
-        if is_shared && verdict != FabricChange::Worse {
+        // Busy processors can raise the medians, even steadily. But each run still has a round trip that did not have to
+        // wait for them, so those decide unless the latency has collapsed.
+        let has_collapsed = verdict == FabricChange::Worse && factor > SHARED_TOLERANCE;
+        if is_shared && !has_collapsed {
+            let [old_floor, floor] =
+                [old, new].map(|pair| Vec::from_iter(pair.runs.iter().map(|run| run.least_latency_us)));
             factor = median(floor.clone())? / median(old_floor.clone())?;
-            if change::of_costs(old_floor, floor, disturbance) == FabricChange::Worse {
-                verdict = FabricChange::Worse;
-            }
+            verdict = match change::of_costs(old_floor, floor, disturbance) {
+                FabricChange::Worse => FabricChange::Worse,
+                _ => verdict.max(FabricChange::Undecided),
+            };
         }
 
         let title = format!("latency of the worst pair ({} and {})", new.hosts[0], new.hosts[1]);
         let figure = self.figure(verdict, "pair_latency_us", title, "us", [baseline, now]);
-        Some(PairChange { pair: new, figure: KeyComparison { baseline_runs, runs, ..figure }, factor })
+        let leans_worse = figure.leans_worse || factor > TOLERANCE;
+        Some(PairChange {
+            pair: new,
+            figure: KeyComparison { baseline_runs, runs, leans_worse, ..figure },
+            factor,
+        })
     }
 
     fn bandwidth<'p>(

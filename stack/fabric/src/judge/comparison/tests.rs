@@ -90,8 +90,18 @@ fn the_fastest_round_trips_decide_where_a_busy_machine_scatters_the_medians() {
 }
 
 #[test]
+fn steadily_higher_medians_alone_prove_nothing_on_a_busy_machine() {
+    let verdict = |change| BaselineComparison::new(&report(), &changed(&[2], change), false).verdict;
+    assert_eq!(verdict(|run| run.latency_us *= 3.0), FabricChange::Undecided);
+    assert_eq!(verdict(|run| run.latency_us *= 20.0), FabricChange::Worse);
+}
+
+#[test]
 fn one_bad_link_blames_no_host() {
-    for change in [|run: &mut PairRun| run.latency_us *= 2.0, |run: &mut PairRun| run.lost = 20] {
+    for change in [
+        |run: &mut PairRun| (run.latency_us, run.least_latency_us) = (400.0, 360.0),
+        |run: &mut PairRun| run.lost = 20,
+    ] {
         assert!(answer(&report(), &changed(&[2], change)).ends_with("It is worse between b and c."));
     }
 }
