@@ -1,6 +1,7 @@
 //! Renders the result of `fencelab drill` as text, as a page and as JUnit, and reads its JSON.
 
 mod lanes;
+pub(crate) mod services;
 
 use std::fmt::Write;
 use std::path::Path;
@@ -57,12 +58,14 @@ fn basis(report: &DrillReport) -> Vec<String> {
 
 pub(crate) fn text(report: &DrillReport) -> String {
     let wrap = |text: &str, indent| terminal::wrap_text(text, indent, terminal::width());
-    let headline = format!("{}: {}. {}", cluster_name(report), report.verdict.label(), report.answer.what);
+    let headline = format!("{}: {}. {}", cluster_name(report), report.label(), report.answer.what);
     let mut text =
         String::from_iter(comparison(report).iter().chain([&headline]).map(|line| wrap(line, 0) + "\n"));
     if let Some(advice) = &report.answer.advice {
         let _ = writeln!(text, "Do:  {}", advice.replace('\n', "\n     "));
     }
+
+    text += &services::text(&report.services);
 
     let widest =
         |width: fn(&ScenarioReport) -> usize| report.scenarios.iter().map(width).max().unwrap_or_default();
@@ -99,17 +102,22 @@ pub(crate) fn html(report: &DrillReport) -> String {
     scenarios.sort_by_key(|scenario| scenario.verdict != ScenarioVerdict::Failed);
 
     let body = html! {
-        style { (PreEscaped(lanes::STYLE)) }
-        (page::head(&title, &html! { (report.nodes.join(", ")) }, (look, report.verdict.label())))
+        style { (PreEscaped(lanes::STYLE)) (PreEscaped(services::STYLE)) }
+        (page::head(&title, &html! { (report.nodes.join(", ")) }, (look, report.label())))
         div.card.(look) {
             @if let Some(comparison) = comparison(report) { p { b { (comparison) } } }
             h3 { (with_code(&report.answer.what)) }
             @match &report.answer.advice {
-                Some(advice) if advice.starts_with("pcs ") => { (page::copyable("fix", advice)) }
-                Some(advice) => { p { b { "Do: " } (with_code(advice)) } }
+                Some(advice) if advice.lines().all(is_command) => { (page::copyable("fix", advice)) }
+                Some(advice) => {
+                    @for line in advice.lines() {
+                        @if is_command(line) { (page::copyable("fix", line)) } @else { p { b { "Do: " } (with_code(line)) } }
+                    }
+                }
                 None => {}
             }
         }
+        (services::html(&report.services))
         @for scenario in scenarios { (scenario_card(scenario, &report.nodes)) }
         footer {
             @for line in basis(report) { p { (with_code(&line)) } }
@@ -117,6 +125,10 @@ pub(crate) fn html(report: &DrillReport) -> String {
         }
     };
     page::render(&title, body)
+}
+
+fn is_command(line: &str) -> bool {
+    line.starts_with("pcs ") || line.starts_with("crm ")
 }
 
 fn scenario_card(scenario: &ScenarioReport, nodes: &[String]) -> Markup {

@@ -52,7 +52,7 @@ impl ReportKind {
             Self::Compare => "1.3",
             Self::BenchAgent => "1.2",
             Self::BenchFabric => fencelab_fabric::bench::FabricReport::FORMAT,
-            Self::Drill => "1.2",
+            Self::Drill => "1.3",
             Self::Replay | Self::Ocf => "1.1",
             Self::Check | Self::Verify => "1.0",
         }

@@ -10,7 +10,7 @@ use anyhow::Context;
 use fencelab_check::{CheckInput, CheckReport, ClusterWiring};
 use fencelab_devices::fault::Fault;
 use fencelab_drill::{
-    Cable, DrillError, DrillReport, DrillRequest, DrillSetup, DrillVerdict, EventKind, ModelChoice,
+    Cable, Drill, DrillError, DrillReport, DrillRequest, DrillVerdict, EventKind, ModelChoice,
     ScenarioChoice, ScenarioVerdict, SetupOptions,
 };
 use fencelab_host::terminal::harmless;
@@ -36,7 +36,7 @@ const IPMI_AGENT: &str = "fence_ipmilan";
     fencelab drill cib.xml corosync.conf --event split --runs 10\n  \
     fencelab drill cib.xml corosync.conf --baseline before.json\n\n\
     It needs corosync, Pacemaker and the fence agents, but not root. It contacts no real device, and runs no real service.\n\
-    The exit code is 1 if the cluster fails, and 8 if it was not drilled (docs/cluster/drill.md).")]
+    The exit code is 1 if the cluster fails, and 8 if it is undecided or was not drilled (docs/cluster/drill.md).")]
 pub(crate) struct DrillArgs {
     /// The configuration, in any form that `check` reads. Without a file, this cluster node is read.
     #[arg(value_name = "FILE")]
@@ -47,8 +47,8 @@ pub(crate) struct DrillArgs {
     /// Let the events happen to these nodes, instead of those that the drill chooses.
     #[arg(long, value_name = "NODE", value_delimiter = ',')]
     node: Vec<String>,
-    /// Run each scenario N times. By default, a split of two nodes runs 4 times and all else once.
-    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u16).range(1..=1000))]
+    /// Run each scenario N times. By default, a split of two nodes runs 4 times and all else once. With 0, only predict.
+    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u16).range(0..=1000))]
     runs: Option<u16>,
     /// Give all devices, or one, a fault from the event on, for example 'bmc1=not-done@off'.
     #[arg(long, value_name = "[RESOURCE=]EXPR")]
@@ -113,11 +113,7 @@ pub(crate) fn run(args: &DrillArgs) -> Result<ExitKind, VerbError> {
 
     let options = setup_options(args, &wiring)?;
     let request = request(args, &wiring, baseline.as_ref())?;
-    let mut report = match DrillSetup::new(wiring, check.clone(), &options) {
-        Ok(setup) => play(&setup, &request)?,
-        Err(error @ DrillError::Usage(_)) => return Err(error.into()),
-        Err(reason) => DrillReport::not_drilled(&check, &reason),
-    };
+    let mut report = play(&Drill::new(wiring, check, &options)?, &request)?;
     report.regressions = baseline.map(|baseline| fencelab_drill::compare(&baseline, &report));
 
     save(args, &report)?;
@@ -223,13 +219,13 @@ fn log_folder(named: Option<&Path>) -> Result<PathBuf, VerbError> {
     Ok(folder.to_owned())
 }
 
-fn play(setup: &DrillSetup, request: &DrillRequest) -> Result<DrillReport, VerbError> {
+fn play(drill: &Drill, request: &DrillRequest) -> Result<DrillReport, VerbError> {
     let stop = StopHandle::default();
     signals::ask_to_stop(stop.clone())?;
     signals::raise_file_limit();
 
     let bar = DrillProgressBar::start();
-    let result = fencelab_drill::run_drill(setup, request, &stop, &|progress| bar.show(progress));
+    let result = fencelab_drill::run_drill(drill, request, &stop, &|progress| bar.show(progress));
     bar.finish();
     match result {
         Err(DrillError::Machine(reason)) => Err(VerbError::new(

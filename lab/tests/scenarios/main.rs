@@ -1,5 +1,7 @@
 //! Drills real clusters. They mostly wait, so they run with the profile `scenarios` of nextest.
 
+mod prediction;
+
 use std::fs;
 use std::io::{BufRead, BufReader};
 use std::os::fd::OwnedFd;
@@ -47,8 +49,10 @@ impl RunningDrill {
         fs::write(&script, format!("#!/bin/sh\ntouch {}.ran\n", script.display())).unwrap();
         fs::set_permissions(script, fs::Permissions::from_mode(0o755)).unwrap();
 
-        let mut command = Command::new(env!("CARGO_BIN_EXE_fencelab"));
+        // The shell leaves a file open, which must not reach the nodes.
+        let mut command = Command::new("sh");
         command
+            .args(["-c", r#"exec "$@" 7<cluster.txt"#, "sh", env!("CARGO_BIN_EXE_fencelab")])
             .args(["drill", "cluster.txt", "--logs", "logs", "--json", "drill.json"])
             .args(arguments.split(' '));
         let mut process =
@@ -113,6 +117,10 @@ fn assert_is_confined(process: &Path) {
         assert_eq!(trigger.rdev(), fs::metadata("/dev/null").unwrap().rdev());
     }
 
+    let mut open_files =
+        fs::read_dir(process.join("fd")).unwrap().flat_map(|entry| fs::read_link(entry?.path()));
+    assert!(!open_files.any(|path| path.ends_with("cluster.txt")));
+
     let mounts = read("mountinfo");
     for point in ["/usr", "/proc"] {
         assert!(mounts.contains(&format!(" {point} ro,")), "{point} in {mounts}");
@@ -146,6 +154,12 @@ fn a_sound_cluster_survives_a_hang_and_its_nodes_reach_nothing_real() {
     let (code, text, report, folder) = drill.finish();
     assert_eq!(code, Some(0), "{text}");
     assert!(text.contains("alder is fenced after") && text.contains("db runs on birch after"), "{text}");
+    assert!(text.lines().next().unwrap().contains("SURVIVES. Without a whole corosync.conf"), "{text}");
+    let cells = &report["services"][0]["losses"];
+    assert_eq!(
+        [&cells[0]["fate"], &cells[0]["evidence"], &cells[1]["evidence"]],
+        ["moves", "drilled", "predicted"]
+    );
     let run = &report["scenarios"][0]["runs"][0];
     assert_eq!(run["went_off"], serde_json::json!(["alder"]));
     // corosync needs its token timeout to notice the failure.
@@ -192,6 +206,21 @@ fn sbd_resets_the_promoted_node_and_a_fail_count_strands_a_service() {
     {
         assert!(changes.iter().any(|change| change == expected), "{expected} in {changes:#?}");
     }
+}
+
+#[test]
+fn the_worst_case_of_a_random_delay_fails_and_has_its_chance() {
+    let cluster = "pcs cluster setup grove alder birch\npcs resource create db ocf:heartbeat:pgsql\n\
+        pcs stonith create pdu fence_apc_snmp ip=198.51.100.11 community=example 'pcmk_host_map=alder:1;birch:2' pcmk_delay_max=60s\n";
+    let drill = RunningDrill::start(cluster, "", "--event split --runs 1");
+
+    let (code, text, report, _folder) = drill.finish();
+    assert_eq!(code, Some(1), "{text}");
+    assert!(report["answer"]["what"].as_str().unwrap().contains("The chance of that is 1 in 60."), "{text}");
+    assert_eq!(
+        report["answer"]["advice"],
+        "pcs stonith update pdu 'pcmk_delay_base=alder:15s;birch:0s' pcmk_delay_max="
+    );
 }
 
 #[test]

@@ -1,19 +1,21 @@
 //! Finds the cause of a failed scenario, and says what to do.
 //!
-//! It asks the scheduler, then the findings of `check` for the configuration, and then `check` for the run's logs.
+//! Only the scheduler may say why a service stays down. For other problems, it looks at the settings of the service and
+//! of the race, at the findings of `check` for the configuration, and then at those for the run's logs.
 
 use std::path::Path;
 
-use fencelab_check::{CheckFinding, FindingKind as Kind, InputReader, Severity};
+use fencelab_base::shell::shell_quote;
+use fencelab_check::{CheckFinding, ClusterTool, FindingKind as Kind, InputReader, Severity};
 
 use crate::state::ClusterState;
-use crate::{DrillAnswer, DrillSetup, EventKind, NodeChange, ProblemKind, RunReport, ScenarioReport};
+use crate::{DrillAnswer, DrillSetup, EventKind, ProblemKind, RunReport, ScenarioReport};
+
+const HEAD_START: &str = "Give one node a head start that is longer than a whole fencing takes, with pcmk_delay_base on a device of its own.";
 
 /// Returns the problems that a kind of finding can cause in a drill.
 fn effects_of(kind: Kind) -> &'static [ProblemKind] {
-    use ProblemKind::{
-        FalseFencing, FenceLoop, NobodySurvives, NotFenced, RunsTwice, ServiceDown, WrongNodeOff,
-    };
+    use ProblemKind::{FalseFencing, FenceLoop, NobodySurvives, NotFenced, RunsTwice, WrongNodeOff};
     match kind {
         Kind::FencingDisabled | Kind::IdleAgent => &[RunsTwice, FalseFencing, NotFenced],
         Kind::UnsafeSbd | Kind::SplitFeeds | Kind::LyingOption => &[RunsTwice, FalseFencing],
@@ -23,8 +25,8 @@ fn effects_of(kind: Kind) -> &'static [ProblemKind] {
         Kind::SbdSetting => &[RunsTwice, FalseFencing, NobodySurvives, WrongNodeOff, NotFenced],
         Kind::FenceRace => &[NobodySurvives],
         Kind::FenceLoop => &[NobodySurvives, WrongNodeOff, FenceLoop],
-        Kind::NoQuorum => &[NotFenced, ServiceDown],
-        Kind::UnfenceableNode
+        Kind::NoQuorum
+        | Kind::UnfenceableNode
         | Kind::UnknownNode
         | Kind::BrokenLevel
         | Kind::VictimOnly
@@ -67,14 +69,18 @@ fn effects_of(kind: Kind) -> &'static [ProblemKind] {
 pub(crate) fn explain_failure(setup: &DrillSetup, failed: &ScenarioReport, logs: &Path) -> DrillAnswer {
     let run = &failed.runs[0];
     let problem = run.gravest_problem().unwrap_or(ProblemKind::ServiceDown);
-    if let Some(answer) = from_scheduler(setup, run, problem).or_else(|| from_stop_policy(setup, failed)) {
+    if problem == ProblemKind::ServiceDown {
+        return from_scheduler(setup, run);
+    }
+    if let Some(answer) = from_stop_policy(setup, failed).or_else(|| from_requires(setup, run)) {
         return answer;
     }
-    if let Some(answer) = from_early_boot(setup, run).filter(|_| problem == ProblemKind::ServiceDown) {
+    if let Some(answer) = from_random_delay(setup, failed).filter(|_| problem == ProblemKind::NobodySurvives)
+    {
         return answer;
     }
     if let Some(finding) = find_finding(setup, failed, problem) {
-        return advise(fix_of(finding));
+        return advise(fix_of(finding, setup.tool));
     }
 
     let has_only_watchdog = setup.blueprint.devices.is_empty() && setup.disk_watchdog_seconds.is_none();
@@ -82,9 +88,7 @@ pub(crate) fn explain_failure(setup: &DrillSetup, failed: &ScenarioReport, logs:
         ProblemKind::NobodySurvives if has_only_watchdog && setup.blueprint.nodes.len() == 2 => advise(
             "Add a quorum device, a third node or a disk. Without disks, sbd resets each node that is alone.",
         ),
-        ProblemKind::NobodySurvives if failed.scenario.is_race(setup) => advise(
-            "Give one node a head start that is longer than a whole fencing takes, with pcmk_delay_base on its device.",
-        ),
+        ProblemKind::NobodySurvives if failed.scenario.is_race(setup) => advise(HEAD_START),
         ProblemKind::WrongNodeOff if !setup.blueprint.devices.is_empty() => {
             advise("Compare the plugs in the configuration with the cables.")
         }
@@ -94,18 +98,60 @@ pub(crate) fn explain_failure(setup: &DrillSetup, failed: &ScenarioReport, logs:
 }
 
 /// Returns the commands that correct a finding, or else its sentences.
-pub(crate) fn fix_of(finding: &CheckFinding) -> String {
-    if finding.fix.pcs.is_empty() { finding.reason.clone() } else { finding.fix.pcs.join("\n") }
+pub(crate) fn fix_of(finding: &CheckFinding, tool: ClusterTool) -> String {
+    match finding.fix.for_tool(tool) {
+        [] => finding.reason.clone(),
+        commands => commands.join("\n"),
+    }
 }
 
 fn advise(advice: impl Into<String>) -> DrillAnswer {
     DrillAnswer { what: String::new(), advice: Some(advice.into()) }
 }
 
-fn from_scheduler(setup: &DrillSetup, run: &RunReport, problem: ProblemKind) -> Option<DrillAnswer> {
-    let stranding = setup.forecast.stranded.get(run.outcome.went_off.first()?)?;
-    let advice = stranding.advice().filter(|_| problem == ProblemKind::ServiceDown)?;
-    Some(DrillAnswer { what: stranding.cause(), advice: Some(advice) })
+fn from_scheduler(setup: &DrillSetup, run: &RunReport) -> DrillAnswer {
+    match run.outcome.went_off.first().and_then(|lost| setup.forecast.stranded.get(lost)) {
+        Some(stranding) if !stranding.cause().is_empty() => {
+            DrillAnswer { what: stranding.cause(), advice: stranding.advice(setup.tool) }
+        }
+        _ => DrillAnswer {
+            what: " Pacemaker's scheduler shows no cause in the configuration.".to_owned(),
+            advice: Some(format!(
+                "Read the pacemaker.log of the surviving nodes, in the folder {} of the logs.",
+                run.logs
+            )),
+        },
+    }
+}
+
+/// Explains a service that has run twice, and that is told not to wait for fencing.
+fn from_requires(setup: &DrillSetup, run: &RunReport) -> Option<DrillAnswer> {
+    let mut state = ClusterState::default();
+    let service = run.timeline.iter().find_map(|entry| {
+        state.apply(entry);
+        setup.services.iter().find(|service| state.runs_too_often(service))
+    })?;
+
+    let (id, requires) = (shell_quote(&service.id), service.requires.as_ref()?);
+    Some(DrillAnswer {
+        what: format!(
+            " The cause is requires={requires}, with which {id} starts before a lost node is fenced."
+        ),
+        advice: Some(match setup.tool {
+            ClusterTool::Pcs => format!("pcs resource meta {id} requires=fencing"),
+            ClusterTool::Crmsh => format!("crm resource meta {id} set requires fencing"),
+        }),
+    })
+}
+
+/// Explains a race that was lost with the worst draw of its random delays.
+fn from_random_delay(setup: &DrillSetup, failed: &ScenarioReport) -> Option<DrillAnswer> {
+    let worst = setup.worst_race.as_ref().filter(|_| failed.scenario.is_race(setup))?;
+    let advice = match setup.race.as_ref()?.fix.for_tool(setup.tool) {
+        [] => HEAD_START.to_owned(),
+        commands => commands.join("\n"),
+    };
+    Some(DrillAnswer { what: format!(" {}", worst.describe()), advice: Some(advice) })
 }
 
 /// Explains a failed stop after which Pacemaker is told not to fence.
@@ -117,24 +163,6 @@ fn from_stop_policy(setup: &DrillSetup, failed: &ScenarioReport) -> Option<Drill
     Some(DrillAnswer {
         what: format!(" The cause is on-fail={policy} for the stop of {}.", service.id),
         advice: Some(format!("Set on-fail=fence for the stop of {}, and keep its timeout.", service.id)),
-    })
-}
-
-/// Explains a node with SBD that has booted before its fencing had ended. It joins corosync, but not Pacemaker.
-fn from_early_boot(setup: &DrillSetup, run: &RunReport) -> Option<DrillAnswer> {
-    // A service that the scheduler does not even start with all nodes may be the one that stays down.
-    if setup.forecast.never_started.is_some() {
-        return None;
-    }
-
-    let entries = run.timeline.iter().filter(|entry| entry.seconds > 0.0);
-    let mut before_report = entries.take_while(|entry| entry.change != NodeChange::FencingSucceeded);
-    let boot = before_report.find(|entry| entry.change == NodeChange::Booted)?;
-    setup.blueprint.nodes[0].has_sbd.then(|| DrillAnswer {
-        what: format!(" {} has booted again before its fencing had ended.", boot.node),
-        advice: Some(
-            "Keep a node from joining that early. SBD_DELAY_START delays sbd, but not corosync. If your nodes boot more slowly, say so with --boot.".to_owned(),
-        ),
     })
 }
 

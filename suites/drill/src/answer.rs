@@ -4,83 +4,167 @@ use std::collections::BTreeMap;
 use std::path::Path;
 
 use fencelab_base::shell::shell_quote;
-use fencelab_check::{CheckReport, Severity};
+use fencelab_check::Severity;
 
 use crate::advice::{explain_failure, fix_of};
+use crate::confirmation::confirm;
 use crate::difference::Difference;
-use crate::scheduler::Stranding;
+use crate::setup::GivenCluster;
 use crate::wording::join_with_and;
 use crate::{
     DrillAnswer, DrillError, DrillReport, DrillSetup, DrillVerdict, NodeChange, ScenarioReport,
     ScenarioVerdict,
 };
 
+/// What is left to do for a cluster with a device that cannot be emulated.
+const WITHOUT_DEVICE: &str = "Try the real devices with `fencelab check --probe`, and fence each node once by hand. To \
+    drill the rest, pass a copy of the CIB without that device, or with a fence_ipmilan for each node in its place.";
+
 impl DrillReport {
-    /// Returns the report of a cluster of which no scenario was played.
-    #[must_use]
-    pub fn not_drilled(check: &CheckReport, reason: &DrillError) -> Self {
+    /// Returns the report of a cluster of which no scenario was played. It has what the scheduler predicts.
+    pub(crate) fn not_drilled(given: &GivenCluster, setup: Option<&DrillSetup>, reason: &DrillError) -> Self {
+        let mut report = Self::without_answer(given, setup, &[]);
+        // That the services would survive if fencing worked is no answer for a cluster with a known fault.
+        let has_fault = matches!(reason, DrillError::Unhealthy(_)) || check_error(given).is_some();
+        let prediction =
+            describe_prediction(given).filter(|_| !has_fault || !given.forecast.stranded.is_empty());
+        let mut sentences = Vec::from_iter(prediction);
+        sentences.push(format!("Nothing was run: {reason}."));
+
+        let mut advice =
+            Vec::from_iter(given.forecast.stranded.values().filter_map(|it| it.advice(given.tool)));
+        if let Some(error) = check_error(given) {
+            sentences.push(error.what);
+            advice.extend(error.advice);
+        }
+        let differences = all_differences(given, setup, &[]);
+        match &differences[..] {
+            [only] => sentences.push(only.what.clone()),
+            all => sentences.extend(mention(all)),
+        }
+        advice.extend(differences.into_iter().filter_map(|difference| difference.advice));
+        advice.extend(matches!(reason, DrillError::NoDevice(_)).then(|| WITHOUT_DEVICE.to_owned()));
+
+        report.answer = DrillAnswer { what: sentences.join(" "), advice: join_advice(advice) };
+        report
+    }
+
+    /// Returns the report of these scenarios.
+    pub(crate) fn new(
+        given: &GivenCluster,
+        setup: &DrillSetup,
+        scenarios: Vec<ScenarioReport>,
+        logs: &Path,
+    ) -> Self {
+        let mut report = Self::without_answer(given, Some(setup), &scenarios);
+        (report.verdict, report.answer) = conclude(given, setup, &scenarios, logs);
+        confirm(&mut report.services, &setup.services, &scenarios);
+
+        report.remarks.extend(setup.remarks.iter().cloned());
+        if scenarios.iter().any(|it| it.scenario.is_race(setup) && it.verdict != ScenarioVerdict::Failed) {
+            report.remarks.extend(setup.worst_race.as_ref().map(|race| race.describe()));
+        }
+        report.remarks.extend(scenarios.iter().flat_map(describe_discarded));
+        report.remarks.extend(unbroken_nodes(setup, &scenarios));
+        report.scenarios = scenarios;
+        report
+    }
+
+    fn without_answer(
+        given: &GivenCluster,
+        setup: Option<&DrillSetup>,
+        scenarios: &[ScenarioReport],
+    ) -> Self {
+        let differences =
+            Vec::from_iter(all_differences(given, setup, scenarios).into_iter().map(|it| it.what));
+        let mut remarks = [&differences[..], &given.remarks].concat();
+        remarks.extend(setup.iter().flat_map(|setup| &setup.assumptions).cloned());
         Self {
-            answer: DrillAnswer { what: format!("Nothing was run: {reason}."), advice: None },
+            answer: DrillAnswer::default(),
             verdict: DrillVerdict::NotDrilled,
-            cluster: check.cluster.clone(),
-            nodes: check.nodes.iter().map(|node| node.name.clone()).collect(),
+            cluster: given.check.cluster.clone(),
+            nodes: match setup {
+                Some(setup) => setup.node_names().map(str::to_owned).collect(),
+                None => given.check.nodes.iter().map(|node| node.name.clone()).collect(),
+            },
+            services: given.table(),
             scenarios: Vec::new(),
             regressions: None,
             real: Vec::new(),
-            emulated: Vec::new(),
-            remarks: Vec::new(),
-            differences: Vec::new(),
+            emulated: setup.map(describe_devices).unwrap_or_default(),
+            remarks,
+            differences,
             logs: None,
         }
     }
+}
 
-    /// Returns the report of these scenarios, or of the reason why there are none.
-    pub(crate) fn new(
-        setup: &DrillSetup,
-        scenarios: Result<Vec<ScenarioReport>, DrillError>,
-        real: Vec<String>,
-        logs: &Path,
-    ) -> Self {
-        let mut report = Self {
-            nodes: setup.node_names().map(str::to_owned).collect(),
-            real,
-            emulated: describe_devices(setup),
-            ..Self::not_drilled(&setup.check, scenarios.as_ref().err().unwrap_or(&DrillError::Interrupted))
-        };
-        let mut differences = setup.differences.clone();
-        match scenarios {
-            Ok(scenarios) => {
-                differences.extend(guessed_cables(setup, &scenarios));
-                (report.verdict, report.answer) = conclude(setup, &scenarios, &differences, logs);
-                report.scenarios = scenarios;
-            }
-            Err(DrillError::Unhealthy(_)) => explain_start(setup, &mut report.answer),
-            Err(_) => {}
-        }
+fn all_differences(
+    given: &GivenCluster,
+    setup: Option<&DrillSetup>,
+    scenarios: &[ScenarioReport],
+) -> Vec<Difference> {
+    let mut differences = given.differences.clone();
+    if let Some(setup) = setup {
+        differences.extend(setup.differences.iter().cloned().chain(guessed_cables(setup, scenarios)));
+    }
+    differences
+}
 
-        report.differences = differences.into_iter().map(|difference| difference.what).collect();
-        report.remarks = [report.differences.clone(), setup.remarks.clone()].concat();
-        report.remarks.extend(unbroken_nodes(setup, &report.scenarios));
-        report
+/// Returns a sentence that points to the differences, if there are any.
+fn mention(differences: &[Difference]) -> Option<String> {
+    match differences.len() {
+        0 => None,
+        1 => Some("One thing was assumed or left out; see below.".to_owned()),
+        count => Some(format!("{count} things were assumed or left out; see below.")),
     }
 }
 
-/// Adds the likely cause to the answer for a cluster that did not start.
-fn explain_start(setup: &DrillSetup, answer: &mut DrillAnswer) {
-    if let Some(stranding) = setup.forecast.never_started.as_ref().filter(|it| !it.obstacles.is_empty()) {
-        answer.what += &stranding.cause();
-        answer.advice = stranding.advice();
-    } else if let Some(cause) = setup.given.maintenance(setup.node_names()).or_else(|| check_error(setup)) {
-        answer.what += &format!(" {}", cause.what);
-        answer.advice = cause.advice;
+/// Joins pieces of advice, and says each line once.
+fn join_advice(pieces: Vec<String>) -> Option<String> {
+    let mut lines = Vec::new();
+    for line in pieces.iter().flat_map(|piece| piece.lines()) {
+        if !lines.contains(&line) {
+            lines.push(line);
+        }
     }
+    (!lines.is_empty()).then(|| lines.join("\n"))
+}
+
+/// Returns the scheduler's table in one or two sentences, if any service runs.
+fn describe_prediction(given: &GivenCluster) -> Option<String> {
+    let start = "Pacemaker's scheduler predicts that";
+    if let Some((node, stranding)) = given.forecast.stranded.first_key_value() {
+        return Some(format!("{start} {} if {node} is lost.{}", stranding.stays_down(), stranding.cause()));
+    }
+    let has_running = given.forecast.rows.iter().any(|row| !row.nodes.is_empty());
+    has_running
+        .then(|| format!("If fencing works, {start} each running service survives the loss of any one node."))
 }
 
 /// Returns the first error of `check`. The emulated devices may have hidden it from the runs.
-fn check_error(setup: &DrillSetup) -> Option<Difference> {
-    let error = setup.check.findings.iter().find(|finding| finding.severity == Severity::Error)?;
-    let what = format!("`fencelab check` finds an error. {}", error.reason);
-    Some(Difference { what, advice: (!error.fix.pcs.is_empty()).then(|| fix_of(error)) })
+fn check_error(given: &GivenCluster) -> Option<Difference> {
+    let error = given.check.findings.iter().find(|finding| finding.severity == Severity::Error)?;
+    let difference = Difference::new(format!("`fencelab check` finds an error. {}", error.reason));
+    let has_fix = !error.fix.for_tool(given.tool).is_empty();
+    Some(if has_fix { difference.with_advice(fix_of(error, given.tool)) } else { difference })
+}
+
+/// Returns a sentence for each run that was discarded.
+fn describe_discarded(scenario: &ScenarioReport) -> Vec<String> {
+    let mut sentences = Vec::new();
+    for run in &scenario.discarded {
+        let was_repeated =
+            scenario.runs.iter().any(|other| other.logs.starts_with(&format!("{}-", run.logs)));
+        sentences.push(format!(
+            "The run {} was discarded, because {}. Its outcome was: {}.{}",
+            run.logs,
+            run.spoilt.as_deref().unwrap_or_default(),
+            run.outcome.summary,
+            if was_repeated { " The same case was run again, alone." } else { "" }
+        ));
+    }
+    sentences
 }
 
 /// Returns the difference for the guessed cables through which a run has switched a node.
@@ -100,25 +184,24 @@ fn guessed_cables(setup: &DrillSetup, scenarios: &[ScenarioReport]) -> Option<Di
         setup.guessed_cables.iter().map(|cable| format!("--cable {}", shell_quote(&cable.to_string())));
     let advice =
         format!("Add a pcmk_host_map, or confirm the guess with {}", Vec::from_iter(options).join(" "));
-    Some(Difference::new(what).with_advice(advice))
+    let condition = "the devices know each node by its name";
+    Some(Difference::new(what).with_condition(condition).with_advice(advice))
 }
 
 /// Returns a sentence for each node whose loss strands a service, and which the user's choice has left out.
 fn unbroken_nodes(setup: &DrillSetup, scenarios: &[ScenarioReport]) -> Vec<String> {
     let runs = Vec::from_iter(scenarios.iter().flat_map(|scenario| &scenario.runs));
-    let unbroken = setup
-        .forecast
-        .stranded
-        .iter()
-        .filter(|(node, _)| !runs.iter().any(|it| it.outcome.went_off.contains(node)));
-    let describe = |(node, stranding): (_, &Stranding)| {
-        format!(
-            "No run has lost {node}. Pacemaker's scheduler says that would stop {}.{}",
-            stranding.names(),
-            stranding.cause()
-        )
-    };
-    unbroken.map(describe).collect()
+    let mut sentences = Vec::new();
+    for (node, stranding) in &setup.forecast.stranded {
+        if !runs.iter().any(|run| run.outcome.went_off.contains(node)) {
+            sentences.push(format!(
+                "No run has lost {node}. Pacemaker's scheduler says that would stop {}.{}",
+                stranding.names(),
+                stranding.cause()
+            ));
+        }
+    }
+    sentences
 }
 
 fn describe_devices(setup: &DrillSetup) -> Vec<String> {
@@ -132,32 +215,64 @@ fn describe_devices(setup: &DrillSetup) -> Vec<String> {
 }
 
 fn conclude(
+    given: &GivenCluster,
     setup: &DrillSetup,
     scenarios: &[ScenarioReport],
-    differences: &[Difference],
     logs: &Path,
 ) -> (DrillVerdict, DrillAnswer) {
+    let mut differences = all_differences(given, Some(setup), scenarios);
     let with_verdict = |verdict| scenarios.iter().filter(move |scenario| scenario.verdict == verdict);
     if let Some(failed) =
         with_verdict(ScenarioVerdict::Failed).min_by_key(|scenario| scenario.gravest_problem())
     {
         let DrillAnswer { what: cause, advice } = explain_failure(setup, failed, logs);
-        let doubt = differences.first().map(|first| format!(" {}", first.what)).unwrap_or_default();
+        let doubt = mention(&differences).map(|sentence| format!(" {sentence}")).unwrap_or_default();
         let what = format!("If {}, {}.{cause}{doubt}", failed.title, failed.outcomes[0]);
         return (DrillVerdict::Fails, DrillAnswer { what, advice });
     }
-    if let Some(missing) = with_verdict(ScenarioVerdict::NotDrilled).next() {
-        let what = format!(
-            "Nothing has failed, but not all was run: {}.",
-            missing.outcomes.last().map_or("", String::as_str)
-        );
-        return (DrillVerdict::NotDrilled, DrillAnswer { what, advice: None });
+
+    differences.splice(..0, check_error(given));
+    let (verdict, mut answer) = if let Some(missing) = with_verdict(ScenarioVerdict::NotDrilled).next() {
+        (DrillVerdict::NotDrilled, describe_gap(missing))
+    } else if !differences.is_empty() {
+        (DrillVerdict::NotDrilled, describe_conditions(&differences))
+    } else {
+        let DrillAnswer { what, advice } = describe_survival(scenarios);
+        let what = [&setup.assumptions[..], &[what]].concat().join(" ");
+        (DrillVerdict::Survives, DrillAnswer { what, advice })
+    };
+    answer.what.extend(unbroken_nodes(setup, scenarios).first().map(|sentence| format!(" {sentence}")));
+    (verdict, answer)
+}
+
+/// Returns the answer for a scenario that lacks runs.
+fn describe_gap(missing: &ScenarioReport) -> DrillAnswer {
+    let reason = missing.outcomes.last().map_or("", String::as_str);
+    match missing.discarded.iter().find(|run| !run.outcome.problems.is_empty()) {
+        Some(run) => DrillAnswer {
+            what: format!(
+                "If {}, {} in a run that the machine was too busy for.",
+                missing.title, run.outcome.summary
+            ),
+            advice: Some("Repeat the drill with --jobs 1, or on an idle machine.".to_owned()),
+        },
+        None => {
+            DrillAnswer { what: format!("Nothing has failed, but not all was run: {reason}."), advice: None }
+        }
     }
-    if let Some(Difference { what, advice }) = check_error(setup).or(differences.first().cloned()) {
-        let what = format!("Nothing has failed, but that is no pass. {what}");
-        return (DrillVerdict::NotDrilled, DrillAnswer { what, advice });
-    }
-    (DrillVerdict::Survives, describe_survival(scenarios))
+}
+
+/// Returns the answer for runs that have succeeded on a cluster that may differ from the user's.
+fn describe_conditions(differences: &[Difference]) -> DrillAnswer {
+    let what = match differences.iter().find(|difference| difference.condition.is_none()) {
+        Some(difference) => format!("No run has failed, but that is no pass. {}", difference.what),
+        None => {
+            let conditions = Vec::from_iter(differences.iter().filter_map(|it| it.condition.as_deref()));
+            format!("The cluster survives if {}.", conditions.join(", and if "))
+        }
+    };
+    let advice = differences.iter().filter_map(|difference| difference.advice.clone());
+    DrillAnswer { what, advice: join_advice(advice.collect()) }
 }
 
 fn describe_survival(scenarios: &[ScenarioReport]) -> DrillAnswer {
@@ -180,4 +295,62 @@ fn describe_survival(scenarios: &[ScenarioReport]) -> DrillAnswer {
         advice = Some("To recover from that too, add a second fencing level, such as a PDU.".to_owned());
     }
     DrillAnswer { what: what.unwrap_or_else(|| "No node goes off.".to_owned()), advice }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::{EventKind, Problem, ProblemKind, RunOutcome, RunReport, Scenario};
+
+    fn run(logs: &str, problem: Option<ProblemKind>) -> RunReport {
+        let outcome = RunOutcome {
+            summary: "both nodes are off".to_owned(),
+            problems: Vec::from_iter(problem.map(|kind| Problem { kind, text: String::new() })),
+            ..RunOutcome::default()
+        };
+        let spoilt = problem.map(|_| "the machine paused".to_owned());
+        RunReport { outcome, spoilt, watched_seconds: 0.0, logs: logs.to_owned(), timeline: Vec::new() }
+    }
+
+    fn with_discarded_failure(runs: Vec<RunReport>, gaps: Vec<String>) -> ScenarioReport {
+        let scenario = Scenario { event: EventKind::Split, node: "a".to_owned() };
+        let report = ScenarioReport::new(scenario, "the network splits".to_owned(), runs, gaps, false);
+        ScenarioReport { discarded: vec![run("split-a-1", Some(ProblemKind::NobodySurvives))], ..report }
+    }
+
+    #[test]
+    fn a_discarded_failure_is_reported_also_when_its_repetition_succeeds() {
+        let scenario = with_discarded_failure(vec![run("split-a-1-again", None)], Vec::new());
+
+        assert_eq!(
+            describe_discarded(&scenario),
+            [
+                "The run split-a-1 was discarded, because the machine paused. Its outcome was: both nodes are off. \
+              The same case was run again, alone."
+            ]
+        );
+    }
+
+    #[test]
+    fn a_discarded_failure_that_was_not_repeated_is_the_answer() {
+        let scenario = with_discarded_failure(vec![run("split-a-2", None)], vec!["interrupted".to_owned()]);
+
+        assert_eq!(scenario.verdict, ScenarioVerdict::NotDrilled);
+        assert!(describe_gap(&scenario).what.starts_with("If the network splits, both nodes are off"));
+    }
+
+    #[test]
+    fn survival_is_promised_only_if_each_difference_has_a_condition() {
+        let assumed = Difference::new("It is assumed.").with_condition("msgwait is 10 s");
+        let dropped = Difference::new("It was dropped.");
+
+        assert_eq!(
+            describe_conditions(std::slice::from_ref(&assumed)).what,
+            "The cluster survives if msgwait is 10 s."
+        );
+        assert_eq!(
+            describe_conditions(&[assumed, dropped]).what,
+            "No run has failed, but that is no pass. It was dropped."
+        );
+    }
 }

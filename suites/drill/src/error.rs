@@ -11,6 +11,12 @@ pub enum DrillError {
     /// The cluster has something that cannot be run here, and that could change the answer.
     #[error("{0}")]
     Unsupported(String),
+    /// No emulated device can take the place of a fence device.
+    #[error("{0}")]
+    NoDevice(String),
+    /// The user wants only the scheduler's table.
+    #[error("--runs 0 asks only for the prediction")]
+    NoRuns,
     /// This machine lacks a program, or refuses something.
     #[error("{0}")]
     Machine(String),

@@ -11,7 +11,7 @@ mod sbd;
 use std::ffi::{OsStr, OsString};
 use std::fs::{self, File};
 use std::io::{self, Write};
-use std::os::fd::AsFd;
+use std::os::fd::{AsFd, RawFd};
 use std::os::unix::net::UnixStream;
 use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
@@ -21,7 +21,7 @@ use fencelab_exec::namespaces::{OWN_PROCESS, become_program, become_root_of_new_
 use fencelab_serve::Network;
 use nix::mount::{MsFlags, mount};
 use nix::sched::{CloneFlags, setns, unshare};
-use nix::unistd::geteuid;
+use nix::unistd::{close, geteuid};
 use serde::{Deserialize, Serialize};
 
 pub(crate) use self::sbd::SBD_LIBRARY;
@@ -128,6 +128,7 @@ pub fn run_helper() -> Option<ExitCode> {
 
 /// Makes the namespaces of a cluster, and then the sockets of its devices until standard input ends.
 fn keep_hub() -> io::Result<()> {
+    close_inherited_files()?;
     enter_user_namespace(OWN_PROCESS)?;
     step("new network and mount namespaces", unshare(CloneFlags::CLONE_NEWNET | CloneFlags::CLONE_NEWNS))?;
     let private = MsFlags::MS_REC | MsFlags::MS_PRIVATE;
@@ -150,6 +151,7 @@ fn enter_user_namespace(process: &str) -> io::Result<bool> {
 
 /// Makes the namespaces of a node, and waits until its init and all other processes in them have ended.
 fn launch_node(hub: &OsStr) -> io::Result<()> {
+    close_inherited_files()?;
     join(hub, &["user", "mnt"])?;
     let namespaces = CloneFlags::CLONE_NEWNET
         | CloneFlags::CLONE_NEWNS
@@ -160,6 +162,19 @@ fn launch_node(hub: &OsStr) -> io::Result<()> {
 
     let mut init = Command::new("/proc/self/exe");
     init.arg0("fencelab").arg(INIT).status().map(drop)
+}
+
+/// Closes the files that the caller of the drill has left open, which the daemons on the nodes would inherit.
+/// It must run before this process opens any file of its own.
+fn close_inherited_files() -> io::Result<()> {
+    let entries = step("listing the open files", fs::read_dir(Path::new(OWN_PROCESS).join("fd")))?;
+    let numbers: Vec<RawFd> =
+        entries.filter_map(|entry| entry.ok()?.file_name().to_str()?.parse().ok()).collect();
+    for number in numbers.into_iter().filter(|number| *number > 2) {
+        // One of the numbers was that of the listing itself, which is closed by now.
+        let _ = close(number);
+    }
+    Ok(())
 }
 
 fn join(process: &OsStr, names: &[&str]) -> io::Result<()> {

@@ -70,8 +70,7 @@ impl RunOutcome {
         let stranded = self.went_off.first().and_then(|loser| forecast.stranded.get_key_value(loser));
         let Some((loser, stranding)) = stranded.filter(|_| self.problems.is_empty()) else { return self };
 
-        let verb = if stranding.services.len() == 1 { "stays" } else { "stay" };
-        let text = format!("{} {verb} down, as Pacemaker's scheduler says", stranding.names());
+        let text = format!("{}, as Pacemaker's scheduler says", stranding.stays_down());
         self.summary = format!("{loser} is fenced, but {text}");
         self.problems.push(Problem { kind: ProblemKind::ServiceDown, text });
         self.recovered_seconds = None;
@@ -82,6 +81,8 @@ impl RunOutcome {
 /// What a cluster should do after an event.
 pub(crate) struct Expectation<'a> {
     pub(crate) services: &'a [Service],
+    /// The services that do not run in the healthy cluster. They need not run afterwards, but must not run twice.
+    pub(crate) idle: &'a [Service],
     /// The nodes of which one should be fenced. After a split of two nodes, either may lose. Without any,
     /// all nodes should keep running.
     pub(crate) losers: Vec<&'a str>,
@@ -183,7 +184,7 @@ impl<'a> Judge<'a> {
     }
 
     fn find_doubles(&mut self, entry: &TimelineEntry) {
-        let mut services = self.expectation.services.iter();
+        let mut services = self.expectation.services.iter().chain(self.expectation.idle);
         if let Some(service) =
             services.find(|service| service.id == entry.subject && self.state.runs_too_often(service))
         {

@@ -25,6 +25,9 @@ const SETTLE_SECONDS: f64 = 6.0;
 const LATE_POWER_SECONDS: f64 = 20.0;
 /// How much later the devices switch off in each run of a race. Real ones vary, and an idle machine would repeat one timing.
 const RACE_LAGS_MILLIS: [u64; 4] = [0, 500, 1000, 1500];
+/// How long a node goes on in a race in which random delays can let both commands leave at the same time. The nodes
+/// do not ask for their fencings at quite the same moment, and some draw of the delays makes up for that.
+const TIE_LAG: Duration = Duration::from_secs(3);
 /// How much longer than two watchdog timeouts the nodes are watched after they have lost their disks.
 const DISK_LOSS_SECONDS: f64 = 15.0;
 /// A pause of the harness from which on the machine counts as overloaded.
@@ -56,7 +59,8 @@ struct Watch<'a, 'c> {
 impl Run<'_> {
     pub(crate) fn play(&self, cluster: &mut Cluster<'_>) -> Result<RunReport, DrillError> {
         let Self { setup, scenario, .. } = *self;
-        let expectation = Expectation { services: &setup.services, losers: scenario.losers(setup) };
+        let expectation =
+            Expectation { services: &setup.services, idle: &setup.idle, losers: scenario.losers(setup) };
         self.check_promotions(cluster)?;
         let zero = self.break_cluster(cluster)?;
 
@@ -108,7 +112,10 @@ impl Run<'_> {
             cluster.set_faults(device, faults.clone());
         }
 
-        if self.scenario.is_race(self.setup) {
+        if self.scenario.is_tie(self.setup) {
+            cluster.set_lag(TIE_LAG);
+            cluster.set_reset_lag(TIE_LAG);
+        } else if self.scenario.is_race(self.setup) {
             cluster
                 .set_lag(Duration::from_millis(RACE_LAGS_MILLIS[(self.number - 1) % RACE_LAGS_MILLIS.len()]));
         }

@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::{ProblemKind, RunOutcome, Scenario, TimelineEntry};
+use crate::{ProblemKind, RunOutcome, Scenario, ServiceRow, TimelineEntry};
 
 /// The result of a drill.
 #[derive(Clone, Debug, Deserialize, Serialize)]
@@ -15,6 +15,9 @@ pub struct DrillReport {
     pub cluster: Option<String>,
     /// The names of its nodes.
     pub nodes: Vec<String>,
+    /// What happens to each service when each node is lost.
+    #[serde(default)]
+    pub services: Vec<ServiceRow>,
     /// What was played.
     pub scenarios: Vec<ScenarioReport>,
     /// How the result is worse than the baseline, or `None` without a baseline.
@@ -81,6 +84,9 @@ pub struct ScenarioReport {
     pub outcomes: Vec<String>,
     /// The runs that count.
     pub runs: Vec<RunReport>,
+    /// The runs that do not count, because the machine was too busy.
+    #[serde(default)]
+    pub discarded: Vec<RunReport>,
 }
 
 /// One run of a scenario.
@@ -99,14 +105,15 @@ pub struct RunReport {
     pub timeline: Vec<TimelineEntry>,
 }
 
-impl DrillVerdict {
-    /// Returns it as a headline says it.
+impl DrillReport {
+    /// Returns the verdict as a headline says it.
     #[must_use]
-    pub fn label(self) -> &'static str {
-        match self {
-            Self::Survives => "SURVIVES",
-            Self::Fails => "FAILS",
-            Self::NotDrilled => "NOT DRILLED",
+    pub fn label(&self) -> &'static str {
+        match self.verdict {
+            DrillVerdict::Survives => "SURVIVES",
+            DrillVerdict::Fails => "FAILS",
+            DrillVerdict::NotDrilled if self.scenarios.iter().any(ScenarioReport::has_run) => "UNDECIDED",
+            DrillVerdict::NotDrilled => "NOT DRILLED",
         }
     }
 }
@@ -161,7 +168,11 @@ impl ScenarioReport {
         }
         gaps.dedup();
         outcomes.extend(gaps);
-        Self { scenario, title, verdict, outcomes, runs }
+        Self { scenario, title, verdict, outcomes, runs, discarded: Vec::new() }
+    }
+
+    fn has_run(&self) -> bool {
+        !self.runs.is_empty() || !self.discarded.is_empty()
     }
 
     /// Returns one run for each different outcome.

@@ -11,10 +11,12 @@ use fencelab_suites::StopHandle;
 
 use crate::harness::Cluster;
 use crate::play::Run;
+use crate::setup::GivenCluster;
 use crate::start::wait_for_health;
 use crate::state::ClusterState;
 use crate::{
-    DrillError, DrillReport, DrillSetup, DrillVerdict, RunReport, Scenario, ScenarioChoice, ScenarioReport,
+    Drill, DrillError, DrillReport, DrillSetup, DrillVerdict, EventKind, RunReport, Scenario, ScenarioChoice,
+    ScenarioReport, ServiceFate, ServiceRow,
 };
 
 /// The number of nodes that run at the same time for each processor. They mostly wait.
@@ -40,6 +42,10 @@ pub struct DrillRequest {
 /// A step of a drill.
 #[derive(Clone, Debug)]
 pub enum DrillProgress {
+    /// The scheduler has predicted this table, and the rest of the drill will take longer.
+    Predicted(Vec<ServiceRow>),
+    /// The first cluster is starting.
+    Booting,
     /// The first cluster is healthy, and this number of runs follows.
     Planned(usize),
     /// A run has ended. The text has its scenario and its outcome.
@@ -54,6 +60,8 @@ struct Job<'a> {
     scenario: &'a Scenario,
     /// Its number among the runs of the scenario, from 1.
     number: usize,
+    /// Whether it must show that two commands meet. A busy machine can keep them apart.
+    is_tie: bool,
     /// The state of the first cluster.
     planned: &'a ClusterState<'a>,
 }
@@ -76,25 +84,37 @@ struct Runner<'a> {
 /// # Errors
 /// The request does not fit the cluster, or the logs cannot be written. All else is in the report.
 pub fn run_drill(
-    setup: &DrillSetup,
+    drill: &Drill,
     request: &DrillRequest,
     stop: &StopHandle,
     on_progress: &(dyn Fn(DrillProgress) + Sync),
 ) -> Result<DrillReport, DrillError> {
-    request.choice.validate(setup)?;
-    let faults = faults_by_device(setup, request)?;
+    let mut given = drill.given.clone();
+    request.choice.validate(&given.members)?;
+    let faults = drill.setup.as_ref().map_or(Ok(Vec::new()), |setup| faults_by_device(setup, request))?;
     std::fs::create_dir_all(&request.logs)?;
-    for (name, text) in &setup.files {
+    for (name, text) in drill.setup.iter().flat_map(|setup| &setup.files) {
         std::fs::write(request.logs.join(name), text)?;
     }
 
-    let mut report = match setup.with_forecast(&request.logs, stop) {
-        Ok(setup) => {
-            let runner =
-                Runner { setup: &setup, request, faults, stop, on_progress, start_turn: Mutex::new(()) };
-            runner.play_and_report()
+    let wants_runs = request.choice.runs != Some(0);
+    let predicted = given.predict(&request.logs, stop, &|rows| {
+        let mut cells = rows.iter().flat_map(|row| &row.losses);
+        if wants_runs && drill.setup.is_ok() || cells.any(|cell| cell.fate == ServiceFate::StaysDown) {
+            on_progress(DrillProgress::Predicted(rows));
         }
-        Err(reason) => DrillReport::not_drilled(&setup.check, &reason),
+    });
+    let setup = drill.setup.as_ref().map(|setup| setup.with_forecast(&given.forecast));
+    let may_run = predicted
+        .and_then(|()| given.check_has_work())
+        .and(wants_runs.then_some(()).ok_or(DrillError::NoRuns));
+    let mut report = match (&setup, may_run) {
+        (Err(reason), _) => DrillReport::not_drilled(&given, None, reason),
+        (Ok(setup), Err(reason)) => DrillReport::not_drilled(&given, Some(setup), &reason),
+        (Ok(setup), Ok(())) => {
+            Runner { setup, request, faults, stop, on_progress, start_turn: Mutex::new(()) }
+                .play_and_report(&given)
+        }
     };
     report.logs = Some(request.logs.display().to_string());
 
@@ -156,18 +176,24 @@ fn describe_programs(cluster: &mut Cluster<'_>, setup: &DrillSetup) -> Result<Ve
 }
 
 impl<'a> Runner<'a> {
-    fn play_and_report(&self) -> DrillReport {
+    fn play_and_report(&self, given: &GivenCluster) -> DrillReport {
         let mut real = Vec::new();
         let scenarios = self.start_first().and_then(|mut cluster| {
             real = describe_programs(&mut cluster, self.setup)?;
             self.play_all(cluster)
         });
-        DrillReport::new(self.setup, scenarios, real, &self.request.logs)
+        let report = match scenarios {
+            Ok(scenarios) => DrillReport::new(given, self.setup, scenarios, &self.request.logs),
+            Err(reason) => DrillReport::not_drilled(given, Some(self.setup), &reason),
+        };
+        DrillReport { real, ..report }
     }
 
-    /// Starts one cluster alone, which shows whether any can be healthy, and where the services run.
+    /// Starts one cluster alone, which shows whether any can be healthy. It then serves the first run.
     fn start_first(&self) -> Result<Cluster<'a>, DrillError> {
-        let mut cluster = Cluster::boot(&self.setup.blueprint, &self.request.logs.join("start"), self.stop)?;
+        (self.on_progress)(DrillProgress::Booting);
+        let blueprint = self.setup.blueprint_for(self.request.choice.has_split());
+        let mut cluster = Cluster::boot(blueprint, &self.request.logs.join("start"), self.stop)?;
         wait_for_health(&mut cluster, self.setup)?;
         Ok(cluster)
     }
@@ -176,10 +202,14 @@ impl<'a> Runner<'a> {
         let first_timeline = first_cluster.timeline().to_vec();
         let planned = &ClusterState::after(&first_timeline);
         let plan = self.request.choice.plan(self.setup, planned);
-        let mut jobs =
-            VecDeque::from_iter(plan.iter().flat_map(|(scenario, runs)| {
-                (1..=*runs).map(move |number| Job { scenario, number, planned })
-            }));
+        let mut jobs = VecDeque::from_iter(plan.iter().flat_map(|(scenario, runs)| {
+            (1..=*runs).map(move |number| Job {
+                scenario,
+                number,
+                is_tie: scenario.is_tie(self.setup),
+                planned,
+            })
+        }));
         (self.on_progress)(DrillProgress::Planned(jobs.len()));
 
         // Those that wait for all timeouts come first, so that the drill does not wait for them at its end.
@@ -193,11 +223,12 @@ impl<'a> Runner<'a> {
         let first_job = jobs.pop_front().ok_or_else(no_scenario)?;
         let mut results = self.play_side_by_side(first_cluster, first_job, jobs);
 
-        for (job, result) in results.iter_mut().filter(|(_, result)| needs_repetition(result)) {
-            *result = self.start_and_play(*job, "-again");
+        let mut discarded = Vec::new();
+        for (job, result) in results.iter_mut().filter(|(job, result)| job.needs_repetition(result)) {
+            discarded.push((*job, std::mem::replace(result, self.start_and_play(*job, "-again"))));
             self.announce(*job, result, false);
         }
-        Ok(plan.iter().map(|(scenario, _)| self.scenario_report(scenario, &results)).collect())
+        Ok(plan.iter().map(|(scenario, _)| self.scenario_report(scenario, &results, &discarded)).collect())
     }
 
     fn play_side_by_side<'j>(
@@ -236,8 +267,8 @@ impl<'a> Runner<'a> {
         if self.stop.is_requested() {
             return Err(DrillError::Interrupted);
         }
-        let mut cluster =
-            Cluster::boot(&self.setup.blueprint, &self.request.logs.join(job.name() + suffix), self.stop)?;
+        let blueprint = self.setup.blueprint_for(job.scenario.event == EventKind::Split);
+        let mut cluster = Cluster::boot(blueprint, &self.request.logs.join(job.name() + suffix), self.stop)?;
         cluster.wait(START_INTERVAL.as_secs_f64())?;
         drop(turn);
 
@@ -258,13 +289,13 @@ impl<'a> Runner<'a> {
     }
 
     fn announce(&self, job: Job<'_>, result: &Result<RunReport, DrillError>, may_repeat: bool) {
-        let text = match counted(result) {
+        let text = match job.counted(result) {
             Ok(run) => run.outcome.summary.clone(),
             Err(_) if self.stop.is_requested() => return,
             Err(reason) => reason,
         };
         let text = format!("{}: {text}", job.scenario.title(self.setup));
-        let is_postponed = may_repeat && needs_repetition(result);
+        let is_postponed = may_repeat && job.needs_repetition(result);
         (self.on_progress)(if is_postponed {
             DrillProgress::Postponed(text)
         } else {
@@ -272,10 +303,16 @@ impl<'a> Runner<'a> {
         });
     }
 
-    fn scenario_report(&self, scenario: &Scenario, results: &[JobResult<'_>]) -> ScenarioReport {
+    /// `replaced` has the first results of the jobs that were repeated.
+    fn scenario_report(
+        &self,
+        scenario: &Scenario,
+        results: &[JobResult<'_>],
+        replaced: &[JobResult<'_>],
+    ) -> ScenarioReport {
         let (mut runs, mut gaps) = (Vec::new(), Vec::new());
-        for (_, result) in results.iter().filter(|(job, _)| job.scenario == scenario) {
-            match counted(result) {
+        for (job, result) in results.iter().filter(|(job, _)| job.scenario == scenario) {
+            match job.counted(result) {
                 Ok(run) => runs.push(run.clone()),
                 Err(reason) => gaps.push(reason),
             }
@@ -283,7 +320,12 @@ impl<'a> Runner<'a> {
 
         // An event that the user has named must be survived.
         let may_block = self.request.choice.events.is_empty() && scenario.leaves_no_route(self.setup);
-        ScenarioReport::new(scenario.clone(), scenario.title(self.setup), runs, gaps, may_block)
+        let mut report =
+            ScenarioReport::new(scenario.clone(), scenario.title(self.setup), runs, gaps, may_block);
+        for (job, result) in replaced.iter().chain(results).filter(|(job, _)| job.scenario == scenario) {
+            report.discarded.extend(result.iter().filter(|_| job.counted(result).is_err()).cloned());
+        }
+        report
     }
 }
 
@@ -296,26 +338,28 @@ impl Job<'_> {
     fn is_long(self) -> bool {
         self.number == 1 && self.scenario.event.can_be_undone()
     }
+
+    /// Returns a run that counts, or else the reason why it does not.
+    fn counted(self, result: &Result<RunReport, DrillError>) -> Result<&RunReport, String> {
+        match result {
+            Ok(RunReport { spoilt: Some(sign), outcome, .. })
+                if self.is_tie || !outcome.problems.is_empty() =>
+            {
+                Err(format!("the run does not count, because {sign}"))
+            }
+            Ok(run) => Ok(run),
+            Err(error) => Err(error.to_string()),
+        }
+    }
+
+    /// Returns whether the load of the other runs may have spoilt this one.
+    fn needs_repetition(self, result: &Result<RunReport, DrillError>) -> bool {
+        self.counted(result).is_err() && !matches!(result, Err(DrillError::Interrupted))
+    }
 }
 
 fn take_next<'j>(jobs: &Mutex<VecDeque<Job<'j>>>) -> Option<Job<'j>> {
     lock(jobs).pop_front()
-}
-
-/// Returns a run that counts, or else the reason why it does not.
-fn counted(result: &Result<RunReport, DrillError>) -> Result<&RunReport, String> {
-    match result {
-        Ok(RunReport { spoilt: Some(sign), outcome, .. }) if !outcome.problems.is_empty() => {
-            Err(format!("the run does not count, because {sign}"))
-        }
-        Ok(run) => Ok(run),
-        Err(error) => Err(error.to_string()),
-    }
-}
-
-/// Returns whether the load of the other runs may have spoilt this one.
-fn needs_repetition(result: &Result<RunReport, DrillError>) -> bool {
-    counted(result).is_err() && !matches!(result, Err(DrillError::Interrupted))
 }
 
 /// Returns the number of clusters for which this machine has processors and memory.

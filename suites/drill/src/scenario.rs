@@ -83,7 +83,7 @@ pub struct ScenarioChoice {
     pub events: Vec<EventKind>,
     /// The nodes. Without any, the drill takes those that matter.
     pub nodes: Vec<String>,
-    /// The number of runs of each scenario. Without one, only races are repeated.
+    /// The number of runs of each scenario. Without one, only races are repeated. With 0, only the scheduler is asked.
     pub runs: Option<usize>,
     /// The scenarios of a baseline, which are played too.
     pub earlier: Vec<Scenario>,
@@ -93,6 +93,11 @@ impl Scenario {
     /// Returns whether both nodes of a pair try to fence each other.
     pub(crate) fn is_race(&self, setup: &DrillSetup) -> bool {
         self.event == EventKind::Split && setup.blueprint.nodes.len() == 2
+    }
+
+    /// Returns whether it is a race in which random delays can let both nodes send their commands at the same time.
+    pub(crate) fn is_tie(&self, setup: &DrillSetup) -> bool {
+        self.is_race(setup) && setup.worst_race.as_ref().is_some_and(|race| race.gap_seconds == 0)
     }
 
     /// Returns the nodes of which one should be fenced.
@@ -160,14 +165,14 @@ impl Scenario {
 
 impl ScenarioChoice {
     /// Refuses a node that the cluster lacks.
-    pub(crate) fn validate(&self, setup: &DrillSetup) -> Result<(), DrillError> {
-        let Some(node) = self.nodes.iter().find(|node| setup.node_number(node).is_none()) else {
-            return Ok(());
-        };
-        Err(DrillError::Usage(format!(
-            "there is no node {node}; the nodes are {}",
-            Vec::from_iter(setup.node_names()).join(", ")
-        )))
+    pub(crate) fn validate(&self, members: &[String]) -> Result<(), DrillError> {
+        let Some(node) = self.nodes.iter().find(|node| !members.contains(node)) else { return Ok(()) };
+        Err(DrillError::Usage(format!("there is no node {node}; the nodes are {}", members.join(", "))))
+    }
+
+    /// Returns whether the plan will begin with a split.
+    pub(crate) fn has_split(&self) -> bool {
+        self.events.is_empty() || self.events.contains(&EventKind::Split)
     }
 
     /// Returns the scenarios with their numbers of runs. `state` is that of the healthy cluster.

@@ -1,4 +1,4 @@
-//! Asks Pacemaker's scheduler what the loss of each node would strand.
+//! Asks Pacemaker's scheduler what the loss of each node does to each service, and why a service stays down.
 //!
 //! It gets the user's own CIB with its status, so it also answers for what cannot be booted. It runs on a machine of
 //! the harness, which has the same version of Pacemaker as the nodes.
@@ -6,189 +6,233 @@
 mod document;
 mod obstacle;
 mod placement;
+mod simulator;
+mod stranding;
 
 use std::collections::BTreeMap;
 use std::path::Path;
 
-use fencelab_base::shell::shell_quote;
 use fencelab_cib::Element;
 use fencelab_suites::StopHandle;
 
 pub(crate) use self::document::GivenCib;
-pub(crate) use self::obstacle::Obstacle;
+use self::obstacle::Obstacle;
 use self::placement::Placement;
+use self::simulator::{SettledCluster, Simulator};
+pub(crate) use self::stranding::Stranding;
 use crate::DrillError;
-use crate::harness::{Cluster, ClusterBlueprint, MachinePlan, pacemaker};
 use crate::service::Service;
-use crate::wording::{join_with_and, name_some};
-
-/// The number of transitions within which a cluster must settle. Each can only start what the last has allowed.
-const TRANSITIONS_MAX: usize = 12;
-const INPUT_FILE: &str = "/tmp/before.xml";
+use crate::table::{CellEvidence, LossCell, ServiceFate, ServiceRow, ServiceState};
 
 /// What the scheduler says about a cluster.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Forecast {
+    /// The predicted table of the services that are enabled and managed.
+    pub(crate) rows: Vec<ServiceRow>,
     /// The attributes that each node has before the event: those of the user's status, and the promotion scores.
     pub(crate) attributes: BTreeMap<String, Vec<(String, String)>>,
-    /// The services that do not run even while all nodes do.
+    /// The services that do not run only because they depend on a disabled one.
+    pub(crate) waiting: Vec<String>,
+    /// The other services that do not run even while all nodes do.
     pub(crate) never_started: Option<Stranding>,
     /// What stays down after the loss of a node, by that node.
     pub(crate) stranded: BTreeMap<String, Stranding>,
     /// The ids of the services that run only on guests or remote nodes.
     pub(crate) on_other_nodes: Vec<String>,
+    /// The seconds by which `priority-fencing-delay` delays the fencing of each node.
+    pub(crate) priority_delays: BTreeMap<String, u64>,
 }
 
-/// Services that no node may run.
-#[derive(Clone, Debug)]
-pub(crate) struct Stranding {
-    pub(crate) services: Vec<String>,
-    /// The fewest things whose removal lets them all run. It is empty if none were found.
-    pub(crate) obstacles: Vec<Obstacle>,
+/// What the scheduler is asked about.
+pub(crate) struct SchedulerQuestion<'a> {
+    /// The root of the system whose Pacemaker answers.
+    pub(crate) system: &'a Path,
+    pub(crate) cib: &'a GivenCib,
+    pub(crate) members: Vec<&'a str>,
+    pub(crate) services: &'a [Service],
 }
 
-/// A cluster in which the scheduler has nothing left to do.
-struct SettledCluster {
-    cib: Element,
-    placement: Placement,
-}
-
+/// The scheduler, once it has shown the healthy cluster.
 struct Scheduler<'a> {
-    machine: Cluster<'a>,
-    services: Vec<&'a Service>,
-    members: Vec<&'a str>,
+    simulator: Simulator<'a>,
+    given: Element,
+    healthy: SettledCluster,
 }
 
-impl Stranding {
-    pub(crate) fn names(&self) -> String {
-        name_some(&Vec::from_iter(self.services.iter().map(String::as_str)))
-    }
-
-    /// Returns a sentence about the obstacles, with a blank before it, or nothing.
-    pub(crate) fn cause(&self) -> String {
-        if self.obstacles.is_empty() {
-            return String::new();
-        }
-        format!(" The cause is {}.", join_with_and(self.obstacles.iter().map(Obstacle::name)))
-    }
-
-    /// Returns what to do about the obstacles, in a line for each.
-    pub(crate) fn advice(&self) -> Option<String> {
-        let mut commands = Vec::from_iter(self.obstacles.iter().map(Obstacle::remedy));
-        commands.dedup();
-        (!commands.is_empty()).then(|| commands.join("\n"))
+impl Forecast {
+    /// Returns whether a service runs in the healthy cluster. One that the scheduler was not asked about should run.
+    pub(crate) fn runs(&self, id: &str) -> bool {
+        self.rows.iter().find(|row| row.id == id).is_none_or(|row| !row.nodes.is_empty())
     }
 }
 
 /// Asks about a cluster. It fails with [`DrillError::Unsupported`] if the scheduler refuses the CIB.
+///
+/// `on_table` gets the rows as soon as they are known, because the search for the causes takes longer.
 pub(crate) fn ask(
-    cluster: &ClusterBlueprint,
-    given: &GivenCib,
-    services: &[&Service],
+    question: &SchedulerQuestion<'_>,
     logs: &Path,
     stop: &StopHandle,
+    on_table: &dyn Fn(&[ServiceRow]),
 ) -> Result<Forecast, DrillError> {
-    let blueprint = ClusterBlueprint {
-        nodes: vec![MachinePlan { name: "scheduler".to_owned(), ..MachinePlan::default() }],
-        arbiter: None,
-        devices: Vec::new(),
-        files: pacemaker::cluster_files(None, ""),
-        ..cluster.clone()
+    let blueprint = simulator::blueprint(question.system);
+    let services = Vec::from_iter(question.services.iter().filter(|it| question.cib.has_resource(&it.id)));
+    let mut given = question.cib.while_all_is_well(&question.members, &services);
+    let mut simulator = Simulator::start(&blueprint, services, logs, stop)?;
+
+    let healthy = match simulator.settle(given.clone(), None) {
+        // An old schema refuses some of what the drill has upgraded.
+        Err(DrillError::Unsupported(_)) if given.get("validate-with") != "none" => {
+            given.set("validate-with", "none");
+            simulator.settle(given.clone(), None)?
+        }
+        result => result?,
     };
-    let mut scheduler = Scheduler {
-        machine: Cluster::boot(&blueprint, logs, stop)?,
-        services: services.iter().copied().filter(|service| given.has_resource(&service.id)).collect(),
-        members: cluster.nodes.iter().map(|node| node.name.as_str()).collect(),
-    };
-    scheduler.forecast(&given.while_all_is_well(&scheduler.members, &scheduler.services))
+    let mut scheduler = Scheduler { simulator, given, healthy };
+    let mut forecast = scheduler.predict(&question.members)?;
+    on_table(&forecast.rows);
+    scheduler.add_causes(&mut forecast, &question.members)?;
+    Ok(forecast)
 }
 
 impl<'a> Scheduler<'a> {
-    fn forecast(&mut self, given: &Element) -> Result<Forecast, DrillError> {
-        let healthy = self.settle(given.clone(), None)?;
-        let (running, idle): (Vec<&Service>, Vec<&Service>) =
-            self.services.iter().partition(|service| healthy.placement.is_available(service));
-        let is_elsewhere = |service: &&&Service| !healthy.placement.runs_on_any(service, &self.members);
-
+    fn predict(&mut self, members: &[&str]) -> Result<Forecast, DrillError> {
+        let (services, before) = (self.simulator.services.clone(), &self.healthy.placement);
+        let elsewhere =
+            services.iter().filter(|it| before.is_available(it) && !before.runs_on_any(it, members));
         let mut forecast = Forecast {
-            attributes: document::start_attributes(given, &healthy.placement, &self.services),
-            on_other_nodes: running.iter().filter(is_elsewhere).map(|service| service.id.clone()).collect(),
-            never_started: self.explain(given, None, &idle, &healthy.placement)?,
-            stranded: BTreeMap::new(),
+            rows: services.iter().map(|service| healthy_row(service, before)).collect(),
+            attributes: document::start_attributes(&self.given, before, &services),
+            on_other_nodes: elsewhere.map(|service| service.id.clone()).collect(),
+            ..Forecast::default()
         };
-        for node in self.members.clone() {
-            let after = self.settle(healthy.cib.clone(), Some(node))?;
-            let down = Vec::from_iter(
-                running.iter().copied().filter(|it| !after.placement.keeps(it, &healthy.placement)),
-            );
-            let stranding = self.explain(given, Some(node), &down, &healthy.placement)?;
-            forecast.stranded.extend(stranding.map(|stranding| (node.to_owned(), stranding)));
+
+        for node in members {
+            let after = self.simulator.settle(self.healthy.cib.clone(), Some(node))?;
+            forecast.priority_delays.insert((*node).to_owned(), after.priority_delay);
+            for (row, service) in
+                forecast.rows.iter_mut().zip(&services).filter(|(row, _)| !row.nodes.is_empty())
+            {
+                row.losses.push(predicted_cell(service, node, before, &after));
+            }
         }
         Ok(forecast)
     }
 
+    fn add_causes(&mut self, forecast: &mut Forecast, members: &[&str]) -> Result<(), DrillError> {
+        let mut idle = self.services_where(forecast, |row| row.nodes.is_empty());
+        let mut disabling = Obstacle::candidates(&self.given, &self.simulator.services, None);
+        disabling.retain(Obstacle::is_target_role);
+        if !idle.is_empty() && !disabling.is_empty() {
+            let enabled = self.without(&disabling, None)?;
+            let waiting = idle.extract_if(.., |service| enabled.is_available(service));
+            forecast.waiting = waiting.map(|service| service.id.clone()).collect();
+        }
+        forecast.never_started = self.explain(None, &idle)?;
+
+        for node in members {
+            let stays_down = |cell: &LossCell| cell.lost == *node && cell.fate == ServiceFate::StaysDown;
+            let down = self.services_where(forecast, |row| row.losses.iter().any(stays_down));
+            let stranding = self.explain(Some(node), &down)?;
+            forecast.stranded.extend(stranding.map(|stranding| ((*node).to_owned(), stranding)));
+        }
+        Ok(())
+    }
+
+    fn services_where(&self, forecast: &Forecast, fits: impl Fn(&ServiceRow) -> bool) -> Vec<&'a Service> {
+        let pairs = self.simulator.services.iter().zip(&forecast.rows);
+        pairs.filter(|(_, row)| fits(row)).map(|(service, _)| *service).collect()
+    }
+
     /// Finds out what keeps services down, by removing the candidates from the CIB and asking again.
-    fn explain(
-        &mut self,
-        given: &Element,
-        lost: Option<&str>,
-        down: &[&Service],
-        healthy: &Placement,
-    ) -> Result<Option<Stranding>, DrillError> {
+    fn explain(&mut self, lost: Option<&str>, down: &[&Service]) -> Result<Option<Stranding>, DrillError> {
         if down.is_empty() {
             return Ok(None);
         }
+        let ids = |services: &[&Service]| Vec::from_iter(services.iter().map(|service| service.id.clone()));
+        let mut stranding = Stranding { services: ids(down), ..Stranding::default() };
 
-        let candidates = Obstacle::candidates(given, &self.services, lost);
-        let obstacles = obstacle::fewest(&candidates, |removed| {
-            let mut cib = given.clone();
-            removed.iter().for_each(|obstacle| obstacle.remove_from(&mut cib));
-            let mut cluster = self.settle(cib, None)?;
-            if lost.is_some() {
-                cluster = self.settle(cluster.cib, lost)?;
-            }
-            Ok::<_, DrillError>(down.iter().all(|service| cluster.placement.keeps(service, healthy)))
+        let candidates = Obstacle::candidates(&self.given, &self.simulator.services, lost);
+        let free = self.without(&candidates, lost)?;
+        let explained =
+            Vec::from_iter(down.iter().copied().filter(|it| free.keeps(it, &self.healthy.placement)));
+        if explained.is_empty() {
+            return Ok(Some(stranding));
+        }
+
+        stranding.explained = ids(&explained);
+        stranding.obstacles = obstacle::fewest(&candidates, |removed| {
+            let placement = self.without(removed, lost)?;
+            Ok::<_, DrillError>(
+                explained.iter().all(|service| placement.keeps(service, &self.healthy.placement)),
+            )
         })?;
-        Ok(Some(Stranding { services: down.iter().map(|service| service.id.clone()).collect(), obstacles }))
+        if stranding.obstacles.iter().any(Obstacle::is_constraint) {
+            stranding.displaced = ids(&self.displaced(&stranding.obstacles, lost, down)?);
+        }
+        Ok(Some(stranding))
     }
 
-    /// Lets a node fail, and runs transitions until nothing changes. Between them, the agents set their attributes.
-    fn settle(&mut self, cib: Element, mut lost: Option<&str>) -> Result<SettledCluster, DrillError> {
-        let mut cluster = SettledCluster { cib, placement: Placement::default() };
-        for _ in 0..TRANSITIONS_MAX {
-            let mut next = self.run_transition(&cluster.cib, lost.take())?;
-            let has_set = document::set_agent_attributes(&mut next.cib, &next.placement, &self.services);
-            let is_settled = !has_set && next.placement == cluster.placement;
-            cluster = next;
-            if is_settled {
-                return Ok(cluster);
+    /// Returns the services that would stop without these obstacles, or give their node up to one that is `down`.
+    fn displaced(
+        &mut self,
+        obstacles: &[Obstacle],
+        lost: Option<&str>,
+        down: &[&Service],
+    ) -> Result<Vec<&'a Service>, DrillError> {
+        let (at_once, after_loss) = (self.without(obstacles, None)?, self.without(obstacles, lost)?);
+        let before = &self.healthy.placement;
+        let is_taken = |node: &String| {
+            down.iter().any(|it| at_once.places(it).contains(node) && !before.places(it).contains(node))
+        };
+
+        let mut displaced = Vec::new();
+        for service in
+            self.simulator.services.iter().filter(|it| before.is_available(it) && !down.contains(it))
+        {
+            let has_left = |node: &String| !at_once.places(service).contains(node);
+            let is_pushed_away = before.places(service).iter().any(|node| has_left(node) && is_taken(node));
+            if is_pushed_away || !at_once.keeps(service, before) || !after_loss.keeps(service, before) {
+                displaced.push(*service);
             }
         }
-        Err(DrillError::Unsupported(format!("services still move after {TRANSITIONS_MAX} transitions")))
+        Ok(displaced)
     }
 
-    fn run_transition(&mut self, cib: &Element, lost: Option<&str>) -> Result<SettledCluster, DrillError> {
-        let failure = lost.map(|node| format!("--node-fail {}", shell_quote(node))).unwrap_or_default();
-        self.machine.write(0, INPUT_FILE, cib.to_string())?;
-        let script = format!(
-            "cd /tmp
-             crm_simulate --quiet --simulate {failure} --xml-file {INPUT_FILE} --save-output after.xml >errors 2>&1 ||
-               {{ tail -n 1 errors; exit 1; }}
-             echo '<result>'; cat after.xml; CIB_file=after.xml crm_mon --output-as xml --exclude all --include resources 2>/dev/null
-             echo '</result>'"
-        );
-        let output = self.machine.run(0, &script)?;
-        if !output.is_success {
-            return Err(DrillError::Unsupported(output.text.trim().chars().take(200).collect()));
+    /// Returns where the services run if obstacles are removed from the healthy cluster, and then a node is lost.
+    fn without(&mut self, obstacles: &[Obstacle], lost: Option<&str>) -> Result<Placement, DrillError> {
+        let mut cib = self.healthy.cib.clone();
+        obstacles.iter().for_each(|obstacle| obstacle.remove_from(&mut cib));
+        let mut cluster = self.simulator.settle(cib, None)?;
+        if lost.is_some() {
+            cluster = self.simulator.settle(cluster.cib, lost)?;
         }
-
-        let result =
-            Element::parse(&output.text).map_err(|error| DrillError::Unsupported(error.to_string()))?;
-        match <[Element; 2]>::try_from(result.children) {
-            Ok([cib, status]) if status.named("resources").next().is_some() || self.services.is_empty() => {
-                Ok(SettledCluster { cib, placement: Placement::read(&status) })
-            }
-            _ => Err(DrillError::Unsupported("crm_mon shows no resources".to_owned())),
-        }
+        Ok(cluster.placement)
     }
+}
+
+fn healthy_row(service: &Service, placement: &Placement) -> ServiceRow {
+    let nodes = placement.places(service);
+    let state = match (nodes.is_empty(), service.promoted_max) {
+        (false, None) => ServiceState::Running,
+        (false, Some(_)) => ServiceState::Promoted,
+        (true, _) if placement.instances(service).next().is_some() => ServiceState::NotPromoted,
+        (true, _) => ServiceState::NotStarted,
+    };
+    ServiceRow { nodes, ..ServiceRow::idle(&service.id, state) }
+}
+
+fn predicted_cell(service: &Service, lost: &str, before: &Placement, after: &SettledCluster) -> LossCell {
+    let nodes = after.placement.places(service);
+    let ending = if service.promoted_max.is_some() { "demote" } else { "stop" };
+    let is_interrupted = after.actions.iter().any(|action| {
+        action.resource == service.id && action.operation == ending && before.host(&action.node) != lost
+    });
+
+    let fate = if after.placement.keeps(service, before) {
+        ServiceFate::between(&before.places(service), &nodes, is_interrupted)
+    } else {
+        ServiceFate::StaysDown
+    };
+    LossCell { lost: lost.to_owned(), fate, nodes, evidence: CellEvidence::Predicted, seconds: None }
 }

@@ -17,6 +17,8 @@ pub(crate) struct Service {
     pub(crate) is_unique: bool,
     /// The `on-fail` of its stop, unless that is to fence the node.
     pub(crate) stop_on_fail: Option<String>,
+    /// Its meta attribute `requires`, if that lets it start before a lost node is fenced.
+    pub(crate) requires: Option<String>,
     pub(crate) attributes: ServiceAttributes,
 }
 

@@ -5,10 +5,13 @@ mod attributes;
 mod cib;
 mod comparison;
 mod corosync;
+mod delays;
 mod device_options;
 mod devices;
 mod files;
 mod forecast;
+mod given;
+mod old_properties;
 mod resources;
 mod sbd;
 mod system;
@@ -21,14 +24,17 @@ use std::str::FromStr;
 use std::sync::Arc;
 use std::time::Duration;
 
-use fencelab_check::{CheckReport, ClusterWiring, FindingKind, NodeReport};
+use fencelab_check::{CheckReport, ClusterTool, ClusterWiring, NodeReport, WiredRace};
+use fencelab_cib::Element;
 use fencelab_devices::DeviceSpec;
 use fencelab_fenced::device::parse_seconds;
 
 use self::addresses::{AddressBook, is_host_name};
 use self::cib::DrillCib;
 use self::corosync::{CorosyncSetup, Member};
+use self::delays::{RandomDelays, WorstRace};
 use self::devices::DeviceSetup;
+pub(crate) use self::given::GivenCluster;
 use self::sbd::SbdPlan;
 use self::system::NodeSystem;
 use crate::DrillError;
@@ -36,8 +42,9 @@ use crate::cib_parts::entries;
 use crate::difference::Difference;
 use crate::harness::{ClusterBlueprint, MachinePlan};
 use crate::inside::SBD_LIBRARY;
-use crate::scheduler::{Forecast, GivenCib};
+use crate::scheduler::Forecast;
 use crate::service::Service;
+use crate::wording::join_with_and;
 
 const NODES: std::ops::RangeInclusive<usize> = 2..=5;
 const SBD_AGENTS: [&str; 2] = ["fence_sbd", "fence_watchdog"];
@@ -101,7 +108,36 @@ impl FromStr for Cable {
     }
 }
 
-/// A cluster that is ready to be drilled.
+/// A cluster with all that is needed to predict its failures, and if possible to run them.
+#[derive(Clone, Debug)]
+pub struct Drill {
+    pub(crate) given: GivenCluster,
+    /// The cluster to boot, or the reason why there is none.
+    pub(crate) setup: Result<DrillSetup, DrillError>,
+}
+
+impl Drill {
+    /// Prepares a drill, from what [`fencelab_check::read_wiring`] returns.
+    ///
+    /// # Errors
+    /// An option does not fit the cluster.
+    pub fn new(
+        wiring: ClusterWiring,
+        check: CheckReport,
+        options: &SetupOptions,
+    ) -> Result<Self, DrillError> {
+        let mut given = GivenCluster::new(&wiring, &check, options);
+        let setup = DrillSetup::new(wiring, check, options);
+        match &setup {
+            Err(error @ DrillError::Usage(_)) => return Err(error.clone()),
+            Ok(setup) => given.check.cluster.clone_from(&setup.check.cluster),
+            Err(_) => {}
+        }
+        Ok(Self { given, setup })
+    }
+}
+
+/// A cluster that is ready to be booted.
 #[derive(Clone, Debug)]
 pub struct DrillSetup {
     pub(crate) blueprint: ClusterBlueprint,
@@ -109,8 +145,17 @@ pub struct DrillSetup {
     pub(crate) services: Vec<Service>,
     /// The services for which only the scheduler answers.
     pub(crate) simulated: Vec<Service>,
-    /// The user's CIB, for the scheduler.
-    pub(crate) given: GivenCib,
+    /// The services that do not run in the healthy cluster.
+    pub(crate) idle: Vec<Service>,
+    /// The CIB of the nodes, with its delays still random.
+    cib: Element,
+    random_delays: RandomDelays,
+    /// The race after a split, if there are two nodes and both may fence.
+    pub(crate) race: Option<WiredRace>,
+    /// The worst draw of the random delays in that race, and the cluster that has it.
+    pub(crate) worst_race: Option<WorstRace>,
+    race_blueprint: Option<ClusterBlueprint>,
+    pub(crate) tool: ClusterTool,
     /// What the scheduler has answered. It is empty until the drill has asked.
     pub(crate) forecast: Forecast,
     /// The watchdog timeout in seconds, if sbd has disks.
@@ -131,6 +176,8 @@ pub struct DrillSetup {
     pub(crate) sbd_devices: Vec<String>,
     /// Sentences about what is harmless, and not as in the real cluster.
     pub(crate) remarks: Vec<String>,
+    /// Sentences about the usual values that stand in for missing input. A pass names them in its first line.
+    pub(crate) assumptions: Vec<String>,
     /// What prevents a pass.
     pub(crate) differences: Vec<Difference>,
 }
@@ -159,7 +206,7 @@ impl DrillSetup {
 
         let links = corosync.members.iter().flat_map(|member| &member.links);
         let taken = Vec::from_iter(links.map(|(_, address)| *address));
-        let mut devices = DeviceSetup::new(&wiring.devices, options, &taken, &mut book)?;
+        let mut devices = DeviceSetup::new(&wiring, options, &taken, &mut book)?;
         let sbd = plan_sbd(&wiring, &mut devices);
 
         let system = NodeSystem { root: options.system.clone() };
@@ -170,7 +217,6 @@ impl DrillSetup {
         let named_schema = wiring.cib.get("validate-with");
         let cib = DrillCib::new(&given, &corosync.members, &devices.options, &system.schema(named_schema));
         let differences = [
-            input_differences(&wiring, &check),
             sbd.iter().flat_map(|sbd| sbd.differences.clone()).collect(),
             devices.differences.clone(),
             cib.differences,
@@ -196,6 +242,7 @@ impl DrillSetup {
         Ok(Self {
             node_kinds,
             remarks: [cib.remarks, corosync.remarks.clone(), devices.remarks().collect()].concat(),
+            assumptions: assumptions(&wiring, &corosync),
             differences: differences.concat(),
             blueprint: ClusterBlueprint {
                 system: options.system.clone(),
@@ -209,7 +256,13 @@ impl DrillSetup {
             files: [("cib.xml", format!("{:#}", cib.root)), ("corosync.conf", corosync.text)],
             services: cib.services,
             simulated: cib.simulated,
-            given: GivenCib::new(given, &wiring.cib, system.has_schema(named_schema)),
+            idle: Vec::new(),
+            cib: cib.root,
+            random_delays: RandomDelays::new(&wiring.devices),
+            race: wiring.race.clone(),
+            worst_race: None,
+            race_blueprint: None,
+            tool: wiring.tool,
             forecast: Forecast::default(),
             disk_watchdog_seconds: sbd.filter(SbdPlan::has_disks).map(|sbd| sbd.watchdog_seconds()),
             guessed_cables: guessed_cables(&wiring),
@@ -345,17 +398,19 @@ fn require_programs(
     system.require(&files, &Vec::from_iter(agents.iter().map(String::as_str)))
 }
 
-/// Returns what the input lacks, and what was not understood in it.
-fn input_differences(wiring: &ClusterWiring, check: &CheckReport) -> Vec<Difference> {
-    let unread = check.findings.iter().filter(|finding| finding.kind == FindingKind::NotEvaluated);
-    let mut sentences = Vec::from_iter(unread.map(|finding| finding.reason.clone()));
-    if wiring.skips_placement {
-        sentences.push("A statement that decides where services run was not applied.".to_owned());
+fn assumptions(wiring: &ClusterWiring, corosync: &CorosyncSetup) -> Vec<String> {
+    let mut sentences = Vec::new();
+    if !corosync.assumed.is_empty() {
+        let assumed = join_with_and(&corosync.assumed);
+        sentences.push(format!("Without a whole corosync.conf, the drill assumes {assumed}."));
     }
-    sentences.extend(
-        wiring.unknown_properties.iter().map(|name| format!("The rule for {name} cannot be evaluated.")),
-    );
-    sentences.into_iter().map(Difference::in_input).collect()
+    if wiring.lacks_node_attributes {
+        sentences.push(
+            "Without the output of `pcs node attribute`, the drill assumes that no node is in standby."
+                .to_owned(),
+        );
+    }
+    sentences
 }
 
 /// Returns the addresses of a node's links, and one more if a device has another version of IP.

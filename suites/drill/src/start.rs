@@ -19,9 +19,12 @@ const IDLE_POLLS: usize = 4;
 /// for a new constraint. This one matches no resource.
 const READ_DEVICES_AGAIN: &str = "cibadmin --modify --allow-create --scope constraints --xml-text \
     '<rsc_location id=\"drill-start\" rsc-pattern=\"^$\" node=\"none\" score=\"0\"/>'";
+/// Removes the constraints of [`steering_command`].
+const END_STEERING: &str =
+    r#"cibadmin --delete-all --force --xpath "//rsc_location[starts-with(@id, 'drill-place-')]""#;
 const ATTRIBUTES_SCRIPT: &str = "/run/drill/attributes";
 
-/// Returns when all nodes are online, all devices have started, all services run, and the cluster is idle.
+/// Returns when all nodes are online, all devices have started, all judged services run, and the cluster is idle.
 pub(crate) fn wait_for_health(cluster: &mut Cluster<'_>, setup: &DrillSetup) -> Result<(), DrillError> {
     // Asking Pacemaker costs more than all else in a start, so it begins only when something has happened.
     let has_news = |entry: &TimelineEntry| entry.change == NodeChange::Started || is_accident(entry);
@@ -29,6 +32,7 @@ pub(crate) fn wait_for_health(cluster: &mut Cluster<'_>, setup: &DrillSetup) -> 
 
     let deadline = cluster.now() + START_SECONDS;
     let mut idle_polls = 0;
+    let (mut has_steered, mut is_steering) = (false, false);
     while cluster.now() < deadline {
         cluster.wait(POLL_SECONDS)?;
         check_accidents(cluster)?;
@@ -42,11 +46,26 @@ pub(crate) fn wait_for_health(cluster: &mut Cluster<'_>, setup: &DrillSetup) -> 
             set_attributes(cluster, setup)?;
             continue;
         }
+        if std::mem::take(&mut is_steering) {
+            cluster.run(0, END_STEERING)?;
+            continue;
+        }
+
         let state = ClusterState::after(cluster.timeline());
+        if let Some(command) = steering_command(&state, setup).filter(|_| !has_steered) {
+            cluster.run(0, &command)?;
+            (has_steered, is_steering, idle_polls) = (true, true, 1);
+            continue;
+        }
         let missing = setup.services.iter().filter(|service| !state.is_available(service, &[]));
         match &Vec::from_iter(missing.map(|service| service.id.as_str()))[..] {
             [] => return Ok(()),
-            missing if idle_polls > IDLE_POLLS => return Err(services_missing(missing, cluster, setup)),
+            missing if idle_polls > IDLE_POLLS => {
+                let names = name_some(missing);
+                return Err(DrillError::Unhealthy(format!(
+                    "Pacemaker has not started {names} on the booted nodes"
+                )));
+            }
             _ => {}
         }
     }
@@ -79,17 +98,26 @@ fn set_attributes(cluster: &mut Cluster<'_>, setup: &DrillSetup) -> Result<(), D
     Ok(())
 }
 
-fn services_missing(missing: &[&str], cluster: &Cluster<'_>, setup: &DrillSetup) -> DrillError {
-    let evidence = match &setup.forecast.never_started {
-        // The answer names the cause that the scheduler has found.
-        Some(stranding) if !stranding.obstacles.is_empty() => None,
-        _ => setup.node_names().map(|node| first_error(cluster.logs(), node)).find(|text| !text.is_empty()),
-    };
-    DrillError::Unhealthy(format!(
-        "Pacemaker does not start {}{}",
-        name_some(missing),
-        evidence.unwrap_or_default()
-    ))
+/// Returns the command that moves the services to where the table has them, if any is elsewhere.
+///
+/// Where a service first starts depends on which node is ready first, and a sticky service would stay there.
+fn steering_command(state: &ClusterState<'_>, setup: &DrillSetup) -> Option<String> {
+    let mut constraints = Element::new("constraints");
+    let mut is_misplaced = false;
+    for service in setup.services.iter().filter(|it| it.running_max == Some(1) && it.promoted_max.is_none()) {
+        let row = setup.forecast.rows.iter().find(|row| row.id == service.id);
+        let Some(node) = row.and_then(|row| row.nodes.first()) else { continue };
+        is_misplaced |= state.places(service) != [node];
+
+        let location =
+            Element::new("rsc_location").with("id", format!("drill-place-{}", constraints.children.len()));
+        constraints
+            .children
+            .push(location.with("rsc", &service.id).with("node", node).with("score", "INFINITY"));
+    }
+
+    let xml = shell_quote(&constraints.to_string());
+    is_misplaced.then(|| format!("cibadmin --modify --allow-create --scope constraints --xml-text {xml}"))
 }
 
 fn is_accident(entry: &TimelineEntry) -> bool {

@@ -66,4 +66,14 @@ impl TimelineEntry {
         let change = serde_json::from_value(words.next()?.into()).ok()?;
         Some(Self { seconds, node, change, subject: words.next().unwrap_or_default().to_owned() })
     }
+
+    /// Reads entries such as `0 a hangs, 9 a power-off`.
+    #[cfg(test)]
+    pub(crate) fn parse_all(entries: &str) -> Vec<Self> {
+        let parse = |entry: &str| {
+            let (seconds, line) = entry.trim().split_once(' ').unwrap();
+            Self::parse(seconds.parse().unwrap(), line).unwrap()
+        };
+        entries.split(',').map(parse).collect()
+    }
 }

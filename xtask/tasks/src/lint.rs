@@ -121,7 +121,7 @@ pub(crate) fn scripts() -> anyhow::Result<()> {
     for sources in [
         "suites/exec/src/library/probe.py suites/exec/src/testability",
         "python/fencelab packaging/ci benches/compare/src/static_server.py",
-        "--python-version=3.11 suites/drill/scripts/oracle.py benches/compare/drill.py",
+        "--python-version=3.11 suites/drill/scripts/oracle.py suites/drill/scripts/readers.py benches/compare/drill.py",
         "lab/src/reproducer/parts",
         "suites/exec/src/warm/plan.py suites/exec/src/warm/shortcuts.py suites/exec/src/warm/server.py \
          suites/exec/src/lines/follow.py",

@@ -87,6 +87,12 @@ pub(crate) fn cts_needs() -> Prerequisites {
     Prerequisites { libraries: Vec::new(), programs, downloads: vec![&PACEMAKER_SOURCE] }
 }
 
+/// Returns what the drills need, and the comparison of their readers with pcs and crmsh.
+pub(crate) fn drill_needs() -> Prerequisites {
+    let programs = [peers::LAB, peers::CLUSTER, &[("pcs", "pcs"), ("crm", "crmsh")]].concat();
+    Prerequisites { libraries: Vec::new(), programs, downloads: vec![&PACEMAKER_SOURCE] }
+}
+
 /// Returns what the comparison of the two fencing daemons needs.
 pub(crate) fn fencing_needs() -> Prerequisites {
     let programs = vec![
@@ -143,13 +149,18 @@ pub(crate) fn logs_campaign(size: CampaignSize) -> anyhow::Result<()> {
     run("logs: causes", test.env("FENCELAB_LOGS", folder.join("logs")))
 }
 
-/// Compares `fencelab check` with drills, and drills planted mistakes. The files and logs of each setup stay until the next run.
+/// Tests the readers with pcs and crmsh, compares `fencelab check` with drills, and drills planted mistakes. The files and logs of each setup stay until the next run.
 pub(crate) fn drill_campaign(size: CampaignSize) -> anyhow::Result<()> {
     tools::build_for_tests(&[])?;
     let folder = tools::own_root().join("drills");
     if folder.exists() {
         std::fs::remove_dir_all(&folder)?;
     }
+    let mut readers = Command::new(workspace_root().join("suites/drill/scripts/readers.py"));
+    readers.arg(programs().join("fencelab")).arg(folder.join("readers"));
+    readers.arg(pacemaker_source().join("cts/scheduler/xml"));
+    run("drill: readers", readers.args(size.sample_arguments("0 3")))?;
+
     for name in ["oracle", "mistakes"] {
         let mut script = Command::new(workspace_root().join(format!("suites/drill/scripts/{name}.py")));
         script.arg(programs().join("fencelab")).arg(folder.join(name));

@@ -17,13 +17,14 @@ pub(super) const STYLE: &str = "
 
 /// Sizes in pixels.
 const WIDTH: f64 = 1000.0;
-const LABELS: f64 = 190.0;
 const ROW: f64 = 20.0;
 const GAP: f64 = 10.0;
 const AXIS: f64 = 22.0;
 const LETTER: f64 = 6.2;
 /// The share of the drawing that lies before the event.
 const LEAD: f64 = 0.08;
+/// The number of letters from which the name of a node or of a service is shortened.
+const NAME_LETTERS_MAX: usize = 40;
 /// The number of services that a lane shows.
 const SERVICES_MAX: usize = 8;
 
@@ -97,11 +98,17 @@ fn service_row(run: &RunReport, node: &str, service: &str) -> Row {
     })
 }
 
-fn rows(run: &RunReport, node: &str) -> Vec<Row> {
-    let started =
-        run.timeline.iter().filter(|entry| entry.node == node && entry.change == NodeChange::Started);
-    let services = BTreeSet::from_iter(started.map(|entry| entry.subject.as_str()));
+/// Returns the services of a run. Each has a row on every node, so that it shows where one is missing.
+fn services(run: &RunReport) -> Vec<&str> {
+    let started = run.timeline.iter().filter(|entry| entry.change == NodeChange::Started);
+    let mut services = Vec::from_iter(BTreeSet::from_iter(started.map(|entry| entry.subject.as_str())));
+    // A lane may not have room for all, so those that the outcome names come first.
+    services.sort_by_key(|service| !run.outcome.summary.split([' ', ',']).any(|word| word == *service));
+    services
+}
 
+fn rows(run: &RunReport, node: &str) -> Vec<Row> {
+    let services = services(run);
     let mut rows = vec![power_row(run, node), membership_row(run, node), fencing_row(run, node)];
     rows.extend(services.iter().take(SERVICES_MAX).map(|service| service_row(run, node, service)));
     if services.len() > SERVICES_MAX {
@@ -113,12 +120,14 @@ fn rows(run: &RunReport, node: &str) -> Vec<Row> {
 /// Turns times into places.
 struct TimeScale {
     end: f64,
+    /// The width of the names on the left.
+    labels: f64,
 }
 
 impl TimeScale {
     fn x(&self, seconds: f64) -> f64 {
         let share = (LEAD + (1.0 - LEAD) * seconds / self.end).clamp(0.0, 1.0);
-        (LABELS + share * (WIDTH - LABELS - 1.0)).round()
+        (self.labels + share * (WIDTH - self.labels - 1.0)).round()
     }
 
     fn ticks(&self) -> impl Iterator<Item = f64> {
@@ -131,7 +140,12 @@ impl TimeScale {
 }
 
 pub(super) fn drawing(run: &RunReport, nodes: &[String]) -> Markup {
-    let scale = TimeScale { end: run.watched_seconds.max(1.0) };
+    let letters = |name: &str| name.chars().count().min(NAME_LETTERS_MAX);
+    let node_letters = nodes.iter().map(|node| letters(node)).max().unwrap_or_default();
+    let row_letters = services(run).into_iter().chain(["membership"]).map(letters).max().unwrap_or_default();
+    // The name of a node is larger and bold, and shares its line with the short name of the first row.
+    let labels = f64::max(node_letters as f64 * 1.5 + 8.0, row_letters as f64 * 1.2) * LETTER + 24.0;
+    let scale = TimeScale { end: run.watched_seconds.max(1.0), labels: labels.round() };
     let mut lanes = Vec::new();
     let mut bottom = AXIS;
     for node in nodes {
@@ -145,7 +159,7 @@ pub(super) fn drawing(run: &RunReport, nodes: &[String]) -> Markup {
         svg.lanes viewBox=(format!("0 0 {WIDTH} {bottom}")) role="img" aria-label=(run.outcome.summary) {
             @for (node, top, height, _) in &lanes {
                 rect.lane x="0" y=(top) width=(WIDTH) height=(height) rx="4" {}
-                text.name x="8" y=(top + 17.0) { title { (node) } (shortened(node, 11)) }
+                text.name x="8" y=(top + 17.0) { title { (node) } (shortened(node)) }
             }
             @for seconds in scale.ticks() {
                 line.event[seconds == 0.0] x1=(scale.x(seconds)) x2=(scale.x(seconds)) y1=(AXIS - 6.0) y2=(bottom - GAP) {}
@@ -161,10 +175,10 @@ pub(super) fn drawing(run: &RunReport, nodes: &[String]) -> Markup {
 fn draw_row(row: &Row, top: f64, scale: &TimeScale) -> Markup {
     let ends = row.states.iter().skip(1).map(|(seconds, _)| *seconds).chain([scale.end]);
     html! {
-        text x=(LABELS - 8.0) y=(top + 12.0) text-anchor="end" { title { (row.name) } (shortened(&row.name, 14)) }
+        text x=(scale.labels - 8.0) y=(top + 12.0) text-anchor="end" { title { (row.name) } (shortened(&row.name)) }
         @for ((start, state), end) in row.states.iter().zip(ends) {
             @let (left, width) = (scale.x(*start), scale.x(end) - scale.x(*start));
-            @if let Some((look, words)) = state && scale.x(end) > LABELS {
+            @if let Some((look, words)) = state && scale.x(end) > scale.labels {
                 rect.(look) x=(left) y=(top) width=(width.max(2.0)) height=(ROW - 4.0) rx="2" {
                     title { (words) " from " (start.max(0.0)) " s to " (end) " s" }
                 }
@@ -174,10 +188,10 @@ fn draw_row(row: &Row, top: f64, scale: &TimeScale) -> Markup {
     }
 }
 
-fn shortened(name: &str, letters: usize) -> String {
-    if name.chars().count() <= letters {
+fn shortened(name: &str) -> String {
+    if name.chars().count() <= NAME_LETTERS_MAX {
         name.to_owned()
     } else {
-        String::from_iter(name.chars().take(letters - 1)) + "…"
+        String::from_iter(name.chars().take(NAME_LETTERS_MAX - 1)) + "…"
     }
 }

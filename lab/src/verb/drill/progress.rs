@@ -4,10 +4,10 @@ use std::io::IsTerminal;
 use std::time::Duration;
 
 use fencelab_drill::DrillProgress;
-use fencelab_host::terminal::harmless;
+use fencelab_host::terminal::{harmless, harmless_lines};
 use indicatif::{ProgressBar, ProgressStyle};
 
-const STARTING: &str = "Starting a healthy cluster";
+use crate::report::drill::services;
 
 pub(super) struct DrillProgressBar {
     bar: ProgressBar,
@@ -21,12 +21,16 @@ impl DrillProgressBar {
         let progress = Self { bar, is_terminal };
         progress.set_template("{spinner} {msg} ({elapsed})");
         progress.bar.enable_steady_tick(Duration::from_millis(500));
-        progress.set_message(STARTING.to_owned());
+        progress.set_message("Asking Pacemaker's scheduler".to_owned());
         progress
     }
 
     pub(super) fn show(&self, progress: DrillProgress) {
         match progress {
+            DrillProgress::Predicted(rows) => {
+                self.bar.suspend(|| eprint!("{}", harmless_lines(&services::text(&rows))))
+            }
+            DrillProgress::Booting => self.set_message("Starting a healthy cluster".to_owned()),
             DrillProgress::Planned(runs) => {
                 self.bar.set_length(runs as u64);
                 self.set_template("[{bar:20}] {pos}/{len} runs ({elapsed}) {wide_msg}");

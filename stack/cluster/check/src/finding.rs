@@ -221,6 +221,13 @@ impl CheckFinding {
         Self { reason: format!("{} {remedy}", self.reason), remedy: Some(remedy), ..self }
     }
 
+    /// Returns what is wrong and what to do, if the reason ends with a remedy.
+    #[must_use]
+    pub fn split_reason(&self) -> Option<(&str, &str)> {
+        let remedy = self.remedy.as_deref()?;
+        Some((self.reason.strip_suffix(remedy)?.trim_end(), remedy))
+    }
+
     /// Makes it a note, for a case that the vendors' guides accept.
     pub(crate) fn into_note(self) -> Self {
         Self { severity: Severity::Note, ..self }

@@ -137,6 +137,16 @@ fn is_plain(c: char) -> bool {
     c.is_ascii_alphanumeric() || "_-.,:/=+@%".contains(c)
 }
 
+/// The program with which a cluster is configured.
+#[derive(Clone, Copy, Debug, Default, Eq, PartialEq)]
+pub enum ClusterTool {
+    /// `pcs`.
+    #[default]
+    Pcs,
+    /// `crm`.
+    Crmsh,
+}
+
 /// The commands that fix a finding, for a POSIX shell.
 #[derive(Clone, Debug, Default, Eq, PartialEq, Serialize)]
 pub struct FixCommands {
@@ -144,6 +154,17 @@ pub struct FixCommands {
     pub pcs: Vec<String>,
     /// The commands for crmsh. There are none if it cannot make one of the changes.
     pub crm: Vec<String>,
+}
+
+impl FixCommands {
+    /// Returns the commands for one tool.
+    #[must_use]
+    pub fn for_tool(&self, tool: ClusterTool) -> &[String] {
+        match tool {
+            ClusterTool::Pcs => &self.pcs,
+            ClusterTool::Crmsh => &self.crm,
+        }
+    }
 }
 
 impl FromIterator<ConfigChange> for FixCommands {

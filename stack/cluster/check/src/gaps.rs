@@ -61,8 +61,14 @@ pub struct InputGaps {
     pub(crate) skipped: Vec<String>,
     /// The nodes whose slots on a disk of sbd hold a message that may keep sbd from starting.
     pub(crate) uncleared_slots: BTreeSet<String>,
-    /// Whether a text has a statement that decides where services may run, and that its reader skips.
-    pub(crate) skips_placement: bool,
+    /// The places of the lines that may decide where services run, and that were not applied.
+    pub(crate) unapplied: Vec<String>,
+    /// The pairs of files that should be the same on all nodes, and are not.
+    pub(crate) differing_files: Vec<[String; 2]>,
+    /// Whether the nodes come from `pcs config`, and their attributes are not listed.
+    pub(crate) lacks_node_attributes: bool,
+    /// The place of the first utilization of a service, if the text does not list the capacities of the nodes.
+    pub(crate) utilization_without_capacities: Option<String>,
     /// Whether the node [`STAND_IN`] was added.
     pub(crate) has_stand_in: bool,
 }
@@ -151,6 +157,12 @@ impl InputGaps {
             let remedy = "Pass a readable copy with its content, or leave it out.";
             findings.push(CheckFinding::new(FindingKind::NotEvaluated, reason).remedy(remedy));
         }
+        for [first, second] in self.differing_files.iter().take(EXAMPLES) {
+            let reason =
+                format!("{first} and {second} have different settings, and only one of them was used.");
+            let remedy = "Give all nodes the same settings, or pass the files of one node at a time.";
+            findings.push(CheckFinding::new(FindingKind::NotEvaluated, reason).remedy(remedy));
+        }
         if !self.uncleared_slots.is_empty() {
             let reason = format!(
                 "A disk of sbd holds a fencing message for {}. With SBD_STARTMODE=clean, sbd does not start there.",
@@ -191,7 +203,7 @@ impl InputGaps {
     }
 }
 
-fn examples(all: &[String]) -> String {
+pub(crate) fn examples(all: &[String]) -> String {
     let more = (all.len() > EXAMPLES).then(|| format!("{} more", all.len() - EXAMPLES));
     join_with_and(all.iter().take(EXAMPLES).cloned().chain(more))
 }

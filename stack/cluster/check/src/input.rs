@@ -12,6 +12,7 @@ mod draft;
 mod harmless;
 mod indirect;
 mod local;
+mod node_files;
 mod nodes;
 mod paste;
 mod pcs;
@@ -33,11 +34,12 @@ use std::path::{Path, PathBuf};
 
 use fencelab_cib::Element;
 
-use crate::{InputGaps, LogCollector};
+use crate::{ClusterTool, InputGaps, LogCollector};
 pub use content::{ClusterText, FileStart};
 use draft::InputDraft;
 use paste::TextContent;
 use report::ReportFiles;
+pub(crate) use rule::has_unread;
 use stream::StreamContent;
 
 /// An error in reading the input of a check.
@@ -94,6 +96,8 @@ pub struct CheckInput {
     pub is_fragment: bool,
     /// What the input does not show, and the lines that were not understood.
     pub gaps: InputGaps,
+    /// The tool whose commands or output the input has.
+    pub tool: Option<ClusterTool>,
     /// The variables of /etc/sysconfig/sbd.
     pub sbd_settings: Option<BTreeMap<String, String>>,
     /// The output of `sbd dump` for all disks.

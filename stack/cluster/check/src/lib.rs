@@ -44,7 +44,7 @@ pub use answer::CheckAnswer;
 pub use check::{CheckError, check, check_and_probe, check_and_rehearse};
 pub use fencelab_cib::load::{AGENT_FOLDER, agent_program};
 pub use finding::{CheckFinding, FindingKind, Severity};
-pub use fix::FixCommands;
+pub use fix::{ClusterTool, FixCommands};
 pub use gaps::InputGaps;
 pub use input::{CheckInput, ClusterText, FileStart, InputError, InputReader};
 pub use log::{
@@ -60,4 +60,4 @@ pub use report::{
     ProbeReport, ProbedPlug, RouteDevice,
 };
 pub use version::ReportedVersion;
-pub use wiring::{ClusterWiring, WiredDevice, WiredOutlet, WiredSbd, read_wiring};
+pub use wiring::{ClusterWiring, WiredDevice, WiredOutlet, WiredRace, WiredRacer, WiredSbd, read_wiring};

@@ -23,5 +23,7 @@ mod versions;
 mod watchdog;
 
 pub(crate) use names::map_entry;
+pub(crate) use race::wired_race;
+pub use race::{WiredRace, WiredRacer};
 pub(crate) use status::is_present;
 pub(crate) use subject::{RuleContext, findings};

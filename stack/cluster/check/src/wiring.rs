@@ -13,11 +13,13 @@ use jiff::Zoned;
 pub use self::sbd::WiredSbd;
 use crate::agents::DescribedAgent;
 use crate::check::{CheckError, check_configuration};
+use crate::input::has_unread;
 use crate::plugins::GluePlugin;
-use crate::rules::RuleContext;
+use crate::rules::{RuleContext, wired_race};
+pub use crate::rules::{WiredRace, WiredRacer};
 use crate::sbd::{SbdAgent, SbdSetup, WATCHDOG_AGENT};
 use crate::setup::{DeviceCandidate, DeviceReach, HardwareUnit, TargetEvidence, plugin_hosts};
-use crate::{CheckInput, CheckReport};
+use crate::{CheckInput, CheckReport, ClusterTool};
 
 /// The nodes and devices of a cluster. It holds secrets, so it cannot be printed.
 #[derive(Default)]
@@ -36,8 +38,16 @@ pub struct ClusterWiring {
     pub unknown_properties: Vec<String>,
     /// The settings of SBD, if it can reset a node.
     pub sbd: Option<WiredSbd>,
-    /// Whether a text has a statement about services that was not applied.
-    pub skips_placement: bool,
+    /// The lines that may decide where services run and that were not applied, as a part of a sentence.
+    pub unapplied_lines: Option<String>,
+    /// Whether the input is a listing that leaves out the attributes of the nodes.
+    pub lacks_node_attributes: bool,
+    /// The place of the first utilization of a service, if the input leaves out the capacities of the nodes.
+    pub utilization_without_capacities: Option<String>,
+    /// The race after a split, if there are two nodes and both may fence.
+    pub race: Option<WiredRace>,
+    /// The program with which the cluster seems to be configured.
+    pub tool: ClusterTool,
 }
 
 /// A fence device with its outlets.
@@ -61,6 +71,8 @@ pub struct WiredDevice {
     pub disk_option: Option<(&'static str, &'static str)>,
     /// The option in which a plugin of cluster-glue has its nodes.
     pub host_option: Option<&'static str>,
+    /// Its `pcmk_delay_base` and its `pcmk_delay_max` in seconds, for each member that it may fence.
+    pub delays: BTreeMap<String, (u32, u32)>,
 }
 
 /// Something that a device switches.
@@ -131,7 +143,11 @@ pub fn read_wiring(
 ) -> Result<(ClusterWiring, CheckReport), CheckError> {
     let mut wiring = ClusterWiring {
         corosync: input.corosync.clone(),
-        skips_placement: input.gaps.skips_placement,
+        unapplied_lines: (!input.gaps.unapplied.is_empty())
+            .then(|| crate::gaps::examples(&input.gaps.unapplied)),
+        lacks_node_attributes: input.gaps.lacks_node_attributes,
+        utilization_without_capacities: input.gaps.utilization_without_capacities.clone(),
+        tool: input.tool.or(input.cib.as_ref().map(guess_tool)).unwrap_or_default(),
         ..ClusterWiring::default()
     };
     let report = check_configuration(input, find_agent, None, None, now, &mut |context, sbd| {
@@ -140,10 +156,29 @@ pub fn read_wiring(
     Ok((wiring, report))
 }
 
+/// Returns the tool that has written a CIB, by the ids that each tool makes up and by the agents that only SUSE ships.
+fn guess_tool(cib: &Element) -> ClusterTool {
+    let has_id = |kind, fits: fn(&str) -> bool| cib.all(kind).iter().any(|element| fits(element.get("id")));
+    if has_id("op", |id| id.contains("-interval-")) {
+        return ClusterTool::Pcs;
+    }
+
+    let is_of_suse = |it: &&Element| it.get("provider") == "suse" || it.get("type").starts_with("external/");
+    let is_of_crmsh = has_id("meta_attributes", |id| {
+        ["rsc-options", "op-options", "build-resource-defaults"].contains(&id)
+    }) || has_id("op", |id| pattern!(r"-(?:monitor|start|stop)-\d+\w*$").is_match(id))
+        || cib.all("primitive").iter().any(is_of_suse);
+    if is_of_crmsh { ClusterTool::Crmsh } else { ClusterTool::Pcs }
+}
+
 impl ClusterWiring {
     fn add(&mut self, context: &RuleContext<'_>, sbd: &SbdSetup) {
         let setup = context.setup;
         self.cib = context.root.clone();
+        // Pacemaker would refuse a rule that was not understood. `unapplied_lines` names it.
+        self.cib
+            .visit(&mut |it| it.children.retain(|child| child.name != "rsc_location" || !has_unread(child)));
+        self.race = wired_race(context);
         self.members = setup.members().map(str::to_owned).collect();
         self.add_properties(&setup.cib.options);
         self.sbd = WiredSbd::new(sbd, &setup.cib);
@@ -201,7 +236,17 @@ impl WiredDevice {
 
         let disk_option = SbdAgent::of(resource).map(SbdAgent::disk_option);
         let plugin = GluePlugin::find(&agent);
+        let mut delays = BTreeMap::new();
+        for plan in context.plans.iter().filter(|plan| context.setup.members().any(|it| it == plan.name)) {
+            if let Some(candidate) = plan.candidate(&resource.id) {
+                delays.insert(
+                    plan.name.to_owned(),
+                    candidate.device.delays(context.simulation.action, plan.name),
+                );
+            }
+        }
         Self {
+            delays,
             id: resource.id.clone(),
             hardware: plugin.map_or_else(|| HardwareKind::from_agent(&agent), |plugin| plugin.hardware),
             metadata: context.setup.metadata_text(&agent).to_owned(),

@@ -238,6 +238,13 @@ impl<'a> Cluster<'a> {
         self.nodes.iter_mut().for_each(|node| node.power.lag = lag);
     }
 
+    /// Makes the nodes go on for this time after sbd has asked for their reset.
+    pub(crate) fn set_reset_lag(&mut self, lag: Duration) {
+        for watchdog in self.nodes.iter_mut().filter_map(|node| node.watchdog.as_mut()) {
+            watchdog.lag = lag.as_secs_f64();
+        }
+    }
+
     /// Makes a device stop answering. Its plugs stay as they are.
     pub(crate) fn kill_device(&mut self, device: usize) {
         self.dead_devices.insert(device);

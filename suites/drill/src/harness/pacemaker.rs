@@ -19,7 +19,7 @@ const NAME_SERVICES: &str = "passwd: files\ngroup: files\nhosts: files\nservices
 /// Returns the paths and texts of the files of a node. Without a CIB, Pacemaker begins with an empty one.
 #[must_use]
 pub fn cluster_files(cib: Option<&Element>, corosync: &str) -> Vec<(PathBuf, String)> {
-    let mut files = vec![
+    let files = [
         ("/etc/passwd", USERS.to_owned()),
         ("/etc/group", GROUPS.to_owned()),
         ("/etc/nsswitch.conf", NAME_SERVICES.to_owned()),
@@ -27,9 +27,17 @@ pub fn cluster_files(cib: Option<&Element>, corosync: &str) -> Vec<(PathBuf, Str
         // Nobody else can reach the network, so the key need not be secret.
         ("/etc/corosync/authkey", "drill".repeat(64)),
     ];
-    if let Some(cib) = cib {
-        files.push(("/var/lib/pacemaker/cib/cib.xml", format!("{cib:#}")));
-        files.push(("/var/lib/pacemaker/cib/cib.xml.sig", cib.file_digest()));
-    }
-    files.into_iter().map(|(path, text)| (path.into(), text)).collect()
+    files
+        .into_iter()
+        .map(|(path, text)| (path.into(), text))
+        .chain(cib.into_iter().flat_map(cib_files))
+        .collect()
+}
+
+/// Returns the paths and texts of a CIB and of its digest.
+pub(crate) fn cib_files(cib: &Element) -> [(PathBuf, String); 2] {
+    [
+        ("/var/lib/pacemaker/cib/cib.xml".into(), format!("{cib:#}")),
+        ("/var/lib/pacemaker/cib/cib.xml.sig".into(), cib.file_digest()),
+    ]
 }

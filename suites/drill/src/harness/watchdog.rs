@@ -26,13 +26,23 @@ pub(super) struct Watchdog {
     device: File,
     reset: File,
     timer: WatchdogTimer,
+    /// How many seconds a node goes on after sbd has asked for its reset.
+    pub(super) lag: f64,
+    /// A reset that sbd has asked for, with the time at which it is due.
+    pending: Option<(f64, SelfFencing)>,
 }
 
 impl Watchdog {
     pub(super) fn create(device: &Path, reset: &Path) -> io::Result<Self> {
         File::create(device)?;
         File::create(reset)?;
-        Ok(Self { device: File::open(device)?, reset: File::open(reset)?, timer: WatchdogTimer::default() })
+        Ok(Self {
+            device: File::open(device)?,
+            reset: File::open(reset)?,
+            timer: WatchdogTimer::default(),
+            lag: 0.0,
+            pending: None,
+        })
     }
 
     /// Reads what the node has written, and returns whether it ends now.
@@ -40,7 +50,11 @@ impl Watchdog {
         let mut bytes = Vec::new();
         self.reset.read_to_end(&mut bytes)?;
         if let Some(letter) = bytes.first() {
-            return Ok(Some(if *letter == b'o' { SelfFencing::Off } else { SelfFencing::Reset }));
+            let kind = if *letter == b'o' { SelfFencing::Off } else { SelfFencing::Reset };
+            self.pending.get_or_insert((now + self.lag, kind));
+        }
+        if let Some((due, kind)) = self.pending {
+            return Ok((due <= now).then_some(kind));
         }
 
         self.device.read_to_end(&mut bytes)?;

@@ -4,12 +4,8 @@ const START: &str = "-9 a booted, -9 b booted, -5 a started db";
 
 /// Judges entries such as `3 a power-off`, which follow a start with `db` on `a`.
 fn summary_of(service: Service, losers: &[&str], entries: &str) -> String {
-    let parse = |entry: &str| {
-        let (seconds, line) = entry.trim().split_once(' ').unwrap();
-        TimelineEntry::parse(seconds.parse().unwrap(), line).unwrap()
-    };
-    let timeline = Vec::from_iter(START.split(',').chain(entries.split(',')).map(parse));
-    judge(&timeline, &Expectation { services: &[service], losers: losers.to_vec() }).summary
+    let timeline = TimelineEntry::parse_all(&format!("{START}, {entries}"));
+    judge(&timeline, &Expectation { services: &[service], idle: &[], losers: losers.to_vec() }).summary
 }
 
 fn summary(losers: &[&str], entries: &str) -> String {
@@ -101,7 +97,20 @@ fn a_service_that_has_recovered_may_move_back_while_another_is_down() {
     let timeline = Vec::from_iter(lines.split(", ").map(|line| TimelineEntry::parse(1.0, line).unwrap()));
     let services = ["db", "web"].map(Service::single);
     assert_eq!(
-        judge(&timeline, &Expectation { services: &services, losers: vec!["a"] }).summary,
+        judge(&timeline, &Expectation { services: &services, idle: &[], losers: vec!["a"] }).summary,
         "db stays down"
     );
+}
+
+#[test]
+fn a_service_that_was_idle_need_not_run_but_must_not_run_twice() {
+    let idle = [Service::single("db")];
+    let expectation = Expectation { services: &[], idle: &idle, losers: vec!["a"] };
+    let summary = |entries| judge(&TimelineEntry::parse_all(entries), &expectation).summary;
+
+    assert_eq!(
+        summary("-9 b booted, 9 a power-off, 10 b fencing-succeeded a"),
+        "a is fenced after 10 s; no service moves"
+    );
+    assert_eq!(summary("1 a started db, 2 b started db"), "db runs on a and b after 2 s");
 }

@@ -45,6 +45,17 @@ impl GivenCib {
         ["primitive", "bundle"].iter().flat_map(|kind| self.0.all(kind)).any(|it| it.get("id") == id)
     }
 
+    /// Returns whether the status shows where the services run.
+    pub(crate) fn shows_services(&self) -> bool {
+        !self.0.all("lrm_resource").is_empty()
+    }
+
+    /// Returns whether the whole cluster is in maintenance.
+    pub(crate) fn is_in_maintenance(&self) -> bool {
+        let mut properties = self.0.all("crm_config").into_iter().flat_map(|section| section.all("nvpair"));
+        properties.any(|pair| pair.get("name") == "maintenance-mode" && pair.is("value"))
+    }
+
     /// Returns the members that the status shows as offline.
     pub(crate) fn offline_nodes<'a>(&self, members: impl Iterator<Item = &'a str>) -> Vec<&'a str> {
         let is_offline = |state: &Element| ["offline", "0"].contains(&state.get("crmd"));

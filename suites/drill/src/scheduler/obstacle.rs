@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use fencelab_base::shell::shell_quote;
+use fencelab_check::ClusterTool;
 use fencelab_cib::{Element, is_true};
 
 use super::document::{attribute, remove_attributes, set_attribute, status_attributes};
@@ -125,6 +126,15 @@ impl Obstacle {
         }
     }
 
+    pub(super) fn is_constraint(&self) -> bool {
+        matches!(self, Self::Leftover(_) | Self::Location(_) | Self::Relation(_))
+    }
+
+    /// Returns whether it is the meta attribute with which a resource is disabled.
+    pub(super) fn is_target_role(&self) -> bool {
+        matches!(self, Self::MetaAttribute { name, .. } if name == "target-role")
+    }
+
     /// Returns what it is, as a part of a sentence.
     pub(super) fn name(&self) -> String {
         match self {
@@ -141,27 +151,34 @@ impl Obstacle {
     }
 
     /// Returns what to do. It is a bare command only for what is left behind, because all else may protect data.
-    pub(super) fn remedy(&self) -> String {
+    pub(super) fn remedy(&self, tool: ClusterTool) -> String {
+        let is_pcs = tool == ClusterTool::Pcs;
+        let delete =
+            |id| command(if is_pcs { "pcs constraint delete" } else { "crm configure delete" }, &[id]);
         match self {
-            Self::Leftover(id) => command("pcs constraint delete", &[id]),
-            Self::Failure { service, node } => {
+            Self::Leftover(id) => delete(id),
+            Self::Failure { service, node } if is_pcs => {
                 command("pcs resource cleanup", &[service, &format!("node={node}")])
             }
+            Self::Failure { service, node } => command("crm resource cleanup", &[service, node]),
             Self::Score { service, node } => {
                 format!(
                     "Repair the replication of {service} to {node}, so that its agent allows a promotion."
                 )
             }
             Self::StatusAttribute { name, node } | Self::NodeAttribute { name, node } => {
-                match name.as_str() {
-                    "maintenance" | "standby" => {
-                        format!(
-                            "When {node} is ready, run `{}`.",
-                            command(&format!("pcs node un{name}"), &[node])
-                        )
+                let start = match (name.as_str(), tool) {
+                    ("maintenance", ClusterTool::Pcs) => "pcs node unmaintenance",
+                    ("maintenance", ClusterTool::Crmsh) => "crm node ready",
+                    ("standby", ClusterTool::Pcs) => "pcs node unstandby",
+                    ("standby", ClusterTool::Crmsh) => "crm node online",
+                    _ => {
+                        return format!(
+                            "Find out why the agent that sets {name} reports a problem on {node}."
+                        );
                     }
-                    _ => format!("Find out why the agent that sets {name} reports a problem on {node}."),
-                }
+                };
+                format!("When {node} is ready, run `{}`.", command(start, &[node]))
             }
             Self::Ticket(name) => format!("Drill the site that holds the ticket {name}."),
             Self::MetaAttribute { name, resource } => {
@@ -172,7 +189,7 @@ impl Obstacle {
             }
             Self::Location(id) => format!(
                 "If the service can safely run on the nodes that {id} excludes, run `{}`.",
-                command("pcs constraint delete", &[id])
+                delete(id)
             ),
             Self::Relation(id) => {
                 format!(
@@ -184,7 +201,8 @@ impl Obstacle {
                     "Allow the service on a second node, with a location constraint.".to_owned()
                 }
                 "placement-strategy" => "Give another node the capacity for the service.".to_owned(),
-                _ => format!("When the cluster is ready, run `pcs property unset {name}`."),
+                _ if is_pcs => format!("When the cluster is ready, run `pcs property unset {name}`."),
+                _ => format!("When the cluster is ready, run `crm configure property {name}=false`."),
             },
         }
     }

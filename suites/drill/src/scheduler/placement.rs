@@ -1,6 +1,6 @@
 //! Where the scheduler has put the services.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use fencelab_cib::Element;
 
@@ -9,9 +9,14 @@ use crate::service::Service;
 /// The agents that run the containers of bundles.
 const CONTAINERS: [&str; 3] = [":docker", ":podman", ":rkt"];
 
-/// The nodes of each active resource, each with whether it is promoted there.
+/// Where the active resources run.
 #[derive(Debug, Default, Eq, PartialEq)]
-pub(super) struct Placement(BTreeMap<String, Vec<(String, bool)>>);
+pub(super) struct Placement {
+    /// The nodes of each resource, each with whether it is promoted there.
+    instances: BTreeMap<String, Vec<(String, bool)>>,
+    /// The node that runs each guest node, such as the container of a bundle.
+    hosts: BTreeMap<String, String>,
+}
 
 impl Placement {
     /// Reads the XML of `crm_mon`. A bundle counts as a resource that runs where its containers do.
@@ -31,7 +36,32 @@ impl Placement {
                 .filter(is_container)
                 .for_each(|it| placement.add(bundle.get("id"), it));
         }
+        for guest in status.named("nodes").flat_map(|nodes| nodes.named("node")) {
+            let instances = placement.instances.get(guest.get("id_as_resource"));
+            if let Some((host, _)) = instances.and_then(|instances| instances.first()) {
+                placement.hosts.insert(guest.get("name").to_owned(), host.clone());
+            }
+        }
         placement
+    }
+
+    /// Removes what Pacemaker still lists on a lost node, because it may not recover it.
+    pub(super) fn remove_node(&mut self, lost: &str) {
+        for instances in self.instances.values_mut() {
+            instances.retain(|(node, _)| self.hosts.get(node).unwrap_or(node) != lost);
+        }
+    }
+
+    /// Returns the machine on which a node runs, which is the node itself unless that is a guest.
+    pub(super) fn host<'a>(&'a self, node: &'a str) -> &'a str {
+        self.hosts.get(node).map_or(node, String::as_str)
+    }
+
+    /// Returns the sorted machines on which a service is available.
+    pub(super) fn places(&self, service: &Service) -> Vec<String> {
+        let active =
+            self.instances(service).filter(|(_, is_promoted)| *is_promoted || service.promoted_max.is_none());
+        Vec::from_iter(BTreeSet::from_iter(active.map(|(node, _)| self.host(node).to_owned())))
     }
 
     fn add(&mut self, id: &str, resource: &Element) {
@@ -41,12 +71,16 @@ impl Placement {
         }
         let is_promoted = ["Master", "Promoted"].contains(&resource.get("role"));
         let nodes = resource.named("node").map(|node| (node.get("name").to_owned(), is_promoted));
-        self.0.entry(id.to_owned()).or_default().extend(nodes);
+        self.instances.entry(id.to_owned()).or_default().extend(nodes);
     }
 
     /// Returns the nodes of a service, each with whether it is promoted there.
     pub(super) fn instances(&self, service: &Service) -> impl Iterator<Item = (&str, bool)> {
-        self.0.get(&service.id).into_iter().flatten().map(|(node, is_promoted)| (node.as_str(), *is_promoted))
+        self.instances
+            .get(&service.id)
+            .into_iter()
+            .flatten()
+            .map(|(node, is_promoted)| (node.as_str(), *is_promoted))
     }
 
     /// Returns whether a service runs. For a promotable one, only its promoted role counts.

@@ -1,12 +1,13 @@
 //! Writes the CIB of the nodes. It has the user's properties, nodes, constraints and levels.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use fencelab_check::ClusterWiring;
 use fencelab_cib::Element;
 
 use super::corosync::Member;
-use super::resources::{DeviceOptions, ResourceConverter, pair_set};
+use super::old_properties::UpgradedProperties;
+use super::resources::{DeviceOptions, ResourceConverter, pair_set, value};
 use crate::cib_parts::{entries, is_plain};
 use crate::difference::Difference;
 use crate::service::Service;
@@ -19,6 +20,7 @@ const ADDED_SERVICE: &str = "drill-service";
 /// The properties that Pacemaker sets by itself, and those of features that the drill leaves out.
 pub(super) const DROPPED_PROPERTIES: [&str; 5] =
     ["cluster-infrastructure", "dc-version", "enable-acl", "have-watchdog", "last-lrm-refresh"];
+const PLACEMENT_STRATEGY: &str = "placement-strategy";
 /// The attributes by which a constraint names a resource.
 pub(super) const REFERENCES: [&str; 4] = ["rsc", "with-rsc", "first", "then"];
 /// The elements that have no id.
@@ -43,12 +45,32 @@ pub(super) struct DrillCib {
 /// Returns the user's CIB in one form for all kinds of input. It has the properties that take effect, an id on each
 /// element that needs one, and the status. It still has secrets.
 pub(super) fn given_cib(wiring: &ClusterWiring) -> Element {
-    let mut properties =
-        BTreeMap::from_iter(wiring.properties.iter().map(|(name, value)| (&**name, &**value)));
+    let UpgradedProperties { mut properties, defaults, .. } = UpgradedProperties::new(&wiring.properties);
     // Pacemaker sets this when it finds sbd. Without it, the scheduler would start nothing that needs fencing.
-    properties.extend(wiring.sbd.as_ref().map(|_| ("have-watchdog", "true")));
-    let properties = ("crm_config", vec![pair_set("cluster_property_set", properties)]);
-    let sections = [properties].into_iter().chain(SECTIONS.map(|name| (name, entries(&wiring.cib, name))));
+    properties.extend(wiring.sbd.as_ref().map(|_| ("have-watchdog".to_owned(), "true".to_owned())));
+    if unknown_capacities(wiring).is_some() {
+        properties.remove(PLACEMENT_STRATEGY);
+    }
+
+    let mut sections = SECTIONS.map(|name| (name, entries(&wiring.cib, name)));
+    for (section, members) in &mut sections {
+        for (_, name, text) in defaults.iter().filter(|(own, ..)| own == section) {
+            let existing = Element::new(section).with_children(members.clone());
+            if value(&existing, "meta_attributes", name).is_none() {
+                members.push(pair_set("meta_attributes", [(*name, text.as_str())]));
+            }
+        }
+        // pcs and crmsh each print their own order. Without a status and capacities, it only decides which of several
+        // equal nodes a service begins on, so one order gives all forms of a configuration the same table.
+        let is_order_free = !uses_capacities(wiring) && wiring.cib.all("lrm_resource").is_empty();
+        if is_order_free && ["resources", "constraints"].contains(section) {
+            members.sort_by(|left, right| left.get("id").cmp(right.get("id")));
+        }
+    }
+
+    let properties =
+        pair_set("cluster_property_set", properties.iter().map(|(name, text)| (&**name, &**text)));
+    let sections = [("crm_config", vec![properties])].into_iter().chain(sections);
     let mut configuration = configuration(sections);
 
     // Newer schemas have no element `master`.
@@ -63,6 +85,15 @@ pub(super) fn given_cib(wiring: &ClusterWiring) -> Element {
 
     let status = wiring.cib.named("status").flat_map(|status| status.children.iter().cloned());
     Element::new("cib").with_children([configuration, Element::new("status").with_children(status)])
+}
+
+fn uses_capacities(wiring: &ClusterWiring) -> bool {
+    wiring.properties.get(PLACEMENT_STRATEGY).is_some_and(|strategy| strategy != "default")
+}
+
+/// Returns the place of a utilization, if Pacemaker compares it with capacities that the input does not show.
+pub(super) fn unknown_capacities(wiring: &ClusterWiring) -> Option<&str> {
+    wiring.utilization_without_capacities.as_deref().filter(|_| uses_capacities(wiring))
 }
 
 impl DrillCib {

@@ -5,6 +5,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use fencelab_check::ClusterTool;
 use fencelab_cib::{Element, is_secret};
 use fencelab_quorum::conf::ConfSection;
 
@@ -95,13 +96,18 @@ pub(super) fn of_options(id: &str, names: &[String]) -> Difference {
 }
 
 /// Returns the difference of a device that lacks these parts of a login.
-pub(super) fn of_login(id: &str, names: &[String]) -> Difference {
+pub(super) fn of_login(id: &str, names: &[String], tool: ClusterTool) -> Difference {
     let what = format!(
         "{id} lacks {}, so the drill has used the login of the emulated device.",
         join_with_and(names)
     );
-    let options = Vec::from_iter(names.iter().map(|name| format!("{name}={}", name.to_uppercase())));
-    Difference::new(what).with_advice(format!("pcs stonith update {id} {}", options.join(" ")))
+    let command = |name: &String| match tool {
+        ClusterTool::Pcs => format!("pcs stonith update {id} {name}={}", name.to_uppercase()),
+        ClusterTool::Crmsh => format!("crm resource param {id} set {name} {}", name.to_uppercase()),
+    };
+    Difference::new(what)
+        .with_condition(format!("you give {id} a valid login"))
+        .with_advice(Vec::from_iter(names.iter().map(command)).join("\n"))
 }
 
 /// Returns what the booted corosync.conf lacks of the given one.

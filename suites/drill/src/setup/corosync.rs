@@ -47,6 +47,8 @@ pub(super) struct CorosyncSetup {
     pub(super) arbiter: Option<IpAddr>,
     pub(super) cluster_name: Option<String>,
     pub(super) remarks: Vec<String>,
+    /// What stands in for the parts of the file that the input lacks.
+    pub(super) assumed: Vec<&'static str>,
     pub(super) difference: Option<Difference>,
 }
 
@@ -76,6 +78,7 @@ impl CorosyncSetup {
             arbiter: None,
             cluster_name,
             remarks: Vec::new(),
+            assumed: Vec::new(),
             difference: None,
         };
 
@@ -95,8 +98,7 @@ impl CorosyncSetup {
 
     fn add_totem(&mut self, file: &ConfSection) {
         if file.sections("totem").is_empty() {
-            self.remarks
-                .push("The input has no corosync.conf, so corosync's default timeouts are used.".to_owned());
+            self.assumed.push("corosync's default timeouts");
         }
 
         // corosync 3 has neither encryption nor several links without knet.
@@ -147,8 +149,11 @@ impl CorosyncSetup {
         if file.sections("quorum").is_empty() {
             let two_node = if self.members.len() == 2 { "1" } else { "0" };
             self.add_options([("provider", "corosync_votequorum"), ("two_node", two_node)]);
-            self.remarks
-                .push("The quorum is assumed to be as pcs sets it up, without a quorum device.".to_owned());
+            self.assumed.push(if two_node == "1" {
+                "two_node: 1 without a quorum device"
+            } else {
+                "one vote for each node"
+            });
         }
 
         if !file.sections("quorum.device").is_empty() {

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
 
-use fencelab_check::{WiredDevice, WiredOutlet};
+use fencelab_check::{ClusterTool, ClusterWiring, WiredDevice, WiredOutlet};
 use fencelab_cib::Element;
 use fencelab_cib::hardware::HardwareKind;
 use fencelab_devices::time::Pace;
@@ -36,6 +36,7 @@ pub(super) struct DeviceSetup {
     /// The index of each feed among those of its node, by the PDU and the plug.
     feeds: BTreeMap<(usize, String), usize>,
     pub(super) differences: Vec<Difference>,
+    tool: ClusterTool,
     /// The numbers of the devices that may be PDUs, and that count as switching the whole node.
     unknown_kinds: Vec<usize>,
     /// The resources whose options were changed in a harmless way, by the names of those options.
@@ -55,7 +56,10 @@ impl<'a> DeviceUser<'a> {
             DrillError::Unsupported(format!("{} cannot be drilled, because {reason}", device.id))
         };
         if [HardwareKind::Fabric, HardwareKind::Nothing].contains(&device.hardware) {
-            return Err(refuse(&format!("{} switches no power", device.agent)));
+            let WiredDevice { id, agent, .. } = device;
+            return Err(DrillError::NoDevice(format!(
+                "{id} cannot be drilled, because {agent} switches no power"
+            )));
         }
         let given = device.options.as_ref().ok_or_else(|| {
             refuse("an option is malformed, which `fencelab check` would show, or depends on a rule")
@@ -106,14 +110,14 @@ impl<'a> DeviceUser<'a> {
 impl DeviceSetup {
     /// `taken` has the addresses of the nodes.
     pub(super) fn new(
-        devices: &[WiredDevice],
+        wiring: &ClusterWiring,
         options: &SetupOptions,
         taken: &[IpAddr],
         book: &mut AddressBook,
     ) -> Result<Self, DrillError> {
-        let mut setup = Self::default();
+        let mut setup = Self { tool: wiring.tool, ..Self::default() };
         let mut users = Vec::new();
-        for device in devices.iter().filter(|device| !device.is_of_sbd) {
+        for device in wiring.devices.iter().filter(|device| !device.is_of_sbd) {
             let user = DeviceUser::new(device);
             // A device that fences no node cannot save the cluster, so it may be left out. That prevents a pass.
             let is_idle = device.options.is_some() && device.outlets.iter().all(|it| it.node.is_none());
@@ -157,7 +161,8 @@ impl DeviceSetup {
             let what = format!("{ids} is assumed to switch a whole node, and not one of its feeds.");
             let advice =
                 "If it is a PDU, add fence_apc or the agent of a similar PDU to `agents` in its device.toml.";
-            self.differences.push(Difference::new(what).with_advice(advice));
+            let condition = format!("{ids} switches a whole node");
+            self.differences.push(Difference::new(what).with_condition(condition).with_advice(advice));
         }
     }
 
@@ -305,7 +310,7 @@ impl DeviceSetup {
         let id = &user.device.id;
         let (harmless, others) = user.sort_changes(fitted);
         if !fitted.supplied_login.is_empty() {
-            self.differences.push(comparison::of_login(id, &fitted.supplied_login));
+            self.differences.push(comparison::of_login(id, &fitted.supplied_login, self.tool));
         }
         if !others.is_empty() {
             self.differences.push(comparison::of_options(id, &others));
@@ -345,14 +350,14 @@ fn models_for(users: &[&DeviceUser<'_>], options: &SetupOptions) -> Result<Vec<A
         None => options.models.get(agent).cloned().unwrap_or_default(),
     };
     if models.is_empty() {
-        return Err(DrillError::Unsupported(format!(
+        return Err(DrillError::NoDevice(format!(
             "there is no emulated device for {agent} of {id}; make one with `fencelab new`, and name it with --device {id}=FOLDER"
         )));
     }
 
     models.retain(|model| is_on_network(model));
     if models.is_empty() {
-        return Err(DrillError::Unsupported(format!(
+        return Err(DrillError::NoDevice(format!(
             "{id} cannot be drilled, because {agent} needs a cloud, shared disks or a program of its vendor"
         )));
     }
@@ -392,6 +397,7 @@ mod tests {
             is_of_sbd: false,
             disk_option: None,
             host_option: None,
+            delays: BTreeMap::new(),
         }
     }
 

@@ -30,8 +30,10 @@ impl Inherited {
     /// Returns what holds for a resource, whose own meta attributes count first.
     fn for_member(&self, resource: &Element) -> Self {
         let is_managed = meta(resource, "is-managed").map_or(!self.is_unmanaged, is_true);
+        let requires = meta(resource, "requires").map(str::to_owned).or_else(|| self.limits.requires.clone());
+        let requires = requires.filter(|value| ["nothing", "quorum"].contains(&value.as_str()));
         Self {
-            limits: self.limits.clone(),
+            limits: Service { requires, ..self.limits.clone() },
             is_stopped: target_role(resource).map_or(self.is_stopped, |role| role == "stopped"),
             is_unmanaged: !is_managed || meta(resource, "maintenance").is_some_and(is_true),
         }
@@ -246,7 +248,8 @@ fn stop_on_fail<'a>(given: &'a Element, resource: &'a Element) -> Option<&'a str
     let operations = [resource, agent_of(given, resource)].into_iter().flat_map(|owner| owner.all("op"));
     let mut stops = operations.filter(|operation| operation.get("name") == "stop");
     let own = stops.find_map(|stop| stop.attribute("on-fail").or(meta(stop, "on-fail")));
-    own.filter(|policy| *policy != "fence")
+    let default = given.all("op_defaults").into_iter().find_map(|defaults| meta(defaults, "on-fail"));
+    own.or(default.filter(|policy| *policy == "block")).filter(|policy| *policy != "fence")
 }
 
 fn target_role(resource: &Element) -> Option<String> {

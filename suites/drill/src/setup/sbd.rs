@@ -79,19 +79,26 @@ impl SbdPlan {
     fn add_assumptions(&mut self, sbd: &WiredSbd) {
         if !sbd.has_settings {
             let advice = "Add /etc/sysconfig/sbd of a node, or /etc/default/sbd on Debian.";
-            self.differences.push(Difference::new("The settings of sbd are assumed.").with_advice(advice));
+            let condition = "sbd has a watchdog and, where the input is silent, its default settings";
+            let difference = Difference::new("The settings of sbd are assumed.").with_condition(condition);
+            self.differences.push(difference.with_advice(advice));
         }
         if self.has_disks() && !sbd.has_headers {
             let (watchdog, msgwait) = self.headers[0];
             let what = format!(
                 "The disks of sbd are assumed to have a watchdog timeout of {watchdog} s and a msgwait of {msgwait} s."
             );
-            self.differences.push(Difference::new(what).with_advice("Add the output of `sbd -d DISK dump`."));
+            let condition = format!(
+                "the disks of sbd have a msgwait of {msgwait} s and a watchdog timeout of {watchdog} s"
+            );
+            let difference = Difference::new(what).with_condition(condition);
+            self.differences.push(difference.with_advice("Add the output of `sbd -d DISK dump`."));
         }
         if sbd.is_stopped {
             let what = "The drill runs sbd, but have-watchdog=false says that the cluster does not.";
             let advice = "Enable the service sbd on each node, restart the cluster, and save its CIB again.";
-            self.differences.push(Difference::new(what).with_advice(advice));
+            self.differences
+                .push(Difference::new(what).with_condition("sbd runs on all nodes").with_advice(advice));
         }
     }
 
@@ -172,7 +179,12 @@ impl SbdPlan {
                 "The disks of {} are assumed to be those in SBD_DEVICE, under other names.",
                 device.id
             );
-            self.differences.push(Difference::new(what).with_advice("Use the same paths in both places."));
+            let condition = format!("the disks of {} are those in SBD_DEVICE", device.id);
+            self.differences.push(
+                Difference::new(what)
+                    .with_condition(condition)
+                    .with_advice("Use the same paths in both places."),
+            );
         }
         Vec::from_iter(0..named.len())
     }

@@ -10,10 +10,11 @@ use crate::wording::join_with_and;
 /// A file that a drill needs, with its packages in Debian, and in Red Hat's and SUSE's systems.
 pub(super) type Requirement = (&'static str, &'static str, &'static str);
 
+pub(super) const SCHEDULER: Requirement = ("usr/sbin/crm_mon", "pacemaker-cli-utils", "pacemaker-cli");
 pub(super) const CLUSTER: [Requirement; 4] = [
     ("usr/sbin/corosync", "corosync", "corosync"),
     ("usr/sbin/pacemakerd", "pacemaker", "pacemaker"),
-    ("usr/sbin/crm_mon", "pacemaker-cli-utils", "pacemaker-cli"),
+    SCHEDULER,
     ("usr/lib/ocf/resource.d", "pacemaker-resource-agents", "resource-agents"),
 ];
 pub(super) const QUORUM_DEVICE: [Requirement; 2] = [
@@ -26,6 +27,7 @@ const IP: Requirement = ("ip", "iproute2", "iproute");
 const FENCERS: [&str; 2] = ["usr/lib/pacemaker/pacemaker-fenced", "usr/libexec/pacemaker/pacemaker-fenced"];
 
 /// The root of a system: this machine's, or one that is unpacked in a folder.
+#[derive(Clone, Debug)]
 pub(super) struct NodeSystem {
     pub(super) root: PathBuf,
 }

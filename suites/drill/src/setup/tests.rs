@@ -134,3 +134,15 @@ fn sbd_passes_only_with_the_users_settings_and_headers() {
         assert!(matches!(&differences[..], [only] if only.ends_with(expected)), "{differences:?}");
     }
 }
+
+#[test]
+fn a_default_that_was_a_property_is_booted_as_a_default() {
+    let wiring = wiring_of(&format!("{PAIR}pcs property set default-resource-stickiness=100\n"));
+    let given = cib::given_cib(&wiring);
+
+    assert!(!given.to_string().contains("default-resource-stickiness"));
+    assert_eq!(
+        resources::value(given.all("rsc_defaults")[0], "meta_attributes", "resource-stickiness"),
+        Some("100")
+    );
+}

@@ -121,9 +121,7 @@ impl CampaignPart {
             Self::Cts => stack::cts_needs(),
             Self::Check => stack::check_needs(),
             Self::Logs => stack::logs_needs(),
-            Self::Drill => {
-                Prerequisites { programs: [peers::LAB, peers::CLUSTER].concat(), ..Prerequisites::default() }
-            }
+            Self::Drill => stack::drill_needs(),
             Self::Fencing => stack::fencing_needs(),
             Self::Hunts => Prerequisites::default(),
             Self::Clocks | Self::Slips | Self::Servers => {

@@ -46,6 +46,14 @@ pub(super) fn set_value(owner: &mut Element, kind: &str, name: &str, value: &str
     }
 }
 
+/// Sets a value in one set. An empty value removes it.
+pub(super) fn set_pair(set: &mut Element, name: &str, value: &str) {
+    set.children.retain(|pair| pair.get("name") != name);
+    if !value.is_empty() {
+        set.children.push(nvpair(name, value));
+    }
+}
+
 /// Returns a primitive. `agent` is `CLASS:PROVIDER:TYPE`, `CLASS:TYPE` or `TYPE`.
 pub(super) fn primitive(id: &str, agent: &str) -> Element {
     let parts: Vec<_> = agent.split(':').filter(|part| !part.is_empty()).collect();
@@ -163,6 +171,12 @@ impl CibDraft {
         entries.push(element);
     }
 
+    /// Returns the set of defaults with this id in `rsc_defaults` or `op_defaults`. It is added if it is new.
+    pub(super) fn defaults_mut(&mut self, section: &str, id: &str) -> &mut Element {
+        let new = || Element::new("meta_attributes").with("id", id);
+        child_where(self.section_mut(section), |set| id.is_empty() || set.get("id") == id, new)
+    }
+
     pub(super) fn property(&self, name: &str) -> Option<&str> {
         let mut pairs = self.entries("crm_config").flat_map(|set| set.named("nvpair"));
         pairs.find(|pair| pair.get("name") == name).map(|pair| pair.get("value"))
@@ -178,10 +192,7 @@ impl CibDraft {
         let id = if id.is_empty() { MAIN_PROPERTIES } else { id };
         let new = || Element::new("cluster_property_set").with("id", id);
         let set = child_where(self.section_mut("crm_config"), |set| set.get("id") == id, new);
-        set.children.retain(|pair| pair.get("name") != name);
-        if !value.is_empty() {
-            set.children.push(nvpair(name, value));
-        }
+        set_pair(set, name, value);
     }
 
     /// Returns a node, which is added if it is new. Its name serves as its id until a number is known.

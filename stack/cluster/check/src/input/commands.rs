@@ -4,6 +4,7 @@ use super::cib::set_value;
 use super::draft::{InputDraft, Understood, UnreadSubject};
 use super::words::{self, ShellCommand};
 use super::{crm, harmless, pcs, xml};
+use crate::ClusterTool;
 use crate::gaps::ConfigPart;
 
 /// What is known about the output of a command.
@@ -85,6 +86,11 @@ pub(super) fn run(draft: &mut InputDraft, source: &str, command: &ShellCommand) 
         return matters.then(|| CommandOutcome::changed(Err(UnreadSubject::Part(ConfigPart::Devices))));
     };
     let words: Vec<&str> = words.iter().map(String::as_str).collect();
+    match tool.as_str() {
+        "pcs" => draft.tool = Some(ClusterTool::Pcs),
+        "crm" => draft.tool = Some(ClusterTool::Crmsh),
+        _ => {}
+    }
     let mut outcome = match tool.as_str() {
         "pcs" => pcs::commands::run(draft, &words),
         "crm" => crm::commands::run(draft, source, &words),
@@ -203,6 +209,7 @@ fn crm_resource(draft: &mut InputDraft, options: &ToolOptions<'_>) -> CommandOut
         let kind = if options.has("-m", "--meta") { "meta_attributes" } else { "instance_attributes" };
         return CommandOutcome::changed(update(draft, id, kind, &[pair]));
     }
+    draft.note_skipped_placement();
     CommandOutcome::changed(require_no_device(draft, &[id]))
 }
 
@@ -260,7 +267,7 @@ pub(super) fn update(draft: &mut InputDraft, id: &str, kind: &str, pairs: &[(&st
         None if pairs.iter().any(|(name, _)| name.starts_with("pcmk_")) => {
             return Err(UnreadSubject::Part(ConfigPart::Devices));
         }
-        None => {}
+        None => draft.note_skipped_placement(),
     }
     Ok(())
 }

@@ -9,6 +9,7 @@ use super::commands::{CommandOutput, is_device};
 use super::draft::{InputDraft, Understood, UnreadSubject};
 use super::paste::PastedLine;
 use super::{words, xml};
+use crate::ClusterTool;
 use crate::gaps::ConfigPart;
 
 /// Returns whether a line begins a statement, and cannot be a sentence.
@@ -18,7 +19,7 @@ use crate::gaps::ConfigPart;
 /// `location away bmc -inf: n2`, or `node 1: n1`.
 pub(super) fn is_clear_statement(text: &str) -> bool {
     pattern!(
-        r#"^(?:(?:primitive|rsc_template) +\S+ +(?:@|\w+:+\w|\w+ +(?:\\|params |op |meta )|\\$)|(?:property|rsc_defaults|op_defaults) +(?:[\w$.-]+=|[\w.-]+:(?: +\\|$| +[\w.-]+=)|\\$)|location +\S+ +(?:[{/]|\S+ +(?:\\$|rule |\S+=|[+-]?(?:\d+|(?i:inf|infinity)):))|fencing_topology(?: |$)|xml +<|node +(?:\$id=|\d+: +[\w.-]+(?: +\\| +attributes .*)?$|[\w.-]+(?::remote| +\\$| +attributes ))|(?:order|colocation) +\S+ +(?:[+-]?(?:\d+|(?i:inf|infinity))|Mandatory|Optional|Serialize): |(?:group|clone|ms|master|order|colocation) +\S+ .*(?:\\$| meta +\S+=))"#
+        r#"^(?:(?:primitive|rsc_template) +\S+ +(?:@|\w+:+\w|\w+ +(?:\\|params |op |meta )|\\$)|(?:property|rsc_defaults|op_defaults) +(?:[\w$.-]+=|[\w.-]+:(?: +\\|$| +[\w.-]+=)|\\$)|(?:rsc|op)_defaults +[\w.-]+ +(?:\\$|[\w.-]+=)|location +\S+ +(?:[{/]|\S+ +(?:\\$|rule |\S+=|[+-]?(?:\d+|(?i:inf|infinity)):))|fencing_topology(?: |$)|xml +<|node +(?:\$id=|\d+: +[\w.-]+$|(?:[\w.-]+: +)?[\w.-]+(?::(?:remote|member|normal|ping)\b| +\\$| +(?:attributes|utilization) ))|(?:order|colocation) +\S+ +(?:[+-]?(?:\d+|(?i:inf|infinity))|Mandatory|Optional|Serialize): |(?:group|clone|ms|master|order|colocation) +\S+ .*(?:\\$| meta +\S+=))"#
     )
     .is_match(text)
 }
@@ -26,7 +27,15 @@ pub(super) fn is_clear_statement(text: &str) -> bool {
 /// Returns whether a line begins with a keyword of crmsh, as a sentence may, too.
 pub(super) fn begins_with_keyword(text: &str) -> bool {
     pattern!(
-        r"^(?:node +[\w.-]+(?::\w+)?$|(?:primitive|group|clone|ms|master|bundle|tag|order|colocation|rsc_ticket|alert|role|acl_target|monitor|delete) +[\w.-]+:?(?: +\S+)*$|(?:commit|erase)$|rename +\S+ +\S+$|load +(?:update|replace|push) )"
+        r"^(?:node +(?:[\w.-]+: +)?[\w.-]+(?::\w+)?$|(?:primitive|group|clone|ms|master|bundle|tag|order|colocation|rsc_ticket|alert|role|acl_target|monitor|delete) +[\w.-]+:?(?: +\S+)*$|(?:commit|erase)$|rename +\S+ +\S+$|load +(?:update|replace|push) )"
+    )
+    .is_match(text)
+}
+
+/// Returns whether a line that no reader knows has a keyword of crmsh and some of its syntax.
+pub(super) fn resembles_statement(text: &str) -> bool {
+    pattern!(
+        r"^(?:node|primitive|group|clone|ms|master|bundle|location|col?location|order|property|rsc_\w+|op_defaults) .*(?:\w=|\\$)"
     )
     .is_match(text)
 }
@@ -72,6 +81,10 @@ impl CrmListing {
                 && (self.is_after_statement || has_known_member() || precedes_clear())
     }
 
+    pub(super) fn is_after_statement(&self) -> bool {
+        self.is_after_statement
+    }
+
     pub(super) fn note_other_line(&mut self) {
         self.is_after_statement = false;
     }
@@ -89,6 +102,7 @@ impl CrmListing {
         output: &mut CommandOutput,
     ) -> Understood {
         self.is_after_statement = true;
+        draft.tool = Some(ClusterTool::Crmsh);
         self.has_nodes |= text.starts_with("node ");
         self.has_properties |= pattern!(r#"^property +(?:\$id="?)?cib-bootstrap-options"#).is_match(text);
         if let Some(text) = text.strip_prefix("xml ") {
@@ -100,6 +114,7 @@ impl CrmListing {
             return if matters {
                 Err(device.unwrap_or(UnreadSubject::Part(ConfigPart::Devices)))
             } else {
+                draft.note_skipped_placement();
                 Ok(())
             };
         };

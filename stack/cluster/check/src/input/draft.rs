@@ -10,11 +10,12 @@ use fencelab_cib::Element;
 
 use super::cib::{CibDraft, values};
 use super::corosync::CorosyncDraft;
-use super::sbd::SbdDraft;
+use super::node_files::NodeFiles;
+use super::sbd::{self, SbdDraft};
 use super::status::StatusDraft;
 use super::{CheckInput, nodes, split_passwords, stream};
 use crate::gaps::ConfigPart;
-use crate::{InputGaps, LogCollector};
+use crate::{ClusterTool, InputGaps, LogCollector};
 
 /// What a line that was not understood is about.
 #[derive(Clone, Debug, Eq, PartialEq)]
@@ -27,6 +28,16 @@ pub(super) enum UnreadSubject {
 /// The result of reading a statement.
 pub(super) type Understood = Result<(), UnreadSubject>;
 
+/// Most versions of `pcs config` list the nodes without their attributes and capacities.
+#[derive(Default)]
+pub(super) struct PcsNodes {
+    pub(super) has_names: bool,
+    pub(super) has_attributes: bool,
+    pub(super) has_capacities: bool,
+    /// The place of the first line that shows what a service needs of a node.
+    pub(super) first_utilization: Option<String>,
+}
+
 /// All that has been read so far.
 #[derive(Default)]
 pub(super) struct InputDraft {
@@ -34,6 +45,12 @@ pub(super) struct InputDraft {
     pub(super) corosync: CorosyncDraft,
     pub(super) sbd: SbdDraft,
     pub(super) status: StatusDraft,
+    pub(super) node_files: NodeFiles,
+    pub(super) tool: Option<ClusterTool>,
+    /// The place of the line that is being read, such as `line 3 of cluster.txt`.
+    pub(super) place: String,
+    /// What the output of pcs shows of the nodes.
+    pub(super) pcs_nodes: PcsNodes,
     /// Whether the input creates a cluster, which then has only what the further commands add.
     pub(super) creates_cluster: bool,
     /// The copies of the CIB that commands of pcs have saved or changed.
@@ -88,9 +105,27 @@ impl InputDraft {
         self.gaps.unread.push(place);
     }
 
-    /// Notes a statement that decides where services may run, and that changes nothing about fencing.
+    /// Notes that the present line was not applied. It may decide where services run, but changes nothing about fencing.
     pub(super) fn note_skipped_placement(&mut self) {
-        self.gaps.skips_placement = true;
+        if self.gaps.unapplied.last() != Some(&self.place) {
+            self.gaps.unapplied.push(self.place.clone());
+        }
+    }
+
+    /// Adds a location constraint, and notes its line if a rule in it was not understood.
+    pub(super) fn put_location(&mut self, constraint: Element) {
+        if super::rule::has_unread(&constraint) {
+            self.note_skipped_placement();
+        }
+        self.cib.put_location(constraint);
+    }
+
+    /// Moves resources into a group or a clone, and notes the line if one of them is not known.
+    pub(super) fn wrap(&mut self, kind: &str, id: &str, members: &[&str]) -> &mut Element {
+        if members.iter().any(|member| self.cib.resource(member).is_none()) {
+            self.note_skipped_placement();
+        }
+        self.cib.wrap(kind, id, members)
     }
 
     /// Notes a file that could not be used.
@@ -109,6 +144,7 @@ impl InputDraft {
         let InputGaps { unread, skipped, .. } = std::mem::take(&mut self.gaps);
         self.gaps = InputGaps { unread, skipped, ..InputGaps::default() };
         self.is_document = true;
+        self.pcs_nodes = PcsNodes::default();
         self.show(&ConfigPart::ALL);
     }
 
@@ -146,12 +182,21 @@ impl InputDraft {
     }
 
     /// Reads the settings of sbd, or the output of `sbd dump`. Returns whether the text has any.
-    pub(super) fn read_sbd_file(&mut self, text: &str) -> bool {
+    pub(super) fn read_sbd_file(&mut self, source: &str, text: &str) -> bool {
         let mut has_any = false;
-        for line in text.lines() {
-            has_any |= self.sbd.read_line(line.trim());
+        for (number, line) in (1..).zip(text.lines()) {
+            has_any |= self.read_sbd_line(&format!("line {number} of {source}"), line.trim(), line);
         }
         has_any
+    }
+
+    /// Reads a line, and returns whether it is about sbd. `original` is the line with any comment at its end.
+    pub(super) fn read_sbd_line(&mut self, place: &str, line: &str, original: &str) -> bool {
+        if !sbd::is_unambiguous(original) {
+            let rule = "for systemd, a setting must be one line without `export` or a comment";
+            self.add_unread(format!("{place} ({rule})"), UnreadSubject::Other);
+        }
+        self.sbd.read_line(line)
     }
 
     /// Looks for the version of Pacemaker, as `--version`, a list of packages or a sentence gives it.
@@ -167,6 +212,11 @@ impl InputDraft {
     /// Merges the status into the CIB, completes a CIB that was not a whole document, and returns the input.
     pub(super) fn finish(mut self) -> CheckInput {
         self.gaps.uncleared_slots = self.sbd.uncleared_slots();
+        self.gaps.differing_files = std::mem::take(&mut self.node_files.differing);
+        let listed = std::mem::take(&mut self.pcs_nodes);
+        self.gaps.lacks_node_attributes = listed.has_names && !listed.has_attributes && !self.is_document;
+        self.gaps.utilization_without_capacities =
+            listed.first_utilization.filter(|_| !listed.has_capacities && !self.is_document);
         let has_configuration = self.is_document
             || !self.cib.is_empty()
             || !self.status.is_empty()
@@ -206,6 +256,7 @@ impl InputDraft {
             cib: Some(self.cib.into_document()),
             is_fragment: !self.gaps.missing.is_empty(),
             gaps: self.gaps,
+            tool: self.tool,
             sbd_settings,
             sbd_dump,
             logs: self.logs,

@@ -38,10 +38,12 @@ const CALLS: &[(&str, &str)] = &[
 ];
 
 /// The beginnings of those calls that change where services run.
-const SERVICE_CALLS: &str = "pcs cluster standby, pcs constraint ticket add, pcs constraint ticket set, \
-    pcs node maintenance, pcs node standby, pcs node utilization, pcs resource bundle, pcs resource relocate run, \
-    pcs resource unmanage, pcs resource utilization, crm maintenance, crm node maintenance, crm node standby, \
-    crm node utilization, crm resource maintenance, crm resource unmanage, crm resource utilization";
+const SERVICE_CALLS: &str = "pcs cluster standby, pcs cluster unstandby, pcs constraint ticket add, \
+    pcs constraint ticket delete, pcs constraint ticket remove, pcs constraint ticket set, pcs node maintenance, \
+    pcs node standby, pcs node unmaintenance, pcs node unstandby, pcs resource bundle, pcs resource manage, \
+    pcs resource relocate run, pcs resource unmanage, crm maintenance, crm node maintenance, crm node online, \
+    crm node ready, crm node standby, crm node utilization, crm resource demote, crm resource maintenance, \
+    crm resource manage, crm resource promote, crm resource unmanage, crm resource utilization";
 
 /// The statements of crmsh that have no bearing on fencing, and the commands of its prompt.
 const STATEMENTS: &str = "order colocation collocation rsc_ticket alert role user acl_target acl_group monitor \

@@ -49,13 +49,15 @@ pub(super) fn read(draft: &mut InputDraft, root: &Path, run: CommandRunner<'_>) 
         draft.corosync.set_file(decode_with_unix_lines(&bytes), Some(corosync.display().to_string()));
     }
     for path in SBD_SETTINGS.map(|path| root.join(path)) {
-        if read_file(&path)?.is_some_and(|bytes| draft.read_sbd_file(&decode_with_unix_lines(&bytes))) {
-            draft.remark(format!("Used {}", path.display()));
+        let Some(bytes) = read_file(&path)? else { continue };
+        let source = path.display().to_string();
+        if draft.read_sbd_file(&source, &decode_with_unix_lines(&bytes)) {
+            draft.remark(format!("Used {source}"));
         }
     }
     for disk in draft.sbd.disks().iter().take(DISKS_MAX) {
         let dump = run(&["sbd", "-d", disk, "dump"]);
-        let is_read = dump.is_some_and(|dump| draft.read_sbd_file(&String::from_utf8_lossy(&dump)));
+        let is_read = dump.is_some_and(|dump| draft.read_sbd_file(disk, &String::from_utf8_lossy(&dump)));
         if is_read {
             draft.remark(format!("Used the header of {disk}"));
         } else {

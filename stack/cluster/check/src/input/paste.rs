@@ -8,14 +8,15 @@ mod lines;
 use std::collections::BTreeMap;
 use std::io::{Cursor, Read};
 
-use fencelab_base::encoding::to_utf8;
+use fencelab_base::encoding::{decode_with_unix_lines, to_utf8};
 use fencelab_cib::load;
 
 use super::commands::{self, CommandOutput};
 use super::crm::{self, CrmListing};
 use super::draft::{InputDraft, Understood, UnreadSubject};
+use super::node_files::NodeFile;
 use super::pcs::json;
-use super::pcs::listing::PcsListing;
+use super::pcs::listing::{self, PcsListing};
 use super::{InputError, corosync, indirect, sbd, stream, words, xml};
 use crate::gaps::ConfigPart;
 pub(super) use lines::{PastedLine, has_time};
@@ -149,6 +150,9 @@ impl<'a> PasteReader<'a> {
         bytes: &[u8],
         offers_logs: bool,
     ) -> Result<TextContent, InputError> {
+        if let Some(kind) = NodeFile::from_name(words::file_name(source)) {
+            draft.node_files.add(kind, source, &decode_with_unix_lines(bytes));
+        }
         let (mut lines, notes) = lines::read(source, bytes);
         if offers_logs {
             for line in &mut lines {
@@ -210,6 +214,7 @@ impl<'a> PasteReader<'a> {
         let line = &lines[0];
         let text = line.text.as_str();
         let previous = self.previous.take();
+        self.draft.place = format!("line {} of {}", line.number, self.source);
         if text.is_empty() {
             self.pcs.note_end_of_block();
             return 1;
@@ -241,6 +246,9 @@ impl<'a> PasteReader<'a> {
 
     /// Handles a line such as `...`, which stands for something that the writer has left out.
     fn read_omission(&mut self, previous: Option<UnreadSubject>) {
+        if self.pcs.decides_placement() || self.crm.is_after_statement() {
+            self.draft.note_skipped_placement();
+        }
         self.pcs.note_omission(self.draft);
         self.crm.note_omission();
         self.draft.status.lists_all_resources = false;
@@ -367,7 +375,7 @@ impl<'a> PasteReader<'a> {
         let mut result = Ok(());
         for command in words::shell_commands(&text, &self.variables) {
             if command.is_cut {
-                let place = format!("line {} of {}", line.number, self.source);
+                let place = self.draft.place.clone();
                 self.draft
                     .remark(format!("In {place}, a `;` outside quotes ends the command, as in a shell."));
             }
@@ -405,7 +413,7 @@ impl<'a> PasteReader<'a> {
         let text = line.text.as_str();
         let found = if sbd::is_sbd_line(text) {
             self.pcs.end_section(self.draft);
-            self.draft.sbd.read_line(text);
+            self.draft.read_sbd_line(&self.draft.place.clone(), text, &line.original);
             (1, Ok(()))
         } else if self.draft.status.read_line(text, self.output.is_filtered) {
             self.pcs.end_section(self.draft);
@@ -425,6 +433,10 @@ impl<'a> PasteReader<'a> {
     /// Handles a line that no reader knows. Most such lines are prose, or the output of other programs.
     fn read_other(&mut self, line: &PastedLine, previous: Option<UnreadSubject>) {
         let text = line.text.as_str();
+        let is_in_listing = self.pcs.decides_placement()
+            || self.crm.is_after_statement()
+            || crm::resembles_statement(text)
+            || listing::is_label(text);
         self.crm.note_other_line();
         if line.is_log || lines::has_time(text) {
             return self.pcs.end_section(self.draft);
@@ -455,6 +467,9 @@ impl<'a> PasteReader<'a> {
         let subject = self.pcs.subject_at(line.indent).filter(|_| !is_prose).or(continued);
         let matters =
             pattern!(r"pcmk_\w+=|(?:stonith|fencing)-[a-z-]+=|class=.?stonith|stonith:[a-z]").is_match(text);
+        if subject.is_none() && !matters && is_in_listing && !is_prose && !is_shell_or_greeting {
+            self.draft.note_skipped_placement();
+        }
         match subject {
             Some(subject) => self.add_unread(line, subject),
             None if matters => self.add_unread(line, UnreadSubject::Other),

@@ -50,11 +50,17 @@ impl Relation {
 
     /// Applies the words after `pcs constraint colocation` or `pcs constraint order`.
     pub(super) fn read_pcs(self, draft: &mut InputDraft, words: &[&str]) {
-        let constraint = match words {
+        let mut constraint = match words {
             [] | ["show" | "config", ..] => return,
             ["set", ..] => self.pcs_sets(words),
             ["add", rest @ ..] | rest => self.pcs_pair(rest),
         };
+        // The command gives each action its own default, and Pacemaker would repeat the first.
+        if let Some(order) = constraint.as_mut().filter(|it| it.attribute("then").is_some())
+            && order.attribute("then-action").is_none()
+        {
+            order.set("then-action", "start");
+        }
         add(draft, constraint);
     }
 
@@ -68,8 +74,11 @@ impl Relation {
         let text = text.replace("(non-symmetrical)", "symmetrical=false").replace("resource '", "");
         let text = pattern!(r"\(([\w-]+)[:=] ?([^)]*)\)").replace_all(&text, "$1=$2").replace('\'', "");
         let words = Vec::from_iter(text.split_whitespace());
-        if !words.iter().all(|word| pair(word).is_some()) {
-            return add(draft, self.pcs_pair(&words));
+        match words[..] {
+            ["Resource", "Sets:"] => return,
+            ["set", ..] => return add(draft, self.pcs_sets(&words)),
+            _ if !words.iter().all(|word| pair(word).is_some()) => return add(draft, self.pcs_pair(&words)),
+            _ => {}
         }
 
         // Newer versions print the options below their constraint.
@@ -115,12 +124,7 @@ impl Relation {
             _ => return None,
         };
 
-        let mut constraint = self.between(first, second);
-        // pcs gives each action its own default, and Pacemaker would repeat the first.
-        if self == Self::Order && second.state.is_empty() {
-            constraint.set("then-action", "start");
-        }
-        with_options(constraint, options)
+        with_options(self.between(first, second), options)
     }
 
     fn pcs_participant<'a>(self, words: &'a [&'a str]) -> Option<(Participant<'a>, &'a [&'a str])> {
@@ -157,8 +161,7 @@ impl Relation {
 
         let constraint = match resources[..] {
             [] | [_] => return None,
-            // Two resources are sequential anyway.
-            [first, second] if set_options.iter().all(|option| *option == "sequential=true") => {
+            [first, second] if first != "_rsc_set_" && self.is_pair(&set_options) => {
                 self.between(self.crm_participant(first)?, self.crm_participant(second)?)
             }
             _ => {
@@ -170,6 +173,12 @@ impl Relation {
         };
         let constraint = with_options(constraint.with("id", id), &Vec::from_iter(score))?;
         with_options(constraint, &options)
+    }
+
+    /// Returns whether two resources with these options mean the same as without a set. In a set, a colocation has the
+    /// opposite direction.
+    fn is_pair(self, set_options: &[&str]) -> bool {
+        set_options.iter().all(|option| self == Self::Order && *option == "sequential=true")
     }
 
     fn crm_participant(self, word: &str) -> Option<Participant<'_>> {
@@ -187,7 +196,8 @@ impl Relation {
         let mut kind = Element::new("resource_set");
         let mut is_open = false;
         for word in words {
-            if ["(", "[", ")", "]"].contains(word) {
+            // crmsh prints `_rsc_set_` before a set of two resources.
+            if ["(", "[", ")", "]", "_rsc_set_"].contains(word) {
                 kind = Element::new("resource_set")
                     .with("sequential", if ["(", "["].contains(word) { "false" } else { "" })
                     .with("require-all", if *word == "[" { "false" } else { "" });
@@ -259,7 +269,7 @@ mod tests {
             constraint.attributes.sort();
             constraint.to_string()
         });
-        (texts.collect(), input.gaps.skips_placement)
+        (texts.collect(), !input.gaps.unapplied.is_empty())
     }
 
     #[test]
@@ -297,6 +307,12 @@ mod tests {
         let pcs = read("pcs constraint order set a b sequential=false set c setoptions kind=Mandatory");
         assert_eq!(pcs.0[0].matches("<resource_set").count(), 2);
         assert_eq!(read("crm configure order all Mandatory: ( a b ) c"), pcs);
+
+        let pcs = read(
+            "Colocation Constraints:\n  Resource Sets:\n    set a b setoptions score=INFINITY (id:both)",
+        );
+        assert_eq!((pcs.0[0].matches("<resource_ref").count(), pcs.1), (2, false));
+        assert_eq!(read("colocation both inf: _rsc_set_ a b"), pcs);
     }
 
     #[test]

@@ -9,6 +9,7 @@ use fencelab_base::encoding::decode_with_unix_lines;
 use fencelab_cib::{COUNTERS, Element, load};
 
 use super::draft::InputDraft;
+use super::node_files::NodeFile;
 use super::stream::{self, StreamContent};
 use super::{InputError, paste, xml};
 
@@ -197,6 +198,7 @@ impl<'a> ReportFiles<'a> {
             paste::read_stream(draft, &path.display().to_string(), bytes)?;
             draft.remark(format!("Used {}", path.display()));
         }
+        compare_nodes(draft, &kept);
         // A report has the settings of several nodes. The nearest share the most folders with the CIB.
         let nearest = |role| {
             let nearness = |other: &Path| cib_path.iter().zip(other).take_while(|(a, b)| a == b).count();
@@ -208,7 +210,7 @@ impl<'a> ReportFiles<'a> {
         let folder = nearest(FileRole::SbdDump).and_then(|(path, _)| path.parent());
         let dumps = files(FileRole::SbdDump).filter(|(path, _)| path.parent() == folder);
         for (path, bytes) in nearest(FileRole::SbdSettings).into_iter().chain(dumps) {
-            if draft.read_sbd_file(&decode_with_unix_lines(bytes)) {
+            if draft.read_sbd_file(&path.display().to_string(), &decode_with_unix_lines(bytes)) {
                 draft.remark(format!("Used {}", path.display()));
             }
         }
@@ -232,6 +234,31 @@ impl<'a> ReportFiles<'a> {
             draft.remark(format!("Read {logs} log file{} of the report.", if logs == 1 { "" } else { "s" }));
         }
         Ok(())
+    }
+}
+
+/// Notes the settings that differ between the nodes of a report.
+fn compare_nodes(draft: &mut InputDraft, kept: &BTreeMap<PathBuf, (FileRole, Vec<u8>)>) {
+    let mut dumps = BTreeMap::new();
+    for (path, (role, bytes)) in kept {
+        let name = path.display().to_string();
+        match role {
+            FileRole::Corosync => {
+                draft.node_files.add(NodeFile::Corosync, &name, &decode_with_unix_lines(bytes))
+            }
+            FileRole::SbdSettings => {
+                draft.node_files.add(NodeFile::SbdSettings, &name, &decode_with_unix_lines(bytes));
+            }
+            FileRole::SbdDump => {
+                // A node may have a file for each disk.
+                let (_, text) = dumps.entry(path.parent()).or_insert((name, String::new()));
+                text.extend([&decode_with_unix_lines(bytes), "\n"]);
+            }
+            _ => {}
+        }
+    }
+    for (name, text) in dumps.values() {
+        draft.node_files.add(NodeFile::SbdDump, name, text);
     }
 }
 

@@ -2,6 +2,7 @@
 
 use fencelab_cib::Element;
 
+const UNREAD: &str = "unread_expression";
 const DEPTH_MAX: usize = 8;
 const COMPARISONS: [&str; 6] = ["eq", "ne", "lt", "gt", "lte", "gte"];
 const TYPES: [&str; 4] = ["string", "integer", "number", "version"];
@@ -33,7 +34,12 @@ pub(super) fn read(words: &[String]) -> Element {
 
 /// Returns the stand-in for an expression that is not understood.
 pub(super) fn unread() -> Element {
-    Element::new("unread_expression")
+    Element::new(UNREAD)
+}
+
+/// Returns whether an element has an expression that is not understood.
+pub(crate) fn has_unread(element: &Element) -> bool {
+    !element.all(UNREAD).is_empty()
 }
 
 /// Reads expressions up to a closing parenthesis, and advances `rest` past them.

@@ -2,8 +2,6 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use fencelab_base::shell::split_words;
-
 // The timeouts that `sbd create` writes by default, in seconds.
 const DEFAULT_WATCHDOG_TIMEOUT: &str = "5";
 const DEFAULT_MSGWAIT: &str = "10";
@@ -32,7 +30,25 @@ fn slot() -> &'static regex::Regex {
 
 /// grep puts the name of the file or the number of the line before a setting.
 fn setting() -> &'static regex::Regex {
-    pattern!(r"^(?:export |/\S+:|\d+:)?\s*(SBD_[A-Z_]+)=(.*)")
+    pattern!(r"^(?<start>export\s|/\S+:|\d+:)?\s*(?<name>SBD_[A-Z_]+)\s*=(?<value>.*)")
+}
+
+/// Returns whether systemd, which reads the settings for sbd, does with a line what its writer expects.
+///
+/// systemd skips a line with `export`, and takes a comment after a value for a part of that value. A value that goes on
+/// in the next line is not read here.
+pub(super) fn is_unambiguous(line: &str) -> bool {
+    let Some(found) = setting().captures(line.trim_start_matches([' ', '\t', '>'])) else { return true };
+    !found[0].starts_with("export") && read_value(&found["value"]).1
+}
+
+/// Returns the variables in a file of settings.
+pub(super) fn read_variables(text: &str) -> BTreeMap<String, String> {
+    let mut draft = SbdDraft::default();
+    for line in text.lines() {
+        draft.read_line(line.trim());
+    }
+    draft.settings
 }
 
 fn is_of_dump(line: &str) -> bool {
@@ -50,7 +66,9 @@ impl SbdDraft {
     /// Reads a line without its indentation, and returns whether it is about sbd.
     pub(super) fn read_line(&mut self, line: &str) -> bool {
         if let Some(found) = setting().captures(line) {
-            self.set(&found[1], &unquoted(&found[2]));
+            if !found.name("start").is_some_and(|start| start.as_str().starts_with("export")) {
+                self.set(&found["name"], &unquoted(&found["value"]));
+            }
         } else if let Some(found) = slot().captures(line) {
             // Each disk has a slot for the node, and one message is enough.
             *self.slots.entry(found[1].to_owned()).or_default() |= found.get(2).is_some();
@@ -71,6 +89,10 @@ impl SbdDraft {
         let starts_always = self.settings.get("SBD_STARTMODE").is_some_and(|mode| mode == "always");
         let blocked = self.slots.iter().filter(|(_, has_message)| **has_message && !starts_always);
         blocked.map(|(node, _)| node.clone()).collect()
+    }
+
+    pub(super) fn get(&self, name: &str) -> Option<&str> {
+        self.settings.get(name).map(String::as_str)
     }
 
     pub(super) fn set(&mut self, name: &str, value: &str) {
@@ -123,6 +145,27 @@ impl SbdDraft {
 
 /// Returns a value without its quotes, and without a comment after it.
 pub(super) fn unquoted(text: &str) -> String {
-    let words = split_words(text).unwrap_or_else(|open| open.0);
-    words.into_iter().take_while(|word| !word.starts_with('#')).collect::<Vec<_>>().join(" ")
+    read_value(text).0
+}
+
+/// Reads a value as `EnvironmentFile=` of systemd does. Returns false if it is followed by a comment, or does not end.
+///
+/// Unlike in a shell, quotes count only at the start of a value or after other quotes, and blanks within it are kept.
+fn read_value(text: &str) -> (String, bool) {
+    let quoted = pattern!(r#"^(?:'(?<single>[^']*)'|"(?<double>(?:\\.|[^"\\])*)")\s*"#);
+    let mut value = String::new();
+    let mut rest = text.trim_start();
+    while let Some(found) = quoted.captures(rest) {
+        match found.name("double") {
+            Some(double) => value += &pattern!(r#"\\(["\\`$])"#).replace_all(double.as_str(), "$1"),
+            None => value += &found["single"],
+        }
+        rest = &rest[found[0].len()..];
+    }
+
+    let comment = pattern!(r"(?:^|\s)#").find(rest);
+    let plain = comment.map_or(rest, |comment| &rest[..comment.start()]).trim_end();
+    let is_open = plain.starts_with(['"', '\'']) || plain.ends_with('\\');
+    value += &pattern!(r"\\(.)").replace_all(plain.trim_start_matches(['"', '\'']), "$1");
+    (value, comment.is_none() && !is_open)
 }

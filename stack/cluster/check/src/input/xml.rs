@@ -48,6 +48,7 @@ pub(super) fn read(draft: &mut InputDraft, source: &str, text: &str) -> Understo
     let text = pattern!(r"<\?xml[^>]*>").replace_all(text, "");
     let Some(root) = parse(&text).or_else(|| parse(&balanced(&text))) else {
         let matters = pattern!(r"stonith|fenc|pcmk_|rsc_location|uname=|quorum").is_match(&text);
+        draft.note_skipped_placement();
         return if matters { Err(UnreadSubject::Part(ConfigPart::Devices)) } else { Ok(()) };
     };
     let mut result = Ok(());
@@ -128,6 +129,9 @@ fn merge(draft: &mut InputDraft, mut element: Element) -> Understood {
     {
         draft.leave_out(UnreadSubject::Device(device.get("id").to_owned()));
     }
+    if is_cut(&element) {
+        draft.note_skipped_placement();
+    }
     element.visit(&mut |inner| inner.children.retain(|child| child.name != CUT));
     match element.name.as_str() {
         "primitive" | "group" | "clone" | "master" | "bundle" | "template" => draft.put_resource(element),
@@ -154,7 +158,9 @@ fn merge(draft: &mut InputDraft, mut element: Element) -> Understood {
             return Err(UnreadSubject::Part(ConfigPart::Devices));
         }
         _ if !element.all("fence_event").is_empty() => return Err(UnreadSubject::Other),
-        _ => {}
+        "acls" | "acl_group" | "acl_role" | "acl_target" | "alert" | "alerts" => {}
+        _ if element.is_comment() => {}
+        _ => draft.note_skipped_placement(),
     }
     Ok(())
 }

@@ -122,9 +122,9 @@ fn head_start(proof: &Proof<'_>, setup: &KnownSetup) -> Option<&'static str> {
     match setup.release {
         Some(release) if release >= PacemakerRelease(2, 0, 4) => None,
         Some(release) if release >= PacemakerRelease(1, 1, 18) => Some(
-            "Set pcmk_delay_base on the device of one node, or pcmk_delay_max on a device that both share.",
+            "Set pcmk_delay_base on the device of one node. If both nodes share a device, make one for each.",
         ),
         None if !is_version_1 => None,
-        _ => Some("Set delay on the device of one node, or pcmk_delay_max on a device that both share."),
+        _ => Some("Set delay on the device of one node. If both nodes share a device, make one for each."),
     }
 }

@@ -11,7 +11,7 @@ use super::names::map_entry;
 use super::{RuleContext, priorities};
 use crate::agents::HardwareKind;
 use crate::finding::{CheckFinding, FindingKind, join_with_and};
-use crate::fix::ConfigChange;
+use crate::fix::{ConfigChange, FixCommands};
 use crate::plan::NodePlan;
 use crate::setup::DeviceCandidate;
 use crate::version::knows_delay_maps;
@@ -38,15 +38,56 @@ pub(super) fn quorate_halves(rules: &QuorumRules) -> usize {
     cluster.voters.values().filter(|voter| voter.decision().is_quorate()).count()
 }
 
+/// Two nodes that may both fence after a split.
+#[derive(Clone, Debug)]
+pub struct WiredRace {
+    /// The two nodes.
+    pub racers: [WiredRacer; 2],
+    /// The commands that give the first node a fixed head start.
+    pub fix: FixCommands,
+}
+
 /// The time at which the power command for a node is sent, in seconds after the request.
-struct CommandTime {
-    earliest: u64,
-    /// The longest random delay that may be added.
-    random_delay: u64,
+#[derive(Clone, Debug)]
+pub struct WiredRacer {
+    /// The node.
+    pub node: String,
+    /// The id of the device that sends the command.
+    pub device: String,
+    /// The time without any random delay.
+    pub earliest: u64,
+    /// The difference between the device's `pcmk_delay_max` and its `pcmk_delay_base`.
+    pub random_delay: u64,
+}
+
+/// Returns the race of a cluster with two nodes, unless quorum lets at most one of them fence.
+pub(crate) fn wired_race(context: &RuleContext<'_>) -> Option<WiredRace> {
+    let [first, second] = member_plans(context)[..] else { return None };
+    if fencing_nodes(context) < 2 {
+        return None;
+    }
+    let racers = [command_time(context, first)?, command_time(context, second)?];
+    Some(WiredRace { racers, fix: fence_race(context, first, second).fix })
+}
+
+fn member_plans<'a>(context: &RuleContext<'a>) -> Vec<&'a NodePlan<'a>> {
+    context.plans.iter().filter(|plan| context.setup.members().any(|member| member == plan.name)).collect()
+}
+
+fn ignores_quorum(context: &RuleContext<'_>) -> bool {
+    context.setup.cib.options.no_quorum_policy() == Ok("ignore")
+}
+
+/// Returns how many of two nodes may fence after a split.
+fn fencing_nodes(context: &RuleContext<'_>) -> usize {
+    // Quorum decides who may fence only if its rules are known, are not ignored, and are for two nodes.
+    // Otherwise the check assumes that both nodes fence.
+    let deciding_rules = context.quorum.filter(|rules| !ignores_quorum(context) && rules.votes.len() == 2);
+    deciding_rules.map_or(2, quorate_halves)
 }
 
 /// Returns the time of the power command that stops a node, if the node can be fenced.
-fn command_time(context: &RuleContext<'_>, plan: &NodePlan<'_>) -> Option<CommandTime> {
+fn command_time(context: &RuleContext<'_>, plan: &NodePlan<'_>) -> Option<WiredRacer> {
     if !plan.best.is_fenced {
         return None;
     }
@@ -54,7 +95,9 @@ fn command_time(context: &RuleContext<'_>, plan: &NodePlan<'_>) -> Option<Comman
         plan.first_choice().find(|candidate| candidate.id() == call.device).map(|candidate| (call, candidate))
     })?;
     let (shortest, longest) = candidate.device.delays(context.simulation.action, plan.name);
-    Some(CommandTime {
+    Some(WiredRacer {
+        node: plan.name.to_owned(),
+        device: candidate.id().to_owned(),
         earliest: call.start + u64::from(candidate.options.delay(&call.command)),
         random_delay: (longest - shortest).into(),
     })
@@ -91,22 +134,11 @@ pub(super) fn ignored_delay_maps(context: &RuleContext<'_>) -> Vec<CheckFinding>
 
 /// Finds that neither of two nodes has quorum alone, or that both would fence at the same time.
 pub(super) fn two_nodes(context: &RuleContext<'_>) -> Vec<CheckFinding> {
-    let options = &context.setup.cib.options;
-    let members: Vec<_> = context
-        .plans
-        .iter()
-        .filter(|plan| context.setup.members().any(|member| member == plan.name))
-        .collect();
-    let [first, second] = members[..] else { return Vec::new() };
-    let ignores_quorum = options.no_quorum_policy() == Ok("ignore");
-    // Quorum decides who may fence only if its rules are known, are not ignored, and are for two nodes.
-    // Otherwise the check assumes that both nodes fence.
-    let deciding_rules = context.quorum.filter(|rules| !ignores_quorum && rules.votes.len() == 2);
-    let fencing_nodes = deciding_rules.map_or(2, quorate_halves);
-    match fencing_nodes {
+    let [first, second] = member_plans(context)[..] else { return Vec::new() };
+    match fencing_nodes(context) {
         0 => vec![no_quorum(first, second)],
         1 => Vec::new(),
-        _ if is_race(context, first, second) => vec![fence_race(context, first, second, ignores_quorum)],
+        _ if is_race(context, first, second) => vec![fence_race(context, first, second)],
         _ => Vec::new(),
     }
 }
@@ -199,14 +231,9 @@ fn is_race(context: &RuleContext<'_>, first: &NodePlan<'_>, second: &NodePlan<'_
 
 /// Returns the finding for a race. Its fix delays the first device in each route of `first`, which
 /// then wins.
-fn fence_race(
-    context: &RuleContext<'_>,
-    first: &NodePlan<'_>,
-    second: &NodePlan<'_>,
-    ignores_quorum: bool,
-) -> CheckFinding {
+fn fence_race(context: &RuleContext<'_>, first: &NodePlan<'_>, second: &NodePlan<'_>) -> CheckFinding {
     let proviso = match context.quorum {
-        None if !ignores_quorum && context.quorum_error.is_none() => {
+        None if !ignores_quorum(context) && context.quorum_error.is_none() => {
             " A quorum device or a tie breaker prevents this; pass --corosync to check for one."
         }
         _ => "",
@@ -233,27 +260,49 @@ fn fence_race(
     let leading: Vec<_> = leading
         .filter(|candidate| candidate.hardware != HardwareKind::CrashWatcher && seen.insert(candidate.id()))
         .collect();
-    let changes = leading.iter().map(|candidate| head_start(context, candidate, first, second));
     let finding = CheckFinding::new(FindingKind::FenceRace, reason).nodes([first.name, second.name]);
-    finding.devices(leading.iter().map(|candidate| candidate.id())).fixed_by(changes)
+    let finding = finding.devices(leading.iter().map(|candidate| candidate.id()));
+    let changes: Option<Vec<_>> =
+        leading.iter().map(|candidate| head_start(context, candidate, first, second)).collect();
+    match changes {
+        Some(changes) => {
+            // A random delay for the second node could use up the head start.
+            let random = second.first_choice().filter(|it| it.device.delay_max.is_some() && !seen.contains(it.id()));
+            let removals = random.map(|it| ConfigChange::option(it.id(), "pcmk_delay_max", ""));
+            finding.fixed_by(changes.into_iter().chain(removals))
+        }
+        None => finding.remedy(format!(
+            "With this version of Pacemaker, create a separate device for each node, and delay only that of {} by {ADVISED_DELAY} s.",
+            first.name
+        )),
+    }
 }
 
 /// Returns the change that delays a device of the node `first`, so that this node wins the race.
+///
+/// It is never a random delay, with which both nodes still go off in some splits.
 fn head_start(
     context: &RuleContext<'_>,
     candidate: &DeviceCandidate<'_>,
     first: &NodePlan<'_>,
     second: &NodePlan<'_>,
-) -> ConfigChange {
+) -> Option<ConfigChange> {
     let id = candidate.id();
     let is_shared = second.used().any(|other| other.id() == id);
     let version = &context.setup.cib.options.version;
     let lacks_delay_base =
         version.source == VersionSource::DcVersion && version.release < PacemakerRelease(1, 1, 18);
-    // Before 2.1.2, one device cannot have a delay for each node. A random one makes a tie unlikely.
-    if lacks_delay_base || is_shared && !knows_delay_maps(version) {
-        let random = format!("{ADVISED_DELAY}s");
-        return ConfigChange::options(id, [("pcmk_delay_base", ""), ("pcmk_delay_max", &*random)]);
+    // Before 2.1.2, one device cannot have a delay for each node.
+    if is_shared && !knows_delay_maps(version) {
+        return None;
+    }
+    // The agents of ClusterLabs have a delay of their own, and the plugins of cluster-glue have none.
+    if lacks_delay_base {
+        return candidate
+            .device
+            .agent
+            .starts_with("fence_")
+            .then(|| ConfigChange::option(id, "delay", ADVISED_DELAY));
     }
 
     let (first_base, _) = candidate.device.delays(context.simulation.action, first.name);
@@ -266,9 +315,9 @@ fn head_start(
         delay = [map_entry(first.name, &delay), map_entry(second.name, &format!("{second_base}s"))].join(";");
     }
     let mut values = vec![("pcmk_delay_base", delay.as_str())];
-    // pcmk_delay_max would limit the delay.
+    // pcmk_delay_max would limit the delay, or add a random one.
     if candidate.device.delay_max.is_some() {
         values.push(("pcmk_delay_max", ""));
     }
-    ConfigChange::options(id, values)
+    Some(ConfigChange::options(id, values))
 }

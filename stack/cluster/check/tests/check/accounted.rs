@@ -455,3 +455,26 @@ fn the_advice_is_the_whole_remedy_of_the_finding() {
         "Read the lines around them. If their cause is fixed, pass only the logs since then."
     );
 }
+
+#[test]
+fn the_settings_of_sbd_are_read_as_systemd_reads_them() {
+    for (line, expected) in [
+        ("SBD_OPTS = -v", "-v"),
+        ("  SBD_OPTS= \"-v -P\"  ", "-v -P"),
+        ("SBD_OPTS=-n \"a\"", "-n \"a\""),
+        ("SBD_OPTS='a'\"b\"", "ab"),
+        ("SBD_OPTS=a\n;SBD_OPTS=b\nexport SBD_OPTS=c", "a"),
+    ] {
+        let input = fencelab_check::CheckInput::read(line.as_bytes()).unwrap();
+        assert_eq!(input.sbd_settings.unwrap()["SBD_OPTS"], expected, "{line}");
+    }
+}
+
+#[test]
+fn a_setting_that_systemd_would_read_unlike_a_shell_prevents_a_pass() {
+    for line in ["export SBD_PACEMAKER=yes", "SBD_PACEMAKER=yes # default", "SBD_OPTS=\"-v", "SBD_OPTS=-v \\"]
+    {
+        let report = run(&[LISTING, line]);
+        assert!(has_reason(&report, "line 1 of file1 (for systemd"), "{report}");
+    }
+}

@@ -14,6 +14,7 @@ mod known_bugs;
 mod logs;
 mod pasted;
 mod pcs;
+mod placement;
 mod sbd;
 mod slips;
 mod versions;

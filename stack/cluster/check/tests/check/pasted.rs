@@ -65,7 +65,7 @@ fn an_old_pacemaker_has_no_delay_for_each_node() {
     assert_eq!(kinds(&with_version("2.1.2", per_node)), "");
     let old = with_version("1.1.19", per_node);
     assert_eq!(kinds(&old), "fence-race");
-    assert!(fixes(&old).contains(&"pcs stonith update f pcmk_delay_base= pcmk_delay_max=15s"), "{old}");
+    assert!(fixes(&old).is_empty() && old.to_string().contains("a separate device for each node"), "{old}");
     assert_eq!(kinds(&with_version("1.1.19", "pcmk_delay_max=15s")), "");
 }
 

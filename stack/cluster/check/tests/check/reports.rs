@@ -92,3 +92,30 @@ fn a_later_file_changes_an_earlier_one() {
     assert_eq!(["primitive", "fencing-level", "rsc_location"].map(|name| cib.all(name).len()), [1, 2, 1]);
     assert!(!input.is_fragment && !input.logs.is_empty() && input.remarks[0].starts_with("Skipped notes"));
 }
+
+/// Returns whether the check objects to two copies of a file in a report.
+fn differ(name: &str, first: &str, second: &str) -> bool {
+    let paths = ["n1", "n2"].map(|node| format!("report/{node}/{name}"));
+    let files = [("report/n1/cib.xml", crate::common::EXAMPLE), (&paths[0], first), (&paths[1], second)];
+    let input = CheckInput::read(&make_tar(&files)[..]).unwrap();
+
+    let report = fencelab_check::check(input, &fencelab_check::known_agent, &jiff::Zoned::now()).unwrap();
+    report.findings.iter().any(|finding| finding.reason.starts_with(&paths.join(" and ")))
+}
+
+#[test]
+fn settings_that_differ_between_nodes_are_named() {
+    assert!(differ("sbd", "SBD_WATCHDOG_DEV=/dev/watchdog", "SBD_WATCHDOG_DEV=/dev/null"));
+    assert!(differ("sbd.txt", "Timeout (msgwait)  : 10", "Timeout (msgwait)  : 20"));
+    assert!(differ("corosync.conf", "quorum {\ntwo_node: 1\n}", "quorum {\n}"));
+}
+
+#[test]
+fn layout_and_the_name_of_the_own_node_may_differ() {
+    assert!(!differ(
+        "sbd",
+        "SBD_OPTS=\"-n n1\"\nSBD_PACEMAKER=yes",
+        "# Two.\nSBD_PACEMAKER='yes'\nSBD_OPTS='-n n2'"
+    ));
+    assert!(!differ("corosync.conf", "quorum {\ntwo_node: 1\n}", "# Two.\nquorum {\n\ttwo_node:  1\n}\n"));
+}

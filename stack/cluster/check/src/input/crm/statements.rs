@@ -3,7 +3,7 @@
 use fencelab_cib::Element;
 
 use crate::gaps::ConfigPart;
-use crate::input::cib::{LevelNodes, child_mut, location, nvpair, primitive, set_value};
+use crate::input::cib::{LevelNodes, child_mut, location, nvpair, primitive, set_pair, set_value};
 use crate::input::draft::{InputDraft, Understood, UnreadSubject};
 use crate::input::relations::Relation;
 use crate::input::words::{file_name, pair};
@@ -40,21 +40,18 @@ pub(super) fn read(draft: &mut InputDraft, words: &[&str]) -> Understood {
         [kind @ ("group" | "clone" | "ms" | "master"), id, ref rest @ ..] => {
             let (members, sets) = rest.split_at(rest.iter().take_while(|word| !begins_set(word)).count());
             let kind = if kind == "ms" { "master" } else { kind };
-            if !add_sets(draft.cib.wrap(kind, id, members), sets) {
+            if !add_sets(draft.wrap(kind, id, members), sets) {
                 draft.note_skipped_placement();
             }
         }
         ["node", ref rest @ ..] => return read_node(draft, rest),
         ["property", ref rest @ ..] => return read_properties(draft, rest),
         [section @ ("rsc_defaults" | "op_defaults"), ref rest @ ..] if !rest.contains(&"rule") => {
-            for (name, value) in rest.iter().filter_map(|word| pair(word)).filter(|(name, _)| *name != "$id")
-            {
-                set_value(draft.cib.section_mut(section), "meta_attributes", name, value);
-            }
+            read_defaults(draft, section, rest);
         }
         ["location", id, ref rest @ ..] => {
             let constraint = read_location(rest).ok_or(UnreadSubject::Part(ConfigPart::Constraints))?;
-            draft.cib.put_location(constraint.with("id", id));
+            draft.put_location(constraint.with("id", id));
         }
         ["fencing_topology", ref rest @ ..] => read_topology(draft, rest),
         ["tag", id, ref members @ ..] => {
@@ -81,6 +78,24 @@ pub(super) fn read(draft: &mut InputDraft, words: &[&str]) -> Understood {
     Ok(())
 }
 
+/// Reads `[ID: | $id=ID] NAME=VALUE…`. Without an id, the values replace those in any set.
+fn read_defaults(draft: &mut InputDraft, section: &str, words: &[&str]) {
+    // Guides often leave the colon after the id out.
+    let first = words.first().copied().unwrap_or_default();
+    let id = first
+        .strip_prefix("$id=")
+        .or(Some(first.trim_end_matches(':')).filter(|id| fencelab_cib::is_name(id)));
+    for word in &words[usize::from(id.is_some())..] {
+        match (pair(word).filter(|(name, _)| !name.starts_with('$')), id) {
+            (Some((name, value)), Some(id)) => set_pair(draft.cib.defaults_mut(section, id), name, value),
+            (Some((name, value)), None) => {
+                set_value(draft.cib.section_mut(section), "meta_attributes", name, value)
+            }
+            (None, _) => draft.note_skipped_placement(),
+        }
+    }
+}
+
 fn begins_set(word: &str) -> bool {
     ["params", "attributes", "meta", "utilization", "op", "operations"].contains(&word) || word.contains('=')
 }
@@ -95,7 +110,10 @@ fn add_sets(owner: &mut Element, words: &[&str]) -> bool {
         Start,
         Set,
         Operation,
-        Ignored,
+        /// In the set of this kind of the last operation.
+        OperationSet(&'static str),
+        /// On the list of operations itself.
+        Operations,
     }
     let mut place = Place::Start;
     let mut is_read = true;
@@ -115,10 +133,17 @@ fn add_sets(owner: &mut Element, words: &[&str]) -> bool {
                 child_mut(owner, "operations").children.push(operation);
                 place = Place::Operation;
             }
-            ("operations" | "op_params" | "op_meta", ..) => place = Place::Ignored,
-            (_, _, Place::Ignored)
-            | (_, Some(("description", _)), Place::Start)
-            | (_, Some(("$id", _)), _) => {}
+            ("operations", ..) => place = Place::Operations,
+            ("op_params", ..) => place = Place::OperationSet("instance_attributes"),
+            ("op_meta", ..) => place = Place::OperationSet("meta_attributes"),
+            (_, Some(("description", _)), Place::Start) | (_, Some(("$id", _)), _) => {}
+            (_, Some(("$id-ref", id)), Place::Operations) => child_mut(owner, "operations").set("id-ref", id),
+            (_, Some((name, value)), Place::OperationSet(kind)) if !name.starts_with('$') => {
+                match child_mut(owner, "operations").children.last_mut() {
+                    Some(operation) => set_value(operation, kind, name, value),
+                    None => is_read = false,
+                }
+            }
             (_, Some((name, value)), Place::Operation) => {
                 // An option of the device is misplaced after `op`.
                 is_read &= !name.starts_with("pcmk_");
@@ -126,7 +151,7 @@ fn add_sets(owner: &mut Element, words: &[&str]) -> bool {
                     operation.set(name, value);
                 }
             }
-            (_, Some((name, value)), _) if !name.starts_with('$') => {
+            (_, Some((name, value)), Place::Start | Place::Set) if !name.starts_with('$') => {
                 // The keyword of the first set may be left out.
                 if place == Place::Start {
                     owner.children.push(Element::new("instance_attributes"));
@@ -166,7 +191,7 @@ fn read_node(draft: &mut InputDraft, words: &[&str]) -> Understood {
     if let Some(id) = explicit_id {
         node.set("id", id);
     }
-    if kind == "remote" {
+    if ["ping", "remote"].contains(&kind) {
         node.set("type", kind);
     }
     node.children.clear();

@@ -35,7 +35,8 @@ impl PastedLine {
     pub(super) fn command(&self) -> Option<&str> {
         let text = self.text.as_str();
         let is_variable = pattern!(r"^\$[\w{(]").is_match(text) && !commands::is_tool_call(&text[1..]);
-        if is_variable {
+        // A pattern that pcs prints may end with `$`, as a prompt does.
+        if is_variable || pcs::listing::is_label(text) {
             return None;
         }
 

@@ -73,6 +73,10 @@ pub(in crate::input) fn run(draft: &mut InputDraft, arguments: &[&str]) -> Comma
         return CommandOutcome::printed(&[]);
     }
     draft.cib_copies.extend(call.option("-f").map(str::to_owned));
+    // These options choose the place of a resource in its group, or the old kind of promotable clone.
+    if ["--before", "--after", "--master"].iter().any(|name| call.option(name).is_some()) {
+        draft.note_skipped_placement();
+    }
     let is_full = call.option("--full").is_some();
     // A command that prints a part of the configuration returns at once, so that the lines after it are read as its
     // output. The other arms change the draft, and yield whether they were understood.
@@ -86,6 +90,7 @@ pub(in crate::input) fn run(draft: &mut InputDraft, arguments: &[&str]) -> Comma
         }
         ["node", "attribute"] if call.options.is_empty() => {
             draft.show(&[NodeAttributes]);
+            draft.pcs_nodes.has_attributes = true;
             return CommandOutcome::printed(&[]);
         }
         ["property", "show" | "list" | "config", _, ..] | ["property", "defaults" | "describe", ..] => {
@@ -159,10 +164,14 @@ pub(in crate::input) fn run(draft: &mut InputDraft, arguments: &[&str]) -> Comma
             let has_ids = draft.is_document();
             let constraints = &mut draft.cib.section_mut("constraints").children;
             let exists = |id: &&str| constraints.iter().any(|constraint| constraint.get("id") == *id);
-            if has_ids && !ids.iter().all(exists) {
+            let are_known = ids.iter().all(exists);
+            if has_ids && !are_known {
                 unread(Constraints)
             } else {
                 constraints.retain(|constraint| !ids.contains(&constraint.get("id")));
+                if !are_known {
+                    draft.note_skipped_placement();
+                }
                 Ok(())
             }
         }
@@ -178,7 +187,10 @@ pub(in crate::input) fn run(draft: &mut InputDraft, arguments: &[&str]) -> Comma
         ["cluster", "node", verb, ref rest @ ..] => change_node(draft, verb, rest),
         ["quorum", "update" | "device", ..] => change_quorum(draft, &call.words[1..]),
         // The timeouts of the ring decide when a node is lost, but not whether it can be fenced.
-        ["cluster", "config", "update", "totem", ..] if draft.sbd.is_empty() => Ok(()),
+        ["cluster", "config", "update", "totem", ..] if draft.sbd.is_empty() => {
+            draft.note_skipped_placement();
+            Ok(())
+        }
         _ => Err(UnreadSubject::Other),
     };
     CommandOutcome::changed(result)
@@ -253,7 +265,7 @@ pub(super) fn add_options(resource: &mut Element, words: &[&str], first_kind: &s
 fn clone(draft: &mut InputDraft, verb: &str, member: &str, words: &[&str]) -> bool {
     let explicit_id = words.first().filter(|word| !word.contains('=') && **word != "meta");
     let id = explicit_id.map_or(format!("{member}-clone"), |id| (*id).to_owned());
-    let container = draft.cib.wrap("clone", &id, &[member]);
+    let container = draft.wrap("clone", &id, &[member]);
     if verb != "clone" {
         set_value(container, "meta_attributes", "promotable", "true");
     }
@@ -276,14 +288,21 @@ fn change_resource(draft: &mut InputDraft, verb: &str, words: &[&str]) -> Unders
             if !is_read && is_device(draft, id) {
                 return Err(UnreadSubject::Device((*id).to_owned()));
             }
+            if !is_read {
+                draft.note_skipped_placement();
+            }
         }
         ("enable" | "disable", ids) => {
             let role = [("target-role", if verb == "disable" { "Stopped" } else { "" })];
             return ids.iter().try_for_each(|id| update(draft, id, "meta_attributes", &role));
         }
         ("delete" | "remove", ids) => return remove(draft, ids),
-        ("clone" | "promotable", [id, rest @ ..]) => _ = clone(draft, verb, id, rest),
-        ("group", ["add", id, members @ ..]) => _ = draft.cib.wrap("group", id, members),
+        ("clone" | "promotable", [id, rest @ ..]) => {
+            if !clone(draft, verb, id, rest) {
+                draft.note_skipped_placement();
+            }
+        }
+        ("group", ["add", id, members @ ..]) => _ = draft.wrap("group", id, members),
         ("defaults", rest) if !rest.contains(&"rule") && rest.iter().any(|word| word.contains('=')) => {
             for (name, value) in rest.iter().filter_map(|word| pair(word)).filter(|(name, _)| *name != "id") {
                 set_value(draft.cib.section_mut("rsc_defaults"), "meta_attributes", name, value);
@@ -311,7 +330,9 @@ fn change_resource(draft: &mut InputDraft, verb: &str, words: &[&str]) -> Unders
         ("master", [id, member, rest @ ..])
             if draft.cib.resource(member).is_some() && !is_device(draft, member) =>
         {
-            add_options(draft.cib.wrap("master", id, &[member]), rest, "meta_attributes");
+            if !add_options(draft.cib.wrap("master", id, &[member]), rest, "meta_attributes") {
+                draft.note_skipped_placement();
+            }
         }
         ("update-scsi-devices", [id, ..]) => return Err(UnreadSubject::Device((*id).to_owned())),
         (
@@ -426,7 +447,7 @@ fn add_location(draft: &mut InputDraft, words: &[&str]) -> Understood {
             if rule.attribute("score").or(rule.attribute("score-attribute")).is_none() {
                 rule.set("score", "INFINITY");
             }
-            draft.cib.put_location(constraint.with_children([rule]));
+            draft.put_location(constraint.with_children([rule]));
         }
         _ => return unread(Constraints),
     }
@@ -452,6 +473,9 @@ fn set_up_cluster(draft: &mut InputDraft, call: &PcsCall<'_>, words: &[&str]) ->
         return unread(Nodes);
     }
     draft.cib.set_property("cluster-name", name);
+    if words.contains(&"totem") || ["--token", "--consensus"].iter().any(|name| call.option(name).is_some()) {
+        draft.note_skipped_placement();
+    }
     draft.corosync.add_links(words);
     for node in nodes {
         draft.cib.node_mut(node);
@@ -534,6 +558,12 @@ fn change_sbd(draft: &mut InputDraft, call: &PcsCall<'_>, verb: &str, words: &[&
             }
         }
         return Ok(());
+    }
+    // `watchdog=PATH@NODE` gives one node its own watchdog, and only one value can be used.
+    let paths =
+        options.iter().filter(|(name, _)| *name == "watchdog").map(|(_, path)| path.starts_with("/dev/null"));
+    if paths.clone().any(|is_off| is_off) && !paths.clone().all(|is_off| is_off) {
+        return Err(UnreadSubject::Other);
     }
     draft.sbd.clear();
     draft.cib.set_property("have-watchdog", if verb == "enable" { "true" } else { "false" });

@@ -30,7 +30,7 @@ pub(in crate::input) fn read(
         &[ConfigPart::Properties]
     } else if root["location"].is_array() {
         for location in list(&root["location"]).chain(list(&root["location_set"])) {
-            draft.cib.put_location(constraint(location));
+            draft.put_location(constraint(location));
         }
         let others = ["colocation", "colocation_set", "order", "order_set", "ticket", "ticket_set"];
         if others.iter().any(|kind| list(&root[kind]).next().is_some()) {
@@ -81,7 +81,9 @@ fn sets<'a>(owner: &'a Value, key: &str, kind: &'a str) -> impl Iterator<Item = 
 }
 
 fn all_sets(owner: &Value) -> impl Iterator<Item = Element> {
-    ["instance_attributes", "meta_attributes"].into_iter().flat_map(|kind| sets(owner, kind, kind))
+    ["instance_attributes", "meta_attributes", "utilization"]
+        .into_iter()
+        .flat_map(|kind| sets(owner, kind, kind))
 }
 
 fn read_rule(value: &Value) -> Element {
@@ -93,7 +95,8 @@ fn read_resources(draft: &mut InputDraft, root: &Value) {
     for resource in list(&root["primitives"]) {
         let agent = &resource["agent_name"];
         let operations = list(&resource["operations"]).map(|operation| {
-            with_fields(Element::new("op"), operation, &["id", "name", "interval", "timeout", "on_fail"])
+            let fields = ["id", "name", "interval", "timeout", "on_fail", "role", "start_delay"];
+            with_fields(Element::new("op"), operation, &fields).with_children(all_sets(operation))
         });
         let primitive = Element::new("primitive")
             .with("id", text(&resource["id"]))
@@ -103,6 +106,10 @@ fn read_resources(draft: &mut InputDraft, root: &Value) {
                 .with_children(all_sets(resource))
                 .with_children([Element::new("operations").with_children(operations)]),
         );
+    }
+    // The number of replicas of a bundle is not read.
+    if list(&root["bundles"]).next().is_some() {
+        draft.note_skipped_placement();
     }
     for (key, kind) in [("groups", "group"), ("clones", "clone"), ("bundles", "bundle")] {
         for container in list(&root[key]) {

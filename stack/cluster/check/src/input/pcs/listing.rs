@@ -4,8 +4,9 @@ use fencelab_cib::Element;
 
 use super::locations::LocationListing;
 use super::resources::ResourceListing;
+use crate::ClusterTool;
 use crate::gaps::ConfigPart;
-use crate::input::cib::{LevelNodes, child_where, set_value};
+use crate::input::cib::{LevelNodes, child_where, set_pair, set_value};
 use crate::input::commands::CommandOutput;
 use crate::input::draft::{InputDraft, Understood, UnreadSubject};
 use crate::input::relations::Relation;
@@ -24,11 +25,12 @@ enum Section {
     Levels(Option<LevelNodes>),
     Locations(LocationListing),
     Relations(Relation),
-    /// The name of the section of the CIB.
-    Defaults(&'static str),
+    /// The name of the section of the CIB, and the id of the set.
+    Defaults(&'static str, String),
     /// The id of the set.
     Properties(String),
     NodeAttributes,
+    NodeUtilization,
     /// The id of the tag.
     Tags(Option<String>),
     Quorum,
@@ -70,7 +72,7 @@ fn heading(text: &str) -> Option<(&str, &str)> {
 /// Returns whether a line begins with a heading or a label of pcs.
 pub(in crate::input) fn is_label(text: &str) -> bool {
     let label = pattern!(
-        r"^(?:(?:Resource|Group|Clone|Master|Bundle|Attributes|Meta Attrs|Meta Attributes|Operations|Target(?: \(\w+\))?|(?:En|Dis)abled on|Constraint|Rule|Expression):(?: |$)|Level \d+(?: -|:) )"
+        r"^(?:(?:Resource(?: pattern)?|Group|Clone|Master|Bundle|Attributes|Meta Attrs|Meta Attributes|Operations|Target(?: \(\w+\))?|(?:En|Dis)abled on|Constraint|Rule|Expression):(?: |$)|Level \d+(?: -|:) |(?:\w+ )?resource (?:pattern )?')"
     );
     heading(text).is_some() || label.is_match(text)
 }
@@ -78,6 +80,15 @@ pub(in crate::input) fn is_label(text: &str) -> bool {
 impl PcsListing {
     pub(in crate::input) fn is_open(&self) -> bool {
         !matches!(self.section, Section::None)
+    }
+
+    /// Returns whether a further line of the present section may decide where services run.
+    pub(in crate::input) fn decides_placement(&self) -> bool {
+        let is_harmless = matches!(
+            self.section,
+            Section::None | Section::Ignored | Section::Quorum | Section::Sbd(_) | Section::Levels(_)
+        );
+        !is_harmless && !self.is_after_block
     }
 
     pub(in crate::input) fn note_end_of_block(&mut self) {
@@ -198,9 +209,10 @@ impl PcsListing {
             "Ordering Constraints" | "Order Constraints" | "Order Set Constraints" => {
                 Section::Relations(Relation::Order)
             }
-            "Ticket Constraints" | "Ticket Set Constraints" | "Node Utilization" => Section::Skipped,
-            "Resources Defaults" => Section::Defaults("rsc_defaults"),
-            "Operations Defaults" => Section::Defaults("op_defaults"),
+            "Ticket Constraints" | "Ticket Set Constraints" => Section::Skipped,
+            "Node Utilization" => Section::NodeUtilization,
+            "Resources Defaults" => Section::Defaults("rsc_defaults", String::new()),
+            "Operations Defaults" => Section::Defaults("op_defaults", String::new()),
             "Cluster Properties" => {
                 Section::Properties(rest.split(' ').next().unwrap_or_default().to_owned())
             }
@@ -211,6 +223,12 @@ impl PcsListing {
             _ => Section::Ignored,
         };
         self.begin(draft, indent, section);
+        draft.pcs_nodes.has_names |= title == "Pacemaker Nodes";
+        draft.pcs_nodes.has_attributes |= title == "Node Attributes";
+        draft.pcs_nodes.has_capacities |= title == "Node Utilization";
+        if ["Pacemaker Nodes", "Stonith Devices", "Cluster Properties"].contains(&title) {
+            draft.tool = Some(ClusterTool::Pcs);
+        }
         if title == "Cluster Name" && !rest.is_empty() {
             draft.cib.set_property("cluster-name", rest);
         }
@@ -309,22 +327,27 @@ impl PcsListing {
                     draft.cib.set_property_in(id, name, &value);
                 }
             }
-            Section::Defaults(_) if text.starts_with("Meta Attrs:") => {}
-            Section::Defaults(_) if text.starts_with("Rule:") => {
+            Section::Defaults(..) if text.starts_with("Rule:") => {
                 // Such defaults are for some agents only, and nearly always about where resources run.
+                draft.note_skipped_placement();
                 self.section = Section::Skipped;
             }
-            Section::Defaults(section) => {
-                let (name, value) = setting(text)?;
-                set_value(draft.cib.section_mut(section), "meta_attributes", name, &value);
-            }
-            Section::NodeAttributes => return read_node_attributes(draft, text),
+            Section::Defaults(section, id) => read_default(draft, section, id, text)?,
+            Section::NodeAttributes => return read_node_values(draft, "instance_attributes", text),
+            Section::NodeUtilization => return read_node_values(draft, "utilization", text),
             Section::Tags(tag) => read_tag(draft, tag, text, indent > self.indent + 2)?,
             Section::Quorum => read_quorum(draft, text)?,
             Section::Sbd(_) if text == "Devices:" => {}
             Section::Sbd(name) => {
                 let (_node, value) = text.split_once(": ")?;
-                draft.sbd.set(name, &sbd::unquoted(value));
+                let value = sbd::unquoted(value);
+                // Only one value can be used, so all nodes must have the same watchdog.
+                let is_watchdog = *name == "SBD_WATCHDOG_DEV";
+                let differs = is_watchdog && self.has_entries && draft.sbd.get(name) != Some(&value);
+                draft.sbd.set(name, &value);
+                if differs {
+                    return Some(Err(UnreadSubject::Other));
+                }
             }
         }
         Some(Ok(()))
@@ -362,13 +385,30 @@ fn read_level(draft: &mut InputDraft, target: &mut Option<LevelNodes>, text: &st
     Some(())
 }
 
-fn read_node_attributes(draft: &mut InputDraft, text: &str) -> Option<Understood> {
+/// Reads a default, or the line that begins the set `id` of the following ones.
+fn read_default(draft: &mut InputDraft, section: &str, id: &mut String, text: &str) -> Option<()> {
+    if let Some(found) = pattern!(r"^Meta Attrs: *(\S*)(?: score=(\S+))?").captures(text) {
+        found[1].clone_into(id);
+        if let Some(score) = found.get(2) {
+            draft.cib.defaults_mut(section, id).set("score", score.as_str());
+        }
+        return Some(());
+    }
+    let (name, value) = setting(text)?;
+    set_pair(draft.cib.defaults_mut(section, id), name, &value);
+    Some(())
+}
+
+/// Reads `NODE: NAME=VALUE…` into the sets of one kind.
+fn read_node_values(draft: &mut InputDraft, kind: &str, text: &str) -> Option<Understood> {
     let (_, [node, pairs]) = pattern!(r"^([\w.-]+): +(\S+=.*)$").captures(text)?.extract();
-    draft.show(&[ConfigPart::NodeAttributes]);
+    if kind == "instance_attributes" {
+        draft.show(&[ConfigPart::NodeAttributes]);
+    }
     let mut result = Ok(());
     for (name, value) in words::printed_pairs(pairs)? {
         match value {
-            Some(value) => set_value(draft.cib.node_mut(node), "instance_attributes", &name, &value),
+            Some(value) => set_value(draft.cib.node_mut(node), kind, &name, &value),
             None => result = Err(UnreadSubject::Part(ConfigPart::NodeAttributes)),
         }
     }

@@ -85,6 +85,11 @@ impl LocationListing {
             self.constraint.as_mut()?.set("resource-discovery", value);
         } else if !["Enabled on:", "Disabled on:", "Rules:"].contains(&text) {
             self.read_rule(indent, text)?;
+            let last = self.rules.last().and_then(|(_, rule)| rule.children.last());
+            // pcs does not print the ids of the nodes.
+            if last.is_some_and(|it| rule::has_unread(it) || it.get("attribute") == "#id") {
+                draft.note_skipped_placement();
+            }
         }
         Some(Ok(()))
     }

@@ -111,11 +111,16 @@ impl ResourceListing {
         );
         let found = label.captures(text).map(|found| found.extract::<2>());
         match (found, self.place) {
-            // A label within an operation belongs to that operation, and is skipped.
-            (Some(_), PairPlace::Operations(open_indent)) if indent > open_indent => Some(Ok(())),
+            // A label within an operation belongs to that operation, and so do the pairs below it.
+            (Some((_, [label, rest])), PairPlace::Operations(open_indent)) if indent > open_indent => {
+                if label == "Rule" || label != "Description" && rest.contains('=') {
+                    draft.note_skipped_placement();
+                }
+                Some(Ok(()))
+            }
             (Some((_, [label, rest])), _) => self.read_label(draft, indent, label, rest),
             (None, PairPlace::Set) if text.split(' ').take(2).any(|word| words::pair(word).is_some()) => {
-                Some(self.add_pairs(text))
+                Some(self.add_pairs(draft, text))
             }
             (None, PairPlace::Operations(_)) => self.read_operation(text).map(Ok),
             (None, PairPlace::Ignored) if text.contains('=') => Some(Ok(())),
@@ -138,33 +143,46 @@ impl ResourceListing {
         let (_, resource) = self.open.last_mut()?;
         self.place = PairPlace::Ignored;
         match label {
-            "Attributes" | "Meta Attrs" | "Meta Attributes" => {
-                let kind = if label == "Attributes" { "instance_attributes" } else { "meta_attributes" };
+            "Attributes" | "Meta Attrs" | "Meta Attributes" | "Utilization" => {
+                let kind = match label {
+                    "Attributes" => "instance_attributes",
+                    "Utilization" => "utilization",
+                    _ => "meta_attributes",
+                };
+                if kind == "utilization" && draft.pcs_nodes.first_utilization.is_none() {
+                    draft.pcs_nodes.first_utilization = Some(draft.place.clone());
+                }
                 // Newer versions print the id of the set here, and its pairs in the following lines.
                 let set = pattern!(r"^([\w.:-]+)(?: score=(\S+))?$").captures(rest);
                 let field =
                     |index| set.as_ref().and_then(|set| set.get(index)).map_or("", |group| group.as_str());
                 resource.children.push(Element::new(kind).with("id", field(1)).with("score", field(2)));
                 self.place = PairPlace::Set;
-                return Some(if set.is_some() { Ok(()) } else { self.add_pairs(rest) });
+                return Some(if set.is_some() { Ok(()) } else { self.add_pairs(draft, rest) });
             }
             "Operations" => {
                 self.place = PairPlace::Operations(indent);
-                self.read_operation(rest);
+                if !rest.is_empty() && self.read_operation(rest).is_none() {
+                    draft.note_skipped_placement();
+                }
             }
             // Options of a device that depend on a rule count as unread.
-            "Rule" => return Some(subject.map_or(Ok(()), Err)),
+            "Rule" => {
+                draft.note_skipped_placement();
+                return Some(subject.map_or(Ok(()), Err));
+            }
             "Docker" | "Podman" | "Rkt" | "Network" => {
                 let pairs = words::printed_pairs(rest).unwrap_or_default();
                 let attributes = pairs.into_iter().filter_map(|(name, value)| Some((name, value?))).collect();
                 resource.children.push(Element { attributes, ..Element::new(&label.to_lowercase()) });
             }
+            // A description, and the ports and folders of a container, do not decide where it runs.
             _ => {}
         }
         Some(Ok(()))
     }
 
-    fn add_pairs(&mut self, text: &str) -> Understood {
+    fn add_pairs(&mut self, draft: &mut InputDraft, text: &str) -> Understood {
         let pairs = words::printed_pairs(&pattern!(r" \(id: ?[^)]*\)$").replace(text, ""));
         let mut is_read = pairs.is_some();
         if let Some(set) = self.open.last_mut().and_then(|(_, resource)| resource.children.last_mut()) {
@@ -179,10 +197,16 @@ impl ResourceListing {
                 }
             }
         }
-        match self.subject() {
-            Some(device) if !is_read => Err(device),
-            _ => Ok(()),
+        if is_read {
+            return Ok(());
         }
+
+        // A dummy takes the place of a service in a drill, so the options of its agent do not matter.
+        let set = self.open.last().and_then(|(_, resource)| resource.children.last());
+        if set.is_none_or(|set| set.name != "instance_attributes") {
+            draft.note_skipped_placement();
+        }
+        self.subject().map_or(Ok(()), Err)
     }
 
     /// Reads `monitor interval=60s (ID)`, or `monitor: ID` and the pairs below it.

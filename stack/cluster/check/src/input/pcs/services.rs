@@ -14,6 +14,14 @@ pub(super) fn apply_to_services(draft: &mut InputDraft, words: &[&str]) {
     match *words {
         ["constraint", "colocation", ref rest @ ..] => Relation::Colocation.read_pcs(draft, rest),
         ["constraint", "order", ref rest @ ..] => Relation::Order.read_pcs(draft, rest),
+        [noun @ ("node" | "resource"), "utilization", id, ref values @ ..] if !values.is_empty() => {
+            draft.pcs_nodes.has_capacities |= noun == "node";
+            let owner =
+                if noun == "node" { Some(draft.cib.node_mut(id)) } else { draft.cib.resource_mut(id) };
+            if !owner.is_some_and(|owner| add_options(owner, values, "utilization")) {
+                draft.note_skipped_placement();
+            }
+        }
         _ if harmless::affects_services("pcs", words) => draft.note_skipped_placement(),
         _ => {}
     }
@@ -28,7 +36,11 @@ pub(super) fn change_operations(draft: &mut InputDraft, words: &[&str]) {
             }
         }
         [verb, id, ref rest @ ..] => match (verb, draft.cib.resource_mut(id)) {
-            ("add", Some(resource)) => _ = add_options(resource, rest, "operations"),
+            ("add", Some(resource)) => {
+                if !add_options(resource, rest, "operations") {
+                    draft.note_skipped_placement();
+                }
+            }
             ("delete" | "remove", Some(resource)) => remove_operations(resource, rest),
             _ => draft.note_skipped_placement(),
         },

@@ -1,0 +1,141 @@
+//! Runs `crm_simulate` on a machine of the harness until a cluster has settled.
+
+use std::collections::BTreeSet;
+use std::path::Path;
+
+use fencelab_base::shell::shell_quote;
+use fencelab_cib::Element;
+use fencelab_suites::StopHandle;
+
+use super::document;
+use super::placement::Placement;
+use crate::DrillError;
+use crate::harness::{Cluster, ClusterBlueprint, MachinePlan, pacemaker};
+use crate::service::Service;
+
+/// The number of transitions within which a cluster must settle. Each can only start what the last has allowed.
+const TRANSITIONS_MAX: usize = 12;
+const INPUT_FILE: &str = "/tmp/before.xml";
+
+/// An action of the scheduler on a resource.
+#[derive(Clone, Eq, Ord, PartialEq, PartialOrd)]
+pub(super) struct PlannedAction {
+    pub(super) resource: String,
+    pub(super) operation: String,
+    pub(super) node: String,
+}
+
+/// A cluster in which the scheduler has nothing left to do.
+#[derive(Default)]
+pub(super) struct SettledCluster {
+    pub(super) cib: Element,
+    pub(super) placement: Placement,
+    /// The actions that have led to it.
+    pub(super) actions: BTreeSet<PlannedAction>,
+    /// The seconds by which `priority-fencing-delay` has delayed the fencing of the lost node.
+    pub(super) priority_delay: u64,
+}
+
+pub(super) struct Simulator<'a> {
+    machine: Cluster<'a>,
+    pub(super) services: Vec<&'a Service>,
+}
+
+/// Returns the one machine that the scheduler needs.
+pub(super) fn blueprint(system: &Path) -> ClusterBlueprint {
+    ClusterBlueprint {
+        system: system.to_owned(),
+        nodes: vec![MachinePlan { name: "scheduler".to_owned(), ..MachinePlan::default() }],
+        arbiter: None,
+        devices: Vec::new(),
+        files: pacemaker::cluster_files(None, ""),
+        boot_time: std::time::Duration::ZERO,
+    }
+}
+
+impl<'a> Simulator<'a> {
+    pub(super) fn start(
+        blueprint: &'a ClusterBlueprint,
+        services: Vec<&'a Service>,
+        logs: &Path,
+        stop: &'a StopHandle,
+    ) -> Result<Self, DrillError> {
+        Ok(Self { machine: Cluster::boot(blueprint, logs, stop)?, services })
+    }
+
+    /// Lets a node fail, and runs transitions until nothing changes. Between them, the agents set their attributes.
+    pub(super) fn settle(&mut self, cib: Element, lost: Option<&str>) -> Result<SettledCluster, DrillError> {
+        let mut cluster = SettledCluster { cib, ..SettledCluster::default() };
+        for number in 0..TRANSITIONS_MAX {
+            let mut next = self.run_transition(&cluster.cib, lost.filter(|_| number == 0))?;
+            if let Some(node) = lost {
+                next.placement.remove_node(node);
+            }
+            let has_set = document::set_agent_attributes(&mut next.cib, &next.placement, &self.services);
+            if !has_set && next.placement == cluster.placement {
+                // A simulation repeats some actions in each transition, such as those that follow an unfencing.
+                let actions = cluster.actions.difference(&next.actions).cloned().collect();
+                return Ok(SettledCluster {
+                    actions,
+                    priority_delay: cluster.priority_delay.max(next.priority_delay),
+                    ..next
+                });
+            }
+
+            next.actions.append(&mut cluster.actions);
+            next.priority_delay = next.priority_delay.max(cluster.priority_delay);
+            cluster = next;
+        }
+        Err(DrillError::Unsupported(format!("services still move after {TRANSITIONS_MAX} transitions")))
+    }
+
+    fn run_transition(&mut self, cib: &Element, lost: Option<&str>) -> Result<SettledCluster, DrillError> {
+        let failure = lost.map(|node| format!("--node-fail {}", shell_quote(node))).unwrap_or_default();
+        self.machine.write(0, INPUT_FILE, cib.to_string())?;
+        let script = format!(
+            "cd /tmp
+             crm_simulate --quiet --simulate {failure} --xml-file {INPUT_FILE} --save-output after.xml \
+               --save-graph graph.xml >errors 2>&1 || {{ tail -n 1 errors; exit 1; }}
+             echo '<result>'; cat after.xml graph.xml
+             CIB_file=after.xml crm_mon --output-as xml --exclude all --include nodes,resources 2>/dev/null
+             echo '</result>'"
+        );
+        let output = self.machine.run(0, &script)?;
+        if !output.is_success {
+            return Err(DrillError::Unsupported(output.text.trim().chars().take(200).collect()));
+        }
+
+        let result =
+            Element::parse(&output.text).map_err(|error| DrillError::Unsupported(error.to_string()))?;
+        match <[Element; 3]>::try_from(result.children) {
+            Ok([cib, graph, status])
+                if status.named("resources").next().is_some() || self.services.is_empty() =>
+            {
+                let delays = graph
+                    .all("attributes")
+                    .into_iter()
+                    .map(|it| it.number("CRM_meta_priority_fencing_delay"));
+                Ok(SettledCluster {
+                    cib,
+                    placement: Placement::read(&status),
+                    actions: read_actions(&graph),
+                    priority_delay: delays.max().unwrap_or_default(),
+                })
+            }
+            _ => Err(DrillError::Unsupported("crm_mon shows no resources".to_owned())),
+        }
+    }
+}
+
+fn read_actions(graph: &Element) -> BTreeSet<PlannedAction> {
+    let mut actions = BTreeSet::new();
+    for action in graph.all("action_set").into_iter().flat_map(|set| set.named("rsc_op")) {
+        actions.extend(action.named("primitive").map(|primitive| PlannedAction {
+            // The instances of a unique clone have numbers.
+            resource: primitive.get("id").split(':').next().unwrap_or_default().to_owned(),
+            operation: action.get("operation").to_owned(),
+            node: action.get("on_node").to_owned(),
+        }));
+    }
+    actions
+}

@@ -1,0 +1,199 @@
+//! The cluster as the user has given it. Pacemaker's scheduler needs no more, so no device can prevent its answer.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::Path;
+
+use fencelab_check::{CheckReport, ClusterTool, ClusterWiring, FindingKind};
+use fencelab_suites::StopHandle;
+
+use super::old_properties::UpgradedProperties;
+use super::resources::ResourceConverter;
+use super::system::{self, NodeSystem};
+use super::{SetupOptions, cib};
+use crate::DrillError;
+use crate::cib_parts::entries;
+use crate::difference::Difference;
+use crate::scheduler::{self, Forecast, GivenCib, SchedulerQuestion};
+use crate::service::Service;
+use crate::table::{ServiceRow, ServiceState};
+use crate::wording::join_with_and;
+
+/// The user's cluster, whether it can be booted or not.
+#[derive(Clone, Debug)]
+pub(crate) struct GivenCluster {
+    /// What `check` says of the configuration.
+    pub(crate) check: CheckReport,
+    pub(crate) members: Vec<String>,
+    pub(crate) tool: ClusterTool,
+    pub(crate) cib: GivenCib,
+    /// The services that are enabled and managed.
+    services: Vec<Service>,
+    /// The rows of the other services.
+    unjudged: Vec<ServiceRow>,
+    system: NodeSystem,
+    pub(crate) remarks: Vec<String>,
+    /// What prevents a pass, whatever is booted.
+    pub(crate) differences: Vec<Difference>,
+    /// The scheduler's answer. It is empty until the drill has asked.
+    pub(crate) forecast: Forecast,
+}
+
+impl GivenCluster {
+    pub(super) fn new(wiring: &ClusterWiring, check: &CheckReport, options: &SetupOptions) -> Self {
+        let given = cib::given_cib(wiring);
+        let no_devices = BTreeMap::new();
+        let mut converter = ResourceConverter::new(&given, &no_devices);
+        converter.convert_all(&entries(&given, "resources"));
+        let ResourceConverter { services, simulated, stopped, unmanaged, .. } = converter;
+        let stopped = stopped.iter().map(|id| ServiceRow::idle(id, ServiceState::Disabled));
+        let unmanaged = unmanaged.iter().map(|id| ServiceRow::idle(id, ServiceState::Unmanaged));
+
+        let system = NodeSystem { root: options.system.clone() };
+        let cib = GivenCib::new(given, &wiring.cib, system.has_schema(wiring.cib.get("validate-with")));
+        let upgraded = UpgradedProperties::new(&wiring.properties);
+        Self {
+            check: check.clone(),
+            members: wiring.members.clone(),
+            tool: wiring.tool,
+            services: [services, simulated].concat(),
+            unjudged: stopped.chain(unmanaged).collect(),
+            system,
+            remarks: upgraded.remarks,
+            differences: [
+                input_differences(wiring, check),
+                upgraded.differences,
+                status_differences(&cib, wiring),
+            ]
+            .concat(),
+            cib,
+            forecast: Forecast::default(),
+        }
+    }
+
+    /// Asks the scheduler. If it refuses the CIB, that is a difference and no error. `on_table` gets its table early.
+    pub(crate) fn predict(
+        &mut self,
+        logs: &Path,
+        stop: &StopHandle,
+        on_table: &dyn Fn(Vec<ServiceRow>),
+    ) -> Result<(), DrillError> {
+        self.system.require(&[system::SCHEDULER], &[])?;
+        // `check` adds a node of its own to a fragment that names only one.
+        let is_real = |member: &String| self.check.nodes.iter().any(|node| node.name == *member);
+        if self.members.is_empty() || !self.members.iter().all(is_real) {
+            self.differences
+                .push(Difference::in_input("Without the list of nodes, nothing can be predicted."));
+            return Ok(());
+        }
+
+        let question = SchedulerQuestion {
+            system: &self.system.root,
+            cib: &self.cib,
+            members: self.members.iter().map(String::as_str).collect(),
+            services: &self.services,
+        };
+        match scheduler::ask(&question, logs, stop, &|rows| on_table([rows, &self.unjudged].concat())) {
+            Ok(forecast) => self.forecast = forecast,
+            Err(DrillError::Unsupported(reason)) => self.differences.push(
+                Difference::new(format!(
+                    "Pacemaker's scheduler has not said what the loss of a node does ({reason})."
+                ))
+                .with_advice("Correct the errors that `crm_verify --verbose` finds in the CIB."),
+            ),
+            Err(error) => return Err(error),
+        }
+        self.describe_forecast();
+        Ok(())
+    }
+
+    /// Returns the predicted table.
+    pub(crate) fn table(&self) -> Vec<ServiceRow> {
+        [&self.forecast.rows[..], &self.unjudged].concat()
+    }
+
+    /// Refuses a cluster whose runs could show nothing about its services.
+    pub(crate) fn check_has_work(&self) -> Result<(), DrillError> {
+        let rows = &self.forecast.rows;
+        if self.cib.is_in_maintenance() {
+            return Err(DrillError::Unsupported("the cluster is in maintenance mode".to_owned()));
+        }
+        if !rows.is_empty() && rows.iter().all(|row| row.nodes.is_empty()) {
+            return Err(DrillError::Unsupported("no service runs even while all nodes do".to_owned()));
+        }
+        Ok(())
+    }
+
+    fn describe_forecast(&mut self) {
+        if let Some(stranding) = &self.forecast.never_started {
+            let names = stranding.names();
+            let what = format!("Pacemaker would not start or promote {names}.{}", stranding.cause());
+            let disable =
+                format!("If {names} need not run, disable that in the copy of the CIB that you drill.");
+            let advice = stranding.advice(self.tool).unwrap_or(disable);
+            self.differences.push(Difference::new(what).with_advice(advice));
+        }
+        if self.services.is_empty() && self.unjudged.is_empty() {
+            self.remarks.push("The configuration has no services, so there is no table.".to_owned());
+        } else if !self.cib.shows_services() {
+            let remark =
+                "The input does not show where the services run now, so the scheduler has placed them.";
+            self.remarks.push(remark.to_owned());
+        }
+        if !self.forecast.waiting.is_empty() {
+            let ids = join_with_and(&self.forecast.waiting);
+            self.remarks.push(format!("Not judged, because of a dependency on a disabled service: {ids}."));
+        }
+        if self.services.iter().any(|it| it.promoted_max.is_some() || it.attributes.are_of_replication) {
+            self.remarks
+                .push("Replication counts as healthy, unless a promotion score says otherwise.".to_owned());
+        }
+    }
+}
+
+/// Returns what the input lacks, and what was not understood in it.
+fn input_differences(wiring: &ClusterWiring, check: &CheckReport) -> Vec<Difference> {
+    let unread = check.findings.iter().filter(|finding| finding.kind == FindingKind::NotEvaluated);
+    let mut differences = Vec::from_iter(unread.map(|finding| match finding.split_reason() {
+        Some((what, remedy)) => Difference::new(what).with_advice(remedy),
+        None => Difference::in_input(&finding.reason),
+    }));
+
+    if let Some(lines) = &wiring.unapplied_lines {
+        let what = format!("The drill could not apply {lines}, which may change where or when services run.");
+        let advice = "Pass the CIB as XML, from `cibadmin --query`, with corosync.conf.";
+        differences.push(Difference::new(what).with_advice(advice));
+    }
+    if let Some(place) = cib::unknown_capacities(wiring) {
+        let what = format!("The input has utilization in {place}, but not the capacities of the nodes.");
+        let difference = Difference::new(what).with_condition("each node has the capacity for all services");
+        differences.push(difference.with_advice("Add the output of `pcs node utilization`."));
+    }
+    let mut ids = BTreeSet::new();
+    let primitives = wiring.cib.all("primitive").into_iter().map(|primitive| primitive.get("id"));
+    for id in primitives.filter(|id| !ids.insert(*id)) {
+        let what = format!("The CIB defines {id} twice, so the drill has made up a name for the second one.");
+        differences.push(Difference::in_input(what));
+    }
+    for name in &wiring.unknown_properties {
+        differences.push(Difference::in_input(format!("The rule for {name} cannot be evaluated.")));
+    }
+    differences
+}
+
+/// Returns the signs that the CIB was saved at an unusual moment.
+fn status_differences(cib: &GivenCib, wiring: &ClusterWiring) -> Vec<Difference> {
+    let members = || wiring.members.iter().map(String::as_str);
+    let mut differences = Vec::from_iter(cib.maintenance(members()));
+    if cib.is_in_maintenance() {
+        differences
+            .push(Difference::in_input("With maintenance-mode, Pacemaker starts and recovers nothing."));
+    }
+
+    let offline = join_with_and(cib.offline_nodes(members()));
+    if !offline.is_empty() {
+        let what =
+            format!("The status shows {offline} as offline, and the drill assumes that all nodes run.");
+        differences.push(Difference::in_input(what).with_condition("all nodes are online again"));
+    }
+    differences
+}
