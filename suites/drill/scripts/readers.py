@@ -91,7 +91,7 @@ def has_unprinted_value(folder: Path, name: str) -> bool:
     text = (folder / name).read_text()
     resources = ElementTree.parse(folder / "cib.xml").iterfind("configuration/resources//*[meta_attributes]")
     later_sets = [pairs for resource in resources for pairs in resource.findall("meta_attributes")[1:]]
-    return name == "pcs.txt" and any(f": {pairs.get('id')}\n" not in text for pairs in later_sets)
+    return name == "pcs.txt" and any(f": {pairs.get('id')}\n" not in text for pairs in later_sets if len(pairs))
 
 
 def compare(program: str, folder: Path) -> list[str]:

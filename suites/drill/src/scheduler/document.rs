@@ -1,6 +1,6 @@
 //! The CIB that the scheduler gets, and the node attributes in its status.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
 use fencelab_cib::{Element, is_secret, is_true};
@@ -77,7 +77,8 @@ impl GivenCib {
     /// Returns the CIB with all members online, its tickets granted, and promotion scores for each service without any.
     pub(super) fn while_all_is_well(&self, members: &[&str], services: &[&Service]) -> Element {
         let mut cib = self.0.clone();
-        for member in members {
+        // The order of the states decides between equal nodes, and each tool lists the nodes in another order.
+        for member in BTreeSet::from_iter(members) {
             bring_online(&mut cib, member);
         }
         grant_tickets(&mut cib);
