@@ -1,6 +1,6 @@
 //! The CIB that the scheduler gets, and the node attributes in its status.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
 use fencelab_cib::{Element, is_secret, is_true};
@@ -45,6 +45,17 @@ impl GivenCib {
         ["primitive", "bundle"].iter().flat_map(|kind| self.0.all(kind)).any(|it| it.get("id") == id)
     }
 
+    /// Returns whether the status shows where the services run.
+    pub(crate) fn shows_services(&self) -> bool {
+        !self.0.all("lrm_resource").is_empty()
+    }
+
+    /// Returns whether the whole cluster is in maintenance.
+    pub(crate) fn is_in_maintenance(&self) -> bool {
+        let mut properties = self.0.all("crm_config").into_iter().flat_map(|section| section.all("nvpair"));
+        properties.any(|pair| pair.get("name") == "maintenance-mode" && pair.is("value"))
+    }
+
     /// Returns the members that the status shows as offline.
     pub(crate) fn offline_nodes<'a>(&self, members: impl Iterator<Item = &'a str>) -> Vec<&'a str> {
         let is_offline = |state: &Element| ["offline", "0"].contains(&state.get("crmd"));
@@ -66,7 +77,8 @@ impl GivenCib {
     /// Returns the CIB with all members online, its tickets granted, and promotion scores for each service without any.
     pub(super) fn while_all_is_well(&self, members: &[&str], services: &[&Service]) -> Element {
         let mut cib = self.0.clone();
-        for member in members {
+        // The order of the states decides between equal nodes, and each tool lists the nodes in another order.
+        for member in BTreeSet::from_iter(members) {
             bring_online(&mut cib, member);
         }
         grant_tickets(&mut cib);
