@@ -94,6 +94,11 @@ impl CorpusArgs {
     }
 }
 
+/// Returns only the devices inside the program.
+pub(crate) fn embedded() -> Option<Corpus> {
+    Corpus::default().and_archive(EMBEDDED).ok()
+}
+
 /// Returns advice for a file that was named in place of a device, or `None` if there is no such file.
 fn advice_for_file(name: &str) -> Option<String> {
     let path = Path::new(name);
@@ -119,7 +124,8 @@ fn advice_for_file(name: &str) -> Option<String> {
              fencelab import {file} -o {folder}.jsonl\n  fencelab learn {folder}.jsonl -o {folder}"
         ),
         Err(_) if bytes.starts_with(b"{\"transcript\"") => format!(
-            "is a transcript. `fencelab replay {file}` plays it as it was recorded. Or make a device of it first:\n  \
+            "is a transcript. `fencelab replay {file}` plays it as it was recorded, and `fencelab test {file} -- COMMAND` \
+             tests its command. Or make a device of it first:\n  \
              fencelab learn {file} -o {folder}"
         ),
         Err(reason) => return Some(format!("`{name}` is no device: {reason}")),

@@ -47,6 +47,7 @@ mod ssh_wrapper;
 mod terminal;
 mod text_table;
 mod verb;
+mod wire_marks;
 mod wording;
 
 use std::process::ExitCode;

@@ -3,11 +3,15 @@
 //! Such a secret is the value in `--option NAME=VALUE` or `--env NAME=VALUE`. Both may also be written as one word, as
 //! in `--option=NAME=VALUE`. Only the value is masked.
 
+use std::sync::OnceLock;
+
 use fencelab_transcript::redact::PLACEHOLDER;
 use fencelab_transcript::scan::given;
 
 /// The options of this program whose `NAME=VALUE` is meant for an agent.
 const PASSED_ON: [&str; 2] = ["--option", "--env"];
+
+static SHOWN_COMMAND: OnceLock<Vec<String>> = OnceLock::new();
 
 fn own_arguments() -> Vec<String> {
     std::env::args_os().skip(1).map(|word| word.to_string_lossy().into_owned()).collect()
@@ -15,7 +19,16 @@ fn own_arguments() -> Vec<String> {
 
 /// Returns the arguments of this program without their secrets.
 pub(crate) fn masked() -> impl Iterator<Item = String> {
-    mask_words(&own_arguments()).into_iter()
+    let mut words = mask_words(&own_arguments());
+    if let Some((command, end)) = SHOWN_COMMAND.get().zip(words.iter().position(|word| word == "--")) {
+        words.splice(end + 1.., command.iter().cloned());
+    }
+    words.into_iter()
+}
+
+/// Sets what [`masked`] shows in place of the user's command after `--`.
+pub(crate) fn show_command_as(words: Vec<String>) {
+    SHOWN_COMMAND.get_or_init(|| words);
 }
 
 /// Masks the secrets in a message that quotes arguments of this program.

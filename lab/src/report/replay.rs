@@ -16,6 +16,8 @@ use crate::wording::counted;
 
 /// The number of requests that a row keeps, from the end of its dialogue.
 const KEPT_REQUESTS: usize = 60;
+/// The number of power commands that the text names. The JSON report has all.
+const NAMED_COMMANDS: usize = 8;
 
 /// The result of a row, the gravest first.
 #[derive(Clone, Copy, Debug, Eq, Ord, PartialEq, PartialOrd, Serialize)]
@@ -55,6 +57,8 @@ pub(crate) struct ReplayRow {
     agent: Option<String>,
     action: Option<&'static str>,
     plug: Option<String>,
+    /// The power commands of the recording.
+    power_commands: Vec<String>,
     recorded_seconds: Option<f64>,
     replayed_seconds: Option<f64>,
     /// Why the agent ran in real time.
@@ -80,6 +84,7 @@ impl ReplayRow {
             agent: None,
             action: None,
             plug: None,
+            power_commands: Vec::new(),
             recorded_seconds: None,
             replayed_seconds: None,
             real_time: None,
@@ -104,6 +109,7 @@ impl ReplayRow {
             action: Some(job.recorded.action).filter(|action| *action != Action::Call).map(Action::name),
             lacks_exit: !job.recorded.has_exit,
             plug: job.recorded.plug.clone(),
+            power_commands: job.recorded.power_commands(),
             recorded_seconds: Some(job.recorded.took().as_secs_f64()),
             ..Self::new(job.recorded.name(), result, reason)
         };
@@ -232,6 +238,24 @@ impl ReplayReport {
         self.rows.iter().flat_map(|row| row.notes.iter().map(|note| (row.title(), note.as_str())))
     }
 
+    /// Says which power commands the passing rows have compared.
+    fn compared_commands(&self) -> Option<String> {
+        let mut passed = self.rows.iter().filter(|row| row.result == RowResult::AsRecorded).peekable();
+        passed.peek()?;
+        let mut seen = BTreeSet::new();
+        let commands = passed.flat_map(|row| &row.power_commands).filter(|command| seen.insert(*command));
+        let commands = Vec::from_iter(commands.map(String::as_str));
+        Some(match commands.split_at(commands.len().min(NAMED_COMMANDS)) {
+            ([], _) => {
+                "No power command was compared, because fencelab knows of none in the recording.".to_owned()
+            }
+            (named, []) => format!("Compared power commands: {}.", named.join("; ")),
+            (named, rest) => {
+                format!("Compared power commands: {}; and {} more.", named.join("; "), rest.len())
+            }
+        })
+    }
+
     /// Returns sentences about the agents, the time and the clock.
     fn remarks(&self) -> Vec<String> {
         let agents = BTreeSet::from_iter(self.replayed_rows().filter_map(|row| row.agent.as_deref()));
@@ -239,12 +263,13 @@ impl ReplayReport {
             return Vec::new();
         }
 
-        let mut remarks = vec![format!(
+        let mut remarks = Vec::from_iter(self.compared_commands());
+        remarks.push(format!(
             "Replayed {:.1} s of recordings in {:.1} s, to {}.",
             self.recorded_seconds(),
             self.took.as_secs_f64(),
             Vec::from_iter(agents).join(", ")
-        )];
+        ));
         let reasons = BTreeSet::from_iter(self.rows.iter().filter_map(|row| row.real_time.as_ref()));
         remarks.extend(reasons.into_iter().map(|why| format!("Real time was used, because {why}.")));
         remarks

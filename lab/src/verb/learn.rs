@@ -189,11 +189,12 @@ fn read(file: &Path) -> Result<NamedTranscript, VerbError> {
     let file = &crate::protocol::formats::unpack(file)?;
     let is_transcript = file.extension().is_some_and(|extension| extension == "jsonl")
         || file.is_file() && input::events(file).is_ok();
-    let transcript = if is_transcript {
+    let mut transcript = if is_transcript {
         input::transcript(file)?
     } else {
         crate::protocol::formats::import_for_learning(file)?
     };
+    crate::wire_marks::complete(&mut transcript);
     Ok(NamedTranscript {
         name: format!("{}.jsonl", file.file_stem().unwrap_or_default().to_string_lossy()),
         transcript,

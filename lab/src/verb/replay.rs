@@ -7,6 +7,7 @@ mod command;
 mod endpoint;
 mod files;
 mod folder;
+mod for_test;
 mod login;
 mod login_failure;
 mod route;
@@ -14,12 +15,14 @@ mod sandbox;
 mod serve;
 mod speed;
 
-use std::net::{IpAddr, Ipv4Addr};
+use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::path::PathBuf;
 
 use clap::Args;
 use fencelab_exec::testability::refuse_confined;
 
+pub(crate) use self::command::CommandArgs;
+pub(crate) use self::for_test::choose_for_test;
 use crate::exit::{ExitKind, VerbError};
 use crate::verb::bench;
 use crate::{address, input};
@@ -107,6 +110,14 @@ pub(crate) fn run(args: ReplayArgs) -> Result<ExitKind, VerbError> {
 }
 
 impl ReplayArgs {
+    fn command_args(&self) -> CommandArgs<'_> {
+        CommandArgs {
+            listen: SocketAddr::new(self.listen, self.port),
+            is_plain: self.is_plain(),
+            ..CommandArgs::sealed(&self.command, self.credentials.as_deref(), &self.allow_socket)
+        }
+    }
+
     /// Returns whether there is one transcript, and no option that asks for a report or an agent.
     fn is_plain(&self) -> bool {
         !(self.file.is_dir()

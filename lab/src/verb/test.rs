@@ -1,5 +1,8 @@
 //! `fencelab test` and `fencelab hunt`: run the suites on emulated devices, or on a real node.
 
+mod drafts;
+mod recording;
+
 use std::path::PathBuf;
 use std::str::FromStr;
 use std::time::Duration;
@@ -9,6 +12,7 @@ use fencelab_devices::{DeviceSpec, Power, SiteVariation};
 use fencelab_suites::{AgentChoice, CallDetail, Harm, KnownFindings, LoginKind, OptionMode, Plan, Suite};
 
 use super::suite_run::args::{ReportArgs, SearchArgs, absolute, check_file};
+use super::suite_run::checkouts::RunCheckouts;
 use super::suite_run::shard;
 use super::suite_run::targets::TestTargets;
 use super::{lab, suite_run};
@@ -116,6 +120,8 @@ pub(crate) struct TestArgs {
     pub(super) reports: ReportArgs,
     #[command(flatten)]
     pub(super) hardware: lab::suites::HardwareArgs,
+    #[command(flatten)]
+    recorded: recording::RecordedCommandArgs,
 }
 
 /// The text below the options of `test --help`.
@@ -124,6 +130,7 @@ Examples:
   fencelab test ./fence_mine apc/rpdu-cli
   fencelab test ./fence_mine apc/rpdu-cli --action off --fault drop@status
   fencelab test ./fence_mine my/pdu --env PYTHONPATH=$PWD/lib --junit report.xml
+  fencelab test off.jsonl -- ./power.sh off
   fencelab test ~/src/fence-agents --changed origin/main
   fencelab test node1 --lab lab.toml --agent ./fence_mine --plan ID
 
@@ -160,8 +167,12 @@ pub(crate) fn run(verb: TestVerb, args: &TestArgs) -> Result<ExitKind, VerbError
     let corpus = &args.search.corpus;
     let mut plan = plan(args)?;
     limit_search(verb, args, &mut plan);
-    let targets = TestTargets::new(&args.devices, &args.agent, &args.device, corpus)?;
-    let checkouts = targets.fill(&mut plan, &args.search)?;
+    let checkouts = if args.recorded.command.is_empty() {
+        TestTargets::new(&args.devices, &args.agent, &args.device, corpus)?.fill(&mut plan, &args.search)?
+    } else {
+        recording::fill(&mut plan, args)?;
+        RunCheckouts::default()
+    };
     if let Some(shape) = &args.shape {
         for spec in &plan.devices {
             DeviceSpec::load_shaped(&spec.folder, shape).or_exit(ExitKind::Input)?;

@@ -42,6 +42,7 @@ mod health;
 mod judge;
 pub(crate) mod origin;
 mod plug_list;
+mod promise;
 pub(crate) mod same_cause;
 pub(crate) mod second_plug;
 pub(crate) mod success;

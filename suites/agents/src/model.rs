@@ -35,6 +35,7 @@ pub(crate) mod no_rights;
 pub(crate) mod only_plug;
 pub(crate) mod origin;
 pub(crate) mod plain_case;
+pub mod promise;
 pub mod property;
 pub(crate) mod protocol;
 pub mod recorded_call;

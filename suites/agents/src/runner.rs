@@ -235,8 +235,11 @@ fn play_part(
             });
         });
     }
-    plug_naming::choose(plan, &mut pairs, processes.as_ref());
-    draft_proof::run(plan, &mut pairs, processes.as_ref(), &mut work.troubles);
+    // A user's own command names its plug by itself, and has been tried on its device already.
+    if pairs.iter().all(|pair| pair.subject.command.is_none()) {
+        plug_naming::choose(plan, &mut pairs, processes.as_ref());
+        draft_proof::run(plan, &mut pairs, processes.as_ref(), &mut work.troubles);
+    }
     // A run under one named fault takes seconds, and needs no forecast.
     if is_only_part && plan.faults.is_none() {
         watcher.on_start(&RunForecast::from_pairs(plan, &pairs));

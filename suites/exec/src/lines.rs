@@ -274,12 +274,34 @@ impl FollowedAgent {
         }
     }
 
+    /// Like [`prepare`](Self::prepare), for a script that runs in another folder.
+    ///
+    /// # Errors
+    /// The files cannot be written.
+    pub fn prepare_elsewhere(
+        &self,
+        folder: &Path,
+        forced: Option<Point>,
+    ) -> io::Result<BTreeMap<String, String>> {
+        let mut env =
+            BTreeMap::from_iter(std::env::var("BASH_ENV").map(|file| ("BASH_ENV".to_owned(), file)));
+        env.insert("FENCELAB_TRACE".to_owned(), folder.join(TRACE_FILE).display().to_string());
+        self.prepare(folder, &mut env, forced).map(|()| env)
+    }
+
+    /// Returns the words that start the script so that its lines are followed. A script of bash needs none.
+    #[must_use]
+    pub fn launcher(&self) -> Vec<String> {
+        let Language::Python { command, .. } = &self.language else { return Vec::new() };
+        let boot_args = ["-c", BOOT, FOLLOW, &self.paths[0].display().to_string()].map(str::to_owned);
+        command.iter().cloned().chain(boot_args).collect()
+    }
+
     /// Returns the call that follows the lines of the agent in a new process.
     pub fn cold_call(&self, program: &ProgramCall) -> ProgramCall {
-        let Language::Python { command, .. } = &self.language else { return program.clone() };
-        let Some((interpreter, flags)) = command.split_first() else { return program.clone() };
-        let boot_args = ["-c", BOOT, FOLLOW, &self.paths[0].display().to_string()].map(str::to_owned);
-        let args = flags.iter().cloned().chain(boot_args).chain(program.args.iter().cloned()).collect();
+        let mut words = self.launcher().into_iter();
+        let Some(interpreter) = words.next() else { return program.clone() };
+        let args = words.chain(program.args.iter().cloned()).collect();
         ProgramCall { path: interpreter.into(), args, ..program.clone() }
     }
 

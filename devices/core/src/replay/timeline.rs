@@ -151,6 +151,36 @@ impl Timeline {
         changes
     }
 
+    /// Returns the power commands that a standard defines, each with the controller that it addresses.
+    #[must_use]
+    pub fn standard_commands(&self) -> Vec<(crate::PowerCommand, String)> {
+        let with_target = |it: &RecordedRequest| Some((it.command?, it.target.clone().unwrap_or_default()));
+        self.requests.iter().filter_map(with_target).collect()
+    }
+
+    /// Returns the names of the requests that switch a plug, as far as that is known.
+    #[must_use]
+    pub fn command_names(&self) -> Vec<String> {
+        let commands = self.requests.iter().filter(|request| request.purpose == Purpose::Command);
+        commands.map(|request| request.name.clone()).collect()
+    }
+
+    /// Returns whether a read after the first power command has shown this power. If no answer says what it shows, any
+    /// read of the same target counts.
+    #[must_use]
+    pub fn shows_after_command(&self, power: Power) -> bool {
+        let mut requests = self.requests.iter().skip_while(|request| request.purpose != Purpose::Command);
+        let Some(command) = requests.next() else { return false };
+        let reads = Vec::from_iter(requests.filter(|it| it.purpose == Purpose::Read && it.answer.is_some()));
+        if reads.iter().any(|read| read.shows.is_some()) {
+            return reads.iter().any(|read| read.shows == Some(power));
+        }
+        let is_opposite = |read: &RecordedRequest| shown_states(read) == power.opposite().to_string();
+        reads
+            .iter()
+            .any(|read| (read.target.is_none() || read.target == command.target) && !is_opposite(read))
+    }
+
     /// Returns the median time of each kind of answer. A kind that was not recorded takes that of all.
     #[must_use]
     pub fn answer_times(timelines: &[Self]) -> AnswerTimes {

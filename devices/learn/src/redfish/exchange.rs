@@ -84,14 +84,14 @@ impl ParsedExchange {
 
     /// Returns the address of the system, chassis or outlet and the command, if the request is a reset whose
     /// meaning is known.
-    pub(super) fn order(&self) -> Option<(String, PowerCommand)> {
+    pub(crate) fn order(&self) -> Option<(String, PowerCommand)> {
         let reset = self.reset()?;
         Some((reset.owner.to_owned(), reset.command?))
     }
 
     /// Returns the power that the answer reports for the system, chassis or outlet at this address. `None`
     /// means that the exchange does not read its power, and `Some(None)` that it is neither on nor off.
-    pub(super) fn reported_power(&self, system: &str) -> Option<Option<Power>> {
+    pub(crate) fn reported_power(&self, system: &str) -> Option<Option<Power>> {
         if self.address() != system {
             return None;
         }

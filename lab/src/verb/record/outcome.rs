@@ -11,6 +11,7 @@ use fencelab_transcript::{EventKind, MessageBody, Transcript, review};
 use crate::exit::{ExitKind, OrExit, VerbError};
 use crate::protocol::LinkName;
 use crate::terminal::print_notice;
+use crate::wire_marks;
 
 /// The circumstances of a recording in which the device never answered.
 pub(super) struct EmptyRecording<'a> {
@@ -130,7 +131,14 @@ pub(super) fn report(
     summary: &RecordingSummary,
     intent: &CommandIntent,
 ) -> Result<(), VerbError> {
-    let transcript = Transcript::load(path).or_exit(ExitKind::System)?;
+    let mut transcript = Transcript::load(path).or_exit(ExitKind::System)?;
+    let mut intent = intent.clone();
+    if wire_marks::complete(&mut transcript) {
+        super::call::save_in_place(&transcript, path).or_exit(ExitKind::System)?;
+        let marked =
+            transcript.actions().first().map(|it| (it.name().map(Into::into), it.plug().map(Into::into)));
+        (intent.action, intent.plug) = marked.unwrap_or_default();
+    }
     let unread = transcript
         .events
         .iter()
@@ -167,10 +175,9 @@ pub(super) fn report(
     }
     let has_one_plug = link.facts().has_one_plug;
     if intent.is_unclear(false) {
-        let example = if has_one_plug { "--action off" } else { "--action off --plug 3" };
         eprintln!(
-            "fencelab: {name} does not say what was switched, and `fencelab learn` needs that; record it again with, for example, \
-             `{example}`"
+            "fencelab: {name} does not say what was switched. {}",
+            wire_marks::advice(path, has_one_plug)
         );
     } else if intent.is_unclear(!has_one_plug) {
         eprintln!(

@@ -45,7 +45,7 @@ pub(super) struct ClientKind {
 }
 
 /// A command that is set up for one transcript.
-pub(super) struct TranscriptClient {
+pub(crate) struct TranscriptClient {
     name: String,
     text: CommandText,
     face: Arc<dyn FaceSpec>,
@@ -79,6 +79,7 @@ impl TranscriptClient {
         };
         let settings = ClientSettings {
             program: text.words.first().cloned().unwrap_or_default(),
+            shown_words: text.words.iter().map(|word| login.secrets.mask(word)).collect(),
             credentials: login.credentials.clone(),
             login: login.further.clone(),
             secrets: login.secrets.clone(),
@@ -93,7 +94,7 @@ impl TranscriptClient {
     }
 
     /// Returns the error for a run that has failed with these words.
-    pub(super) fn failure(&self, why: &str) -> VerbError {
+    pub(crate) fn failure(&self, why: &str) -> VerbError {
         lock(&self.failure).take().unwrap_or_else(|| VerbError::new(ExitKind::Command, why.to_owned()))
     }
 
@@ -151,7 +152,7 @@ impl TranscriptClient {
         Some(expected.explain(&replayed.run.dialogue, end))
     }
 
-    fn try_prepare(&self, device: &DeviceHandle) -> Result<PreparedClient, VerbError> {
+    fn try_prepare(&self, device: &DeviceHandle, launcher: &[String]) -> Result<PreparedClient, VerbError> {
         let ssh = (self.face.transport() == FaceTransport::Ssh)
             .then(SshWrapper::new)
             .transpose()
@@ -167,7 +168,7 @@ impl TranscriptClient {
             }
             input => input.clone(),
         };
-        let mut command = self.command(&endpoint, sandbox.as_ref())?;
+        let mut command = self.command(&endpoint, sandbox.as_ref(), launcher)?;
         if let (Some(ssh), None, Some(address)) = (&ssh, &sandbox, endpoint.place.address()) {
             ssh.put_on_path(&mut command, address.port()).or_exit(ExitKind::System)?;
         }
@@ -204,8 +205,12 @@ impl TranscriptClient {
         &self,
         endpoint: &ReplayEndpoint,
         sandbox: Option<&ClientSandbox>,
+        launcher: &[String],
     ) -> Result<Command, VerbError> {
-        let (words, server) = (fill(&self.text.words, endpoint), endpoint.place.address());
+        let (mut words, server) = (fill(&self.text.words, endpoint), endpoint.place.address());
+        if !launcher.is_empty() {
+            words.splice(..1, launcher.iter().cloned());
+        }
         let mut command = client_command::prepare(&words, sandbox, server, endpoint.stand_ins.as_deref())?;
         let keeps_network = self.route.has_host_network() || sandbox.is_none();
         // A command with placeholders was written for a replay, and needs none of the user's settings.
@@ -227,8 +232,9 @@ impl ClientCommand for TranscriptClient {
         &self.settings
     }
 
-    fn prepare(&self, device: &DeviceHandle) -> Result<PreparedClient, String> {
-        self.try_prepare(device).map_err(|failure| format!("{:#}", lock(&self.failure).insert(failure).error))
+    fn prepare(&self, device: &DeviceHandle, launcher: &[String]) -> Result<PreparedClient, String> {
+        self.try_prepare(device, launcher)
+            .map_err(|failure| format!("{:#}", lock(&self.failure).insert(failure).error))
     }
 }
 

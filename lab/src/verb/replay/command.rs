@@ -1,6 +1,8 @@
 //! Makes the jobs for the command after `--`: it chooses the transcripts that are meant, and fills in their actions and
 //! plugs.
 
+use std::net::SocketAddr;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use fencelab_devices::{DeviceLogin, ReplayFace};
@@ -10,11 +12,10 @@ use fencelab_suites::replay::{ActionVerdict, JobLoader, ReplayJob, ReplayedActio
 use fencelab_transcript::Transcript;
 use fencelab_transcript::actions::MarkedAction;
 
-use super::ReplayArgs;
 use super::client::{ClientKind, CommandText, TranscriptClient};
 use super::files::FoundTranscript;
 use super::login::{self, AcceptedLogin};
-use super::route::ClientRoute;
+use super::route::{ANY_PORT, ClientRoute};
 use super::sandbox::place_in_dev;
 use crate::exit::{ExitKind, VerbError};
 use crate::report::replay::{ReplayRow, RowResult};
@@ -23,9 +24,32 @@ use crate::serial_port;
 const ACTION: &str = "{action}";
 const PLUG: &str = "{plug}";
 
+/// The user's command, and the options for it.
+#[derive(Clone, Copy)]
+pub(crate) struct CommandArgs<'a> {
+    pub(super) words: &'a [String],
+    pub(super) credentials: Option<&'a Path>,
+    pub(super) allowed_sockets: &'a [PathBuf],
+    /// The address of `--listen` and `--port`.
+    pub(super) listen: SocketAddr,
+    /// Whether it is replayed to one file, without a report.
+    pub(super) is_plain: bool,
+}
+
+impl<'a> CommandArgs<'a> {
+    /// Returns the options for a command that no other program may join.
+    pub(crate) fn sealed(
+        words: &'a [String],
+        credentials: Option<&'a Path>,
+        allowed_sockets: &'a [PathBuf],
+    ) -> Self {
+        Self { words, credentials, allowed_sockets, listen: ANY_PORT, is_plain: false }
+    }
+}
+
 /// The user's command, with its jobs.
 pub(super) struct UserCommand<'a> {
-    args: &'a ReplayArgs,
+    args: CommandArgs<'a>,
     command: RecordedCommand,
     input: Option<Vec<u8>>,
     /// The login of `--credentials`.
@@ -35,19 +59,13 @@ pub(super) struct UserCommand<'a> {
 }
 
 impl<'a> UserCommand<'a> {
-    pub(super) fn new(args: &'a ReplayArgs) -> Result<Self, VerbError> {
-        let given_login = args.credentials.as_deref().map(login::read).transpose()?;
+    pub(super) fn new(args: CommandArgs<'a>) -> Result<Self, VerbError> {
+        let given_login = args.credentials.map(login::read).transpose()?;
         let input = match CommandInput::peek() {
             CommandInput::Complete(bytes) => Some(bytes),
             CommandInput::Open => None,
         };
-        Ok(Self {
-            args,
-            command: RecordedCommand::new(&args.command),
-            input,
-            given_login,
-            clients: Vec::new(),
-        })
+        Ok(Self { args, command: RecordedCommand::new(args.words), input, given_login, clients: Vec::new() })
     }
 
     /// Returns a job for each transcript that the command is meant for, and a row for the others.
@@ -103,7 +121,7 @@ impl<'a> UserCommand<'a> {
 
     /// Returns for each transcript why it is of another command. Nothing is skipped for a reason that applies to all, so a
     /// changed command is still compared.
-    fn reasons_to_skip(&self, transcripts: &[FoundTranscript]) -> Vec<Option<&'static str>> {
+    pub(super) fn reasons_to_skip(&self, transcripts: &[FoundTranscript]) -> Vec<Option<&'static str>> {
         let mut reasons = vec![None; transcripts.len()];
         for feature in [CommandFeature::Client, CommandFeature::Action, CommandFeature::Plug] {
             let matches =
@@ -124,7 +142,7 @@ impl<'a> UserCommand<'a> {
         match feature {
             CommandFeature::Client => {
                 let recorded = file_name(&transcript.header.speaker.as_ref()?.name);
-                let words = self.args.command.iter().map(String::as_str).chain(self.command.words());
+                let words = self.args.words.iter().map(String::as_str).chain(self.command.words());
                 Some(words.map(file_name).any(|word| word == recorded))
             }
             CommandFeature::Action if self.command.has_placeholder(ACTION) => None,
@@ -138,6 +156,16 @@ impl<'a> UserCommand<'a> {
         &self,
         found: &FoundTranscript,
     ) -> Result<(ReplayJob, Arc<TranscriptClient>), (RowResult, String)> {
+        let client = self.client(found)?;
+        let job = ReplayJob::of_command(&found.name, &found.transcript, client.clone());
+        Ok((job.map_err(|why| (RowResult::NotReplayed, why))?, client))
+    }
+
+    /// Sets the command up for one transcript.
+    pub(super) fn client(
+        &self,
+        found: &FoundTranscript,
+    ) -> Result<Arc<TranscriptClient>, (RowResult, String)> {
         let FoundTranscript { name, transcript, .. } = found;
         let link = &transcript.header.link;
         let face = ReplayFace::new(transcript.clone(), &[]).ok_or_else(|| {
@@ -147,7 +175,7 @@ impl<'a> UserCommand<'a> {
             let why = "the recorder could not decrypt its requests; record it again with --credentials FILE";
             return Err((RowResult::NotReplayed, why.to_owned()));
         }
-        let route = ClientRoute::choose(self.args, &self.command, link, &face);
+        let route = ClientRoute::choose((self.args.listen, self.args.is_plain), &self.command, link, &face);
 
         let mut text = self.text_for(transcript).map_err(|why| (RowResult::NotReplayed, why))?;
         if let ClientRoute::SerialPort(port) = &route {
@@ -157,17 +185,14 @@ impl<'a> UserCommand<'a> {
         let login =
             AcceptedLogin::new(transcript, &self.command, self.given_login.as_ref(), route.is_usual());
         let is_recorded_client = self.compare(CommandFeature::Client, transcript) == Some(true);
-        let kind = ClientKind { is_recorded_client, is_plain: self.args.is_plain() };
-        let client =
-            Arc::new(TranscriptClient::new((name, transcript), text, (Arc::new(face), route), login, kind));
-        let job = ReplayJob::of_command(name, transcript, client.clone());
-        Ok((job.map_err(|why| (RowResult::NotReplayed, why))?, client))
+        let kind = ClientKind { is_recorded_client, is_plain: self.args.is_plain };
+        Ok(Arc::new(TranscriptClient::new((name, transcript), text, (Arc::new(face), route), login, kind)))
     }
 
     /// Returns the command with the action and the plug of a transcript.
     fn text_for(&self, transcript: &Transcript) -> Result<CommandText, String> {
         let has_piped_options = !self.command.input().is_empty();
-        let mut words = self.args.command.clone();
+        let mut words = self.args.words.to_vec();
         let mut options = self.command.input().to_owned();
 
         let action = only_action(transcript);
@@ -181,7 +206,12 @@ impl<'a> UserCommand<'a> {
             }
         }
         let input = if has_piped_options { Some(options.into_bytes()) } else { self.input.clone() };
-        Ok(CommandText { words, input, has_piped_options, allowed_sockets: self.args.allow_socket.clone() })
+        Ok(CommandText {
+            words,
+            input,
+            has_piped_options,
+            allowed_sockets: self.args.allowed_sockets.to_vec(),
+        })
     }
 }
 
@@ -206,16 +236,12 @@ impl CommandFeature {
 }
 
 /// Reads the one transcript that the user has named. What is wrong with it is an error, and no row of a report.
-pub(super) fn read_file(args: &ReplayArgs) -> Result<FoundTranscript, VerbError> {
-    let transcript = super::files::read_one(&args.file)?;
+pub(super) fn read_file(path: &Path) -> Result<FoundTranscript, VerbError> {
+    let transcript = super::files::read_one(path)?;
     if let Err(error) = fencelab_devices::DeviceSpec::from_transcript(transcript.clone()) {
         return Err(VerbError::new(ExitKind::Input, error.to_string()));
     }
-    Ok(FoundTranscript {
-        name: file_name(&args.file.display().to_string()).to_owned(),
-        transcript,
-        device: None,
-    })
+    Ok(FoundTranscript { name: file_name(&path.display().to_string()).to_owned(), transcript, device: None })
 }
 
 /// Replaces the recorded serial port in the arguments. A command that opens the port by itself is started only if the

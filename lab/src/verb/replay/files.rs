@@ -10,7 +10,7 @@ use fencelab_suites::replay::TRIAL;
 use fencelab_transcript::{Map, Transcript};
 
 use crate::exit::{ExitKind, VerbError};
-use crate::input;
+use crate::{input, wire_marks};
 
 /// The transcripts in these folders are dialogues under injected faults.
 const FINDING_FOLDERS: [&str; 2] = ["fencelab-findings", "fencelab-report"];
@@ -48,7 +48,8 @@ pub(super) fn read(root: &Path, excluded: &[PathBuf]) -> FolderContents {
 
 /// Reads the transcript of a device that the user has named, also from a pipe.
 pub(super) fn read_one(path: &Path) -> Result<Transcript, VerbError> {
-    let transcript = input::transcript(path)?;
+    let mut transcript = input::transcript(path)?;
+    wire_marks::complete(&mut transcript);
     if fencelab_recorder::fabric::Counter::new(&transcript.header).is_some() {
         let words = "this is a recording of a cluster, not of a device; name the transports for its load, for example `--transport udp,rc`";
         return Err(VerbError::new(ExitKind::Usage, format!("{}: {words}", path.display())));
@@ -116,7 +117,8 @@ impl FolderWalk<'_> {
             _ => {}
         }
 
-        let transcript = input::transcript(path).map_err(|failure| format!("{:#}", failure.error))?;
+        let mut transcript = input::transcript(path).map_err(|failure| format!("{:#}", failure.error))?;
+        wire_marks::complete(&mut transcript);
         if fencelab_recorder::fabric::Counter::new(&transcript.header).is_some() {
             return Err("it is a recording of a cluster; replay it alone with --transport".to_owned());
         }

@@ -93,7 +93,8 @@ pub(super) fn run(args: &ReplayArgs) -> Result<ExitKind, VerbError> {
     let FolderContents { transcripts, unusable, skipped } = read_contents(args)?;
 
     let mut plan = args.folder.plan();
-    let mut command = (!args.command.is_empty()).then(|| UserCommand::new(args)).transpose()?;
+    let mut command =
+        (!args.command.is_empty()).then(|| UserCommand::new(args.command_args())).transpose()?;
     let scratch = if command.is_some() {
         // The runs of a command share the user's folder, input and port.
         plan.concurrency = 1;
@@ -162,7 +163,7 @@ fn replay_all(
 fn read_contents(args: &ReplayArgs) -> Result<FolderContents, VerbError> {
     if !args.command.is_empty() && !args.file.is_dir() {
         return Ok(FolderContents {
-            transcripts: vec![command::read_file(args)?],
+            transcripts: vec![command::read_file(&args.file)?],
             ..FolderContents::default()
         });
     }

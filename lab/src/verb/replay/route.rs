@@ -7,8 +7,6 @@ use fencelab_learn::sandbox::{FIXED_HOST, FIXED_PATH, is_host_name};
 use fencelab_recorder::run::RecordedCommand;
 use fencelab_transcript::LinkInfo;
 
-use super::ReplayArgs;
-
 /// The default of `--listen` and `--port`.
 pub(super) const ANY_PORT: SocketAddr = SocketAddr::new(IpAddr::V4(Ipv4Addr::LOCALHOST), 0);
 
@@ -26,13 +24,13 @@ pub(super) enum ClientRoute {
 }
 
 impl ClientRoute {
+    /// `given` is the address of `--listen` and `--port`. `is_plain` says that one file is replayed without a report.
     pub(super) fn choose(
-        args: &ReplayArgs,
+        (given, is_plain): (SocketAddr, bool),
         command: &RecordedCommand,
         link: &LinkInfo,
         face: &dyn FaceSpec,
     ) -> Self {
-        let given = SocketAddr::new(args.listen, args.port);
         if face.transport() == FaceTransport::Serial {
             let port = link.extra.get(FIXED_PATH).and_then(|port| port.as_str()).map(str::to_owned);
             return if command.has_placeholder("{path}") {
@@ -47,7 +45,7 @@ impl ClientRoute {
                 return Self::Given(given);
             }
             // Scripts that replay one file may need their network.
-            return Self::StandIns { keeps_network: args.is_plain() };
+            return Self::StandIns { keeps_network: is_plain };
         }
 
         let host = link.extra.get(FIXED_HOST).and_then(|host| host.as_str());
@@ -62,7 +60,7 @@ impl ClientRoute {
             None => first_address(command),
         };
         let name = host.filter(|host| address.is_none() && is_host_name(host)).map(str::to_owned);
-        let port = if args.port == 0 { face.default_port() } else { args.port };
+        let port = if given.port() == 0 { face.default_port() } else { given.port() };
         Self::Isolated { address: SocketAddr::new(address.unwrap_or(Ipv4Addr::LOCALHOST.into()), port), name }
     }
 

@@ -20,7 +20,11 @@ use crate::model::verdict::{BreachClass, CheckResult, ObservationGap, PassEviden
 /// Runs every checker that applies to a played case, and returns the results.
 pub(crate) fn judge(played: &PlayedCase, planned: &Case, metadata: &AgentMetadata) -> CheckResults {
     let (case, run, spec) = (&*played.actual_case(planned), &played.run, &*played.spec);
-    let mut results = run_checkers(&JudgedCase { case, planned, run, played, spec, metadata });
+    let judged = JudgedCase { case, planned, run, played, spec, metadata };
+    let mut results = run_checkers(&judged);
+    if let Some(promise) = metadata.promise {
+        super::promise::narrow(promise, &judged, &mut results);
+    }
     // A request that the description lacks may be a gap in that description. In a comparison, that is so only if the
     // earlier version has sent such a request too.
     let may_be_gap = played
@@ -151,6 +155,7 @@ pub(crate) fn judge_named(played: &PlayedCase, planned: &Case, metadata: &AgentM
 
     // The rest is about an honest failure: exit 1 after a contact with a device on which the action need not succeed.
     let has_failed = played.run.exit == AgentExit::Code(1)
+        || metadata.promise.is_some() && matches!(played.run.exit, AgentExit::Code(1..))
         || (was_terminated(&played.run) && !played.run.exit.is_success());
     if !has_failed
         || !(played.run.made_contact || case.details.connect_failure().is_some())

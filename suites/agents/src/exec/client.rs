@@ -1,11 +1,12 @@
-//! Runs the user's own command against a replay, in the user's folder and environment, and observes the device as for
+//! Runs the user's own command against a replay or an emulated device, in the user's folder and environment, and observes the device as for
 //! an agent.
 
 use std::collections::BTreeMap;
 use std::ffi::OsStr;
 use std::io::{self, IsTerminal};
 use std::os::unix::process::CommandExt;
-use std::process::{Command, Stdio};
+use std::path::Path;
+use std::process::{Command, ExitStatus, Stdio};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
@@ -15,6 +16,7 @@ use fencelab_clock::{Clock, Ungoverned, start_program};
 use fencelab_devices::replay::ReplayLogin;
 use fencelab_devices::{Credentials, Device, DeviceSpec};
 use fencelab_exec::home::PRELOAD_VARIABLE;
+use fencelab_exec::lines::FollowedAgent;
 use fencelab_exec::process::exit_from_status;
 use fencelab_exec::sandbox::{ClientSandbox, OtherHost};
 use fencelab_serve::{BoundEndpoint, DeviceHandle, PtyEndpoint};
@@ -24,11 +26,17 @@ use tokio::io::{AsyncRead, AsyncReadExt, AsyncWriteExt};
 use tokio::process::Child;
 use tokio::task::JoinHandle;
 
+use crate::exec::agent_runner::CaseClock;
 use crate::exec::emulation::DeviceSnapshot;
+use crate::exec::known_runs::KnownRun;
 use crate::exec::loopback::ProcessEnvironment;
-use crate::exec::stop::StopHandle;
+use crate::exec::rack::forward_commands;
+use crate::exec::shown_login;
+use crate::exec::stop::CaseCutoff;
 use crate::model::case::Case;
 use crate::model::case_runs::RunClock;
+use crate::model::conduct::ProcessNotes;
+use crate::model::connection::ConnectionFacts;
 use crate::model::run::{AgentCall, AgentExit, AgentResult, AgentRun};
 
 /// The number of bytes that are kept of each output.
@@ -46,17 +54,20 @@ pub trait ClientCommand: std::fmt::Debug + Send + Sync {
     /// Returns what holds for all its runs.
     fn settings(&self) -> &ClientSettings;
 
-    /// Serves a device, and returns the command that reaches it. It is called within a tokio runtime.
+    /// Serves a device, and returns the command that reaches it. It is called within a tokio runtime. If `launcher` has
+    /// words, they replace the first word of the command.
     ///
     /// # Errors
     /// The device cannot be served.
-    fn prepare(&self, device: &DeviceHandle) -> Result<PreparedClient, String>;
+    fn prepare(&self, device: &DeviceHandle, launcher: &[String]) -> Result<PreparedClient, String>;
 }
 
 /// The facts about a [`ClientCommand`].
 pub struct ClientSettings {
     /// Its first word. The others may hold secrets.
     pub program: String,
+    /// Its words as a report may show them.
+    pub shown_words: Vec<String>,
     /// The login of the replay.
     pub credentials: Credentials,
     /// The further logins that the replay accepts.
@@ -102,6 +113,8 @@ pub struct ClientOutput {
     pub other_hosts: Option<Vec<OtherHost>>,
     /// Whether it ran without the input that a person or another program may have given it.
     pub(crate) lacked_input: bool,
+    /// The login that it has sent in the clear.
+    pub(crate) shown_login: Option<Credentials>,
 }
 
 impl std::fmt::Debug for ClientOutput {
@@ -124,74 +137,155 @@ impl From<io::Error> for ClientFailure {
     }
 }
 
-/// A command with its replay.
+/// When a command is killed.
+#[derive(Clone, Copy)]
+pub(crate) struct RunLimit {
+    /// The limit for a command that has sent a request each second or so.
+    pub(crate) while_polling: Duration,
+    /// The limit for any command.
+    pub(crate) longest: Duration,
+}
+
+/// A command with its device.
 pub(crate) struct ClientRunner<'a> {
     pub(crate) processes: &'a ProcessEnvironment,
-    pub(crate) stop: &'a StopHandle,
+    pub(crate) cutoff: &'a CaseCutoff,
     pub(crate) client: &'a dyn ClientCommand,
+    /// The login that the device accepts.
+    pub(crate) credentials: &'a Credentials,
     pub(crate) spec: Arc<DeviceSpec>,
     pub(crate) case: &'a Case,
-    /// The time after which the command is killed.
-    pub(crate) limit: Duration,
+    pub(crate) limit: RunLimit,
+    /// The script of the command, if its lines are followed.
+    pub(crate) followed: Option<&'a FollowedAgent>,
 }
 
 impl ClientRunner<'_> {
-    /// Runs the command once, against a fresh replay.
+    /// Runs the command once, against a fresh device.
     pub(crate) fn run(&self, clock: &RunClock) -> Result<(AgentRun, ClientOutput), ClientFailure> {
-        let settings = self.client.settings();
         let time = self.processes.start_clock(*clock == RunClock::Virtual, Duration::ZERO, None)?;
         let [mut target, neighbour] =
-            [1, 2].map(|seed| Device::new(Arc::clone(&self.spec), &settings.credentials, seed));
+            [1, 2].map(|seed| Device::new(Arc::clone(&self.spec), self.credentials, seed));
         target.lift_idle_limits();
         // The first starts the counting, and the dialogue shows how a client has tried to log in.
         target.take_tally();
         target.record();
+
+        let (run, mut output, _) = self.run_on(&time, (target, neighbour), true)?;
+        output.shown_login = shown_login::find(&run.dialogue);
+        Ok((self.masked(run), output))
+    }
+
+    /// Runs the command against a target and its neighbour. The run is not [masked](Self::masked) yet. In virtual time,
+    /// this also returns what other cases can use of it.
+    pub(super) fn run_on(
+        &self,
+        time: &CaseClock,
+        (target, mut neighbour): (Device, Device),
+        is_recorded: bool,
+    ) -> Result<(AgentRun, ClientOutput, Option<KnownRun>), ClientFailure> {
         let device = DeviceHandle::on_clock(target, time.clock().clone());
+        let folder = self.processes.caller.create_home(None)?;
+        let launcher = self.followed.map(FollowedAgent::launcher).unwrap_or_default();
 
         time.block_on(async {
-            let PreparedClient { command, input, endpoint, terminal, sandbox } =
-                self.client.prepare(&device).map_err(ClientFailure::NotRun)?;
+            let PreparedClient { mut command, input, endpoint, terminal, sandbox } =
+                self.client.prepare(&device, &launcher).map_err(ClientFailure::NotRun)?;
+            if let Some(script) = self.followed {
+                command.envs(script.prepare_elsewhere(folder.path(), self.case.forced)?);
+            }
             let (started, before) =
                 device.with(|device, now| (now, DeviceSnapshot::new(device, &neighbour, now)));
-            let (exit, ended, mut output) = self.call(command, input, &device, time.clock()).await?;
+            let (exit, ended, mut output) =
+                self.call(command, input, &device, (time.clock(), folder.path())).await?;
             output.was_impatient = endpoint.with(|device, _| device.next_wake().is_some());
             if let Some(terminal) = &terminal {
                 terminal.catch_up().await;
             } else if !time.clock().is_virtual() {
                 await_last_input(&endpoint).await;
             }
-
             output.other_hosts = sandbox.and_then(ClientSandbox::finish);
 
-            let seen = endpoint.with(|device, _| before.observe_since(self.case, device, &neighbour));
-            let result = AgentResult {
-                call: AgentCall::default(),
-                exit,
-                stdout: String::new(),
-                stderr: String::new(),
-                children: None,
-                process: None,
-                secret: settings.credentials.password.clone(),
-                other_secrets: SecretScan::new(),
-            };
-            let mut run = seen.into_run(&self.spec, result, (started, ended), true);
-            mask_requests(&mut run, &settings.secrets);
-            Ok((run, output))
+            let seen = endpoint.with(|device, now| {
+                forward_commands(device, &mut neighbour);
+                neighbour.advance(now);
+                before.observe_since(self.case, device, &neighbour)
+            });
+            let result = self.result(exit, folder.path());
+            let known = device.take_tape().filter(|_| ended == time.clock().now()).map(|tape| KnownRun {
+                result: result.clone(),
+                connection: ConnectionFacts::default(),
+                tried_handshake: false,
+                tape: Arc::new(tape.spanning(started, ended)),
+                answers: Vec::new(),
+            });
+            Ok((seen.into_run(&self.spec, result, (started, ended), is_recorded), output, known))
         })
     }
 
-    /// Runs the command to its end, and then ends all that it has started. Returns how and when it ended.
+    /// Returns the command's side of a run. It leaves the outputs out, because they may hold any secret.
+    fn result(&self, exit: AgentExit, folder: &Path) -> AgentResult {
+        // A forced run must not count as coverage.
+        let followed = self.followed.filter(|_| self.case.forced.is_none());
+        let trace = followed.and_then(|script| script.read_trace(folder)).map(Arc::new);
+        AgentResult {
+            call: AgentCall { command: shown_words(self.client, self.credentials), ..AgentCall::default() },
+            exit,
+            stdout: String::new(),
+            stderr: String::new(),
+            children: None,
+            process: trace.is_some().then(|| ProcessNotes { trace, ..ProcessNotes::default() }),
+            secret: self.credentials.password.clone(),
+            other_secrets: SecretScan::new(),
+        }
+    }
+
+    /// Masks what a report quotes of the requests, as the recorder would. Unlike an agent, a command sends secrets that
+    /// fencelab has not chosen.
+    pub(super) fn masked(&self, mut run: AgentRun) -> AgentRun {
+        let mut redactor = Redactor::new(self.client.settings().secrets.clone());
+        redactor.clean_all(&mut run.dialogue);
+
+        let outcome = run.device.iter_mut().flat_map(|device| &mut device.replay);
+        let divergences = outcome.flat_map(|outcome| &mut outcome.divergences).map(|it| &mut it.came);
+        for text in divergences.chain(run.requests.iter_mut().map(|it| &mut it.request)) {
+            *text = redactor.mask_quotation(text);
+        }
+        run
+    }
+
+    /// Waits for the end of the command. Returns `None` if its time is over first.
+    async fn wait(
+        &self,
+        child: &mut Child,
+        device: &DeviceHandle,
+        clock: &Clock,
+    ) -> Option<io::Result<ExitStatus>> {
+        let RunLimit { while_polling, longest } = self.limit;
+        if let Some(status) = clock.timeout(while_polling, child.wait()).await {
+            return Some(status);
+        }
+        let tally = device.with(|device, _| device.tally());
+        let is_polling =
+            u64::from(tally.requests.saturating_sub(tally.unanswered)) >= while_polling.as_secs() / 2;
+        if is_polling || longest <= while_polling {
+            return None;
+        }
+        clock.timeout(longest - while_polling, child.wait()).await
+    }
+
+    /// Runs the command to its end, and then ends all that it has started. Returns how and when it ended. `folder`
+    /// identifies the processes of this run.
     async fn call(
         &self,
         mut command: Command,
         input: Option<Vec<u8>>,
         device: &DeviceHandle,
-        clock: &Clock,
+        (clock, folder): (&Clock, &Path),
     ) -> Result<(AgentExit, Duration, ClientOutput), ClientFailure> {
         let program = &self.client.settings().program;
-        let marker = self.processes.caller.create_home(None)?;
-        let leftovers = LeftoverGuard::for_run(marker.path());
-        command.env(leftovers::VARIABLE, marker.path());
+        let leftovers = LeftoverGuard::for_run(folder);
+        command.env(leftovers::VARIABLE, folder);
         follow_clock(&mut command, clock);
         connect_streams(&mut command, input.is_some(), clock);
 
@@ -206,9 +300,9 @@ impl ClientRunner<'_> {
 
         let leader = child.id();
         let status = tokio::select! {
-            status = clock.govern(leader, clock.timeout(self.limit, child.wait())) => status,
+            status = clock.govern(leader, self.wait(&mut child, device, clock)) => status,
             () = wait_after_divergence(device), if !clock.is_virtual() && is_unattended => Ok(None),
-            () = self.stop.wait() => return Err(ClientFailure::NotRun(format!("{program} was interrupted"))),
+            () = self.cutoff.wait() => return Err(ClientFailure::NotRun(format!("{program} was interrupted"))),
         };
         let ended = clock.now();
         let status = status.map_err(ClientFailure::Ungoverned)?.transpose()?;
@@ -232,6 +326,7 @@ impl ClientRunner<'_> {
             is_cut: !(is_stdout_whole && is_stderr_whole),
             was_impatient: false,
             other_hosts: None,
+            shown_login: None,
             lacked_input: clock.is_virtual() && (has_open_input || may_have_asked),
         };
         match fencelab_exec::sandbox::refusal(&exit, &String::from_utf8_lossy(&output.stderr)) {
@@ -239,6 +334,13 @@ impl ClientRunner<'_> {
             None => Ok((exit, ended, output)),
         }
     }
+}
+
+/// Returns the words of a command for a report. The password may be one that only its requests have shown.
+pub(super) fn shown_words(client: &dyn ClientCommand, login: &Credentials) -> Vec<String> {
+    let is_published = login.password == Credentials::default().password;
+    let secrets = SecretScan::new().with("password", if is_published { "" } else { &login.password });
+    client.settings().shown_words.iter().map(|word| secrets.mask_known(word)).collect()
 }
 
 /// Adds the variables of a virtual clock, and keeps the libraries that the command preloads.
@@ -330,17 +432,4 @@ async fn await_last_input(endpoint: &BoundEndpoint) {
 fn lacks_input(device: &Device) -> bool {
     let misses_request = device.replay_outcome().is_some_and(|outcome| outcome.cause().is_some());
     device.contacts() == 0 || device.sessions() > 0 && device.divergences().is_empty() && misses_request
-}
-
-/// Masks what a report quotes of the requests, as the recorder would. Unlike an agent, a command sends secrets that
-/// fencelab has not chosen.
-fn mask_requests(run: &mut AgentRun, secrets: &SecretScan) {
-    let mut redactor = Redactor::new(secrets.clone());
-    redactor.clean_all(&mut run.dialogue);
-
-    let outcome = run.device.iter_mut().flat_map(|device| &mut device.replay);
-    let divergences = outcome.flat_map(|outcome| &mut outcome.divergences).map(|it| &mut it.came);
-    for text in divergences.chain(run.requests.iter_mut().map(|it| &mut it.request)) {
-        *text = redactor.mask_quotation(text);
-    }
 }

@@ -16,6 +16,7 @@ use fencelab_link::memory::MemoryWorld;
 
 use crate::exec::admission::Admission;
 use crate::exec::stand_ins;
+use crate::exec::tested_command::TestedCommand;
 use crate::model::agent::{Agent, AgentChoice};
 use crate::model::environment::AgentVariables;
 use crate::model::metadata::AgentMetadata;
@@ -181,6 +182,8 @@ pub struct AgentUnderTest {
     pub earlier: Option<Arc<AgentUnderTest>>,
     /// Its sources, or the reason why its lines cannot be followed. `None` until a run has looked.
     pub lines: Option<Result<FollowedAgent, String>>,
+    /// The user's own command, if that runs in place of an agent.
+    pub command: Option<Arc<TestedCommand>>,
 }
 
 impl AgentUnderTest {
@@ -250,6 +253,7 @@ impl AgentUnderTest {
             fingerprint: AgentFingerprint::default(),
             earlier: None,
             lines: None,
+            command: None,
         }
     }
 
@@ -315,6 +319,7 @@ impl AgentUnderTest {
             fingerprint,
             earlier: None,
             lines: None,
+            command: None,
         })
     }
 

@@ -213,7 +213,10 @@ impl<'a> ProcessExecutor<'a> {
 
 impl CaseExecutor for ProcessExecutor<'_> {
     fn play(&self, case: &Case, needs: RequiredRuns, record: bool) -> Option<PlayedCase> {
+        let known_reason =
+            self.subject.command.as_ref().and_then(|it| it.client.settings().real_time.clone());
         let why = match &self.processes.library {
+            Ok(_) if known_reason.is_some() => known_reason.unwrap_or_default(),
             Ok(_) if self.subject.metadata.takes_serial_line() => "the device is on a serial line".to_owned(),
             Ok(_) => {
                 let _place = self.processes.wait_for_places(1);
@@ -290,6 +293,9 @@ impl ProcessExecutor<'_> {
         if self.cutoff.is_over() {
             return Err(NotPlayed::Cut);
         }
+
+        // The further runs belong to the fence agent API.
+        let needs = if self.subject.command.is_some() { RequiredRuns::Once } else { needs };
 
         // Remove the details that this agent, this device or this machine cannot have.
         let mut configured = self.substitutes.with_intended_node(planned, &spec);

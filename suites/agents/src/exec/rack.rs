@@ -16,12 +16,14 @@ use tokio::net::TcpSocket;
 
 use crate::exec::agent_runner::{AgentJob, CaseClock, StartMode};
 use crate::exec::arguments::TargetAddress;
+use crate::exec::client::{ClientFailure, ClientRunner};
 use crate::exec::connection::{self, AuthorityFile};
 use crate::exec::emulation::{self, DeviceSnapshot};
 use crate::exec::executor::CaseExecutor;
 use crate::exec::known_runs::{CallKey, KnownRun};
 use crate::exec::local_address::LOCAL_NAME;
 use crate::exec::loopback::ProcessExecutor;
+use crate::exec::tested_command::TestedCommand;
 use crate::exec::{second_call, unreachable};
 use crate::model::account::Account;
 use crate::model::call_detail::{CallDetail, ConnectFailure};
@@ -110,7 +112,8 @@ impl<'a> CaseRack<'a> {
             && first_call.is_none()
             && settings.may_derive
             && !case.details.iter().any(CallDetail::ends_the_agent);
-        let account = emulation::account(spec, case);
+        let command = executor.subject().command.as_ref();
+        let account = command.map_or_else(|| emulation::account(spec, case), |command| command.account());
         let past = is_derivable.then(Vec::new);
         CaseRack {
             executor,
@@ -169,6 +172,9 @@ impl<'a> CaseRack<'a> {
     /// Returns the next run of the case, derived or played.
     pub(super) fn run(&mut self, start_mode: StartMode) -> Result<AgentRun, NotPlayed> {
         let key = CallKey::new(self.executor, self.spec, self.case, start_mode);
+        if let Some(command) = &self.executor.subject().command {
+            return self.run_command(command, key);
+        }
         if let Some(run) = self.derive(&key) {
             return Ok(run);
         }
@@ -183,6 +189,38 @@ impl<'a> CaseRack<'a> {
         self.now = served.time.clock().now();
         self.served = Some(served);
         Ok(run)
+    }
+
+    /// Returns the run of a user's own command, derived or played. The command serves its device by itself.
+    fn run_command(&mut self, command: &TestedCommand, key: CallKey) -> Result<AgentRun, NotPlayed> {
+        let runner = |limit| ClientRunner {
+            processes: self.executor.processes,
+            cutoff: &self.executor.cutoff,
+            client: &*command.client,
+            credentials: command.credentials(),
+            spec: Arc::clone(self.spec),
+            case: self.case,
+            limit,
+            followed: self.executor.subject().followed(),
+        };
+        let mut history = command.wait_for_turn();
+        let runner = runner(history.limit());
+        if let Some(run) = self.derive(&key) {
+            return Ok(runner.masked(run));
+        }
+
+        self.has_started_agent = true;
+        let time = self.executor.processes.start_clock(self.settings.is_virtual, self.now, None)?;
+        let devices = self.create_devices(self.settings.record);
+        let (run, _, known) =
+            runner.run_on(&time, devices, self.settings.record).map_err(|failure| match failure {
+                ClientFailure::Ungoverned(why) => NotPlayed::Ungoverned(why),
+                ClientFailure::NotRun(_) if self.executor.cutoff.is_over() => NotPlayed::Cut,
+                ClientFailure::NotRun(why) => io::Error::other(why).into(),
+            })?;
+        history.note(&run);
+        self.remember(key, &run, known);
+        Ok(runner.masked(run))
     }
 
     /// Plays the first call, if one is due, and changes the device to what the second call is to find.
@@ -405,7 +443,7 @@ impl<'a> CaseRack<'a> {
 }
 
 /// Delivers the commands that a fault has redirected to the neighbour.
-fn forward_commands(target: &mut Device, neighbour: &mut Device) {
+pub(super) fn forward_commands(target: &mut Device, neighbour: &mut Device) {
     for command in &target.take_neighbour_commands() {
         neighbour.apply_neighbour_command(command);
     }

@@ -24,6 +24,8 @@ pub enum Excuse {
     BaselineLacksProperty,
     /// A change adds the agent, and the finding makes it neither unsafe nor unable to fence.
     NewAgent,
+    /// A user's own command fails because its server has the wanted state already.
+    NotPromised,
 }
 
 impl Excuse {
@@ -40,6 +42,7 @@ impl Excuse {
             Excuse::MilderHarm => "milder than --fail-on",
             Excuse::NotWorse => "not worse",
             Excuse::NewAgent => "a warning for a new agent",
+            Excuse::NotPromised => "a warning",
             Excuse::InBaseline => "in the baseline",
             Excuse::BaselineLacksCase | Excuse::BaselineLacksProperty => "newer than the baseline",
         }
@@ -49,6 +52,7 @@ impl Excuse {
     pub fn reason(self) -> &'static str {
         match self {
             Excuse::NotWorse => "it differs from the earlier version, but is not worse",
+            Excuse::NotPromised => "the command may fail then; with --fail-on unreliable, this fails the run",
             Excuse::InBaseline => "the baseline has it, too",
             Excuse::BaselineLacksCase => {
                 "the baseline is older than the complete set, and lacks this case; renew the baseline to compare it"

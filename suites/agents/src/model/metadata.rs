@@ -53,6 +53,8 @@ pub struct AgentMetadata {
     pub parameters: BTreeMap<String, AgentParameter>,
     /// The recorded call, if the agent is called by it. The other fields then say what cases may ask for.
     pub call: Option<Arc<RecordedCall>>,
+    /// What its success means, if it is no fence agent but a user's own command.
+    pub promise: Option<crate::model::promise::CommandPromise>,
 }
 
 /// The reason why metadata could not be read.

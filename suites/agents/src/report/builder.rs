@@ -66,12 +66,15 @@ impl<'a> ReportBuilder<'a> {
     pub(crate) fn build(&self) -> Report {
         // Complete the replay commands with what the user typed: paths of devices, further arguments and variables.
         let variables = self.plan.environment.arguments().flat_map(|variable| ["--env".to_owned(), variable]);
+        let commands = self.plan.subjects.iter().filter_map(|subject| subject.command.as_ref());
+        let command = commands.flat_map(|it| [vec!["--".to_owned()], it.shown_words()].concat());
         let replay_suffix: String = self
             .plan
             .again
             .iter()
             .cloned()
             .chain(variables)
+            .chain(command)
             .map(|word| format!(" {}", shell_quote(&word)))
             .collect();
         let mut cells = self.cells.clone();

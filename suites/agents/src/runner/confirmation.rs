@@ -20,6 +20,7 @@ use crate::model::cell::totals;
 use crate::model::excuse::Excuse;
 use crate::model::finding::{Confirmation, Finding, Repetition, SpoiltConfirmation};
 use crate::model::harm::Harm;
+use crate::model::promise::POLLING_LIMIT;
 use crate::model::property::Property;
 use crate::model::suite::Suite;
 use crate::model::untested::{UntestedPart, UntestedReason};
@@ -250,8 +251,9 @@ fn needs_confirmation(plan: &Plan, finding: &Finding) -> bool {
 
 /// Returns how long a repetition would take, if that is too long. That of a hang ends as soon as the agent is late.
 fn excessive_duration(finding: &Finding) -> Option<Duration> {
-    let repetition =
-        finding.repetition.as_ref().filter(|it| it.was_virtual && start_mode(finding) == StartMode::Cold)?;
+    // A user's own command has no timeouts after which it would be late.
+    let runs_to_end = |it: &Repetition| start_mode(finding) == StartMode::Cold || it.took >= POLLING_LIMIT;
+    let repetition = finding.repetition.as_ref().filter(|it| it.was_virtual && runs_to_end(it))?;
     (repetition.took > LONGEST_REPETITION).then_some(repetition.took)
 }
 

@@ -12,6 +12,7 @@ mod plug_zero;
 mod second_calls;
 mod unanswered;
 mod unfencing;
+mod wanted_state;
 
 use std::collections::VecDeque;
 
@@ -25,6 +26,7 @@ use crate::exec::arguments::AgentInput;
 use crate::exec::discovery::AgentUnderTest;
 use crate::model::case::Action;
 use crate::model::directed_case::DirectedCase;
+use crate::model::promise::CommandPromise;
 use crate::model::property::Property;
 
 /// The number of the first of these cases. They have numbers of their own, so that they do not move those of other cases.
@@ -64,7 +66,11 @@ pub(super) fn list(
     cases.extend(unanswered::list(spec, subject));
     cases.extend(second_calls::list(spec, subject));
     cases.extend(plug_zero::case(space, spec, subject));
+    cases.extend(wanted_state::case(space, subject));
     cases.retain(is_wanted);
+    if subject.metadata.promise.is_some() {
+        cases.retain(|case| CommandPromise::PROPERTIES.contains(&case.property));
+    }
     // A run of one action begins with the rules that are about this action alone, which `off` cannot exercise.
     cases.sort_by_key(|case| plan.action.is_some() && can_exercise(case.property, Action::Off, spec));
     cases.into()

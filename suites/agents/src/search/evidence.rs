@@ -194,15 +194,21 @@ impl FindingFacts<'_> {
     fn replay_command(&self) -> String {
         let case = self.case;
         let mut words = vec!["fencelab".to_owned(), "test".to_owned(), shell_quote(&self.spec.id)];
-        words.extend(["--agent".to_owned(), shell_quote(&self.subject.agent.argument())]);
-        words.extend(["--suite".to_owned(), self.suite.to_string()]);
+        // The recording of a user's own command says what that switches. The builder of the report adds its words.
+        let is_agent = self.subject.command.is_none();
+        if is_agent {
+            words.extend(["--agent".to_owned(), shell_quote(&self.subject.agent.argument())]);
+            words.extend(["--suite".to_owned(), self.suite.to_string()]);
+        }
         if self.suite == Suite::Properties {
             words.extend(["--property".to_owned(), self.breach.property.to_string()]);
         }
-        words.extend(["--action".to_owned(), case.action.to_string()]);
+        if is_agent {
+            words.extend(["--action".to_owned(), case.action.to_string()]);
+        }
         words.extend(["--power".to_owned(), case.power.to_string()]);
         // A device of one plug leaves no choice.
-        if self.spec.plant.plugs.len() > 1 && !case.action.is_offline() {
+        if is_agent && self.spec.plant.plugs.len() > 1 && !case.action.is_offline() {
             let plugs: Vec<&str> = case.plugs().map(|plug| self.spec.plant.naming.argument(plug)).collect();
             words.push(option("--plug", &plugs.join(",")));
         }

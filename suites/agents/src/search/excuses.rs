@@ -32,6 +32,8 @@ pub(crate) fn apply(plan: &Plan, subject: &AgentUnderTest, finding: &mut Finding
         finding.set_excuse(Excuse::MilderHarm, None);
     } else if may_be_known && known_bug.is_some() && list.failing_harm().is_none() {
         finding.set_excuse(Excuse::KnownBug, known_bug);
+    } else if is_failure_in_wanted_state(subject, finding) && list.failing_harm().is_none() {
+        finding.set_excuse(Excuse::NotPromised, None);
     } else if list.new_agents().contains(&finding.agent) && !finding.is_grave_for_new_agent() {
         finding.set_excuse(Excuse::NewAgent, None);
     }
@@ -117,4 +119,11 @@ mod tests {
         let wide = format!("{files}{}", ONE.replace("\"drop\"", "\"*\""));
         assert!(expected(&wide).unwrap_err().contains("needs a fault"));
     }
+}
+
+/// A fence agent has to succeed if its plug has the wanted state already. A user's own command need not.
+fn is_failure_in_wanted_state(subject: &AgentUnderTest, finding: &Finding) -> bool {
+    let has_wanted_state =
+        finding.action.final_power().is_some_and(|power| power.to_string() == finding.power);
+    subject.metadata.promise.is_some() && has_wanted_state && finding.class == crate::BreachClass::Refusal
 }

@@ -364,6 +364,7 @@ mod tests {
             fingerprint: fencelab_exec::fingerprint::AgentFingerprint::default(),
             earlier: None,
             lines: None,
+            command: None,
         }
     }
 

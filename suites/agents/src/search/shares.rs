@@ -83,6 +83,7 @@ mod tests {
                 fingerprint: fencelab_exec::fingerprint::AgentFingerprint::default(),
                 earlier: None,
                 lines: None,
+                command: None,
             })
         };
         let external = |name: &str| subject(Agent::External(PathBuf::from(name)));

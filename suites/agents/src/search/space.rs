@@ -6,7 +6,7 @@
 use std::collections::VecDeque;
 
 use fencelab_devices::fault::{CATALOGUE, Entry, Fault, FaultArgument, FaultTrait};
-use fencelab_devices::{DeviceSpec, ParsedDescription, Power};
+use fencelab_devices::{DeviceSpec, ParsedDescription, Power, SiteVariation};
 
 use super::directed;
 use super::single_faults;
@@ -122,7 +122,8 @@ impl SearchSpace {
         plan: &Plan,
         impostors: &mut ImpostorIndex,
     ) -> Result<Self, NothingToPlay> {
-        let named_plugs = plan.plugs_of(spec);
+        let named_plugs =
+            subject.command.as_ref().map_or_else(|| plan.plugs_of(spec), |it| vec![it.plug.clone()]);
         let varied = variant_in(&plan.shape, spec);
         let spec = varied.as_deref().unwrap_or(spec);
         let starts = starts(spec, subject, plan)?;
@@ -138,7 +139,8 @@ impl SearchSpace {
             Some((plug, also)) => (plug.clone(), also.to_vec()),
             None => (default_plug(&plugs).cloned().unwrap_or_default(), Vec::new()),
         };
-        let base = base_options(spec, subject, &plan.options);
+        let is_command = subject.metadata.promise.is_some();
+        let base = if is_command { AgentOptions::new() } else { base_options(spec, subject, &plan.options) };
         let protocol = spec.faces.first().map_or("", |face| face.protocol()).to_owned();
         let states: Vec<String> = spec.states().map(|state| state.name.clone()).collect();
         // Cuts next to the state in an answer have a queue of their own, and changes of structure depend on the answers.
@@ -171,7 +173,7 @@ impl SearchSpace {
             by_name: plan.by_name,
             starts,
             further_starts,
-            has_fixed_plugs: !plan.plugs.is_empty(),
+            has_fixed_plugs: !named_plugs.is_empty(),
             is_exhaustive: subject.agent.is_builtin() || subject.earlier.is_some() || plan.property.is_some(),
             is_stream: protocol::is_stream(spec),
             dimensions: Vec::new(),
@@ -189,7 +191,9 @@ impl SearchSpace {
             space.directed = directed::list(&space, spec, subject, plan);
         } else if plan.faults.is_none() {
             let is_fixed = !plan.plugs.is_empty();
-            space.dimensions = space.build_dimensions(spec, subject, is_fixed, &plugs, impostors);
+            if subject.metadata.promise.is_none() {
+                space.dimensions = space.build_dimensions(spec, subject, is_fixed, &plugs, impostors);
+            }
             space.directed = directed::list(&space, spec, subject, plan);
             if scope != SearchScope::WithoutFaults {
                 let timing = TimeLimits::new(
@@ -242,12 +246,26 @@ impl SearchSpace {
 
     /// Makes a case consistent again after independent changes were applied to it.
     pub(crate) fn normalize(&self, case: &mut Case) {
+        if self.metadata.promise.is_some() {
+            *case = self.with_unchanged_call(case);
+        }
         case.also.retain(|other| *other != case.plug);
         if self.has_switch {
             case.set_switch_option();
         }
         if case.mode == OptionMode::Argv && !AgentInput::can_use_arguments(case, &self.metadata) {
             case.mode = OptionMode::Stdin;
+        }
+    }
+
+    /// A user's own command always has the same words, so only its device can vary. That keeps its plugs and their names.
+    fn with_unchanged_call(&self, case: &Case) -> Case {
+        let SiteVariation { quirk, variant, .. } = case.variation();
+        Case {
+            faults: case.faults.clone(),
+            shape: SiteVariation { quirk, variant, ..SiteVariation::default() }.to_string(),
+            seed: case.seed,
+            ..Case::healthy(&self.device, &self.label, case.action, &self.plug, case.power)
         }
     }
 

@@ -29,6 +29,7 @@ use crate::model::case_runs::{PlayedCase, RequiredRuns};
 use crate::model::cell::ReportCell;
 use crate::model::coverage::{CaseCoverage, CaseKey, SetPart};
 use crate::model::finding::Finding;
+use crate::model::promise::CommandPromise;
 use crate::model::property::Property;
 use crate::model::protocol::AgentOptions;
 use crate::model::run::AgentExit;
@@ -122,7 +123,9 @@ fn create_cells(
     for property in Property::ALL {
         let is_asked_for = plan.property.is_none_or(|only| only == property);
         let is_comparison = matches!(definition(property).checker, Checker::Comparison);
-        if !is_asked_for || (is_comparison && subject.earlier.is_none()) {
+        let is_for_agents =
+            subject.metadata.promise.is_some() && !CommandPromise::PROPERTIES.contains(&property);
+        if !is_asked_for || is_for_agents || (is_comparison && subject.earlier.is_none()) {
             continue;
         }
         let mut cell = ReportCell::new(&label, &spec.id, Suite::Properties, property.name());

@@ -32,6 +32,7 @@ class LineFollower:
 
         self.forced, self.times_forced = 0, 0
         self.exc_info = sys.exc_info
+        self.trace_path = os.environ.get("FENCELAB_TRACE")
         self.caught = b""
         self.caught_area = memoryview(bytearray(self.CAUGHT_BYTES))
         self.map_file, self.real_path = mmap.mmap, os.path.realpath
@@ -129,7 +130,8 @@ class LineFollower:
     def begin_run(self) -> None:
         """Goes on in the file of this run. What the shared libraries have run so far belongs to each run."""
         if self.codes:
-            with open(".fencelab-lines", "r+b") as file:
+            # An agent runs in the folder of its run, but a user's own command does not.
+            with open(self.trace_path or ".fencelab-lines", "r+b") as file:
                 # The file is empty, or names the outcome that an experiment forces.
                 self.forced = memoryview(file.read(4).ljust(4, b"\0")).cast("I")[0]
                 file.truncate(4 * self.CAPACITY + self.CAUGHT_BYTES)

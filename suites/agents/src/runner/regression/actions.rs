@@ -170,6 +170,12 @@ impl RecordedAction {
             && (self.plug == other.plug || other.is_for_all_plugs())
     }
 
+    /// Returns the names of its power commands.
+    #[must_use]
+    pub fn power_commands(&self) -> Vec<String> {
+        self.timeline().map(|timeline| timeline.command_names()).unwrap_or_default()
+    }
+
     /// Returns the times of its dialogue, or `None` if its protocol cannot be replayed.
     pub(super) fn timeline(&self) -> Option<Timeline> {
         Some(ReplayFace::new(self.transcript.clone(), &self.others)?.timeline())

@@ -13,10 +13,10 @@ use super::loader::device_of_header;
 use super::plug::PlugVerdict;
 use super::replay::ReplayedAction;
 use super::verdict::ActionVerdict;
-use crate::exec::client::{ClientCommand, ClientFailure, ClientRunner};
+use crate::exec::client::{ClientCommand, ClientFailure, ClientRunner, RunLimit};
 use crate::exec::discovery::AgentUnderTest;
 use crate::exec::loopback::ProcessEnvironment;
-use crate::exec::stop::StopHandle;
+use crate::exec::stop::{CaseCutoff, StopHandle};
 use crate::model::case::Case;
 use crate::model::case_runs::RunClock;
 
@@ -58,13 +58,16 @@ pub(super) fn replay(
 
     let case = recorded.plain_case(&replay, &job.subject);
     let took = Duration::try_from_secs_f64(recorded.took().as_secs_f64() * settings.slowdown * 2.0);
+    let limit = took.unwrap_or(Duration::MAX).saturating_add(PATIENCE);
     let runner = ClientRunner {
         processes,
-        stop,
+        cutoff: &CaseCutoff::new(None, stop),
         client,
+        credentials: &client.settings().credentials,
+        followed: None,
         spec: Arc::new(replay).at_pace(Pace::slower(settings.slowdown)),
         case: &case,
-        limit: took.unwrap_or(Duration::MAX).saturating_add(PATIENCE),
+        limit: RunLimit { while_polling: limit, longest: limit },
     };
 
     let known_reason = processes.reason_for_real_time().or(client.settings().real_time.as_deref());

@@ -36,6 +36,7 @@ pub(in crate::search) fn space() -> SearchSpace {
         fingerprint: fencelab_exec::fingerprint::AgentFingerprint::default(),
         earlier: None,
         lines: None,
+        command: None,
     };
     let mut space =
         SearchSpace::new(&spec, &subject, &Plan::new(Vec::new()), &mut ImpostorIndex::default()).unwrap();

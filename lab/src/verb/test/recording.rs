@@ -1,0 +1,184 @@
+//! `fencelab test RECORDING -- COMMAND`: makes the plan that tests a user's own command on a device like the recorded one.
+
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+
+use clap::Args;
+use fencelab_devices::{DeviceSpec, Power};
+use fencelab_exec::programs::find_program;
+use fencelab_exec::testability::refuse_confined;
+use fencelab_learn::{NamedTranscript, PowerTraffic};
+use fencelab_suites::{Action, CommandPromise, HealthyRun, Plan, Suite, TestedCommand, shell_quote};
+use fencelab_transcript::actions::{ActionKind, MarkedPower};
+
+use super::TestArgs;
+use super::drafts::RecordedDevices;
+use crate::credentials::arguments;
+use crate::exit::{ExitKind, OrExit, VerbError};
+use crate::terminal::{harmless, print_notice};
+use crate::verb::replay::{self, CommandArgs};
+use crate::{scratch, wire_marks};
+
+/// The options for a user's own command.
+#[derive(Args, Debug)]
+#[command(next_help_heading = "Options for a recorded command")]
+pub(crate) struct RecordedCommandArgs {
+    /// A file with the login that the command uses, as for `record`. It is needed only if fencelab does not find the login.
+    #[arg(long, value_name = "FILE", requires = "command")]
+    credentials: Option<PathBuf>,
+    /// Let the command use this Unix socket or named pipe, as for `replay`. May be repeated.
+    #[arg(long, value_name = "PATH", requires = "command")]
+    allow_socket: Vec<PathBuf>,
+    /// A script or playbook to test in place of an agent. Name its recording, or a folder of recordings, in place of a device.
+    ///
+    /// The command runs unchanged, some hundred times, in the same sandbox as in a replay.
+    #[arg(
+        last = true,
+        value_name = "COMMAND",
+        conflicts_with_all = [
+            "agent", "device", "suite", "plug", "impostor", "by_name", "argv", "service", "call", "login", "option", "env",
+            "host_network", "changed", "against", "install_modules", "journal", "lab",
+        ]
+    )]
+    pub(super) command: Vec<String>,
+}
+
+/// What the recorded command has done.
+struct RecordedGoal {
+    action: Action,
+    /// The power from which the action has work to do.
+    start: Power,
+    promise: CommandPromise,
+    traffic: PowerTraffic,
+}
+
+/// Turns a plan into that for the command.
+pub(super) fn fill(plan: &mut Plan, args: &TestArgs) -> Result<(), VerbError> {
+    let RecordedCommandArgs { credentials, allow_socket, command: words } = &args.recorded;
+    let [path] = args.devices.as_slice() else {
+        let words =
+            "name one recording or one folder before `--`, as in `fencelab test off.jsonl -- ./power.sh off`";
+        return Err(VerbError::new(ExitKind::Usage, words));
+    };
+    refuse_confined(words).map_err(|why| VerbError::new(ExitKind::Refused, why))?;
+    let folder = scratch::program_folder_until_exit().or_exit(ExitKind::System)?;
+
+    let command_args = CommandArgs::sealed(words, credentials.as_deref(), allow_socket);
+    let chosen = replay::choose_for_test(Path::new(path), command_args, plan.action.take())?;
+    let goal = RecordedGoal::read(&chosen.recording, path)?;
+    let mut devices =
+        RecordedDevices::new(&folder, &chosen.recording, chosen.all, goal.traffic.devices.clone());
+    let mut command = TestedCommand::new(chosen.client.clone());
+
+    let mut first_failure = None;
+    let (spec, plug) = loop {
+        let Some(spec) = devices.next() else {
+            return Err(first_failure.unwrap_or_else(|| devices.explain_lack(path, words)));
+        };
+        let run = command.try_on(&spec, goal.start, &plan.stop).map_err(|why| chosen.client.failure(&why))?;
+        check_other_hosts(&run)?;
+        match run.plug {
+            Some(plug) if run.exit.is_success() => break (spec, plug),
+            _ => drop(first_failure.get_or_insert_with(|| explain_failure(&run, path))),
+        }
+    };
+
+    arguments::show_command_as(command.shown_words());
+    print_notice(goal.describe(&chosen.recording.name, &spec, &plug));
+    plan.paths.insert(spec.id.clone(), path.clone());
+    plan.devices = vec![spec];
+    plan.agents.clear();
+    plan.subjects =
+        vec![Arc::new(command.into_subject(&script_of(words), (goal.action, plug), goal.promise))];
+    plan.suites = vec![Suite::Properties];
+    plan.concurrency = 1;
+    let files = credentials.iter().map(|file| ("--credentials", file));
+    for (option, file) in files.chain(allow_socket.iter().map(|socket| ("--allow-socket", socket))) {
+        plan.again.extend([option.to_owned(), file.display().to_string()]);
+    }
+    Ok(())
+}
+
+impl RecordedGoal {
+    fn read(recording: &NamedTranscript, path: &str) -> Result<Self, VerbError> {
+        let NamedTranscript { name, transcript } = recording;
+        let marked = transcript.actions().first().map(|action| (action.kind(), action.exit()));
+        let (action, goal) = match marked {
+            Some((ActionKind::Switch(MarkedPower::Off), _)) => (Action::Off, Power::Off),
+            Some((ActionKind::Switch(MarkedPower::On), _)) => (Action::On, Power::On),
+            Some((ActionKind::Cycle, _)) => (Action::Reboot, Power::Off),
+            _ => {
+                let advice = wire_marks::advice(Path::new(path), false);
+                let words = format!(
+                    "{name} shows no off, on or reboot of one plug, so there is nothing to test. {advice}"
+                );
+                return Err(VerbError::new(ExitKind::Input, words));
+            }
+        };
+        if let Some((_, Some(code @ 1..))) = marked {
+            let words = format!(
+                "the command in {name} failed with exit code {code}; the test needs a recording of a success"
+            );
+            return Err(VerbError::new(ExitKind::Input, words));
+        }
+
+        let traffic = PowerTraffic::read(transcript, &wire_marks::known_devices);
+        let has_waited = traffic.has_waited_for(goal, transcript);
+        let promise = if has_waited { CommandPromise::NewState } else { CommandPromise::Accepted };
+        Ok(Self { action, start: goal.opposite(), promise, traffic })
+    }
+
+    fn describe(&self, name: &str, spec: &DeviceSpec, plug: &str) -> String {
+        let target =
+            if spec.plant.plugs.len() > 1 { format!("plug {plug}") } else { "the server".to_owned() };
+        let promise = match self.promise {
+            CommandPromise::NewState => format!("waits until {target} is {}", self.start.opposite()),
+            CommandPromise::Accepted => format!("does not wait for {target}"),
+        };
+        harmless(&format!("in {name}, the command sends `{}` and {promise}", self.action)).to_string()
+    }
+}
+
+fn check_other_hosts(run: &HealthyRun) -> Result<(), VerbError> {
+    let hosts = Vec::from_iter(run.output.other_hosts.iter().flatten().map(ToString::to_string));
+    if hosts.is_empty() {
+        return Ok(());
+    }
+    let words = format!(
+        "the command was not tested, because it also tries to reach {}. A recording holds one device, so test the part \
+         of the command for each device by itself",
+        hosts.join(", ")
+    );
+    Err(VerbError::new(ExitKind::Untested, words))
+}
+
+/// Either the command or the emulated device is at fault, and only a replay can tell which.
+fn explain_failure(run: &HealthyRun, path: &str) -> VerbError {
+    let what = match &run.plug {
+        Some(_) => format!("it failed ({})", run.exit),
+        None => format!("the device got no power command from it ({})", run.exit),
+    };
+    let output = String::from_utf8_lossy(&run.output.stderr);
+    let last_line = output.lines().rfind(|line| !line.trim().is_empty());
+    let quote =
+        last_line.map(|line| format!(" Its last message was: {}", harmless(line))).unwrap_or_default();
+    let words = format!(
+        "the command was not tested, because it does not work on a healthy device like the recorded one: {what}. \
+         `fencelab replay {} -- COMMAND` shows whether the command has changed. If its login is refused, add \
+         --credentials FILE.{quote}",
+        shell_quote(path)
+    );
+    VerbError::new(ExitKind::Untested, words)
+}
+
+/// Returns the name of the command in reports. That is the script of `bash SCRIPT`, and otherwise the first word.
+fn script_of(words: &[String]) -> String {
+    match words {
+        [shell, script, ..] if shell.rsplit('/').next() == Some("bash") && Path::new(script).is_file() => {
+            script.clone()
+        }
+        [program, ..] if program.contains('/') => program.clone(),
+        [program, ..] => find_program(program).map_or(program.clone(), |path| path.display().to_string()),
+        [] => String::new(),
+    }
+}
