@@ -9,12 +9,14 @@ use std::fs::{self, File};
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::io::{self, Write};
 use std::net::SocketAddr;
+use std::os::unix::fs::PermissionsExt;
 use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
 use std::process::{Command, ExitCode, Stdio};
 
-use fencelab_exec::programs::is_program;
+use fencelab_exec::programs::{find_program, is_program};
 use fencelab_serve::stand_in;
+use fencelab_suites::shell_quote;
 use nix::unistd::{User, geteuid};
 
 use crate::scratch;
@@ -71,11 +73,32 @@ impl SshWrapper {
             replacements.extend([(installed.clone(), real), (self.0.join(name), installed)]);
         }
 
+        replacements.extend(self.replace_keygen()?);
+
         let known_hosts = self.0.join("known_hosts");
         fs::write(&known_hosts, own_host_keys(name, address)?)?;
         let places = homes().into_iter().flat_map(|home| home.join(".ssh/known_hosts").canonicalize());
         replacements.extend(places.filter(|place| place.is_file()).map(|place| (known_hosts.clone(), place)));
         Ok(replacements)
+    }
+
+    /// `ssh-keygen -R` forgets the key of a host, which many scripts do before they log in. It cannot replace the mounted
+    /// `known_hosts`, and has no need to.
+    fn replace_keygen(&self) -> io::Result<Vec<(PathBuf, PathBuf)>> {
+        let Some(installed) = find_program("ssh-keygen").and_then(|path| path.canonicalize().ok()) else {
+            return Ok(Vec::new());
+        };
+        let (wrapper, real) = (self.0.join("keygen"), self.0.join("real-keygen"));
+        let quoted = shell_quote(&real.to_string_lossy());
+        fs::write(&real, "")?;
+        fs::write(
+            &wrapper,
+            format!(
+                "#!/bin/sh\nfor word; do [ \"${{word#-R}}\" = \"$word\" ] || exit 0; done\nexec {quoted} \"$@\"\n"
+            ),
+        )?;
+        fs::set_permissions(&wrapper, fs::Permissions::from_mode(0o755))?;
+        Ok(vec![(installed.clone(), real), (wrapper, installed)])
     }
 
     /// Puts a wrapper first on the `PATH` of a command that has no sandbox. Such a command may also log in to other
@@ -142,7 +165,11 @@ pub(crate) fn run_if_asked() -> Option<ExitCode> {
             // Without the list, the recorder refuses the key and says what to do.
             let _ = add_keys(list, &settings);
         }
-        make_control_sockets_private(&mut arguments, &folder);
+        let letters = make_control_sockets_private(&mut arguments, &folder);
+        if letters.contains(&'O') && !letters.contains(&'S') {
+            // `-O exit` is for a shared connection, and ssh has opened none.
+            return Some(ExitCode::SUCCESS);
+        }
         ssh.args(OPTIONS);
     }
     eprintln!("fencelab: cannot run ssh: {}", ssh.arg0("ssh").args(arguments).exec());
@@ -172,8 +199,8 @@ fn add_keys(mut list: File, settings: &str) -> io::Result<()> {
 }
 
 /// `-S PATH` overrides every option. Its socket moves into our folder, so that a script can still share the connections
-/// that it opens itself, but no other.
-fn make_control_sockets_private(arguments: &mut [OsString], folder: &Path) {
+/// that it opens itself, but no other. Returns the letters of all options that have a value.
+fn make_control_sockets_private(arguments: &mut [OsString], folder: &Path) -> BTreeSet<char> {
     let private = |path: &str| {
         let mut hasher = DefaultHasher::new();
         path.hash(&mut hasher);
@@ -184,13 +211,14 @@ fn make_control_sockets_private(arguments: &mut [OsString], folder: &Path) {
         }
     };
 
+    let mut seen = BTreeSet::new();
     let mut has_destination = false;
     let mut words = arguments.iter_mut();
     while let Some(word) = words.next() {
         let text = word.to_string_lossy().into_owned();
         if text == "--" || has_destination && !text.starts_with('-') {
             // The remote command follows.
-            return;
+            break;
         }
         has_destination |= !text.starts_with('-');
         let Some(at) = text.find(|letter| VALUE_OPTIONS.contains(letter)).filter(|_| text.starts_with('-'))
@@ -198,6 +226,7 @@ fn make_control_sockets_private(arguments: &mut [OsString], folder: &Path) {
             continue;
         };
         let (letters, attached) = text.split_at(at + 1);
+        seen.extend(letters.chars().next_back());
         let next = if attached.is_empty() { words.next() } else { None };
         match next {
             _ if !letters.ends_with('S') => {}
@@ -205,6 +234,7 @@ fn make_control_sockets_private(arguments: &mut [OsString], folder: &Path) {
             None => *word = format!("{letters}{}", private(attached)).into(),
         }
     }
+    seen
 }
 
 #[cfg(test)]

@@ -132,6 +132,7 @@ pub(super) fn words_in_files(command: &RecordedCommand) -> Vec<(LoginSource, Str
 }
 
 /// Returns the pairs of the forms `-o VALUE`, `name=VALUE` and `name: VALUE`, whatever the language of the text is.
+/// A file of settings, such as that of FreeIPMI, may also have `password VALUE`.
 fn labelled_words(text: &str) -> Vec<(&str, &str)> {
     let is_in_name = |letter: char| letter.is_ascii_alphanumeric() || "_-".contains(letter);
     let mut pairs = Vec::new();
@@ -146,7 +147,7 @@ fn labelled_words(text: &str) -> Vec<(&str, &str)> {
         let after = after.strip_prefix(['"', '\'']).unwrap_or(after).trim_start_matches([' ', '\t']);
         let value = match after.strip_prefix(['=', ':']) {
             Some(value) => value,
-            None if label.starts_with('-') => after.trim_start_matches(','),
+            None if label.starts_with('-') || label.contains("pass") => after.trim_start_matches(','),
             None => continue,
         };
         pairs.extend(first_word(value.trim_start_matches([' ', '\t'])).map(|word| (label, word)));

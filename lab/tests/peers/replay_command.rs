@@ -288,7 +288,7 @@ fn a_transcript_of_programs_does_not_open_the_network() {
 
     shell(
         &fixture,
-        "readlink /proc/self/ns/net >own; fencelab replay tapes -- sh -c 'readlink /proc/self/ns/net >its'",
+        "readlink /proc/self/ns/net >own; fencelab replay tapes/on.jsonl -- sh -c 'readlink /proc/self/ns/net >its'",
     )
     .assert_exit(Exit::Findings);
 

@@ -50,6 +50,18 @@ fn the_agent_cannot_read_the_users_secrets() {
 }
 
 #[test]
+fn a_variable_cannot_name_a_secret_to_get_at_it() {
+    let library = Fixture::new();
+    let (fixture, variable) = with_stored_variable(&library);
+    fixture.write_private("login.txt", "password=Walnut77x\n");
+    let login = fixture.path_text("login.txt");
+    fixture.edit("off.jsonl", &variable, &format!(r#"{variable}","OTHER={login}"#));
+    library.write("settings", "[ $OTHER ] && ! grep -qs Walnut77x $OTHER && zone=north\n");
+
+    fixture.run("replay off.jsonl --agent ./agent").assert_success();
+}
+
+#[test]
 fn lint_names_what_is_not_plain() {
     let (fixture, variable) = with_stored_variable(&Fixture::new());
 

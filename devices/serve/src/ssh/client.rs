@@ -3,6 +3,7 @@
 use std::borrow::Cow;
 use std::net::SocketAddr;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 
 use russh::server::{
     Auth, ChannelOpenHandle, Handle, Handler, Msg, PublicKeyOffer, Response, Session, VerifiedPublicKey,
@@ -40,8 +41,10 @@ pub(super) struct SshClient {
     user: String,
     /// The number of wrong passwords.
     wrong_passwords: u32,
-    /// The connection's only channel.
+    /// The connection's current channel. Another one may follow it.
     channel: Option<ChannelId>,
+    /// Whether the device has ended that channel. The client need not confirm that before it opens the next.
+    has_channel_ended: Arc<AtomicBool>,
     line: Option<ConsoleLink>,
     /// Whether the client has asked for a terminal, which ends lines with CR LF.
     has_terminal: bool,
@@ -65,6 +68,7 @@ impl SshClient {
             user,
             wrong_passwords: 0,
             channel: None,
+            has_channel_ended: Arc::default(),
             line: None,
             has_terminal: false,
         }
@@ -112,8 +116,14 @@ impl SshClient {
         session.channel_success(channel)?;
         self.line = Some(ConsoleLink { pump: Arc::clone(&self.pump), peer: self.peer });
         let presence = PresenceGuard::new(self.presence.clone());
-        let writer =
-            ChannelWriter { session: session.handle(), channel, is_plain: false, _presence: presence };
+        let has_ended = Arc::clone(&self.has_channel_ended);
+        let writer = ChannelWriter {
+            session: session.handle(),
+            channel,
+            is_plain: false,
+            has_ended,
+            _presence: presence,
+        };
         match request {
             ExecRequest::Command(line) if self.pump.takes_whole_commands() => {
                 let RunningCommand { output, status } = self.pump.carry_out(self.peer, &self.user, line);
@@ -203,9 +213,10 @@ impl Handler for SshClient {
         reply: ChannelOpenHandle,
         _: &mut Session,
     ) -> Result<(), Error> {
-        if self.channel.is_some() {
+        if self.channel.is_some() && !self.has_channel_ended.load(Ordering::Relaxed) {
             reply.reject(ChannelOpenFailure::ResourceShortage).await;
         } else {
+            (self.line, self.has_terminal, self.has_channel_ended) = (None, false, Arc::default());
             self.channel = Some(channel.id());
             reply.accept().await;
         }
@@ -369,6 +380,7 @@ struct ChannelWriter {
     channel: ChannelId,
     /// Whether lines end with LF alone, as for a program that does not write to a terminal.
     is_plain: bool,
+    has_ended: Arc<AtomicBool>,
     _presence: PresenceGuard,
 }
 
@@ -407,6 +419,7 @@ impl ChannelWriter {
     }
 
     async fn end(self, status: Option<u32>) {
+        self.has_ended.store(true, Ordering::Relaxed);
         if let Some(status) = status {
             let _ = self.session.exit_status_request(self.channel, status).await;
         }

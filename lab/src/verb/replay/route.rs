@@ -17,8 +17,9 @@ pub(super) enum ClientRoute {
     Given(SocketAddr),
     /// It has a network of its own, in which this address and this name lead to the replay.
     Isolated { address: SocketAddr, name: Option<String> },
-    /// It is sealed off, because it may start other programs than the recorded ones.
-    StandIns { keeps_network: bool },
+    /// It is sealed off, because it may start other programs than the recorded ones. If that `is_optional`, a machine
+    /// without user namespaces runs the command with a warning.
+    StandIns { is_optional: bool },
     /// The terminal of the replay takes the place of the serial port. Not every transcript knows that port.
     SerialPort(Option<String>),
 }
@@ -44,8 +45,7 @@ impl ClientRoute {
             if is_for_others(given) || command.has_placeholder("{stand-ins}") {
                 return Self::Given(given);
             }
-            // Scripts that replay one file may need their network.
-            return Self::StandIns { keeps_network: is_plain };
+            return Self::StandIns { is_optional: is_plain };
         }
 
         let host = link.extra.get(FIXED_HOST).and_then(|host| host.as_str());
@@ -70,7 +70,7 @@ impl ClientRoute {
     }
 
     pub(super) fn has_host_network(&self) -> bool {
-        matches!(self, Self::Given(_) | Self::StandIns { keeps_network: true })
+        matches!(self, Self::Given(_))
     }
 
     /// Returns whether programs that the command has not started may connect.

@@ -39,10 +39,7 @@ impl SealedCommand<'_> {
                 network = Some(ClientNetwork { device_name: name.clone(), device_address, is_watched: true });
                 replacements = self.ssh_files(name.as_deref(), *address)?;
             }
-            ClientRoute::StandIns { keeps_network } => {
-                network = network.filter(|_| !keeps_network);
-                is_optional = *keeps_network;
-            }
+            ClientRoute::StandIns { is_optional: may_do_without } => is_optional = *may_do_without,
             ClientRoute::SerialPort(port) => {
                 let places =
                     terminal.map(Path::to_owned).into_iter().chain(port.as_deref().and_then(place_in_dev));

@@ -2,7 +2,7 @@
 
 use std::net::TcpListener;
 
-use fencelab_peers::{IpmiSim, IpmiSimSetup, PowerSource};
+use fencelab_peers::{IpmiSim, IpmiSimSetup, PowerSource, Sshd};
 
 use super::{shell, with_ipmitool, with_recording};
 use crate::fixture::{Exit, Fixture, Run};
@@ -120,4 +120,25 @@ fn a_command_with_placeholders_can_wait_for_another_service() {
     fixture.write("script", format!("python3 -c \"{wait}\" && {off}\n"));
 
     shell(&fixture, "fencelab replay off.jsonl -- sh script {host} {port}").assert_success();
+}
+
+#[test]
+fn the_usual_idioms_of_ssh_work_in_a_script() {
+    let sshd = Sshd::start("");
+    let ssh = format!("ssh -F none -i key -p {} 127.0.0.1", sshd.address.port());
+    for lines in [
+        format!("echo 'echo outlet 3 is off' | {ssh} -T | grep -q 'is off'"),
+        format!(
+            "{ssh} -M -S cm -fN; {ssh} -S cm echo one; {ssh} -S cm echo two 2>errors; ! grep refused errors"
+        ),
+        format!("ssh-keygen -R 127.0.0.1; {ssh} echo off; {ssh} -o ControlPath=cm -O exit"),
+    ] {
+        let fixture = Fixture::new();
+        fixture.copy(sshd.identity(), "key");
+        fixture.write("script", format!("chmod 600 key; {lines}\n"));
+
+        let record = format!("fencelab record --link ssh --device {} -o off.jsonl", sshd.address);
+        shell(&fixture, &format!("{record} -- sh -e script")).assert_success().assert_never_prints("failed");
+        shell(&fixture, "fencelab replay off.jsonl -- sh -e script").assert_success();
+    }
 }

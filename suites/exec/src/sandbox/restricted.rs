@@ -77,7 +77,11 @@ fn named_paths(program: &Path, stored: &StoredParts) -> Vec<PathBuf> {
     let parts =
         stored.values.iter().flat_map(|value| value.split([':', ' ', '=', ',']).chain([value.as_str()]));
     let paths = parts.filter(|part| !part.is_empty()).flat_map(std::path::absolute);
-    paths.filter(|path| path.parent().is_some() && secrets::may_show(path, &own_folders, &homes)).collect()
+    let shown = paths.filter(|path| path.parent().is_some() && secrets::may_show(path, &own_folders, &homes));
+    // A variable can load foreign code, which could print a private file.
+    shown
+        .filter(|path| stored.variables.is_empty() || !(path.is_file() && secrets::is_secret_path(path)))
+        .collect()
 }
 
 /// Returns the folder of the plan for a layout.

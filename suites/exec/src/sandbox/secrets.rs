@@ -114,7 +114,7 @@ pub(super) fn may_show(path: &Path, own_folders: &[PathBuf], homes: &[PathBuf]) 
         && path.metadata().is_ok_and(|it| it.permissions().mode() & 0o004 != 0)
 }
 
-fn is_secret_path(path: &Path) -> bool {
+pub(super) fn is_secret_path(path: &Path) -> bool {
     path.metadata().is_ok_and(|metadata| is_users_secret(path, &metadata))
 }
 

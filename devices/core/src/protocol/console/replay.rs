@@ -198,8 +198,15 @@ impl Face for ConsolePlayer {
     }
 
     fn finish(&mut self, _now: Duration, peer: SocketAddr) -> Option<AddressedReplies> {
-        // A client that has given a single command may close its input, and still waits for the output.
-        (self.takes_whole_commands() && !self.connections.contains_key(&peer)).then(Vec::new)
+        // A client may close its input, and still waits for the output that is due.
+        let Some(client) = self.connections.get(&peer) else {
+            return self.takes_whole_commands().then(Vec::new);
+        };
+        if client.deadline().is_some() {
+            return None;
+        }
+        self.connections.remove(&peer);
+        Some(to(peer, vec![FaceReply::end(RequestKind::Other)]))
     }
 
     fn prompts_for_login(&self) -> bool {
