@@ -44,6 +44,7 @@ pub(crate) fn finding(plugs: usize) -> Finding {
         workaround_option: None,
         asleep: false,
         on_serial_line: false,
+        promise: None,
         symptom: Some(Symptom::FalseOff),
         conditions: vec![Condition::Misled],
         triggers: vec![Condition::Misled],

@@ -65,7 +65,9 @@ pub(super) fn key_exchange(finding: &Finding) -> Vec<(&'static str, String)> {
         None => in_one_row(&lines[index]),
     };
     request
-        .map(|request| ("agent sent", in_one_row(request)))
+        .map(|request| {
+            (if finding.promise.is_some() { "it sent" } else { "agent sent" }, in_one_row(request))
+        })
         .into_iter()
         .chain([("device said", answer)])
         .collect()

@@ -74,10 +74,10 @@ fn facts(finding: &Finding, first: &Finding, report: &Report) -> Markup {
             @if finding.place != first.place {
                 @if let Some(at) = &finding.place { dt { "decided at" } dd { (source_page::place_link(report, at)) } }
             }
-            dt { "agent said" } dd { (finding_text::agent_output(finding)) }
+            dt { (finding.noun()) " said" } dd { (finding_text::agent_output(finding)) }
             @if let Some(exception) = &finding.said.swallowed { dt { "swallowed" } dd { (exception) } }
             dt { "true state" } dd { (plugs::describe(finding)) }
-            @if should != advice::for_finding(first).should { dt { "agent should" } dd { (should) } }
+            @if should != advice::for_finding(first).should { dt { (finding.noun()) " should" } dd { (should) } }
             dt { "condition" } dd { (place::condition(finding)) }
             @for source in place::sources(finding) { dt { "source" } dd { (source) } }
             dt { "fault" } dd { @if finding.fault.is_empty() { "none: a healthy device shows it" } @else { code { (finding.fault) } }

@@ -44,10 +44,14 @@ pub(super) fn render_briefly(finding: &Finding, width: Option<u16>, pen: TermPai
     for (name, row) in dialogue_text::key_exchange(finding) {
         text += &render_field(name, &dialogue_text::cut(&row, room), pen);
     }
-    text += &render_field("agent said", &dialogue_text::cut(&harmless(&agent_output(finding)), room), pen);
+    text += &render_field(
+        &label(finding, "said"),
+        &dialogue_text::cut(&harmless(&agent_output(finding)), room),
+        pen,
+    );
     text += &render_field("swallowed", &prose(finding.said.swallowed.as_deref().unwrap_or_default()), pen);
     text += &render_field("line", &dialogue_text::cut(line.trim_start_matches(['>', ' ']), room), pen);
-    text += &render_field("agent should", &prose(advice::for_finding(finding).should), pen);
+    text += &render_field(&label(finding, "should"), &prose(advice::for_finding(finding).should), pen);
     text + &render_field("again", &harmless(&finding.replay), pen)
 }
 
@@ -75,6 +79,11 @@ pub(crate) fn render_whole(
         }
     }
     text
+}
+
+/// Returns the name of a field about the tested program. `command should` would not fit the column.
+fn label(finding: &Finding, verb: &str) -> String {
+    format!("{} {verb}", if finding.promise.is_some() { "it" } else { "agent" })
 }
 
 /// Renders a field with its name, or nothing if it is empty.
@@ -108,7 +117,7 @@ fn render_fields(finding: &Finding, width: Option<u16>, pen: TermPainter) -> Str
         return text;
     }
 
-    field("agent said", &prose(&harmless(&agent_output(finding))));
+    field(&label(finding, "said"), &prose(&harmless(&agent_output(finding))));
     field("swallowed", &prose(&harmless(finding.said.swallowed.as_deref().unwrap_or_default())));
     field("device said", &prose(&harmless(&describe_answers(finding))));
     field("true state", &prose(&harmless(&plugs::describe(finding))));
@@ -116,7 +125,7 @@ fn render_fields(finding: &Finding, width: Option<u16>, pen: TermPainter) -> Str
         field("witness", &prose(&harmless(&witness.to_string())));
     }
     field("neighbour", &prose(&harmless(finding.neighbour.as_deref().unwrap_or_default())));
-    field("agent should", &prose(advice::for_finding(finding).should));
+    field(&label(finding, "should"), &prose(advice::for_finding(finding).should));
     field("to avoid it", &prose(&harmless(finding.workaround.as_deref().unwrap_or_default())));
     field("case", &prose(&case(finding)));
     field("condition", finding.basis.map(place::basis_name).unwrap_or_default());

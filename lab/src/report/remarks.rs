@@ -90,7 +90,7 @@ fn for_findings<'a>(report: &'a Report, findings: &[&'a Finding], root: &Path) -
             place::condition(first),
             first.evidence
         ),
-        format!("The agent should {}.", advice::for_finding(first).should),
+        format!("The {} should {}.", first.noun(), advice::for_finding(first).should),
     ];
     if first.is_static() {
         lines[0] = format!("{}: {}", agent_label(&first.agent).0, first.evidence);

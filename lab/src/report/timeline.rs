@@ -94,7 +94,7 @@ pub(super) fn render(finding: &Finding) -> Markup {
         }
         p.caption {
             @if !finding.told.is_empty() { "A dot is a state that the device reported. " }
-            "At the dashed line, the agent ends: " (finding.said.exit) "."
+            "At the dashed line, the " (finding.noun()) " ends: " (finding.said.exit) "."
         }
     }
 }

@@ -31,6 +31,7 @@ pub(crate) mod versions;
 
 // What they share.
 pub mod advice;
+mod command_advice;
 mod connection;
 pub(crate) mod contract;
 pub(crate) mod credentials;

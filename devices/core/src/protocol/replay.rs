@@ -87,7 +87,7 @@ impl ReplayFace {
             joined.events.iter_mut().for_each(|event| event.at = Duration::ZERO);
         }
         // A draft does not judge logins, so an agent may keep the password of the real device.
-        let login = ReplayLogin { takes_any_password: true, privacy_password: None };
+        let login = ReplayLogin { takes_any_password: true, ..ReplayLogin::default() };
         Some(Self { follows_plug: true, login, ..Self::new(joined, &[])? })
     }
 

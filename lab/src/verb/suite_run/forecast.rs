@@ -9,6 +9,12 @@ pub(super) fn describe(plan: &Plan, forecast: &RunForecast) -> Option<String> {
     if forecast.agents == 0 {
         return None;
     }
+    if plan.subjects.iter().any(|subject| subject.command.is_some()) {
+        let search = describe_search(plan, forecast);
+        return Some(format!(
+            "Testing the command; the search {search}. Ctrl-C ends the run and reports what was found."
+        ));
+    }
     let suites = Suite::ALL.into_iter().filter(|suite| plan.suites.contains(suite));
     let suites = Vec::from_iter(suites.map(Suite::name));
     let search = plan.suites.contains(&Suite::Properties).then(|| describe_search(plan, forecast));

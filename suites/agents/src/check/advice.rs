@@ -32,6 +32,9 @@ pub(crate) struct AdviceRow {
 
 /// Returns what the agent should have done in the case of this finding.
 pub fn for_finding(finding: &Finding) -> &'static AgentAdvice {
+    if let Some(promise) = finding.promise {
+        return super::command_advice::for_finding(finding, promise);
+    }
     for_symptom(finding).unwrap_or_else(|| choose(&finding.check, finding.class, finding.action))
 }
 
@@ -160,6 +163,9 @@ fn is_about_login(condition: &Condition) -> bool {
 
 /// Returns what the action of a finding does wrong, in words that follow its name.
 pub fn symptom(finding: &Finding) -> &'static str {
+    if let Some(promise) = finding.promise {
+        return super::command_advice::symptom(finding, promise);
+    }
     let is_false_off = finding.symptom == Some(Symptom::FalseOff);
     match finding.class {
         BreachClass::Improvement => "does better than in the earlier version",
@@ -179,6 +185,7 @@ pub fn symptom(finding: &Finding) -> &'static str {
 /// Returns whether a short description needs the evidence, beside what the agent said and what was true.
 pub fn needs_evidence(finding: &Finding) -> bool {
     finding.class != BreachClass::Lie
+        || finding.promise == Some(crate::model::promise::CommandPromise::Accepted)
         || finding.check == REGRESSION
         || finding.property().is_some_and(|property| definition(property).shows_evidence_of_lies)
 }

@@ -9,6 +9,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::model::case::{Action, Case};
 use crate::model::case_runs::{RequiredRuns, RunClock};
+use crate::model::promise::CommandPromise;
 use crate::model::property::Property;
 use crate::model::seconds;
 use crate::model::suite::Suite;
@@ -226,6 +227,9 @@ pub struct CaseCoverage {
     /// The properties that the user asked for, and the run did not observe.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub missed: Vec<MissedProperty>,
+    /// What its success means, if it is no fence agent but a user's own command.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub promise: Option<CommandPromise>,
     /// The fingerprint of the agent's files.
     #[serde(default)]
     pub fingerprint: String,
@@ -323,6 +327,7 @@ impl CaseCoverage {
         self.unjudged.add(other.unjudged.sorted());
         self.unrecorded.append(&mut other.unrecorded);
         self.on_draft |= other.on_draft;
+        self.promise = self.promise.or(other.promise);
         self.left_out.append(&mut other.left_out);
         self.left_out_faults.append(&mut other.left_out_faults);
         self.witnessed_plug = self.witnessed_plug.take().or(other.witnessed_plug);

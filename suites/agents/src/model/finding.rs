@@ -16,6 +16,7 @@ use crate::model::condition::Condition;
 use crate::model::coverage::CaseKey;
 use crate::model::excuse::{Excuse, LibraryBug};
 use crate::model::harm::{Harm, Symptom};
+use crate::model::promise::CommandPromise;
 use crate::model::property::Property;
 use crate::model::run::AgentCall;
 use crate::model::seconds;
@@ -186,6 +187,9 @@ pub struct Finding {
     /// Whether the device of its case is on a serial line, where some faults have another effect.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub on_serial_line: bool,
+    /// What a success promises, if it is the finding of a user's own command and not of a fence agent.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub promise: Option<CommandPromise>,
     /// How to confirm it, for an external agent on an emulated device.
     #[serde(skip)]
     pub repetition: Option<Repetition>,
@@ -292,6 +296,12 @@ pub struct AgentOutput {
 }
 
 impl Finding {
+    /// Returns what a text calls the tested program: `agent` or `command`.
+    #[must_use]
+    pub fn noun(&self) -> &'static str {
+        if self.promise.is_some() { "command" } else { "agent" }
+    }
+
     /// The [`device`](Self::device) of a finding that needs none.
     pub const NO_DEVICE: &str = "any device";
 

@@ -4,10 +4,13 @@ use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
 
+use crate::check::advice;
 use crate::model::cell::{ReportCell, Verdict};
 use crate::model::coverage::CaseCoverage;
+use crate::model::excuse::Excuse;
 use crate::model::finding::Finding;
 use crate::model::harm::Harm;
+use crate::model::promise::CommandPromise;
 use crate::model::property::Property;
 use crate::report::{HardwareRun, Report};
 
@@ -111,6 +114,7 @@ impl Report {
         findings.sort_by_cached_key(|finding| finding.rank());
         let harm = findings.first().and_then(|finding| finding.harm());
 
+        let promise = coverage.and_then(|it| it.promise);
         let (safety, mut sentence) = if harm == Some(Harm::Unsafe) {
             (Safety::Unsafe, describe_unsafe(&findings))
         } else if let Some(finding) = findings.iter().find(|finding| finding.prevents_fencing()) {
@@ -119,11 +123,13 @@ impl Report {
             (Safety::Undecided, describe_only_plug(plug))
         } else if let Some(gap) = self.gap(&cells, coverage) {
             (Safety::Undecided, format!("Nothing dangerous was found, but {gap}."))
+        } else if let Some(promise) = promise {
+            (Safety::Safe, describe_safe_command(findings.first().copied(), promise))
         } else {
             (Safety::Safe, describe_safe(findings.first().copied(), coverage))
         };
 
-        if safety == Safety::Safe && coverage.is_some_and(|it| it.on_draft) {
+        if safety == Safety::Safe && promise.is_none() && coverage.is_some_and(|it| it.on_draft) {
             sentence +=
                 " Other values than the state, such as a load in watts, stayed as they were recorded.";
         }
@@ -139,7 +145,7 @@ impl Report {
         sentence.extend(hardware.iter().filter(|_| safety == Safety::Safe).map(HardwareRun::describe_scope));
         let left_out =
             Vec::from_iter(coverage.iter().flat_map(|it| &it.left_out).map(|part| part.describe()));
-        if !left_out.is_empty() {
+        if !left_out.is_empty() && promise.is_none() {
             sentence += &format!(" The draft leaves out {}.", left_out.join(", "));
         }
         let faults = Vec::from_iter(coverage.iter().flat_map(|it| &it.left_out_faults).map(String::as_str));
@@ -171,8 +177,10 @@ impl Report {
     /// Returns why the run cannot call an agent safe.
     fn gap(&self, cells: &[&ReportCell], coverage: Option<&CaseCoverage>) -> Option<&'static str> {
         let cell_of = |property: Property| cells.iter().find(|cell| cell.check == property.name());
-        let has_fenced =
-            cell_of(Property::NoFalseOff).is_some_and(|cell| !matches!(cell.verdict, Verdict::NotRun(_)));
+        // A user's own command may be one that switches on.
+        let is_command = coverage.is_some_and(|it| it.promise.is_some());
+        let has_fenced = cell_of(if is_command { Property::EveryAction } else { Property::NoFalseOff })
+            .is_some_and(|cell| !matches!(cell.verdict, Verdict::NotRun(_)));
         let hardware = cells.first().and_then(|cell| self.hardware(&cell.device));
 
         if let Some(gap) = hardware.and_then(HardwareRun::gap) {
@@ -230,8 +238,9 @@ fn describe_unsafe(findings: &[&Finding]) -> String {
     let with_source = findings.iter().find(|finding| finding.has_source());
     let Some(gravest) = with_source.or(findings.first()) else { return String::new() };
     let Some(symptom) = gravest.symptom else { return String::new() };
+    let what = if gravest.promise.is_some() { advice::symptom(gravest) } else { symptom.describe() };
     if gravest.triggers.is_empty() {
-        return format!("It {}, even on a healthy device.", symptom.describe());
+        return format!("It {what}, even on a healthy device.");
     }
 
     let mut causes = BTreeSet::new();
@@ -255,7 +264,22 @@ fn describe_unsafe(findings: &[&Finding]) -> String {
 
     let example = if has_more { ", for example" } else { "" };
     let doubt = if gravest.has_source() { "" } else { " This device is not known to do that." };
-    format!("It {}{example} {}.{doubt}", symptom.describe(), conditions.join(", or "))
+    format!("It {what}{example} {}.{doubt}", conditions.join(", or "))
+}
+
+fn describe_safe_command(gravest: Option<&Finding>, promise: CommandPromise) -> String {
+    let meaning = match promise {
+        CommandPromise::NewState => "The command reports success only when the device shows the new state.",
+        CommandPromise::Accepted => {
+            "The command does not wait, so its success means only that the device has accepted the power command."
+        }
+    };
+    match gravest.filter(|finding| finding.excuse != Some(Excuse::NotPromised)) {
+        Some(finding) => {
+            format!("The command never reports a running server as off, but {}.", finding.title())
+        }
+        None => meaning.to_owned(),
+    }
 }
 
 fn describe_safe(gravest: Option<&Finding>, coverage: Option<&CaseCoverage>) -> String {

@@ -179,6 +179,7 @@ impl FindingFacts<'_> {
             workaround_option: None,
             asleep: self.case.faults.iter().any(|fault| sleep::is_asleep(fault, self.actual_spec)),
             on_serial_line: self.actual_spec.faces.first().is_some_and(|face| face.line().is_some()),
+            promise: self.subject.metadata.promise,
             repetition: None,
         };
 

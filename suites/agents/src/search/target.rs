@@ -205,6 +205,7 @@ impl HuntTarget {
         let usual = space.as_ref().map(|space| space.base_case().options).unwrap_or_default();
         let mut coverage = CaseCoverage::new(&label, &spec.id);
         coverage.narrowed = plan.is_narrowed();
+        coverage.promise = subject.metadata.promise;
         HuntTarget {
             subject: Arc::clone(subject),
             substitutes,
