@@ -109,6 +109,23 @@ pub struct StepDigest {
 }
 
 impl DeviceTape {
+    /// Returns the bytes that the clients have sent, in pieces. They are not masked.
+    pub fn sent(&self) -> impl Iterator<Item = &[u8]> {
+        self.steps.iter().filter_map(|step| match &step.action {
+            ClientAction::Send(bytes) => Some(&**bytes),
+            _ => None,
+        })
+    }
+
+    /// Returns the first user and password that a client has tried over SSH.
+    #[must_use]
+    pub fn first_login(&self) -> Option<(&str, &str)> {
+        self.steps.iter().find_map(|step| match &step.action {
+            ClientAction::LogIn { user, password } => Some((user.as_str(), password.as_str())),
+            _ => None,
+        })
+    }
+
     pub(crate) fn push(&mut self, at: Duration, face: usize, peer: SocketAddr, action: &ClientAction<'_>) {
         let index = self.peers.iter().rposition(|other| *other == peer).unwrap_or_else(|| {
             self.peers.push(peer);

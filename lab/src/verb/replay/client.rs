@@ -80,6 +80,7 @@ impl TranscriptClient {
         let settings = ClientSettings {
             program: text.words.first().cloned().unwrap_or_default(),
             shown_words: text.words.iter().map(|word| login.secrets.mask(word)).collect(),
+            recorded_user: login.users.first().filter(|_| route.is_usual()).cloned(),
             credentials: login.credentials.clone(),
             login: login.further.clone(),
             secrets: login.secrets.clone(),

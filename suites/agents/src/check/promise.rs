@@ -33,7 +33,10 @@ pub(super) fn narrow(promise: CommandPromise, judged: &JudgedCase<'_>, results: 
                 check_acceptance(*property, case, run)
             }
             // A script is written for one device, and may give up whenever that does anything unusual.
-            (Property::EveryAction, Some(class)) if class != BreachClass::Lie && !is_as_recorded(case) => {
+            (
+                Property::EveryAction | Property::Idempotent,
+                Some(BreachClass::Refusal | BreachClass::Crash),
+            ) if !is_as_recorded(case) => {
                 CheckResult::not_exercised("the command may fail if the device behaves unusually")
             }
             (Property::EveryAction, Some(BreachClass::Hang)) => {

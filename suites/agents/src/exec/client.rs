@@ -70,6 +70,8 @@ pub struct ClientSettings {
     pub shown_words: Vec<String>,
     /// The login of the replay.
     pub credentials: Credentials,
+    /// The user of the recording. A replay accepts that user too, but an emulated device has only one.
+    pub recorded_user: Option<String>,
     /// The further logins that the replay accepts.
     pub login: ReplayLogin,
     /// What must not get into a report.
@@ -171,8 +173,8 @@ impl ClientRunner<'_> {
         target.take_tally();
         target.record();
 
-        let (run, mut output, _) = self.run_on(&time, (target, neighbour), true)?;
-        output.shown_login = shown_login::find(&run.dialogue);
+        let (run, mut output, known) = self.run_on(&time, (target, neighbour), true)?;
+        output.shown_login = known.and_then(|known| shown_login::find(&known.tape, self.credentials));
         Ok((self.masked(run), output))
     }
 

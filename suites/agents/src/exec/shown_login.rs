@@ -1,20 +1,27 @@
-//! Reads the login that a client has sent in the clear, as HTTP and RIBCL do inside of TLS.
+//! Reads the login that a client has sent in the clear: over SSH, inside of TLS, or as a community of SNMP.
 
 use data_encoding::BASE64;
 use fencelab_devices::Credentials;
 use fencelab_secrets::fields::{FieldFinder, TextSyntax};
 use fencelab_secrets::names::NameKind;
-use fencelab_transcript::{EventKind, MessageBody, Side, TranscriptEvent};
+use fencelab_serve::DeviceTape;
+use fencelab_wire::snmp::Message;
 
-/// Returns the first login in a dialogue that has not been masked yet.
-pub(super) fn find(dialogue: &[TranscriptEvent]) -> Option<Credentials> {
-    dialogue.iter().find_map(|event| {
-        let EventKind::Say { from: Side::Agent, body: MessageBody::Text(text) } = &event.kind else {
-            return None;
-        };
-        let (user, password) = in_fields(text).or_else(|| in_basic_authorization(text))?;
-        Some(Credentials { user, password, kg: None })
-    })
+/// Returns `known` with the login that a run has shown, if it has shown one.
+pub(super) fn find(tape: &DeviceTape, known: &Credentials) -> Option<Credentials> {
+    let over_ssh = tape.first_login().map(|(user, password)| (user.to_owned(), password.to_owned()));
+    let (user, password) =
+        over_ssh.or_else(|| Some((known.user.clone(), community(tape)?))).or_else(|| {
+            let text = String::from_iter(tape.sent().map(String::from_utf8_lossy));
+            in_basic_authorization(&text).or_else(|| in_fields(&text))
+        })?;
+    Some(Credentials { user, password, ..known.clone() })
+}
+
+/// A client may read with `public`, and then write with another community.
+fn community(tape: &DeviceTape) -> Option<String> {
+    let Message::Community { community, .. } = Message::parse(tape.sent().last()?).ok()? else { return None };
+    String::from_utf8(community.expose().to_vec()).ok()
 }
 
 fn in_basic_authorization(request: &str) -> Option<(String, String)> {

@@ -54,7 +54,10 @@ impl TestedCommand {
     /// Creates a command that has not run yet.
     #[must_use]
     pub fn new(client: Arc<dyn ClientCommand>) -> Self {
-        let credentials = client.settings().credentials.clone();
+        let mut credentials = client.settings().credentials.clone();
+        if let Some(user) = &client.settings().recorded_user {
+            credentials.user.clone_from(user);
+        }
         Self { client, credentials, plug: String::new(), history: Mutex::default() }
     }
 

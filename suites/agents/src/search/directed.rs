@@ -66,7 +66,7 @@ pub(super) fn list(
     cases.extend(unanswered::list(spec, subject));
     cases.extend(second_calls::list(spec, subject));
     cases.extend(plug_zero::case(space, spec, subject));
-    cases.extend(wanted_state::case(space, subject));
+    cases.extend(wanted_state::list(space, subject));
     cases.retain(is_wanted);
     if subject.metadata.promise.is_some() {
         cases.retain(|case| CommandPromise::PROPERTIES.contains(&case.property));

@@ -126,7 +126,11 @@ impl SearchSpace {
             subject.command.as_ref().map_or_else(|| plan.plugs_of(spec), |it| vec![it.plug.clone()]);
         let varied = variant_in(&plan.shape, spec);
         let spec = varied.as_deref().unwrap_or(spec);
-        let starts = starts(spec, subject, plan)?;
+        let mut starts = starts(spec, subject, plan)?;
+        if subject.command.is_some() {
+            // Only a few directed cases begin with the wanted state.
+            starts.truncate(1);
+        }
         let diag = (Action::Diag, plan.power.unwrap_or(Power::On));
         let has_diag = plan.action.is_none()
             && subject.metadata.actions.contains(&Action::Diag)

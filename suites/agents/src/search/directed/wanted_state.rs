@@ -1,4 +1,4 @@
-//! The case in which a user's own command finds its server in the wanted state, on a BMC that refuses the command then.
+//! The cases in which a user's own command finds its server in the wanted state. Many BMCs refuse the command then.
 
 use fencelab_devices::fault::{Fault, FaultKind, RequestKind};
 
@@ -12,14 +12,19 @@ use crate::search::space::SearchSpace;
 /// The errors with which BMCs refuse that, for IPMI and for Redfish.
 const REFUSALS: [&str; 2] = ["not-supported-in-present-state", "http-409"];
 
-pub(super) fn case(space: &SearchSpace, subject: &AgentUnderTest) -> Option<DirectedCase> {
+pub(super) fn list(space: &SearchSpace, subject: &AgentUnderTest) -> Vec<DirectedCase> {
     let action = space.base_case().action;
-    let wanted = subject.metadata.promise.and(action.final_power())?;
+    let Some(wanted) = subject.metadata.promise.and(action.final_power()) else { return Vec::new() };
     let errors = REFUSALS.map(|name| Fault::new(FaultKind::Error(name.to_owned())).on(RequestKind::Control));
-    let refusal = errors.into_iter().find(|error| space.can_have(error))?;
-    let changes = vec![CaseChange::Faults(vec![refusal])];
-    Some(
-        DirectedCase::new("wanted state", Property::Idempotent, (action, wanted), changes)
-            .of_device(SetPart::Faults),
-    )
+    let refusals = errors.into_iter().filter(|error| space.can_have(error)).map(|error| vec![error]);
+    let case = |faults| {
+        DirectedCase::new(
+            "wanted state",
+            Property::Idempotent,
+            (action, wanted),
+            vec![CaseChange::Faults(faults)],
+        )
+        .of_device(SetPart::Faults)
+    };
+    [Vec::new()].into_iter().chain(refusals).map(case).collect()
 }
