@@ -53,7 +53,8 @@ impl ReportKind {
             Self::BenchAgent => "1.2",
             Self::BenchFabric => fencelab_fabric::bench::FabricReport::FORMAT,
             Self::Drill => "1.3",
-            Self::Replay | Self::Ocf => "1.1",
+            Self::Replay => "1.2",
+            Self::Ocf => "1.1",
             Self::Check | Self::Verify => "1.0",
         }
     }

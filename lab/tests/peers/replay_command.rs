@@ -1,6 +1,7 @@
 //! Clients that are no fence agents are recorded, and then replayed with the very same command.
 
 mod scripts;
+mod under_faults;
 mod ways_out;
 
 use fencelab_peers::{IpmiSim, IpmiSimSetup, PowerSource, Snmpd, SnmpdSetup, Sshd};

@@ -128,6 +128,7 @@ pub enum LineEvidence {
     Change,
     ControlCase,
     Compiler,
+    End,
 }
 
 impl LineEvidence {
@@ -140,6 +141,7 @@ impl LineEvidence {
             }
             LineEvidence::Branch => "forcing this decision the other way removes the finding",
             LineEvidence::Wait => "the agent was waiting here when it was killed",
+            LineEvidence::End => "the script has ended with success after this line",
             LineEvidence::Secret => "no other line of the agent uses the secret in this way",
             LineEvidence::Change => "this is the last changed line that ran before the versions parted",
             LineEvidence::Compiler => "compiling the file shows it, without a run",

@@ -7,6 +7,7 @@ use std::process::{Command, Stdio};
 
 use fencelab_devices::DeviceSpec;
 use fencelab_exec::isolation::WARNED_VARIABLE;
+use fencelab_suites::TRUST_VARIABLE;
 use fencelab_suites::{Action, shell_quote};
 
 use super::agent::RealAgent;
@@ -42,6 +43,8 @@ pub(super) fn learn(args: &NewArgs, agent: &RealAgent, folder: &mut DraftFolder)
     // A replay would take a request for another plug for a part of `off`.
     if folder.notes.surplus.is_empty() {
         learn.arg("--agent").arg(&agent.program).envs(args.test.variables()).env(WARNED_VARIABLE, "1");
+        // The stored call is the one that the user has just given.
+        learn.env(TRUST_VARIABLE, "1");
         learn.args(args.test.variables().iter().map(|(name, _)| format!("--keep-variable={name}")));
         learn.args(args.test.words.iter().filter(|word| *word == HOST_NETWORK || *word == "--verbose"));
     }
@@ -115,7 +118,12 @@ pub(super) fn become_test(args: &NewArgs, agent: &RealAgent, folder: &DraftFolde
     let error = match std::env::current_exe() {
         Ok(program) => {
             let further = args.test.words.iter().filter(|word| *word != HOST_NETWORK);
-            Command::new(program).args(words).args(further).env(WARNED_VARIABLE, "1").exec()
+            Command::new(program)
+                .args(words)
+                .args(further)
+                .env(WARNED_VARIABLE, "1")
+                .env(TRUST_VARIABLE, "1")
+                .exec()
         }
         Err(error) => error,
     };

@@ -2,6 +2,7 @@
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
+use std::time::{Duration, Instant};
 
 use clap::Args;
 use fencelab_devices::{DeviceSpec, Power};
@@ -18,6 +19,11 @@ use crate::exit::{ExitKind, OrExit, VerbError};
 use crate::terminal::{harmless, print_notice};
 use crate::verb::replay::{self, CommandArgs};
 use crate::{scratch, wire_marks};
+
+/// A command that needs this long for one run gets an estimate of the whole time.
+const SLOW_RUN: Duration = Duration::from_secs(2);
+/// About this many cases start the command. The results of the others follow from those runs.
+const USUAL_RUNS: u32 = 150;
 
 /// The options for a user's own command.
 #[derive(Args, Debug)]
@@ -71,20 +77,29 @@ pub(super) fn fill(plan: &mut Plan, args: &TestArgs) -> Result<(), VerbError> {
     let mut command = TestedCommand::new(chosen.client.clone());
 
     let mut first_failure = None;
-    let (spec, plug) = loop {
+    let (spec, plug, took) = loop {
         let Some(spec) = devices.next() else {
             return Err(first_failure.unwrap_or_else(|| devices.explain_lack(path, words)));
         };
+        let begun = Instant::now();
         let run = command.try_on(&spec, goal.start, &plan.stop).map_err(|why| chosen.client.failure(&why))?;
         check_other_hosts(&run)?;
         match run.plug {
-            Some(plug) if run.exit.is_success() => break (spec, plug),
+            Some(plug) if run.exit.is_success() => break (spec, plug, begun.elapsed()),
             _ => drop(first_failure.get_or_insert_with(|| explain_failure(&run, path))),
         }
     };
 
     arguments::show_command_as(command.shown_words());
     print_notice(goal.describe(&chosen.recording.name, &spec, &plug));
+    if took >= SLOW_RUN && plan.faults.is_none() && plan.cases.is_none() {
+        print_notice(format!(
+            "one run of the command took {:.1} s, so the test may take about {} minutes. The most telling cases come \
+             first, and `--cases 40` ends after them",
+            took.as_secs_f64(),
+            (took * USUAL_RUNS).as_secs() / 60
+        ));
+    }
     plan.paths.insert(spec.id.clone(), path.clone());
     plan.devices = vec![spec];
     plan.agents.clear();

@@ -162,7 +162,9 @@ fn topics(
 /// Returns whether a condition says something about the fix, and does not only make the symptom visible.
 fn matters(trigger: &Condition, symptom: Symptom, evidence: Option<LineEvidence>, all: &[Condition]) -> bool {
     match (evidence, symptom) {
-        (Some(LineEvidence::Change | LineEvidence::Branch | LineEvidence::Wait), _) => false,
+        (Some(LineEvidence::Change | LineEvidence::Branch | LineEvidence::Wait | LineEvidence::End), _) => {
+            false
+        }
         (Some(LineEvidence::Traceback), _) => {
             matches!(trigger, Condition::Call(CallDetail::Password(_) | CallDetail::Address(_)))
         }

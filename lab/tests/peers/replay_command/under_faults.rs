@@ -1,0 +1,134 @@
+//! `fencelab test RECORDING -- COMMAND` judges a script by what its recording promises.
+
+use fencelab_peers::{Snmpd, SnmpdSetup};
+
+use super::{PASSWORD, shell, with_ipmitool, with_recording};
+use crate::fixture::{Exit, Fixture, Run};
+
+const WAIT: &str = "for _ in 1 2 3 4 5; do $bmc status | grep -q 'is off' && exit 0; sleep 9; done; exit 1";
+
+/// Waits for a server of Redfish. Nothing shows that its first argument is a password.
+const PYTHON_CLIENT: &str = r#"
+import base64, http.client, json, sys, time
+headers = {"Authorization": "Basic " + base64.b64encode(f"admin:{sys.argv[1]}".encode()).decode(), "Content-Type": "application/json"}
+def call(method, path, body=None):
+    bmc = http.client.HTTPSConnection("192.0.2.5", timeout=9)
+    bmc.request(method, "/redfish/v1/Systems/1" + path, body, headers)
+    return bmc.getresponse().read()
+call("POST", "/Actions/ComputerSystem.Reset", json.dumps({"ResetType": "ForceOff"}))
+for _ in range(60):
+    if json.loads(call("GET", ""))["PowerState"] == "Off":
+        sys.exit(0)
+    time.sleep(1)
+sys.exit(1)
+"#;
+
+/// Records `script`, which switches ipmi_sim off and waits for that.
+fn with_waiting_script() -> Fixture {
+    let (fixture, command, sim) = with_ipmitool(&[]);
+    fixture.write_program("script", &format!("#!/bin/bash\nbmc='{command}'\n$bmc off || exit 1\n{WAIT}\n"));
+    shell(
+        &fixture,
+        &format!("fencelab record --link ipmi --device {} -o off.jsonl -- ./script", sim.address),
+    )
+    .assert_prints("marked as `off`");
+    fixture
+}
+
+fn test(fixture: &Fixture, options: &str, command: &str) -> Run {
+    shell(fixture, &format!("fencelab test off.jsonl {options} -- {command}"))
+}
+
+#[test]
+fn a_careless_wait_is_found_with_its_line_and_repeated_by_its_command() {
+    let fixture = with_waiting_script();
+    fixture.edit("script", "grep -q 'is off' &&", "grep -q 'is on' ||");
+
+    let run = test(&fixture, "--first --json r.json", "./script");
+
+    run.assert_exit(Exit::Findings).assert_prints("reports success while the server is still on");
+    run.assert_prints("script:4").assert_never_prints("agent");
+    let finding = &fixture.read_json("r.json")["findings"][0];
+    let again = finding["replay"].as_str().unwrap();
+    shell(&fixture, again).assert_exit(Exit::Findings);
+
+    fixture.edit("script", "grep -q 'is on' ||", "grep -q 'is off' &&");
+    shell(&fixture, again).assert_success();
+}
+
+#[test]
+fn a_dropped_wait_and_an_endless_one_fail() {
+    let fixture = with_waiting_script();
+    test(&fixture, "--fault not-done", "./script").assert_success();
+
+    fixture.edit("script", WAIT, "exit 0");
+    test(&fixture, "--fault not-done", "./script").assert_exit(Exit::Findings).assert_prints("still on");
+
+    fixture.edit("script", "exit 0", "until $bmc status | grep -q 'is off'; do sleep 60; done");
+    test(&fixture, "--fault not-done", "./script").assert_exit(Exit::Findings).assert_prints("does not end");
+}
+
+#[test]
+fn a_command_that_does_not_wait_promises_only_that_the_device_accepts_it() {
+    let (fixture, command, _) = with_ipmitool(&["off"]);
+
+    let run = test(&fixture, "--json r.json", &format!("{command} off"));
+
+    run.assert_success()
+        .assert_prints("SAFE. The command does not wait")
+        .assert_prints("has that state already");
+    assert!(!fixture.read("r.json").contains(&format!("-P {}", fencelab_peers::IpmiSim::LOGIN.1)));
+    test(&fixture, "--first", &format!("sh -c '{command} off; true'"))
+        .assert_exit(Exit::Findings)
+        .assert_prints("has not accepted");
+}
+
+#[test]
+fn the_login_of_redfish_is_taken_from_the_requests_and_is_in_no_report() {
+    let command = format!("python3 -c '{PYTHON_CLIENT}' {PASSWORD}");
+    let fixture = with_recording("generic/redfish --port 443", "redfish", "admin", &command);
+    let options = "--fault 'state(powering-off)' --json r.json";
+
+    test(&fixture, options, &command).assert_success();
+    test(&fixture, options, &command.replace(r#"== "Off""#, r#"!= "On""#))
+        .assert_exit(Exit::Findings)
+        .assert_never_prints(PASSWORD);
+    assert!(!fixture.read("r.json").contains(PASSWORD));
+}
+
+#[test]
+fn a_known_object_of_snmp_marks_the_recording_and_chooses_the_device() {
+    let outlet = ".1.3.6.1.4.1.318.1.1.12.3.3.1.1.4.3";
+    let snmpd = Snmpd::start(&SnmpdSetup::new().community(PASSWORD, true).object(outlet, "integer", "1"));
+    let fixture = Fixture::new();
+    fixture.write("script", format!("snmpset -v1 -c {PASSWORD} {} {outlet} i 2\n", snmpd.address));
+    shell(
+        &fixture,
+        &format!("fencelab record --link snmp --device {} -o off.jsonl -- sh script", snmpd.address),
+    )
+    .assert_prints("marked as `off` of plug 3");
+
+    test(&fixture, "--fault 'error(gen-err)'", "sh script").assert_success();
+    test(&fixture, "--fault 'error(gen-err)'", "sh -c 'sh script; true'").assert_exit(Exit::Findings);
+}
+
+#[test]
+fn an_older_recording_is_marked_when_it_is_read() {
+    let fixture = with_waiting_script();
+    fixture.write("off.jsonl", fixture.read("off.jsonl").replace(r#","action":"off""#, ""));
+
+    shell(&fixture, "fencelab replay off.jsonl -- ./script")
+        .assert_success()
+        .assert_prints("Compared power commands: chassis-control off.");
+    test(&fixture, "--fault ''", "./script").assert_success();
+}
+
+#[test]
+fn a_device_without_a_standard_needs_a_second_recording() {
+    let fixture = Fixture::with_strip_recordings();
+
+    fixture
+        .run("test off.jsonl -- ./script off")
+        .assert_exit(Exit::Untested)
+        .assert_prints("Also record `on`");
+}
