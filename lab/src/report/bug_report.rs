@@ -27,7 +27,7 @@ pub(crate) fn render(finding: &Finding, report: &Report) -> String {
         text +=
             &format!("## Workaround\n\nTo avoid it, {}. The case passes with that.\n\n", prose(workaround));
     }
-    text += &format!("## Versions\n\n- agent: {}\n", span(&finding.agent));
+    text += &format!("## Versions\n\n- {}: {}\n", finding.noun(), span(&finding.agent));
     let kind = if finding.truth.witnessed.is_some() { "real" } else { "emulated" };
     text += &format!("- device: {} ({kind}", prose(&finding.device));
     text += &note.map_or(String::from(")\n"), |note| format!("; {})\n", prose(&note.provenance)));
@@ -37,7 +37,8 @@ pub(crate) fn render(finding: &Finding, report: &Report) -> String {
 
 /// Returns the last section of a saved bug report. `folder` is where it is saved, as a word for a shell.
 pub(crate) fn reproducer_hint(finding: &Finding, folder: &str) -> String {
-    if finding.agent.starts_with("builtin:") || finding.truth.witnessed.is_some() {
+    if finding.agent.starts_with("builtin:") || finding.truth.witnessed.is_some() || finding.promise.is_some()
+    {
         return String::new();
     }
     let command = format!("fencelab reproduce {folder} {id} -o reproduce-{id}.py", id = finding.id);
@@ -77,7 +78,7 @@ fn what_happens(finding: &Finding, agent: &str) -> String {
             .filter(|(_, words)| !words.trim().is_empty())
             .map(|(name, words)| format!("{name}:\n\n{}", block(&last_lines(words))))
             .collect();
-    text += &format!("\n\nThe agent ended with {}", prose(&finding.said.exit));
+    text += &format!("\n\nThe {} ended with {}", finding.noun(), prose(&finding.said.exit));
     text += &if outputs.is_empty() {
         String::from(" and printed nothing.")
     } else {
@@ -143,7 +144,8 @@ fn how_to_reproduce(finding: &Finding) -> String {
     steps.push(facts.join(" "));
     if !finding.call.command.is_empty() {
         steps.push(format!(
-            "The agent was called like this:\n\n{}",
+            "The {} was called like this:\n\n{}",
+            finding.noun(),
             block(&finding_text::describe_call(&finding.call))
         ));
     }

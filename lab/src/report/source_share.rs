@@ -69,10 +69,6 @@ impl SourceShare {
 
 /// Returns the sentences on the share and on agents whose coverage is unknown, or `None` if the report has neither.
 pub(super) fn sentences(report: &Report) -> Option<String> {
-    // The share counts only the lines in functions, and a user's own script may have none.
-    if report.coverage.iter().any(|coverage| coverage.promise.is_some()) {
-        return None;
-    }
     let mut sentences = Vec::new();
     if let Some(sentence) = describe_agents(report) {
         sentences.push(sentence);

@@ -48,6 +48,7 @@ fn a_careless_wait_is_found_with_its_line_and_repeated_by_its_command() {
 
     run.assert_exit(Exit::Findings).assert_prints("reports success while the server is still on");
     run.assert_prints("script:4").assert_never_prints("agent");
+    assert!(!fixture.read("r.json").contains(&format!("-P {}", fencelab_peers::IpmiSim::LOGIN.1)));
     let finding = &fixture.read_json("r.json")["findings"][0];
     let again = finding["replay"].as_str().unwrap();
     shell(&fixture, again).assert_exit(Exit::Findings);

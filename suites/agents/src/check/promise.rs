@@ -1,7 +1,7 @@
 //! Narrows the results of the checkers to what a user's own command has [promised](CommandPromise).
 
+use fencelab_devices::RequestOutcome;
 use fencelab_devices::fault::RequestKind;
-use fencelab_devices::{Power, RequestOutcome};
 
 use super::definition::{CheckResults, JudgedCase};
 use super::{every_action, symptom};
@@ -100,11 +100,9 @@ fn check_acceptance(property: Property, case: &Case, run: &AgentRun) -> CheckRes
 
 /// Many BMCs refuse to switch a server to the state that it has.
 fn fails_for_the_wanted_state(case: &Case, run: &AgentRun) -> bool {
-    let is_refused = |request: &DeviceRequest| request.outcome == RequestOutcome::Refused;
-    let mut refused = run.requests.iter().filter(|request| is_refused(request)).peekable();
-    let wanted: Option<Power> = case.action.final_power();
-    wanted == Some(case.power)
+    let is_refused_command =
+        |request: &DeviceRequest| is_power_command(request) && request.outcome == RequestOutcome::Refused;
+    case.action.final_power() == Some(case.power)
         && matches!(run.exit, AgentExit::Code(1..))
-        && refused.peek().is_some()
-        && refused.all(is_power_command)
+        && run.requests.iter().any(is_refused_command)
 }

@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use fencelab_base::sync::lock;
 use fencelab_devices::{Credentials, DeviceSpec, Power};
+use fencelab_transcript::redact::Redactor;
 
 use crate::exec::client::{ClientCommand, ClientFailure, ClientOutput, ClientRunner, RunLimit, shown_words};
 use crate::exec::discovery::AgentUnderTest;
@@ -136,6 +137,12 @@ impl TestedCommand {
     #[must_use]
     pub fn shown_words(&self) -> Vec<String> {
         shown_words(&*self.client, &self.credentials)
+    }
+
+    /// Returns a line of its script without its secrets.
+    pub(crate) fn mask(&self, line: &str) -> String {
+        let secrets = self.client.settings().secrets.clone().with("password", &self.credentials.password);
+        Redactor::new(secrets).mask_quotation(line)
     }
 
     pub(crate) fn credentials(&self) -> &Credentials {

@@ -66,8 +66,9 @@ impl<'a> ReportBuilder<'a> {
     pub(crate) fn build(&self) -> Report {
         // Complete the replay commands with what the user typed: paths of devices, further arguments and variables.
         let variables = self.plan.environment.arguments().flat_map(|variable| ["--env".to_owned(), variable]);
-        let commands = self.plan.subjects.iter().filter_map(|subject| subject.command.as_ref());
-        let command = commands.flat_map(|it| [vec!["--".to_owned()], it.shown_words()].concat());
+        let tested_command = self.plan.subjects.iter().find_map(|subject| subject.command.as_deref());
+        let command =
+            tested_command.into_iter().flat_map(|it| ["--".to_owned()].into_iter().chain(it.shown_words()));
         let replay_suffix: String = self
             .plan
             .again
@@ -87,6 +88,10 @@ impl<'a> ReportBuilder<'a> {
                     finding.replay = finding.replay.replacen(&by_id, &by_path, 1);
                 }
                 finding.replay += &replay_suffix;
+                if let Some((command, place)) = tested_command.zip(finding.place.as_mut()) {
+                    place.context.retain(|(number, _)| *number == place.line);
+                    place.context.iter_mut().for_each(|(_, text)| *text = command.mask(text));
+                }
                 if self.plan.fails(finding) {
                     (finding.expected, finding.excuse) = (None, None);
                 }
@@ -139,7 +144,10 @@ impl<'a> ReportBuilder<'a> {
             coverage.fingerprint = pair.map(|pair| pair.subject.code_checksum()).unwrap_or_default();
             coverage.set_version = CaseCoverage::SET_VERSION;
         }
-        lines::add(&self.pairs, &mut report);
+        // A user's own script may hold passwords, so a report shows only the masked line of each finding.
+        if tested_command.is_none() {
+            lines::add(&self.pairs, &mut report);
+        }
         if report.has_ended_early() {
             // The run has failed before it has tried to reach them.
             report.unreached.clear();
