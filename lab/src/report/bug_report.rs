@@ -79,7 +79,9 @@ fn what_happens(finding: &Finding, agent: &str) -> String {
             .map(|(name, words)| format!("{name}:\n\n{}", block(&last_lines(words))))
             .collect();
     text += &format!("\n\nThe {} ended with {}", finding.noun(), prose(&finding.said.exit));
-    text += &if outputs.is_empty() {
+    text += &if finding.promise.is_some() {
+        String::from(". Its output is left out, because it may hold secrets.")
+    } else if outputs.is_empty() {
         String::from(" and printed nothing.")
     } else {
         format!(". Its {}", outputs.join("\n\nIts "))

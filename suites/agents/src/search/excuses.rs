@@ -67,6 +67,13 @@ fn is_installed(plan: &Plan, agent: &Agent) -> bool {
     plan.environment.values().is_empty() && !plan.agents.contains(&AgentChoice::Path(path.clone()))
 }
 
+/// A fence agent has to succeed if its plug has the wanted state already. A user's own command need not.
+fn is_failure_in_wanted_state(subject: &AgentUnderTest, finding: &Finding) -> bool {
+    let has_wanted_state =
+        finding.action.final_power().is_some_and(|power| power.to_string() == finding.power);
+    subject.metadata.promise.is_some() && has_wanted_state && finding.class == crate::BreachClass::Refusal
+}
+
 #[cfg(test)]
 mod tests {
     use std::path::Path;
@@ -119,11 +126,4 @@ mod tests {
         let wide = format!("{files}{}", ONE.replace("\"drop\"", "\"*\""));
         assert!(expected(&wide).unwrap_err().contains("needs a fault"));
     }
-}
-
-/// A fence agent has to succeed if its plug has the wanted state already. A user's own command need not.
-fn is_failure_in_wanted_state(subject: &AgentUnderTest, finding: &Finding) -> bool {
-    let has_wanted_state =
-        finding.action.final_power().is_some_and(|power| power.to_string() == finding.power);
-    subject.metadata.promise.is_some() && has_wanted_state && finding.class == crate::BreachClass::Refusal
 }
