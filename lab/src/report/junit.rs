@@ -101,8 +101,9 @@ fn describe(finding: &Finding) -> String {
         .as_ref()
         .map(|at| format!("decided at: {}\n{}\n", place::describe(at), place::excerpt(at).join("\n")));
     let source = source.unwrap_or_default();
+    let noun = finding.noun();
     format!(
-        "{}: {}\nfinding {}, {}\n{source}fault: {fault}\ncase: {} of a plug that is {}\ntrue state: {}\nagent said: {}\nagent should: {}\nagain: {}\n\n{}",
+        "{}: {}\nfinding {}, {}\n{source}fault: {fault}\ncase: {} of a plug that is {}\ntrue state: {}\n{noun} said: {}\n{noun} should: {}\nagain: {}\n\n{}",
         finding.check,
         finding.evidence,
         finding.id,

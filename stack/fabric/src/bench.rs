@@ -38,6 +38,7 @@ use crate::stop::BenchStop;
 use crate::survey::{HostTuning, SetupWarning};
 use crate::transport::{Error, TransportKind, WaitMode};
 
+pub(crate) use compare::RUNS_MIN;
 pub use compare::{FigureComparison, RatioInterval, compare};
 pub use comparison_plan::PlannedComparison;
 pub use figures::{FIGURES, FigureDefinition, figure};

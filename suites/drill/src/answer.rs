@@ -138,8 +138,12 @@ fn describe_prediction(given: &GivenCluster) -> Option<String> {
         return Some(format!("{start} {} if {node} is lost.{}", stranding.stays_down(), stranding.cause()));
     }
     let has_running = given.forecast.rows.iter().any(|row| !row.nodes.is_empty());
-    has_running
-        .then(|| format!("If fencing works, {start} each running service survives the loss of any one node."))
+    let scope = if given.differences.is_empty() { "" } else { " That ignores what was assumed or left out." };
+    has_running.then(|| {
+        format!(
+            "If fencing works and quorum remains, {start} each running service survives the loss of any one node.{scope}"
+        )
+    })
 }
 
 /// Returns the first error of `check`. The emulated devices may have hidden it from the runs.

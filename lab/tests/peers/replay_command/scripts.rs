@@ -131,6 +131,7 @@ fn the_usual_idioms_of_ssh_work_in_a_script() {
         format!(
             "{ssh} -M -S cm -fN; {ssh} -S cm echo one; {ssh} -S cm echo two 2>errors; ! grep refused errors"
         ),
+        format!("{ssh} true --token=Tok8Finch2Lm"),
         format!("ssh-keygen -R 127.0.0.1; {ssh} echo off; {ssh} -o ControlPath=cm -O exit"),
     ] {
         let fixture = Fixture::new();

@@ -46,7 +46,7 @@ fn a_careless_wait_is_found_with_its_line_and_repeated_by_its_command() {
 
     let run = test(&fixture, "--first --json r.json", "./script");
 
-    run.assert_exit(Exit::Findings).assert_prints("reports success while the server is still on");
+    run.assert_exit(Exit::Findings).assert_prints("reports success while the server still runs");
     run.assert_prints("script:4").assert_never_prints("agent");
     assert!(!fixture.read("r.json").contains(&format!("-P {}", fencelab_peers::IpmiSim::LOGIN.1)));
     let finding = &fixture.read_json("r.json")["findings"][0];
@@ -63,7 +63,7 @@ fn a_dropped_wait_and_an_endless_one_fail() {
     test(&fixture, "--fault not-done", "./script").assert_success();
 
     fixture.edit("script", WAIT, "exit 0");
-    test(&fixture, "--fault not-done", "./script").assert_exit(Exit::Findings).assert_prints("still on");
+    test(&fixture, "--fault not-done", "./script").assert_exit(Exit::Findings).assert_prints("still runs");
 
     fixture.edit("script", "exit 0", "until $bmc status | grep -q 'is off'; do sleep 60; done");
     test(&fixture, "--fault not-done", "./script").assert_exit(Exit::Findings).assert_prints("does not end");
@@ -132,4 +132,27 @@ fn a_device_without_a_standard_needs_a_second_recording() {
         .run("test off.jsonl -- ./script off")
         .assert_exit(Exit::Untested)
         .assert_prints("Also record `on`");
+}
+
+#[test]
+fn a_script_for_an_ilo_is_marked_and_judged_by_its_wait() {
+    let ribcl = |mode: &str, tag: &str| {
+        format!(
+            "curl -sk --max-time 20 https://192.0.2.5/ribcl --data-binary '<RIBCL VERSION=\"2.0\">\
+             <LOGIN USER_LOGIN=\"admin\" PASSWORD=\"{PASSWORD}\"><SERVER_INFO MODE=\"{mode}\">{tag}</SERVER_INFO></LOGIN></RIBCL>'"
+        )
+    };
+    let (off, status) =
+        (ribcl("write", "<SET_HOST_POWER HOST_POWER=\"No\"/>"), ribcl("read", "<GET_HOST_POWER_STATUS/>"));
+    let scripts = Fixture::new();
+    scripts.write(
+        "wait",
+        format!("{off}\nfor _ in 1 2 3; do {status} | grep -q '=.OFF' && exit; sleep 1; done; exit 1\n"),
+    );
+    scripts.write("no-wait", off);
+    let command = |name: &str| format!("sh {}", scripts.path_text(name));
+    let fixture = with_recording("hpe/ilo3-ribcl --no-delays --port 443", "https", "admin", &command("wait"));
+
+    test(&fixture, "--fault not-done", &command("wait")).assert_success();
+    test(&fixture, "--fault not-done", &command("no-wait")).assert_exit(Exit::Findings);
 }

@@ -6,7 +6,7 @@ use crate::survey::SharedNetwork;
 use crate::transport::{TransportKind, WaitMode};
 
 /// The number of runs that a confidence interval needs.
-const RUNS_MIN: usize = 5;
+pub(crate) const RUNS_MIN: usize = 5;
 /// The number of bootstrap samples.
 const SAMPLES: usize = 2000;
 /// The fraction of the samples that the interval covers.
@@ -115,9 +115,18 @@ impl FabricReport {
         self.transports.iter().filter(|old| old.kind == new.kind && old.waiting == new.waiting).find(|old| {
             (old.network.is_none() && new.network.is_none())
                 || network_name(self, old) == network_name(now, new)
+                || subnet(self, old).is_some_and(|it| subnet(now, new) == Some(it))
                 || (new.kind.is_rdma() && is_same_infiniband(self.network(old), now.network(new)))
         })
     }
+}
+
+/// Hosts may name their interfaces differently, so a run that begins with another host has only the subnet in common.
+fn subnet<'a>(report: &'a FabricReport, transport: &TransportResults) -> Option<&'a str> {
+    let subnet = report.network(transport)?.subnet.as_deref()?;
+    // Two cards of a host can share a subnet.
+    let mut networks = report.networks.iter().filter(|network| network.subnet.as_deref() == Some(subnet));
+    networks.nth(1).is_none().then_some(subnet)
 }
 
 /// Returns whether two networks are on the same InfiniBand port, and at least one of them lacks its IPoIB.

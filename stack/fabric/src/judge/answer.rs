@@ -28,6 +28,10 @@ impl FabricAnswer {
         let mut cautions = cautions(report);
         if let Some(comparison) = comparison {
             cautions.extend(comparison.notes.clone());
+            // A baseline without a matrix cannot show a slow host.
+            if comparison.only_pair.is_some() {
+                cautions.splice(..0, HostMatrix::all(report).iter().flat_map(HostMatrix::findings));
+            }
             return Self { headline: comparison.headline(), reasons: comparison.reasons(), cautions };
         }
 

@@ -87,6 +87,10 @@ impl BaselineComparison {
                 comparison.notes.push(format!("{}: not in the baseline, so not judged.", new.full_title()));
             }
         }
+        if before.settings.repeat.min(now.settings.repeat) < bench::RUNS_MIN {
+            let why = format!("small changes, which need --repeat {} or more in both runs", bench::RUNS_MIN);
+            comparison.not_compared.push(why);
+        }
         if now.is_incomplete() {
             comparison.not_compared.push(String::from("the rest of this run, which is incomplete"));
         }
@@ -152,6 +156,12 @@ impl BaselineComparison {
         let ComparedTransport { before, old, new, .. } = compared;
         let known = (self.figures.len(), self.dead.len());
         let mut missing = self.add_matrix(compared);
+        if new.may_leave_interface
+            && !old.may_leave_interface
+            && before.transports.iter().any(|it| !it.pairs.is_empty())
+        {
+            self.leave_out(old, "its packets now get through only if they may leave by another interface");
+        }
         if !new.has_figures() {
             match new.unavailable.as_ref().or(new.troubles.first()) {
                 _ if self.dead.len() > known.1 => {}
@@ -204,7 +214,9 @@ impl BaselineComparison {
             };
             tried.push((new, new.is_dead()));
             if new.failure.is_some() && !new.is_dead() {
-                missing.push(format!("the later runs between {one} and {other}"));
+                missing.push(format!(
+                    "the later runs between {one} and {other}, whose link failed during the run"
+                ));
             }
             if !new.runs.is_empty() {
                 measured.push((old, new));

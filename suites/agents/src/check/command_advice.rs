@@ -12,7 +12,7 @@ pub(super) fn symptom(finding: &Finding, promise: CommandPromise) -> &'static st
         (Some(Symptom::FalseOff | Symptom::FalseOn), CommandPromise::Accepted) => {
             "reports success although the device has not accepted the power command"
         }
-        (Some(Symptom::FalseOff), _) => "reports success while the server is still on",
+        (Some(Symptom::FalseOff), _) => "reports success while the server still runs",
         (Some(Symptom::FalseOn | Symptom::StaysOff), _) => "reports success while the server is still off",
         (Some(Symptom::OnlyResets), _) => "resets the server, but never switches it off",
         (Some(Symptom::WrongNode), _) => "switches another server",

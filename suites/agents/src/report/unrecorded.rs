@@ -1,6 +1,8 @@
 //! Says which answers a device had to invent, and how to record the real ones.
 
 use fencelab_devices::{DeviceSpec, Invention, ReplayFace};
+use fencelab_transcript::Transcript;
+use fencelab_transcript::actions::MarkedPower;
 
 use crate::model::case::{Action, LoginKind};
 use crate::model::cell::ReportCell;
@@ -8,9 +10,13 @@ use crate::model::only_plug;
 use crate::model::property::Property;
 use crate::model::shell::shell_quote;
 use crate::model::unrecorded::{GapWeight, UnjudgedCase, UnrecordedAnswer, reason};
+use crate::model::untested::{UntestedPart, UntestedReason};
 use crate::report::Report;
 use crate::search::pair::TestPair;
 use crate::search::plan::Plan;
+
+/// The recording in which `new` has asked for a plug that does not exist.
+const MISSING_PLUG: &str = "missing-plug.jsonl";
 
 /// The checks that other cases cannot pass while an ordinary call is not judged.
 const ABOUT_EVERY_CALL: [Property; 3] = [Property::NoFalseOff, Property::RightPlug, Property::EveryAction];
@@ -38,6 +44,16 @@ impl Report {
 
 /// Adds the missing recordings to a report whose cells have no verdicts yet.
 pub(super) fn add(plan: &Plan, pairs: &[TestPair], report: &mut Report) {
+    for pair in
+        pairs.iter().filter(|pair| pair.subject.command.is_none() && takes_missing_plug_for_off(&pair.spec))
+    {
+        let message = format!(
+            "{} on {}: in {MISSING_PLUG}, the recorded agent reports \"off\" for a plug that does not exist, and this draft \
+             cannot test that. Fix the agent, and record again with `fencelab new --force`",
+            pair.subject.agent, pair.spec.id
+        );
+        report.add_trouble(UntestedPart::new(UntestedReason::Other, message));
+    }
     for coverage in &mut report.coverage {
         let Some(pair) = pairs
             .iter()
@@ -67,6 +83,14 @@ pub(super) fn add(plan: &Plan, pairs: &[TestPair], report: &mut Report) {
         }
         coverage.unrecorded.extend(answers);
     }
+}
+
+/// A draft that only replays has no case for a missing plug, so its recording is all that is known about that.
+fn takes_missing_plug_for_off(spec: &DeviceSpec) -> bool {
+    let text = (!spec.left_out_faults().is_empty()).then(|| spec.folder.read(MISSING_PLUG).ok()).flatten();
+    let transcript = text.and_then(|text| Transcript::read(MISSING_PLUG, &*text).ok());
+    transcript
+        .is_some_and(|it| it.actions().iter().any(|action| action.found_power() == Some(MarkedPower::Off)))
 }
 
 fn withhold_passes<'a>(cells: impl Iterator<Item = &'a mut ReportCell>, case: &UnjudgedCase) {

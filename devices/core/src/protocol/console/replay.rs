@@ -22,6 +22,7 @@ use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::time::Duration;
 
+use fencelab_secrets::SecretMasker;
 use fencelab_transcript::redact::PLACEHOLDER;
 
 use self::candidates::Typing;
@@ -53,6 +54,8 @@ pub(crate) struct ConsolePlayer {
     negotiates: bool,
     credentials: Credentials,
     takes_any_password: bool,
+    /// Masks the secrets of the client, as the recorder has masked those of the recorded one.
+    masker: SecretMasker,
     steps: Vec<ConsoleStep>,
     /// The number of connections so far.
     connection_count: u32,
@@ -264,6 +267,7 @@ impl ConsolePlayer {
                 .unwrap_or(ConsoleCarrier::Telnet),
             credentials: credentials.clone(),
             takes_any_password: source.login.takes_any_password,
+            masker: source.login.masker(credentials),
             connection_count: 0,
             connections: BTreeMap::new(),
             playback: Playback::new(Timeline::new(source, requests, None)),

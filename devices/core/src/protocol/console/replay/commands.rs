@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use fencelab_secrets::fields::{FieldFinder, TextSyntax};
 use fencelab_transcript::redact::PLACEHOLDER;
 
 use super::ConsolePlayer;
@@ -24,10 +25,12 @@ impl ConsolePlayer {
         let password = &self.credentials.password;
         let masked =
             if password.is_empty() { command.to_owned() } else { command.replace(password, PLACEHOLDER) };
+        let as_recorded = self.masker.mask(command, Some(FieldFinder::new(TextSyntax::Console)));
         let is_same = Vec::from_iter(self.steps.iter().map(|step| {
             self.script.sessions[step.session].only_command().is_some_and(|recorded| {
                 let pairs = self.playback.volatile().pair(recorded, &masked);
-                recorded == command || recorded == pairs.as_recorded.as_ref().unwrap_or(&masked)
+                [command, &as_recorded].contains(&recorded)
+                    || recorded == pairs.as_recorded.as_ref().unwrap_or(&masked)
             })
         }));
 
