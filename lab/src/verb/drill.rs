@@ -114,7 +114,7 @@ pub(crate) fn run(args: &DrillArgs) -> Result<ExitKind, VerbError> {
     let options = setup_options(args, &wiring)?;
     let request = request(args, &wiring, baseline.as_ref())?;
     let mut report = play(&Drill::new(wiring, check, &options)?, &request)?;
-    if report.verdict == fencelab_drill::DrillVerdict::Survives && !args.event.is_empty() {
+    if report.verdict == DrillVerdict::Survives && !args.event.is_empty() {
         let events = Vec::from_iter(args.event.iter().map(|event| event.name())).join(", ");
         report.answer.what += &format!(" Only these events were run: {events}.");
     }

@@ -38,7 +38,7 @@ pub struct BaselineComparison {
     new_warnings: Vec<String>,
     /// The only hosts between which a baseline without a matrix has measured latency and bandwidth, if there are more.
     #[serde(skip)]
-    only_pair: Option<String>,
+    pub(super) only_pair: Option<String>,
     /// Whether noise must not hide the answer.
     #[serde(skip)]
     is_strict: bool,
