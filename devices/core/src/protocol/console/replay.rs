@@ -203,7 +203,8 @@ impl Face for ConsolePlayer {
     fn finish(&mut self, _now: Duration, peer: SocketAddr) -> Option<AddressedReplies> {
         // A client may close its input, and still waits for the output that is due.
         let Some(client) = self.connections.get(&peer) else {
-            return self.takes_whole_commands().then(Vec::new);
+            // The end of the connection is on its way already.
+            return Some(Vec::new());
         };
         if client.deadline().is_some() {
             return None;
