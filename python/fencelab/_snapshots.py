@@ -8,7 +8,7 @@ from ._warnings import warn
 
 def _calling_instruction() -> "tuple[int, int]":
     """Return what identifies the instruction that called the caller: its frame, and its place in the code."""
-    frame = sys._getframe(1).f_back  # noqa: SLF001, documented despite its name
+    frame = sys._getframe(1).f_back
     return (0, -1) if frame is None else (id(frame), frame.f_lasti)
 
 
