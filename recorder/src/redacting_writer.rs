@@ -160,7 +160,7 @@ impl RedactingWriter {
     /// The event cannot be written.
     pub fn record(&mut self, mut event: TranscriptEvent) -> Result<(), Error> {
         event.at = event.at.max(self.last);
-        if matches!(event.kind, EventKind::Say { from: Side::Device, .. }) {
+        if is_answer(&event) {
             self.is_started.store(true, Ordering::Relaxed);
         }
         // Learn first, because the event may itself reveal the secret that must be masked in it.
@@ -339,6 +339,15 @@ pub fn captured_now() -> String {
 pub(crate) fn format_captured(time: jiff::Timestamp) -> String {
     let micros = jiff::Timestamp::from_microsecond(time.as_microsecond());
     micros.unwrap_or(time).to_string()
+}
+
+/// Returns whether the device has answered with this event. A command over SSH may answer with its exit status alone.
+pub(crate) fn is_answer(event: &TranscriptEvent) -> bool {
+    match event.kind {
+        EventKind::Say { from, .. } => from == Side::Device,
+        EventKind::Close(Side::Device) => event.extra.contains_key("status"),
+        _ => false,
+    }
 }
 
 #[cfg(test)]

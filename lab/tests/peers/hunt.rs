@@ -125,7 +125,7 @@ fn a_hunt_takes_a_file_of_known_findings() {
     )
     .unwrap();
     let mut hunt = fencelab();
-    hunt.args(["hunt", "./fence_blind", "--device", "apc/masterswitch", "--first", "--cases", "1000"]);
+    hunt.args(["hunt", "./fence_blind", "--device", "generic/bmc", "--first", "--cases", "1000"]);
     hunt.args(["--property", "no-false-off", "--action", "off"]);
     hunt.arg("--expected").arg(&known).arg("--findings").arg(folder.path().join("findings"));
     let output = run(hunt.current_dir(workspace().join("suites/agents/tests/liars")));

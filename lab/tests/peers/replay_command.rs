@@ -261,7 +261,11 @@ fn a_serial_port_is_replaced_in_the_arguments_and_for_a_script() {
     .assert_success();
 
     assert_replays(&fixture, command, ("/off", "/on"));
-    fixture.write("script", command);
+    // Only a port in `/dev` can be replaced for a script that opens it by itself.
+    std::fs::remove_file(fixture.path("port")).unwrap();
+    fixture.write("script", command.replace("./port", "/dev/ttyUSB7"));
+    fixture.run("replay off.jsonl -- sh script").assert_exit(Exit::Findings).assert_prints("not started");
+    fixture.edit("off.jsonl", r#""fixed-path":"./port""#, r#""fixed-path":"/dev/ttyUSB7""#);
     fixture.run("replay off.jsonl -- sh script").assert_success();
 }
 

@@ -158,6 +158,9 @@ impl EventWriter {
             match event.kind {
                 EventKind::Say { from: Side::Agent, .. } => self.summary.to_device += 1,
                 EventKind::Say { from: Side::Device, .. } => self.summary.from_device += 1,
+                _ if self.summary.from_device == 0 && crate::redacting_writer::is_answer(&event) => {
+                    self.summary.from_device = 1
+                }
                 _ => {}
             }
             self.record(event);

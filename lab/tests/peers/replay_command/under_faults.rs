@@ -126,7 +126,16 @@ fn an_older_recording_is_marked_when_it_is_read() {
 
 #[test]
 fn a_device_without_a_standard_needs_a_second_recording() {
-    let fixture = Fixture::with_strip_recordings();
+    let fixture = Fixture::new();
+    let transcript = [
+        r#"{"transcript":"1.0","device":{"vendor":"Acme","model":"Relay"},"link":{"protocol":"raw","transport":"tcp"}}"#,
+        r#"{"t":0,"s":0,"mark":"begin","action":"off","plug":"3"}"#,
+        r#"{"t":0,"s":1,"open":{}}"#,
+        r#"{"t":0,"s":1,"from":"agent","text":"off 3\r"}"#,
+        r#"{"t":0,"s":1,"from":"device","text":"OK\r"}"#,
+        r#"{"t":0.1,"s":0,"mark":"end","action":"off","plug":"3","exit":0}"#,
+    ];
+    fixture.write("off.jsonl", transcript.join("\n") + "\n");
 
     fixture
         .run("test off.jsonl -- ./script off")
@@ -147,7 +156,7 @@ fn a_script_for_an_ilo_is_marked_and_judged_by_its_wait() {
     let scripts = Fixture::new();
     scripts.write(
         "wait",
-        format!("{off}\nfor _ in 1 2 3; do {status} | grep -q '=.OFF' && exit; sleep 1; done; exit 1\n"),
+        format!("{off}\nfor _ in $(seq 20); do {status} | grep -q '=.OFF' && exit; sleep 5; done; exit 1\n"),
     );
     scripts.write("no-wait", off);
     let command = |name: &str| format!("sh {}", scripts.path_text(name));

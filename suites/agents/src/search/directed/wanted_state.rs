@@ -16,7 +16,8 @@ pub(super) fn list(space: &SearchSpace, subject: &AgentUnderTest) -> Vec<Directe
     let action = space.base_case().action;
     let Some(wanted) = subject.metadata.promise.and(action.final_power()) else { return Vec::new() };
     let errors = REFUSALS.map(|name| Fault::new(FaultKind::Error(name.to_owned())).on(RequestKind::Control));
-    let refusals = errors.into_iter().filter(|error| space.can_have(error)).map(|error| vec![error]);
+    let refusals =
+        errors.into_iter().filter(|error| error.kind.is_for(&space.protocol)).map(|error| vec![error]);
     let case = |faults| {
         DirectedCase::new(
             "wanted state",
