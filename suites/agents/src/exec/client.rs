@@ -20,7 +20,7 @@ use fencelab_exec::lines::FollowedAgent;
 use fencelab_exec::process::exit_from_status;
 use fencelab_exec::sandbox::{ClientSandbox, OtherHost};
 use fencelab_serve::{BoundEndpoint, DeviceHandle, PtyEndpoint};
-use fencelab_transcript::redact::Redactor;
+use fencelab_transcript::redact::{PLACEHOLDER, Redactor};
 use fencelab_transcript::scan::SecretScan;
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWriteExt};
 use tokio::process::Child;
@@ -338,11 +338,29 @@ impl ClientRunner<'_> {
     }
 }
 
-/// Returns the words of a command for a report. The password may be one that only its requests have shown.
+/// Returns the words of a command for a report.
 pub(super) fn shown_words(client: &dyn ClientCommand, login: &Credentials) -> Vec<String> {
-    let is_published = login.password == Credentials::default().password;
-    let secrets = SecretScan::new().with("password", if is_published { "" } else { &login.password });
-    client.settings().shown_words.iter().map(|word| secrets.mask_known(word)).collect()
+    client.settings().shown_words.iter().map(|word| without_password(word, login)).collect()
+}
+
+/// Masks the password wherever it stands alone, even if it is a common word or only the requests have shown it.
+pub(super) fn without_password(text: &str, login: &Credentials) -> String {
+    let password = login.password.as_str();
+    if password.is_empty() || *password == Credentials::default().password {
+        return text.to_owned();
+    }
+
+    let is_in_word =
+        |letter: Option<char>| letter.is_some_and(|it| it.is_alphanumeric() || "._/".contains(it));
+    let (mut masked, mut copied) = (String::new(), 0);
+    for (start, _) in text.match_indices(password) {
+        let end = start + password.len();
+        if !is_in_word(text[..start].chars().next_back()) && !is_in_word(text[end..].chars().next()) {
+            masked.extend([&text[copied..start], PLACEHOLDER]);
+            copied = end;
+        }
+    }
+    SecretScan::new().with("password", password).mask_known(&(masked + &text[copied..]))
 }
 
 /// Adds the variables of a virtual clock, and keeps the libraries that the command preloads.

@@ -7,7 +7,9 @@ use fencelab_base::sync::lock;
 use fencelab_devices::{Credentials, DeviceSpec, Power};
 use fencelab_transcript::redact::Redactor;
 
-use crate::exec::client::{ClientCommand, ClientFailure, ClientOutput, ClientRunner, RunLimit, shown_words};
+use crate::exec::client::{
+    ClientCommand, ClientFailure, ClientOutput, ClientRunner, RunLimit, shown_words, without_password,
+};
 use crate::exec::discovery::AgentUnderTest;
 use crate::exec::loopback::ProcessEnvironment;
 use crate::exec::stop::{CaseCutoff, StopHandle};
@@ -141,8 +143,8 @@ impl TestedCommand {
 
     /// Returns a line of its script without its secrets.
     pub(crate) fn mask(&self, line: &str) -> String {
-        let secrets = self.client.settings().secrets.clone().with("password", &self.credentials.password);
-        Redactor::new(secrets).mask_quotation(line)
+        Redactor::new(self.client.settings().secrets.clone())
+            .mask_quotation(&without_password(line, &self.credentials))
     }
 
     pub(crate) fn credentials(&self) -> &Credentials {
