@@ -2,6 +2,8 @@
 //!
 //! This only chooses the answer that lets a client go on. Where the plug really stands is shown by comparing its calls.
 
+use std::collections::BTreeMap;
+
 use super::volatile::ECHO;
 use crate::wording::{ANY_VALUE, arguments};
 
@@ -84,11 +86,14 @@ pub(crate) fn with_sent_words(answer: &str, recorded: &str, sent: &str) -> Strin
     let (recorded, sent) = (words(recorded), words(sent));
     let letters = Vec::from_iter(answer.chars());
 
+    let mut counts: BTreeMap<String, usize> = BTreeMap::new();
     let mut changed = String::new();
     for piece in letters.chunk_by(|a, b| a.is_alphanumeric() == b.is_alphanumeric()).map(String::from_iter) {
-        let mut pairs = recorded.iter().zip(&sent);
-        let replacement = pairs.find(|(known, new)| **known == piece && known != new);
-        changed += replacement.map_or(&piece, |(_, new)| new);
+        // If the request has a word twice, as in `#3 get 3`, the answer repeats both in their order.
+        let places = recorded.iter().zip(&sent).filter(|(known, _)| **known == piece);
+        let count = counts.entry(piece.clone()).or_default();
+        changed += places.cycle().nth(*count).map_or(&piece, |(_, new)| new);
+        *count += 1;
     }
     changed
 }
@@ -119,5 +124,10 @@ mod tests {
     #[test]
     fn an_answer_repeats_only_whole_words() {
         assert_eq!(with_sent_words("off 3\r\n3 of 30 done", "off 3", "off 4"), "off 4\r\n4 of 30 done");
+    }
+
+    #[test]
+    fn a_counter_that_equals_the_plug_keeps_its_value() {
+        assert_eq!(with_sent_words("#3 val 3 open", "#3 get 3", "#3 get 4"), "#3 val 4 open");
     }
 }

@@ -8,7 +8,7 @@ pub const ECHO: &str = "734003339";
 /// A shorter word may stand in an answer by chance.
 const SHORTEST_ECHO: usize = 4;
 
-/// The two pieces before a word without their spaces, as in `id` and `":"`.
+/// The two pieces before a word without their spaces, as in `id` and `":"`. The first word has an empty name.
 type Label<'a> = (&'a str, &'a str);
 
 /// The texts of the requests of one call.
@@ -44,7 +44,9 @@ impl VolatileWords {
         let mut labels: BTreeSet<Label<'_>> = BTreeSet::new();
         for (first, second) in statuses.windows(2).flat_map(|pair| pair[0].iter().zip(pair[1])) {
             for ((_, label, word), (_, other_label, other_word)) in labelled(first).zip(labelled(second)) {
-                labels.extend((label == other_label && word != other_word).then_some(label));
+                // A request without an id begins with its verb.
+                let may_be_id = !label.0.is_empty() || [word, other_word].concat().contains(char::is_numeric);
+                labels.extend((label == other_label && word != other_word && may_be_id).then_some(label));
             }
         }
 
@@ -160,17 +162,27 @@ pub(crate) struct WordPairs {
 impl WordPairs {
     /// Returns a recorded answer that repeats the new words.
     pub(crate) fn echo(&self, answer: &str) -> String {
-        let mut answer = pieces(answer);
-        for place in 0..answer.len() {
-            let name = place.checked_sub(2).map(|before| answer[before]);
-            let echoed = self.words.iter().find(|[known_name, recorded, _]| {
-                answer[place] == recorded && (recorded.len() >= SHORTEST_ECHO || name == Some(known_name))
-            });
-            if let Some([.., new_word]) = echoed {
-                answer[place] = new_word;
-            }
-        }
-        answer.concat()
+        let recorded = pieces(answer);
+        let echoed =
+            (0..recorded.len()).map(|place| self.new_word(&recorded, place).unwrap_or(recorded[place]));
+        echoed.collect()
+    }
+
+    /// Returns whether an answer repeats any of the recorded words.
+    pub(crate) fn is_echoed_in(&self, answer: &str) -> bool {
+        let recorded = pieces(answer);
+        (0..recorded.len()).any(|place| self.new_word(&recorded, place).is_some())
+    }
+
+    fn new_word(&self, answer: &[&str], place: usize) -> Option<&str> {
+        let has_name = |name: &str| match place.checked_sub(2) {
+            Some(before) => answer[before] == name || name.is_empty() && answer[place - 1].contains('\n'),
+            None => name.is_empty(),
+        };
+        let echoed = self.words.iter().find(|[name, recorded, _]| {
+            answer[place] == recorded && (recorded.len() >= SHORTEST_ECHO || has_name(name))
+        });
+        echoed.map(|[.., new_word]| new_word.as_str())
     }
 }
 
@@ -201,10 +213,11 @@ pub fn pieces(text: &str) -> Vec<&str> {
     pieces
 }
 
-/// Returns each word that has a label, with its index.
+/// Returns each word with its index and its label.
 fn labelled<'a>(pieces: &[&'a str]) -> impl Iterator<Item = (usize, Label<'a>, &'a str)> {
-    let words = pieces.windows(3).enumerate().filter(|(_, three)| three[2].starts_with(is_in_word));
-    words.map(|(start, three)| (start + 2, (three[0], three[1].trim()), three[2]))
+    let before = |place: usize, distance: usize| place.checked_sub(distance).map_or("", |at| pieces[at]);
+    let words = pieces.iter().enumerate().filter(|(_, piece)| piece.starts_with(is_in_word));
+    words.map(move |(place, word)| (place, (before(place, 2), before(place, 1).trim()), *word))
 }
 
 #[cfg(test)]
@@ -231,6 +244,16 @@ mod tests {
         let volatile = VolatileWords::find(&[call(&["get t=170.25"]), call(&["get t=171.5"])], "3");
 
         assert_eq!(volatile.in_request("get t=170.25"), format!("get t={ECHO}"));
+    }
+
+    #[test]
+    fn a_counter_may_begin_the_request() {
+        let volatile = VolatileWords::find(&[call(&["#1 get 1", "#2 off 1", "#3 get 1"])], "1");
+
+        let pairs = volatile.pair("#1 get 1", "#7 get 1");
+
+        assert_eq!(pairs.as_recorded.as_deref(), Some("#1 get 1"));
+        assert_eq!(pairs.echo("#1 plug 1 state 1"), "#7 plug 1 state 1");
     }
 
     #[test]

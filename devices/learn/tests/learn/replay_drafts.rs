@@ -273,3 +273,84 @@ fn a_random_id_in_a_line_may_have_any_value() {
 
     assert_eq!(client.say("zeige 3 id=b22b"), "b22b dunkel\r\n> ");
 }
+
+#[test]
+fn a_counter_at_the_start_of_each_line_is_no_command() {
+    let call = |action, exit, codes: &str| {
+        let mut turns = vec!["ready\n".to_owned()];
+        for (count, code) in (1..).zip(codes.chars()) {
+            let (line, answer) = match code {
+                '+' => ("GET 3", "VAL 3 closed"),
+                '-' => ("GET 3", "VAL 3 open"),
+                '0' => ("SET 3 open", "ACK"),
+                _ => ("SET 3 closed", "ACK"),
+            };
+            turns.extend([format!("#{count} {line}\n"), format!("#{count} {answer}\n")]);
+        }
+        recording(action, Some("3"), Some(exit), &turns)
+    };
+    let recordings = [
+        call("status", 0, "+"),
+        call("off", 0, "0-"),
+        call("status", 2, "-"),
+        call("on", 0, "1+"),
+        call("reboot", 0, "0-1+"),
+    ];
+    let mut client = Client::new(&recordings, "not-done@on");
+
+    let answers =
+        ["#1 SET 3 open", "#2 GET 3", "#3 SET 3 closed", "#4 GET 3", "#5 GET 3"].map(|it| client.say(it));
+
+    assert_eq!(answers.concat(), "#1 ACK\r\n#2 VAL 3 open\r\n#3 ACK\r\n#4 VAL 3 open\r\n#5 VAL 3 open\r\n");
+    assert_eq!(client.power(), Power::Off);
+}
+
+/// Returns the recordings of a relay board after a change of each frame. `change` gets the numbers of the call and
+/// of the frame in it.
+fn changed_frames(prefix: &str, change: impl Fn(u8, u8, Vec<u8>) -> Vec<u8>) -> Vec<NamedTranscript> {
+    let calls = [
+        ("status", 0, "51"),
+        ("off", 0, "0050"),
+        ("status", 2, "50"),
+        ("on", 0, "1151"),
+        ("status", 0, "51"),
+    ];
+    let mut recordings = Vec::new();
+    for (call, (action, exit, codes)) in (0..).zip(calls) {
+        let mut named = relay_board(action, exit, &format!("{prefix}{codes}"));
+        named.name = format!("{call}.jsonl");
+        let bodies = named.transcript.events.iter_mut().filter_map(|event| match &mut event.kind {
+            EventKind::Say { body: MessageBody::Hex(bytes), .. } => Some(bytes),
+            _ => None,
+        });
+        for (turn, bytes) in (0..).zip(bodies) {
+            *bytes = RecordedBytes::from(change(call, turn, bytes.to_lossy()));
+        }
+        recordings.push(named);
+    }
+    recordings
+}
+
+#[test]
+fn a_random_id_in_a_frame_may_have_any_value_and_is_repeated() {
+    let recordings =
+        changed_frames("", |call, turn, bytes| [vec![call * 37, 200 - call - turn / 2 * 9], bytes].concat());
+    let mut client = Client::new(&recordings, "");
+    let with_id = |id: [u8; 2], code| [id.to_vec(), frame(code)].concat();
+
+    assert_eq!(client.send(&with_id([1, 2], '5')), with_id([1, 2], '1'));
+    client.send(&with_id([90, 13], '0'));
+    assert_eq!(client.send(&with_id([7, 7], '5')), with_id([7, 7], '0'));
+}
+
+#[test]
+fn a_client_may_introduce_itself_with_any_name() {
+    let greeting = |name: u8| [frame('7'), vec![name, name + 1]].concat();
+    let recordings =
+        changed_frames("78", |call, turn, bytes| if turn == 0 { greeting(call * 3) } else { bytes });
+    let mut client = Client::new(&recordings, "");
+
+    assert_eq!(client.send(&greeting(99)), frame('8'));
+    client.send(&frame('0'));
+    assert_eq!(client.power(), Power::Off);
+}

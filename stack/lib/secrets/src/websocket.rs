@@ -20,7 +20,7 @@ pub(crate) fn is_frames(bytes: &[u8]) -> bool {
         bytes,
         [0x81 | 0x82 | 0x88..=0x8a | 0xc1 | 0xc2, _, ..] | [0..=2 | 0x41 | 0x42 | 0x80, 0x80..=0xff, ..]
     );
-    if !is_start || std::str::from_utf8(bytes).is_ok() {
+    if !is_start || is_plain_binary(bytes) || std::str::from_utf8(bytes).is_ok() {
         return false;
     }
     let mut rest = bytes;
@@ -38,6 +38,13 @@ pub(crate) fn is_frames(bytes: &[u8]) -> bool {
         }
     }
     false
+}
+
+/// Returns whether some bytes would be one frame that is neither scrambled, compressed nor text.
+///
+/// Such a frame is searched like any other binary data, and other protocols look the same, such as a SUBSCRIBE of MQTT.
+fn is_plain_binary(bytes: &[u8]) -> bool {
+    matches!(bytes, [0x82 | 0x88..=0x8a, ..MASK_BIT, ..]) && frame_length(bytes) == Some(bytes.len())
 }
 
 /// Returns the length of the frame that some bytes start with, including its header.

@@ -10,6 +10,7 @@
 
 mod candidates;
 mod commands;
+mod frame_ids;
 mod frames;
 pub mod login;
 mod other_words;
@@ -26,7 +27,6 @@ use fencelab_secrets::SecretMasker;
 use fencelab_transcript::redact::PLACEHOLDER;
 
 use self::candidates::Typing;
-use self::frames::FrameCounter;
 use self::script::{ConsoleRecording, ConsoleScript, ReplayKey};
 use self::steps::{ConsoleStep, steps};
 use self::talk::{KeyComparison, ReplayConnection, quoted};
@@ -341,6 +341,14 @@ impl ConsolePlayer {
             let connection = ReplayConnection { end: client.connection.end.clone(), ..candidate.clone() };
             return self.recorded_replies(*likeliest, &connection, from + 1);
         }
+
+        // The recorded line with this very id may have been answered at the other power.
+        if self.playback.is_draft()
+            && matches!(comparison, Some(KeyComparison::Line | KeyComparison::DeviatingLine))
+            && let Some(replies) = self.answer_with_other_ids(now, client, context)
+        {
+            return replies;
+        }
         self.complete_step(now, client, context)
     }
 
@@ -368,18 +376,16 @@ impl ConsolePlayer {
 
         connection.end = client.connection.end.clone();
         let mut replies = self.played_replies(&played, &connection, self.position_before(step, client) + 1);
-        self.echo_counter(&client.input, &mut replies);
+        self.echo_id(&client.input, &mut replies);
         connection.begin_line();
         *client = self.client_after(step, connection);
         replies
     }
 
-    /// Puts the counter of a frame into its answer, if the recorded answers repeat it.
-    fn echo_counter(&self, frame: &[u8], replies: &mut [FaceReply]) {
-        if let Some(FrameCounter { position, is_echoed: true }) = self.script.counter
-            && let Some(echo) = replies.first_mut().and_then(|reply| reply.bytes.get_mut(position))
-        {
-            *echo = frame.get(position).copied().unwrap_or_default();
+    /// Puts the id of a frame into its answer, if the recorded answers repeat it.
+    fn echo_id(&self, frame: &[u8], replies: &mut [FaceReply]) {
+        if let Some(reply) = replies.first_mut() {
+            self.script.keys.ids.echo(frame, &mut reply.bytes);
         }
     }
 
@@ -391,7 +397,8 @@ impl ConsolePlayer {
         client: &mut ConsoleClient,
         context: &mut FaceContext<'_>,
     ) -> Vec<FaceReply> {
-        if let Some(replies) = self.borrow_answer(now, client, context) {
+        let other_ids = self.answer_with_other_ids(now, client, context);
+        if let Some(replies) = other_ids.or_else(|| self.borrow_answer(now, client, context)) {
             return replies;
         }
         // A line that only another recording has, and at another power, is as unknown as any other.

@@ -71,6 +71,11 @@ fn frames_of_websocket_are_left_out_with_a_note() {
     }
 }
 
+#[test]
+fn a_subscription_of_mqtt_is_not_taken_for_websocket() {
+    assert!(!http::starts_message(b"\x82\x0a\x00\x01\x00\x05relay\x00"));
+}
+
 /// Returns whether a message still has the hash that stands for `HASH`, once it is masked.
 fn keeps_hash(head: &str, content: &str) -> bool {
     const HASH: &str = "90d5c4d6fb82cdb5744c8cec76c8e8ca";

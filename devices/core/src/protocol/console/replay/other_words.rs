@@ -47,6 +47,10 @@ impl ConsolePlayer {
         client: &mut ConsoleClient,
         context: &mut FaceContext<'_>,
     ) -> Option<Vec<FaceReply>> {
+        if self.playback.volatile().is_empty() {
+            return None;
+        }
+
         let typed = self.masked_line(client);
         let is_same = Vec::from_iter(self.steps.iter().map(|step| {
             let recorded = &step.request.content;
@@ -83,14 +87,25 @@ impl ConsolePlayer {
         let echoed = recorded.bytes().zip(typed.bytes()).take_while(|(known, new)| known == new).count();
         let from = if has_frames { step.strokes.end } else { step.strokes.start + echoed + 1 };
         let mut replies = self.played_replies(played, &connection, from);
-        self.echo_counter(&client.input, &mut replies);
+        self.echo_id(&client.input, &mut replies);
         for reply in replies.iter_mut().filter(|_| !has_frames) {
             if let Ok(text) = std::str::from_utf8(&reply.bytes) {
-                reply.bytes = with_sent_words(text, recorded, typed).into_bytes();
+                reply.bytes = self.answer_text(text, recorded, typed).into_bytes();
             }
         }
 
         *client = self.client_after(index, connection);
         replies
+    }
+
+    /// An id is repeated by its place where possible, because a counter may equal the plug or the state.
+    fn answer_text(&self, answer: &str, recorded: &str, typed: &str) -> String {
+        let ids = self.playback.volatile().pair(recorded, typed);
+        match &ids.as_recorded {
+            Some(with_recorded_ids) if ids.is_echoed_in(answer) => {
+                ids.echo(&with_sent_words(answer, recorded, with_recorded_ids))
+            }
+            _ => with_sent_words(answer, recorded, typed),
+        }
     }
 }

@@ -13,8 +13,9 @@ use fencelab_wire::http::{CredentialKind, values};
 use fencelab_wire::serial::Line;
 use serde_json::Value;
 
-use super::frames::{self, FrameCounter};
+use super::frame_ids::{self, FrameIds};
 use super::login::{self, RecordedLogin};
+use crate::wording::ANY_VALUE;
 
 /// A console transcript, prepared for replay.
 #[derive(Debug, Default)]
@@ -23,8 +24,6 @@ pub struct ConsoleScript {
     pub sessions: Vec<ConsoleRecording>,
     /// The decoder with which each session begins.
     pub(super) keys: KeyDecoder,
-    /// The byte that counts the frames, if there is one.
-    pub(super) counter: Option<FrameCounter>,
     /// Whether an output is cut where the device has paused.
     keeps_pauses: bool,
     /// Whether the user name is in an attribute, as in RIBCL.
@@ -111,6 +110,8 @@ pub(crate) struct KeyDecoder {
     skips_empty_lines: bool,
     /// Whether the client sends frames and no lines, so that each byte stands for itself.
     pub(super) has_frames: bool,
+    /// Where those frames have their ids.
+    pub(super) ids: FrameIds,
 }
 
 impl KeyDecoder {
@@ -151,7 +152,7 @@ impl ConsoleScript {
         super::overtaking::untangle(&mut script.sessions);
         script.sessions.iter_mut().for_each(ConsoleRecording::add_missing_prompt);
         if keys.has_frames {
-            script.counter = frames::mask_counter(&mut script.sessions);
+            script.keys.ids = frame_ids::mask_ids(transcript, &mut script.sessions);
         }
         if is_ribcl {
             script.sessions.iter_mut().for_each(ConsoleRecording::split_documents);
@@ -265,12 +266,17 @@ fn is_typed(text: &str) -> bool {
     text.chars().count() == 1 || text.contains(PLACEHOLDER) || text.contains(['\r', '\n']) && !is_binary
 }
 
-/// Returns a frame as text if it is printable, and otherwise with one word for each byte.
-pub(super) fn frame_text(bytes: &[u8]) -> String {
-    if bytes.iter().all(|byte| matches!(byte, b' '..=b'~')) {
-        return String::from_utf8_lossy(bytes).into_owned();
+/// Returns a frame as text if it is printable, and otherwise with one word for each byte. `None` is any byte.
+pub(super) fn frame_text(bytes: &[Option<u8>]) -> String {
+    if bytes.iter().flatten().all(|byte| matches!(byte, b' '..=b'~')) {
+        return masked_text(bytes);
     }
-    Vec::from_iter(bytes.iter().map(|byte| format!("{byte:#04x}"))).join(" ")
+    let words = bytes.iter().map(|byte| byte.map_or(ANY_VALUE.to_owned(), |byte| format!("{byte:#04x}")));
+    Vec::from_iter(words).join(" ")
+}
+
+fn masked_text(bytes: &[Option<u8>]) -> String {
+    String::from_utf8_lossy(&Vec::from_iter(bytes.iter().map(|byte| byte.unwrap_or(b'*')))).into_owned()
 }
 
 /// Masks the users in a text, so that a client may log in as another one.
@@ -376,13 +382,13 @@ impl ConsoleRecording {
         let mut bytes = Vec::new();
         for stroke in self.strokes.get(strokes).unwrap_or_default() {
             match stroke.key {
-                ReplayKey::Byte(byte) => bytes.push(byte),
-                ReplayKey::Secret => bytes.extend_from_slice(PLACEHOLDER.as_bytes()),
-                ReplayKey::Masked => bytes.push(b'*'),
+                ReplayKey::Byte(byte) => bytes.push(Some(byte)),
+                ReplayKey::Secret => bytes.extend(PLACEHOLDER.bytes().map(Some)),
+                ReplayKey::Masked => bytes.push(None),
                 ReplayKey::Enter => {}
             }
         }
-        if self.keys.has_frames { frame_text(&bytes) } else { String::from_utf8_lossy(&bytes).into_owned() }
+        if self.keys.has_frames { frame_text(&bytes) } else { masked_text(&bytes) }
     }
 
     /// Returns whether the recording ends after these keystrokes because the client disconnected. Its last

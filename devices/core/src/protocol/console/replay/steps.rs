@@ -120,7 +120,7 @@ fn session_steps(
         let is_frame = frames.is_some() && keys.len() > 1;
         let output = session.output_after(end);
         let output = if is_frame && std::str::from_utf8(&output).is_err() {
-            frame_text(&output)
+            frame_text(&Vec::from_iter(output.iter().copied().map(Some)))
         } else {
             String::from_utf8_lossy(&output).into_owned()
         };

@@ -175,7 +175,7 @@ impl ReplayConnection {
     /// Returns the line or the frame so far.
     pub(super) fn typed_text(&self) -> String {
         if self.keys.has_frames {
-            frame_text(&self.typed)
+            frame_text(&self.keys.ids.hide(&self.typed))
         } else {
             String::from_utf8_lossy(&self.typed).into_owned()
         }
