@@ -10,6 +10,7 @@ use fencelab_wire::serial::Line;
 
 pub(super) use self::written::PROTOCOL;
 use super::command::recorded;
+use super::snmp::described::SnmpFace;
 use crate::credentials::Credentials;
 use crate::face::{DynFace, RandomSource};
 use crate::fault::{AnswerFault, FaultEffect, FaultKind};
@@ -25,6 +26,22 @@ use crate::time::{Pace, has_measured_times};
 pub fn recorded_timeline(transcript: &Transcript) -> Option<Timeline> {
     super::find_replay_support(&transcript.header.link.protocol)
         .map(|replayed| (replayed.timeline)(ReplaySource::alone(transcript)))
+}
+
+impl DeviceSpec {
+    /// Returns the same device, which also accepts the login that the client of a recording has used.
+    #[must_use]
+    pub fn accepting_recorded_login(&self, recording: &Transcript, login: &ReplayLogin) -> Self {
+        let mut spec = self.clone();
+        if let Some((index, face)) = self.endpoint::<SnmpFace>() {
+            spec.faces[index] = Arc::new(face.set_up_as_recorded(recording, login));
+        }
+        if let Some((index, face)) = self.endpoint::<ReplayFace>() {
+            let login = ReplayLogin { takes_any_password: face.login.takes_any_password, ..login.clone() };
+            spec.faces[index] = Arc::new(ReplayFace::clone(&face).with_login(login));
+        }
+        spec
+    }
 }
 
 /// The description of an endpoint that replays recordings.

@@ -22,8 +22,8 @@ use crate::{scratch, wire_marks};
 
 /// A command that needs this long for one run gets an estimate of the whole time.
 const SLOW_RUN: Duration = Duration::from_secs(2);
-/// About this many cases start the command. The results of the others follow from those runs.
-const USUAL_RUNS: u32 = 150;
+/// The least and the most time of a test, in healthy runs. About 150 cases start the command, and a fault makes it poll longer.
+const USUAL_RUNS: [u32; 2] = [150, 450];
 
 /// The options for a user's own command.
 #[derive(Args, Debug)]
@@ -74,7 +74,7 @@ pub(super) fn fill(plan: &mut Plan, args: &TestArgs) -> Result<(), VerbError> {
     let goal = RecordedGoal::read(&chosen.recording, path)?;
     let mut devices =
         RecordedDevices::new(&folder, &chosen.recording, chosen.all, goal.traffic.devices.clone());
-    let mut command = TestedCommand::new(chosen.client.clone());
+    let mut command = TestedCommand::new(chosen.client.clone(), chosen.recording.transcript.clone());
 
     let mut first_failure = None;
     let (spec, plug, took) = loop {
@@ -93,11 +93,11 @@ pub(super) fn fill(plan: &mut Plan, args: &TestArgs) -> Result<(), VerbError> {
     arguments::show_command_as(command.shown_words());
     print_notice(goal.describe(&chosen.recording.name, &spec, &plug));
     if took >= SLOW_RUN && plan.faults.is_none() && plan.cases.is_none() {
+        let [least, most] = USUAL_RUNS.map(|runs| (took * runs).as_secs() / 60);
         print_notice(format!(
-            "one run of the command took {:.1} s, so the test may take about {} minutes. The most telling cases come \
+            "one run of the command took {:.1} s, so the test may take {least} to {most} minutes. The most telling cases come \
              first, and `--cases 40` ends after them",
-            took.as_secs_f64(),
-            (took * USUAL_RUNS).as_secs() / 60
+            took.as_secs_f64()
         ));
     }
     plan.paths.insert(spec.id.clone(), path.clone());
@@ -146,11 +146,15 @@ impl RecordedGoal {
     fn describe(&self, name: &str, spec: &DeviceSpec, plug: &str) -> String {
         let target =
             if spec.plant.plugs.len() > 1 { format!("plug {plug}") } else { "the server".to_owned() };
-        let promise = match self.promise {
-            CommandPromise::NewState => format!("waits until {target} is {}", self.start.opposite()),
-            CommandPromise::Accepted => format!("does not wait for {target}"),
+        let action = match self.action {
+            Action::Reboot => format!("restarts {target}"),
+            action => format!("switches {target} {action}"),
         };
-        harmless(&format!("in {name}, the command sends `{}` and {promise}", self.action)).to_string()
+        let promise = match self.promise {
+            CommandPromise::NewState => format!("waits for the state \"{}\"", self.start.opposite()),
+            CommandPromise::Accepted => "does not wait for the result".to_owned(),
+        };
+        harmless(&format!("in {name}, the command {action} and {promise}")).to_string()
     }
 }
 

@@ -1,6 +1,6 @@
 //! `fencelab test RECORDING -- COMMAND` judges a script by what its recording promises.
 
-use fencelab_peers::{Snmpd, SnmpdSetup};
+use fencelab_peers::{SnmpUser, Snmpd, SnmpdSetup};
 
 use super::{PASSWORD, shell, with_ipmitool, with_recording};
 use crate::fixture::{Exit, Fixture, Run};
@@ -164,4 +164,93 @@ fn a_script_for_an_ilo_is_marked_and_judged_by_its_wait() {
 
     test(&fixture, "--fault not-done", &command("wait")).assert_success();
     test(&fixture, "--fault not-done", &command("no-wait")).assert_exit(Exit::Findings);
+}
+
+#[test]
+fn a_known_pdu_accepts_the_recorded_login_of_snmp_v3() {
+    let outlet = ".1.3.6.1.4.1.318.1.1.12.3.3.1.1.4.3";
+    let user =
+        SnmpUser { name: "admin", auth: Some(("MD5", PASSWORD)), privacy: Some(("AES", "Hazelnut88y")) };
+    let snmpd = Snmpd::start(&SnmpdSetup::new().user(user).object(outlet, "integer", "1"));
+    let object = format!(
+        "-v3 -l authPriv -u admin -a MD5 -A {PASSWORD} -x AES -X Hazelnut88y {} {outlet}",
+        snmpd.address
+    );
+    let fixture = Fixture::new();
+    fixture
+        .write("script", format!("snmpset {object} i 2 || exit 1\n[ \"$(snmpget -Oqv {object})\" = 2 ]\n"));
+    let record = format!("fencelab record --link snmp --device {} -o off.jsonl -- sh script", snmpd.address);
+    shell(&fixture, &record).assert_prints("marked as `off` of plug 3");
+    fixture.edit("script", "[ \"$(", "sleep 9; [ \"$(");
+
+    test(&fixture, "--fault not-done", "sh script").assert_success();
+    fixture.edit("script", "= 2 ]", "= 2 ]; true");
+    test(&fixture, "--fault not-done", "sh script")
+        .assert_exit(Exit::Findings)
+        .assert_never_prints("Hazelnut88y");
+}
+
+#[test]
+fn a_fallback_to_another_host_prevents_a_pass() {
+    let fixture = with_waiting_script();
+    fixture.edit("script", "done; exit 1", "done; curl -s --max-time 5 http://192.0.2.9/off; exit 1");
+
+    test(&fixture, "--fault not-done", "./script").assert_exit(Exit::Untested).assert_prints("192.0.2.9");
+}
+
+/// Switches an outlet over HTTP, which no standard describes, and waits for it.
+const STRIP_SCRIPT: &str = r#"#!/bin/bash
+ask() { curl -fsS --max-time 9 -u lab:fencelab "$@" http://192.0.2.5/outlets/3; }
+ask -X PUT -H Content-Type:application/json -d "{\"power\": \"${1^^}\"}" >/dev/null || exit 1
+for _ in $(seq 9); do ask | grep -q "\"${1^^}\"" && exit 0; sleep 1; done
+exit 1
+"#;
+
+/// The same for a console.
+const CONSOLE_SCRIPT: &str = r#"#!/usr/bin/python3
+import re, socket, sys, time
+console = socket.create_connection(("192.0.2.5", 23), 9)
+def ask(line, prompt):
+    console.sendall(line)
+    seen = b""
+    while prompt not in seen:
+        seen += console.recv(999) or sys.exit(1)
+    return seen
+ask(b"", b"User Name")
+ask(b"lab\r\n", b"Password")
+ask(b"fencelab\r\n", b"apc>")
+ask(f"ol{sys.argv[1].title()} 3\r\n".encode(), b"apc>")
+for _ in range(9):
+    if f": {sys.argv[1].title()}".encode() in ask(b"olStatus 3\r\n", b"apc>"):
+        sys.exit(0)
+    time.sleep(1)
+sys.exit(1)
+"#;
+
+#[test]
+fn a_folder_with_an_off_and_an_on_is_enough_for_any_link() {
+    let strip = format!("{}/../docs/examples/strip --port 80", env!("CARGO_MANIFEST_DIR"));
+    for (device, link, script, wait) in [
+        (strip.as_str(), "http", STRIP_SCRIPT, ("done\nexit 1", "done\nexit 0")),
+        ("apc/rpdu-cli --port 23", "telnet", CONSOLE_SCRIPT, ("sleep(1)\nsys.exit(1)", "sleep(1)")),
+    ] {
+        let fixture = Fixture::new();
+        fixture.write_program("script", script);
+        let record =
+            format!("fencelab record --link {link} --device 192.0.2.5 --plug 3 --action $1 -o all/$1.jsonl");
+        fixture.write_program(
+            "both",
+            &format!("#!/bin/sh -e\nr() {{ {record} -- ./script $1; }}\nmkdir all; r off; r on\n"),
+        );
+        let scene = format!(
+            "ip link set lo up; ip address add 192.0.2.5/32 dev lo; \
+             fencelab emulate {device} --listen 192.0.2.5 --expose -- ./both"
+        );
+        shell(&fixture, &format!("unshare -rn sh -ec '{scene}'")).assert_success();
+        let test = "fencelab test all --action off --fault not-done -- ./script off";
+
+        shell(&fixture, test).assert_success();
+        fixture.edit("script", wait.0, wait.1);
+        shell(&fixture, test).assert_exit(Exit::Findings).assert_prints("still runs");
+    }
 }

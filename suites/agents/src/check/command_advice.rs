@@ -35,7 +35,9 @@ pub(super) fn for_finding(finding: &Finding, promise: CommandPromise) -> &'stati
         },
         (Some(Symptom::FalseOff | Symptom::OnlyResets), _) => &AgentAdvice {
             should: "wait until the device says that the server is off, and exit with an error if it never does",
-            why: "An error, silence or a state such as `PoweringOff` does not mean that the server is off.",
+            why: "An error, silence or a state such as `PoweringOff` does not mean that the server is off. If the \
+                  command waits already, its tool may have misread the answer below. For example, ipmitool reads an \
+                  empty answer as \"off\".",
         },
         (Some(Symptom::FalseOn | Symptom::StaysOff), _) => &AgentAdvice {
             should: "wait until the device says that the server is on, and exit with an error if it never does",
@@ -48,6 +50,10 @@ pub(super) fn for_finding(finding: &Finding, promise: CommandPromise) -> &'stati
         (Some(Symptom::WrongNode | Symptom::UndoesFencing | Symptom::InterruptsNode), _) => &AgentAdvice {
             should: "switch only its own server, and only to the wanted state",
             why: "Nobody expects another change of power from this command.",
+        },
+        _ if !finding.is_of(Property::Idempotent) => &AgentAdvice {
+            should: "switch the server and exit with 0, as it did when it was recorded",
+            why: "`fencelab replay` with the same recording shows where the command has changed.",
         },
         _ => &AgentAdvice {
             should: "read the state first, and succeed if the server has the wanted state already",

@@ -294,8 +294,11 @@ impl ProcessExecutor<'_> {
             return Err(NotPlayed::Cut);
         }
 
-        // The further runs belong to the fence agent API.
-        let needs = if self.subject.command.is_some() { RequiredRuns::Once } else { needs };
+        let (spec, needs) = match &self.subject.command {
+            // The further runs belong to the fence agent API.
+            Some(command) => (command.with_own_login(&spec), RequiredRuns::Once),
+            None => (spec, needs),
+        };
 
         // Remove the details that this agent, this device or this machine cannot have.
         let mut configured = self.substitutes.with_intended_node(planned, &spec);

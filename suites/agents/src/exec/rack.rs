@@ -212,13 +212,14 @@ impl<'a> CaseRack<'a> {
         self.has_started_agent = true;
         let time = self.executor.processes.start_clock(self.settings.is_virtual, self.now, None)?;
         let devices = self.create_devices(self.settings.record);
-        let (run, _, known) =
+        let (run, output, known) =
             runner.run_on(&time, devices, self.settings.record).map_err(|failure| match failure {
                 ClientFailure::Ungoverned(why) => NotPlayed::Ungoverned(why),
                 ClientFailure::NotRun(_) if self.executor.cutoff.is_over() => NotPlayed::Cut,
                 ClientFailure::NotRun(why) => io::Error::other(why).into(),
             })?;
         history.note(&run);
+        command.note_other_hosts(&output);
         self.remember(key, &run, known);
         Ok(runner.masked(run))
     }

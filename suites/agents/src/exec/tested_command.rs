@@ -1,10 +1,12 @@
 //! A user's own command as the subject of a search. It takes the place of an agent, and runs as it does in a replay.
 
+use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 
 use fencelab_base::sync::lock;
 use fencelab_devices::{Credentials, DeviceSpec, Power};
+use fencelab_transcript::Transcript;
 use fencelab_transcript::redact::Redactor;
 
 use crate::exec::client::{
@@ -33,6 +35,12 @@ pub struct TestedCommand {
     /// The plug that it switches.
     pub(crate) plug: String,
     history: Mutex<RunHistory>,
+    /// The recording of the command.
+    recording: Transcript,
+    /// Each device that was asked for, with its copy that accepts the recorded login.
+    devices: Mutex<Vec<[Arc<DeviceSpec>; 2]>>,
+    /// The hosts besides its device that the command has tried to reach in any case.
+    other_hosts: Mutex<BTreeSet<String>>,
 }
 
 /// How long the runs of a command have taken.
@@ -56,12 +64,40 @@ pub struct HealthyRun {
 impl TestedCommand {
     /// Creates a command that has not run yet.
     #[must_use]
-    pub fn new(client: Arc<dyn ClientCommand>) -> Self {
+    pub fn new(client: Arc<dyn ClientCommand>, recording: Transcript) -> Self {
         let mut credentials = client.settings().credentials.clone();
         if let Some(user) = &client.settings().recorded_user {
             credentials.user.clone_from(user);
         }
-        Self { client, credentials, plug: String::new(), history: Mutex::default() }
+        Self {
+            client,
+            credentials,
+            plug: String::new(),
+            history: Mutex::default(),
+            recording,
+            devices: Mutex::default(),
+            other_hosts: Mutex::default(),
+        }
+    }
+
+    /// Returns a copy of a device that accepts the login of the command, such as its user and protocols for SNMPv3.
+    pub(crate) fn with_own_login(&self, spec: &Arc<DeviceSpec>) -> Arc<DeviceSpec> {
+        let mut devices = lock(&self.devices);
+        if let Some([_, copy]) = devices.iter().find(|[known, _]| Arc::ptr_eq(known, spec)) {
+            return Arc::clone(copy);
+        }
+        let copy = Arc::new(spec.accepting_recorded_login(&self.recording, &self.client.settings().login));
+        devices.push([Arc::clone(spec), Arc::clone(&copy)]);
+        copy
+    }
+
+    pub(crate) fn note_other_hosts(&self, output: &ClientOutput) {
+        lock(&self.other_hosts).extend(output.other_hosts.iter().flatten().map(ToString::to_string));
+    }
+
+    /// Returns the hosts besides its device that the command has tried to reach. The sandbox has refused them.
+    pub(crate) fn other_hosts(&self) -> Vec<String> {
+        lock(&self.other_hosts).iter().cloned().collect()
     }
 
     /// Runs the command once, on a device whose plugs all have this power. If the command shows a login that fencelab
@@ -75,7 +111,7 @@ impl TestedCommand {
         power: Power,
         stop: &StopHandle,
     ) -> Result<HealthyRun, String> {
-        let mut spec = DeviceSpec::clone(spec);
+        let mut spec = DeviceSpec::clone(&self.with_own_login(spec));
         spec.plant.plugs.iter_mut().for_each(|(_, start)| *start = power);
         let spec = Arc::new(spec);
 

@@ -54,6 +54,17 @@ pub(super) fn add(plan: &Plan, pairs: &[TestPair], report: &mut Report) {
         );
         report.add_trouble(UntestedPart::new(UntestedReason::Other, message));
     }
+    for command in pairs.iter().filter_map(|pair| pair.subject.command.as_ref()) {
+        let hosts = command.other_hosts();
+        if !hosts.is_empty() {
+            let message = format!(
+                "under some faults, the command also tried to reach {}, which the sandbox refused. What it does when \
+                 that host answers was not tested. Test the part of the command for each device by itself",
+                hosts.join(", ")
+            );
+            report.add_trouble(UntestedPart::new(UntestedReason::Other, message));
+        }
+    }
     for coverage in &mut report.coverage {
         let Some(pair) = pairs
             .iter()

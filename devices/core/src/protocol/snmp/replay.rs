@@ -3,6 +3,7 @@
 //! The lab's community stands for all recorded communities and users. A request that deviates is answered with
 //! genErr. Every Set counts as a power command.
 
+mod described_login;
 mod script;
 
 use std::collections::BTreeSet;

@@ -15,12 +15,20 @@ const CREDENTIALS_MAX: usize = 16;
 
 /// A cache of an endpoint's users with their keys, for each set of credentials.
 #[derive(Debug, Default)]
-pub(crate) struct KeyCache(Mutex<Vec<(Credentials, Vec<usm::User>)>>);
+pub(crate) struct KeyCache {
+    /// The passphrase with which the users encrypt, if that is not the password.
+    privacy_password: Option<Secret>,
+    known: Mutex<Vec<(Credentials, Vec<usm::User>)>>,
+}
 
 impl KeyCache {
+    pub(crate) fn with_privacy_password(privacy_password: Option<Secret>) -> Self {
+        Self { privacy_password, ..Self::default() }
+    }
+
     /// Returns the users for these credentials. The copies share their keys.
     pub(crate) fn users(&self, users: &[SnmpV3User], credentials: &Credentials) -> Vec<usm::User> {
-        let mut cache = lock(&self.0);
+        let mut cache = lock(&self.known);
         if let Some((_, users)) = cache.iter().find(|(known, _)| known == credentials) {
             return users.clone();
         }
@@ -32,7 +40,8 @@ impl KeyCache {
                 usm::User::new(
                     name.as_str(),
                     user.auth.map(|protocol| (protocol, secret())),
-                    user.privacy.map(|protocol| (protocol, secret())),
+                    user.privacy
+                        .map(|protocol| (protocol, self.privacy_password.clone().unwrap_or_else(secret))),
                 )
             })
             .collect();
