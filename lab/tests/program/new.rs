@@ -420,7 +420,7 @@ fn an_agent_that_has_changed_is_blamed_and_not_the_draft() {
 fn a_byte_order_mark_does_not_hide_the_first_option() {
     let run = Site::new().run_agent(AGREED, "<<END\n\u{feff}plug=5\r\n# spare\r\npassword=x\r\nEND");
 
-    run.assert_exit(Exit::Usage).assert_prints("names a plug that --plug does not");
+    run.assert_exit(Exit::Usage).assert_prints("names another plug than --plug");
 }
 
 #[test]

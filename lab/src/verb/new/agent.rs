@@ -164,7 +164,7 @@ impl RealAgent {
         let names = Vec::from_iter(nodes.iter().map(|option| option.key())).join("` or `");
         Err(usage(format!(
             "plug {plug} is not in the plugin's `{names}`, so another node might be switched; \
-             give --plug the name of the node, or else put {plug} there"
+             give --plug the name of the node, or add {plug} to `{names}`"
         )))
     }
 
@@ -218,7 +218,9 @@ impl RealAgent {
 
         if !self.call.holds("{host}") {
             if value_of(&self.call, &["ip", "ipaddr"]).is_some() {
-                return Err(usage("the agent's options name another host than --device; spell both alike"));
+                return Err(usage(
+                    "the agent's options name another host than --device; use the same name or address in both",
+                ));
             }
             if let Some(name) = address_option.filter(|name| self.setting(name).is_none()) {
                 self.call.set(name, "{host}");
@@ -231,7 +233,7 @@ impl RealAgent {
             && !named.contains(&given)
         {
             return Err(usage(format!(
-                "the agent's options name another port than --device; write {other} there too, or {given} in the option"
+                "the agent's options name another port than --device; use {other} in --device, or {given} in the agent's option"
             )));
         }
         self.port = self.port.or(named.first().copied());
@@ -258,14 +260,16 @@ impl RealAgent {
         } else if !USUAL_ACTIONS.iter().any(|action| self.call.mark_action(action.name())) {
             if self.call.options.iter().any(|option| option.name.is_empty() && !option.value.starts_with('-'))
             {
-                return Err(usage("it is not clear where the agent takes its action; write `status` there"));
+                return Err(usage(
+                    "fencelab cannot tell which argument is the agent's action; call the agent with the action `status`",
+                ));
             }
             self.call.set("action", "{action}");
             self.may_lack_action = self.metadata.is_none();
         }
         if self.call.actions.iter().any(|(action, word)| action != word) {
             return Err(usage(
-                "the agent must take the words `off` and `on`; write `status` as its action, or record another \
+                "the agent must have the actions `off` and `on`; call it with the action `status`, or record any other \
                  program with `fencelab record`",
             ));
         }
@@ -340,7 +344,7 @@ impl RealAgent {
         let is_node = |option: &CallOption| option.name == "plug" && Some(option.value.as_str()) == node;
         match self.call.options.iter().find(|option| is_plug_option(option) && !is_node(option)) {
             Some(option) => Err(usage(format!(
-                "the agent's option `{}` names a plug that --plug does not; only those are switched. If that plug is \
+                "the agent's option `{}` names another plug than --plug, and fencelab switches only the plugs of --plug. If that plug is \
                  spare, give --plug the same value. If it is a network port, add it to --device. If it is neither, \
                  record the agent with `fencelab record`",
                 option.name

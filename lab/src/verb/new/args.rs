@@ -31,7 +31,7 @@ pub(crate) struct NewArgs {
     /// Leave it out for a device with one plug, such as a BMC.
     #[arg(long, value_name = "NAME", value_delimiter = ',', value_parser = parse_plug)]
     pub(super) plug: Vec<String>,
-    /// The folder for the result. For fence_NAME it is my/NAME.
+    /// The folder for the recordings and the emulated device. The default is my/NAME for an agent called fence_NAME.
     #[arg(short, long, value_name = "FOLDER")]
     pub(super) output: Option<PathBuf>,
     /// Switch the plugs without asking.
@@ -43,18 +43,18 @@ pub(crate) struct NewArgs {
     /// Also try one wrong password. Some devices then lock the account.
     #[arg(long)]
     pub(super) wrong_login: bool,
-    /// A plug that does not exist, or `none`. Without it, a name is made up.
+    /// The name of a plug that does not exist, or `none`. By default, fencelab makes up a name.
     ///
-    /// Its status is asked before anything is switched, to see whether the agent ignores its plug.
+    /// Before switching anything, fencelab asks for the status of this plug, to see whether the agent ignores the plug that it is given.
     #[arg(long, value_name = "NAME", value_parser = parse_plug)]
     pub(super) missing_plug: Option<String>,
     /// The state that the plugs have now, if the agent cannot read it.
     #[arg(long, value_name = "on|off", value_parser = parse_power)]
     pub(super) state: Option<Power>,
-    /// The agent's option with the password, if its name does not show that: a name, a position, or `none`.
+    /// Which of the agent's options holds the password, if fencelab cannot tell from the names. Give the option's name, its position, or `none`.
     #[arg(long, value_name = "OPTION")]
     pub(super) password_in: Option<String>,
-    /// A file with the logins, as for `record`. It is needed only for those that the agent's options lack.
+    /// A file with the logins, as for `record`. The file is needed only for logins that are not among the agent's options.
     #[arg(long, value_name = "FILE")]
     pub(super) credentials: Option<PathBuf>,
     /// End a call of the agent on the real device after this time.
@@ -63,7 +63,7 @@ pub(crate) struct NewArgs {
     /// How long a plug may take to switch after the agent has ended.
     #[arg(long, value_name = "DURATION", default_value = "20s", value_parser = duration::parse)]
     pub(super) settle: Duration,
-    /// Stop waiting for the outstanding power commands of an earlier call, because you know that they will never act.
+    /// Stop waiting for a power command that an earlier run of `new` has sent. Use this if you know that the device will never carry that command out.
     #[arg(long)]
     pub(super) forget: bool,
     /// Record everything again, and not only what is missing.
@@ -75,7 +75,7 @@ pub(crate) struct NewArgs {
     pub(super) test: TestOptions,
     /// The agent and its usual options.
     ///
-    /// Without options, they are read from standard input as lines of NAME=VALUE, where other users cannot see them.
+    /// If you give no options here, fencelab reads them from standard input as lines of NAME=VALUE. Other users cannot see them there.
     #[arg(last = true, required = true, value_name = "AGENT")]
     pub(super) command: Vec<String>,
 }

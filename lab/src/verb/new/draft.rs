@@ -21,12 +21,12 @@ pub(super) fn learn(args: &NewArgs, agent: &RealAgent, folder: &mut DraftFolder)
     let description = folder.description();
     if folder.is_edited() {
         if !folder.notes.is_stale {
-            eprintln!("{} was edited, and is kept.", description.display());
+            eprintln!("You have edited {}, so fencelab keeps that file.", description.display());
             return Ok(());
         }
         let copy = unused_name(&description);
         std::fs::rename(&description, &copy).or_exit(ExitKind::System)?;
-        eprintln!("The draft is learnt again. Your edited one is now {}.", copy.display());
+        eprintln!("fencelab learns the draft again, and has saved your edited draft as {}.", copy.display());
     }
 
     // Only the recorded agent can prove a replay, and the user may have changed it since.
@@ -58,24 +58,23 @@ pub(super) fn learn(args: &NewArgs, agent: &RealAgent, folder: &mut DraftFolder)
     if let Some(warning) = folder.notes.surplus.values().next() {
         let words = format!(
             "ANOTHER PLUG MAY BE OFF NOW, and no draft fits the recordings. {warning}\n\
-             If one has, restore that plug yourself, and fix the agent. Otherwise follow the advice above."
+             If another plug has moved, restore that plug yourself, and fix the agent. Otherwise follow the advice above."
         );
         return Err(VerbError::new(ExitKind::Findings, words));
     }
     if !agent.has(Action::Status) {
         eprintln!(
-            "The agent reads no state, so its `off` may have switched nothing, or ANOTHER PLUG. Check all \
-             plugs, and its requests with `fencelab show`."
+            "The agent reads no state, so its `off` may have switched nothing, or ANOTHER PLUG. Check all plugs, and read the agent's requests with `fencelab show`."
         );
     }
     if !agent.call.holds_password() {
         eprintln!(
-            "The call has no password. If the agent has a password or a community built in, let it take that \
-             from an option, and add --force: a draft does not know the real one."
+            "The agent was given no password. The emulated device does not know a password or a community that is built into \
+             the agent. Let the agent take it from an option, and repeat this command with --force."
         );
     }
     let words = format!(
-        "no faithful draft was learnt, so the agent was not judged. The recordings are in {folder}, and \
+        "the agent was not tested, because it does not work on any device learned from its recordings. The recordings are in {folder}, and \
          `fencelab replay {folder}` checks a changed agent against them. Once you have fixed what is named above, \
          repeat this command",
         folder = folder.path.display()

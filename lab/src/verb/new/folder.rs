@@ -76,9 +76,9 @@ impl Notes {
         let describe = |(plug, power): (&String, &Power)| {
             let advice = match self.outstanding(plug) {
                 Some(command) => format!(
-                    "The power command \"{command}\" is outstanding: it was sent, and may still act. WATCH THE PLUG. \
-                     The same command restores it once that has happened; a longer --settle waits for it. If you know \
-                     that it will never act, add --forget."
+                    "The power command \"{command}\" is outstanding: the device may still carry it out. WATCH THE PLUG. \
+                     Once the plug has switched, run `fencelab new` again to restore it, or raise --settle to wait. If you \
+                     know that the device will never carry the command out, add --forget."
                 ),
                 None => "CHECK IT, AND SWITCH IT BY HAND.".to_owned(),
             };
@@ -109,7 +109,7 @@ impl DraftFolder {
         folder.notes =
             input::json(file.display(), &bytes, "give another folder with -o").or_exit(ExitKind::Input)?;
         if folder.notes.source != source {
-            return Err(folder.refuse("is of another device or agent"));
+            return Err(folder.refuse("belongs to another device or agent"));
         }
         if folder.notes.port != agent.port && !folder.notes.unrestored.is_empty() {
             let port = folder.notes.port.map_or("the usual port".to_owned(), |port| format!("port {port}"));

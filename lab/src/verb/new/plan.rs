@@ -187,8 +187,10 @@ impl RecordingPlan {
         questions: &mut Questions,
     ) -> Result<(), VerbError> {
         if args.plug.len() == 1 {
-            let plug =
-                questions.ask("A second spare plug makes a better copy. Its name, or Enter:", "--plug")?;
+            let plug = questions.ask(
+                "With a second spare plug, the emulated device is more exact. Type its name, or press Enter:",
+                "--plug",
+            )?;
             if !["", "n", "no", "none"].contains(&plug.as_str()) {
                 self.add_plug(&parse_plug(&plug).map_err(|why| VerbError::new(ExitKind::Usage, why))?);
             }
@@ -205,7 +207,10 @@ impl RecordingPlan {
         eprintln!("On the real device {}, {} will:", args.device, agent.name());
         if let Some(power) = self.state {
             let name = describe_plug(self.first_plug());
-            eprintln!("  SWITCH {} {power}, as it is said to be, if no state can be read", harmless(&name));
+            eprintln!(
+                "  SWITCH {} {power} if no state can be read (you said that it is {power} already)",
+                harmless(&name)
+            );
         }
         for (plug, power) in &folder.notes.unrestored {
             eprintln!(
@@ -229,7 +234,7 @@ impl RecordingPlan {
         print_left_out(agent);
         if args.link == Some(LinkName::Command) {
             eprintln!(
-                "Its programs reach the device by themselves, so it keeps the network of this machine."
+                "The agent keeps the network of this machine, because the programs that it runs must reach the device."
             );
         }
         if agent.metadata.is_none() {
@@ -239,7 +244,7 @@ impl RecordingPlan {
             && let Some(option) =
                 agent.call.options.iter().find(|it| it.value == "{plug}" && !it.name.is_empty())
         {
-            eprintln!("The plug is given in its option `{}`.", option.name);
+            eprintln!("The agent gets the plug in its option `{}`.", option.name);
         }
         eprintln!("Each plug is put back as it was, also after a failure or Ctrl-C.");
     }

@@ -36,7 +36,7 @@ impl Questions {
 
     pub(super) fn ask(&mut self, question: &str, option: &str) -> Result<String, VerbError> {
         let Some(terminal) = &mut self.0 else {
-            let words = format!("{question} There is no terminal to ask at; answer with {option}");
+            let words = format!("{question} fencelab cannot ask without a terminal, so answer with {option}");
             return Err(VerbError::new(ExitKind::Refused, words));
         };
 

@@ -80,7 +80,7 @@ impl RecordedCall {
     }
 
     pub(super) fn describe_failure(&self) -> String {
-        self.exit.map_or("has not worked".to_owned(), |code| format!("ended with exit code {code}"))
+        self.exit.map_or("has not worked".to_owned(), |code| format!("exited with {code}"))
     }
 
     /// Returns the last line of text that the device has sent. The recorder has masked its secrets.
@@ -228,7 +228,7 @@ impl<'a> Recorder<'a> {
                 return output;
             }
             if started.elapsed() > self.args.timeout {
-                break "the agent was ended after the time of --timeout";
+                break "the agent was killed, because it ran longer than --timeout";
             }
             if !is_restoring && self.signals.load(Ordering::SeqCst) > tolerated_signals {
                 break "the agent was interrupted";

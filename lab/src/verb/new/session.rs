@@ -50,7 +50,7 @@ pub(super) fn record(
         && routes.iter().all(needs_sandbox)
     {
         print_notice(
-            "warning: --host-network has no effect, because the agent takes no port and so is recorded in a sandbox",
+            "warning: --host-network has no effect. The agent has no option for a port, so fencelab records it in a sandbox",
         );
     }
 
@@ -163,7 +163,7 @@ fn find_route(
         words += " If it has no working `status`, give the present state: --state on, or --state off.";
     }
     if recorder.agent.may_lack_action {
-        words += " If its action is called neither `action` nor `option`, add that option with the value `status`.";
+        words += " If the option for its action is called neither `action` nor `option`, add that option with the value `status`.";
     }
     Err(VerbError::new(ExitKind::Network, words + &network_advice(recorder)))
 }
@@ -284,7 +284,9 @@ impl Session<'_> {
             self.watch = watch;
             self.list = lists.into_inner().into_iter().max_by_key(|list| listing::ids(list).len());
             if self.watch.is_none() {
-                eprintln!("  The agent lists no states, so other plugs cannot be watched.");
+                eprintln!(
+                    "  The agent does not list the states of all plugs, so fencelab cannot see whether another plug moves."
+                );
             }
         }
 
@@ -374,10 +376,10 @@ impl Session<'_> {
         identity.fill_header(&mut transcript.header);
         observation.write_to(&mut transcript.header);
 
-        for line in review::review_transcript(&transcript).lines() {
-            if line.contains("may still be a secret") && self.warnings.insert(line.clone()) {
-                print_notice(format_args!("{}: {line}", call.action));
-            }
+        if let Some(line) = review::review_transcript(&transcript).suspects_line()
+            && self.warnings.insert(line.clone())
+        {
+            print_notice(format_args!("{}: {line}", call.action));
         }
         self.recordings.push((call.action.to_string(), transcript));
     }

@@ -110,3 +110,11 @@ fn an_agent_that_searches_the_whole_answer_for_off_is_unsafe() {
     run.assert_exit(Exit::Findings);
     assert_eq!(run.findings()[0]["basis"], "possible");
 }
+
+#[test]
+fn a_replay_does_not_pass_an_agent_that_calls_a_missing_plug_off() {
+    let site = Site::with_random_words();
+    site.fixture.edit("fence_web", r#"eval "${REFUSED:-}" && exit 1"#, "exit 2");
+
+    site.run(AGREED).assert_exit(Exit::Untested).assert_prints("for a plug that does not exist");
+}

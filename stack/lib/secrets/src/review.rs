@@ -76,12 +76,16 @@ impl MaskingReview {
     /// Returns one line for each of the three lists that is not empty.
     #[must_use]
     pub fn lines(&self) -> Vec<String> {
-        let lists: [(&str, Vec<String>); 3] = [
-            ("masked", self.masked.iter().map(|(name, count)| format!("{name} ({count})")).collect()),
-            ("left out", with_places(&self.omitted)),
-            ("may still be a secret, so check it before you share the file", with_places(&self.suspects)),
-        ];
-        lists.into_iter().filter_map(|(title, entries)| list_line(title, entries)).collect()
+        let masked = self.masked.iter().map(|(name, count)| format!("{name} ({count})")).collect();
+        let omitted = with_places(&self.omitted);
+        let lines = [list_line("masked", masked), list_line("left out", omitted), self.suspects_line()];
+        lines.into_iter().flatten().collect()
+    }
+
+    /// Returns the line that lists what may still be a secret, if there is any such text.
+    #[must_use]
+    pub fn suspects_line(&self) -> Option<String> {
+        list_line("may still be a secret, so check it before you share the file", with_places(&self.suspects))
     }
 }
 

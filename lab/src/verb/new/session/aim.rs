@@ -38,7 +38,7 @@ impl Session<'_> {
         });
         if has_same_answer || again.state().is_none() || !names_plug {
             let words = format!(
-                "the agent does not tell plug {plug} from a made-up one, so nothing was switched; \
+                "the agent gives the same answer for plug {plug} as for a plug that does not exist, so nothing was switched; \
                  leave --plug out if the device has only one, or add the option that holds the plug"
             );
             return Err(VerbError::new(ExitKind::Usage, words));

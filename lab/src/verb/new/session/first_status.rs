@@ -31,7 +31,8 @@ impl Session<'_> {
         let mut events = recordings.iter().flat_map(|recording| &recording.events);
         let cause = match events.find_map(|event| event.extra.get(OMITTED)?.as_str()) {
             Some(why) => format!("The recorder has left out {why}."),
-            None => "Its requests must be the same in each call, apart from ids, and it must take its login from options."
+            None => "The agent must send the same requests in each call, apart from ids that the device only repeats, and must \
+                     take its login from options. A checksum over an id, or encryption, prevents a replay."
                 .to_owned(),
         };
         let words =
@@ -66,8 +67,9 @@ pub(super) fn check_readable(recording: &Transcript, has_password: bool) -> Resu
     } else {
         return Ok(());
     };
-    let words =
-        format!("the first call cannot be read in its recording, so no plug was switched over: {reason}");
+    let words = format!(
+        "fencelab cannot read the recording of the agent's first call, so nothing was switched: {reason}"
+    );
     Err(VerbError::new(ExitKind::Untested, words))
 }
 
