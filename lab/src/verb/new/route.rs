@@ -215,6 +215,8 @@ fn link_at(agent: &RealAgent, port: u16, questions: &mut Questions) -> Result<Li
     let device = join(&agent.host, port);
     let why = match TcpStream::connect_timeout(&address::resolve(&device, port)?, ANSWER_TIME).and_then(greet)
     {
+        // This agent's client of telnet negotiates by itself.
+        Ok(LinkName::Raw) if agent.parameter(&["telnet_path"]).is_some() => return Ok(LinkName::Telnet),
         Ok(link) => return Ok(link),
         Err(error) => error.kind(),
     };
@@ -236,6 +238,8 @@ fn greet(mut stream: TcpStream) -> std::io::Result<LinkName> {
     let mut answer = [0; 256];
     let length = match stream.read(&mut answer) {
         Err(error) if error.kind() == std::io::ErrorKind::ConnectionReset => 0,
+        // A device with a protocol of its own may ignore what it does not understand.
+        Err(error) if error.kind() == std::io::ErrorKind::WouldBlock => return Ok(LinkName::Raw),
         length => length?,
     };
     Ok(match &answer[..length] {
@@ -244,6 +248,28 @@ fn greet(mut stream: TcpStream) -> std::io::Result<LinkName> {
         text if text.starts_with(b"HTTP/") && text.get(9..12) == Some(b"400") => LinkName::Https,
         text if text.starts_with(b"HTTP/") => LinkName::Http,
         text if text.starts_with(b"SSH-") => LinkName::Ssh,
-        _ => LinkName::Telnet,
+        // Each option of telnet begins with this byte.
+        text if text.contains(&0xff) => LinkName::Telnet,
+        _ => LinkName::Raw,
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use std::net::TcpListener;
+
+    use super::*;
+
+    #[test]
+    fn only_a_server_that_negotiates_is_taken_for_telnet() {
+        for (greeting, link) in
+            [(&b"\xff\xfb\x01login: "[..], LinkName::Telnet), (b"ready\r\n", LinkName::Raw)]
+        {
+            let server = TcpListener::bind("127.0.0.1:0").unwrap();
+            let client = TcpStream::connect(server.local_addr().unwrap()).unwrap();
+            server.accept().unwrap().0.write_all(greeting).unwrap();
+
+            assert_eq!(greet(client).unwrap(), link);
+        }
+    }
 }
