@@ -15,15 +15,8 @@ use crate::link::Gatekeeper;
 /// The largest size of a datagram.
 const DATAGRAM_BYTES_MAX: usize = 65_536;
 
-/// The time for which the relay polls after a datagram before it sleeps. With a fast device the next datagram
-/// arrives within this time, and waking up would take longer than relaying it.
-const POLL_TIME: Duration = Duration::from_micros(200);
-
-/// The longest time of polling before the relay checks all sockets, including the one that stops it.
-const POLL_TIME_MAX: Duration = Duration::from_millis(20);
-
-/// Only clients that were active within this time are polled. The kernel watches the others.
-const ACTIVE_TIME: Duration = Duration::from_millis(5);
+/// The most requests that are still relayed after the relay was told to stop.
+const LAST_DATAGRAMS_MAX: usize = 64;
 
 /// One client, with its own socket to the device so that the device can distinguish clients.
 struct DatagramClient {
@@ -52,8 +45,6 @@ pub(super) struct DatagramRelay {
     clients: Vec<DatagramClient>,
     clients_seen: u64,
     buffer: Vec<u8>,
-    /// The polling time. It is zero on a single processor, which the client and the device need more.
-    poll_time: Duration,
     gate: Option<Gatekeeper>,
 }
 
@@ -66,22 +57,9 @@ impl DatagramRelay {
         stopped: UnixStream,
     ) -> io::Result<Self> {
         socket.set_nonblocking(true)?;
-        let has_one_processor = std::thread::available_parallelism().map_or(1, usize::from) < 2;
-        let poll_time = if has_one_processor { Duration::ZERO } else { POLL_TIME };
         let clients = Vec::new();
         let buffer = vec![0; DATAGRAM_BYTES_MAX];
-        Ok(Self {
-            socket,
-            device,
-            limits,
-            to_writer,
-            stopped,
-            clients,
-            clients_seen: 0,
-            buffer,
-            poll_time,
-            gate: None,
-        })
+        Ok(Self { socket, device, limits, to_writer, stopped, clients, clients_seen: 0, buffer, gate: None })
     }
 
     pub(super) fn with_gate(self, gate: Option<Gatekeeper>) -> Self {
@@ -90,43 +68,17 @@ impl DatagramRelay {
 
     /// Relays until the other end of `stopped` is closed, or waiting fails.
     pub(super) fn run(mut self) -> io::Result<()> {
-        loop {
-            let woken_at = Instant::now();
-            // Poll without sleeping for as long as datagrams follow each other closely.
-            let mut last_relayed_at = woken_at;
-            loop {
-                let now = Instant::now();
-                if self.pass(now) == PollOutcome::Something {
-                    last_relayed_at = now;
-                }
-                if now.duration_since(last_relayed_at) >= self.poll_time
-                    || now.duration_since(woken_at) >= POLL_TIME_MAX
-                {
-                    break;
-                }
-            }
+        while !self.wait()? {
             self.expire_idle_clients();
-            let must_stop = self.wait()?;
-            if must_stop {
-                return Ok(());
-            }
         }
-    }
 
-    /// Passes on one datagram of each side that has one.
-    fn pass(&mut self, now: Instant) -> PollOutcome {
-        let mut passed = self.pass_to_device(now);
-        for client in &mut self.clients {
-            if now.saturating_duration_since(client.last_active) >= ACTIVE_TIME {
-                continue;
-            }
-            let outcome =
-                pass_to_client(client, &self.socket, &mut self.buffer, &self.to_writer, &mut self.gate, now);
-            if outcome == PollOutcome::Something {
-                passed = PollOutcome::Something;
+        // A client may have sent its last request just before it ended.
+        for _ in 0..LAST_DATAGRAMS_MAX {
+            if self.pass_to_device(Instant::now()) == PollOutcome::Nothing {
+                break;
             }
         }
-        passed
+        Ok(())
     }
 
     fn pass_to_device(&mut self, mut at: Instant) -> PollOutcome {
@@ -200,8 +152,8 @@ impl DatagramRelay {
         });
     }
 
-    /// Sleeps until a datagram arrives or idle clients are due to expire, and passes on the answers that have arrived from the
-    /// device. Returns whether to stop.
+    /// Sleeps until a datagram arrives or idle clients are due to expire, and passes on one datagram of each socket
+    /// that has any. Returns whether to stop.
     fn wait(&mut self) -> io::Result<bool> {
         let sweep = (self.limits.idle / 2).max(Duration::from_millis(10));
         let timeout = PollTimeout::try_from(sweep).unwrap_or(PollTimeout::MAX);
@@ -221,6 +173,9 @@ impl DatagramRelay {
         let now = Instant::now();
         for (client, _) in self.clients.iter_mut().zip(ready.iter().skip(2)).filter(|(_, ready)| **ready) {
             pass_to_client(client, &self.socket, &mut self.buffer, &self.to_writer, &mut self.gate, now);
+        }
+        if ready.get(1) == Some(&true) {
+            self.pass_to_device(now);
         }
         Ok(ready.first().copied().unwrap_or(false))
     }

@@ -56,6 +56,12 @@ impl ServerProcess {
         }
         service
     }
+
+    /// Returns the id of its process.
+    #[must_use]
+    pub fn id(&self) -> u32 {
+        self.child.id()
+    }
 }
 
 impl Drop for ServerProcess {

@@ -53,6 +53,12 @@ const ALL: &[BenchRun] = &[
     BenchRun { name: "searching", packages: peers::LAB, downloads: &[], command: || program("searching") },
     BenchRun { name: "proxy", packages: OPENIPMI, downloads: &[], command: || program("proxy") },
     BenchRun {
+        name: "requests",
+        packages: &[("/usr/sbin/nginx", "nginx-light"), ("socat", "socat")],
+        downloads: &[],
+        command: || program("requests"),
+    },
+    BenchRun {
         name: "loopback",
         packages: &[("qperf", "qperf"), ("sockperf", "sockperf")],
         downloads: &[],

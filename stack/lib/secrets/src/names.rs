@@ -31,6 +31,8 @@ const PASSWORD_WORDS: &str = "creds kg otp pin pincode totp";
 /// A name whose main word ends with one of these holds a token.
 const TOKEN_ENDINGS: &str =
     "apisession authcode authorization bearer cookie cookies csrf jwt key sessid sessionid token tokens xsrf";
+/// The lists whose words name a secret.
+pub(crate) const KEYWORD_LISTS: [&str; 3] = [PASSWORD_STEMS, PASSWORD_ENDINGS, TOKEN_ENDINGS];
 /// A name whose main word is one of these may hold a token.
 const AMBIGUOUS_WORDS: &str = "auth authentication key keys sess session sid signature ticket";
 /// These mark a token also where other words follow, as in `PDU_TOKEN_PROD`.
@@ -188,7 +190,7 @@ pub(crate) fn inherited(parent: NameKind, member: &str) -> Option<NameKind> {
 /// Returns whether a text is just a word such as "Password", as in a table of translations.
 pub(crate) fn is_keyword(text: &str) -> bool {
     let text = text.to_ascii_lowercase();
-    [PASSWORD_STEMS, PASSWORD_ENDINGS, TOKEN_ENDINGS].iter().any(|list| is_in(list, &text))
+    KEYWORD_LISTS.iter().any(|list| is_in(list, &text))
 }
 
 /// Returns whether the main word of a name is a word such as "password", unlike that of `PasswordRequireSymbols`.

@@ -1,5 +1,8 @@
 //! Recognizes values that also occur as ordinary text. Masking them everywhere would destroy a recording.
 
+use std::collections::HashSet;
+use std::sync::LazyLock;
+
 use crate::names;
 
 /// The values of a setting that is on or off.
@@ -37,10 +40,12 @@ pub(crate) fn is_binary_byte(byte: &u8) -> bool {
 
 /// Returns whether a value is a word that devices use themselves, in any case.
 pub(crate) fn is_common_word(value: &[u8]) -> bool {
-    value.iter().all(u8::is_ascii_alphabetic) && {
-        let word = String::from_utf8_lossy(value).to_ascii_lowercase();
-        names::is_in(COMMON_WORDS, &word) || names::is_in(SWITCHES, &word) || names::is_keyword(&word)
-    }
+    // The recorder asks this for each secret in each message.
+    static WORDS: LazyLock<HashSet<&[u8]>> = LazyLock::new(|| {
+        let lists = [COMMON_WORDS, SWITCHES].into_iter().chain(names::KEYWORD_LISTS);
+        lists.flat_map(|list| list.split(' ')).map(str::as_bytes).collect()
+    });
+    WORDS.contains(value.to_ascii_lowercase().as_slice())
 }
 
 /// Returns whether a value is the word of an order, such as `off` or `reboot`.

@@ -10,7 +10,8 @@ use crate::protocol::redfish::messages::{self, RESOLUTION};
 
 /// Returns a response with a resource or other JSON.
 pub(super) fn resource(status: u16, resource: &Value) -> Response {
-    let body = resource.to_string().into_bytes();
+    // A value of JSON can always be written, and this is faster than `to_string`.
+    let body = serde_json::to_vec(resource).unwrap_or_default();
     let tag = resource.get("@odata.etag").and_then(Value::as_str).map_or_else(|| tag(&body), str::to_owned);
     let mut response = common(Response::new(status)).with_header("ETag", tag);
     let schema = resource.get("@odata.type").and_then(Value::as_str).and_then(|kind| {
