@@ -55,7 +55,7 @@ fn card(fencing: &LoggedFencing, is_open: bool) -> Markup {
                 @if let Some(trigger) = &fencing.trigger { (cause("Why it began", trigger)) }
                 @for other in &fencing.causes { (cause("What went wrong", other)) }
             }
-            @for gap in &fencing.gaps { p.faint { (gap) } }
+            @for gap in &fencing.gaps { p.faint { (gap.to_string()) } }
             h4 { "Timeline. Select a step to see its line." }
             (lanes(&fencing.steps))
             ol.steps { @for step in &fencing.steps { (row(step)) } }
@@ -71,7 +71,7 @@ fn cause(heading: &str, cause: &LoggedCause) -> Markup {
             @if !cause.advice.is_empty() { p { (with_code(&cause.advice)) } }
             (lines(&cause.lines))
             @for finding in &cause.findings {
-                p { "This fits the finding " b { (finding.kind.name()) } ": " (with_code(&finding.reason)) }
+                p { "This matches the finding " b { (finding.kind.name()) } ": " (with_code(&finding.reason)) }
             }
         }
     }

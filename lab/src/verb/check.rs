@@ -4,6 +4,7 @@ mod built_in;
 mod contact;
 mod probe;
 mod rehearsal;
+mod watch;
 
 use std::cell::LazyCell;
 use std::io::IsTerminal;
@@ -31,29 +32,29 @@ const LARGE_FILE_BYTES: u64 = 16 << 20;
 #[command(
     after_help = "Examples:\n  fencelab check\n  fencelab check --probe\n  pcs config | fencelab check -\n  \
     fencelab check crm.txt corosync.conf sbd messages\n  fencelab check report.tar.bz2 --html check.html\n\n\
-    The exit code is 1 for an error or a warning, and 8 if there is none but something could not be evaluated."
+    fencelab exits with 1 if it finds an error or a warning. Otherwise, it exits with 8 if something could not be evaluated."
 )]
 pub(crate) struct CheckArgs {
     /// A CIB, the output or commands of pcs or crmsh, corosync.conf, the settings of sbd, a log, any of these
     /// pasted together, or a cluster report. `-` is standard input. Without a file, this cluster node is read.
     #[arg(value_name = "FILE")]
     files: Vec<PathBuf>,
-    /// The corosync.conf, which decides whether two nodes can race. It replaces any in the files.
+    /// The cluster's corosync.conf, which shows whether two nodes can fence each other. It replaces any corosync.conf in the other files.
     #[arg(long, value_name = "FILE")]
     corosync: Option<PathBuf>,
     /// Show the findings of this kind, but do not count them for the exit code. A node or device after the
-    /// colon limits this to its findings. It can be repeated.
+    /// colon accepts only the findings about that node or device, as in `fence-race:n1`. The option can be repeated.
     #[arg(long, value_name = "KIND[:NAME]")]
     accept: Vec<fencelab_check::Acceptance>,
     /// Write the result as JSON. Without a file, it is printed instead of the text.
     #[arg(long, value_name = "FILE", num_args = 0..=1, default_missing_value = "-")]
     json: Option<PathBuf>,
-    /// Write the result as a page with a drawing.
+    /// Write the result as an HTML page with a diagram.
     #[arg(long, value_name = "FILE")]
     html: Option<PathBuf>,
-    /// Ask the real devices for the state of each node, with the configured agents. It switches nothing.
+    /// Ask the real devices for the state of each node, with the configured agents. Nothing is switched.
     ///
-    /// It runs the programs and contacts the hosts that the configuration names, so use it only on your own.
+    /// The probe runs the programs and contacts the hosts that the configuration names, so use it only with a configuration that you trust.
     #[arg(long)]
     probe: bool,
     /// Do not run the installed agents against emulated devices.

@@ -105,7 +105,7 @@ fn a_plug_that_is_off_or_missing_is_shown_beside_those_of_the_device() {
     let report = device.probe(&[("pcmk_host_map", "cedar:old")]);
     assert_eq!(
         finding(&report, "plug-unknown")["reason"],
-        "d does not list old, the plug of cedar. The device has node1, node2 and node3."
+        "d fences cedar through the plug old, but the device has no such plug. The device lists node1, node2 and node3."
     );
 
     device.endpoint.with(|device, now| device.plant_mut().set(now, "node1", Power::Off));
@@ -121,6 +121,43 @@ fn a_missing_option_is_found_by_trying_it() {
 }
 
 #[test]
+fn with_the_printed_fix_the_agent_switches_the_named_outlet_and_no_other() {
+    let folder = crate::process::workspace().join("transcripts/corpus/apc/rpdu");
+    let spec = fencelab_devices::ParsedDescription::read(&folder)
+        .unwrap()
+        .shaped(&"variant=only-v1".parse().unwrap())
+        .unwrap();
+    let device = ServedDevice::start(&spec, "fence_apc_snmp");
+    let report = device.probe(&[("snmp_version", "2c"), ("pcmk_host_map", "cedar:3")]);
+    let command = finding(&report, "probe-failed")["fix"]["pcs"][0].as_str().unwrap();
+    let version = command.strip_prefix("pcs stonith update d snmp_version=").unwrap();
+
+    let mut agent = std::process::Command::new("/usr/sbin/fence_apc_snmp");
+    agent.args(["--action=off", "--plug=3", "--snmp-version", version]);
+    agent.args(["ip", "ipport", "community"].map(|name| format!("--{name}={}", device.options[name])));
+    assert!(run(&mut agent).status.success());
+
+    let plugs_that_are_off = device.endpoint.with(|device, _| {
+        let plugs = device.plant().plugs().iter().filter(|plug| plug.power() == Power::Off);
+        Vec::from_iter(plugs.map(|plug| plug.name().to_owned()))
+    });
+    assert_eq!(plugs_that_are_off, ["3"]);
+}
+
+#[test]
+fn the_label_of_a_plug_is_compared_with_the_names_of_the_nodes() {
+    let device = ServedDevice::start(&find("apc/rpdu"), "fence_apc_snmp");
+    let address = device.endpoint.address.to_string();
+    let label = [".1.3.6.1.4.1.318.1.1.12.3.4.1.1.2.1", "s", "alder"];
+    let mut snmpset = std::process::Command::new("snmpset");
+    assert!(
+        run(snmpset.args(["-v1", "-c", &device.options["community"], &address]).args(label)).status.success()
+    );
+
+    assert_eq!(finding(&device.probe(&[]), "crossed-names")["nodes"], serde_json::json!(["cedar"]));
+}
+
+#[test]
 fn a_wrong_password_is_named_by_the_built_in_agent() {
     let device = ServedDevice::start(&find("dell/idrac9"), "fence_ipmilan");
 
@@ -129,12 +166,24 @@ fn a_wrong_password_is_named_by_the_built_in_agent() {
 }
 
 #[test]
-fn a_device_sees_a_wrong_password_only_twice() {
+fn a_redfish_service_sees_a_wrong_password_only_once() {
     let device = ServedDevice::start(&find("generic/redfish"), "fence_redfish");
 
     let report = device.probe(&[("password", WRONG_PASSWORD), ("systems_uri", "/redfish/v1/Systems/1")]);
     assert_eq!(report["probe"]["plugs"][0]["cause"], "login-refused", "{report:#}");
-    assert_eq!(device.endpoint.with(|device, _| device.requests().len()), 2);
+    assert_eq!(device.endpoint.with(|device, _| device.requests().len()), 1);
+}
+
+#[test]
+fn the_recorder_shows_a_refused_login_and_the_device_sees_it_at_most_twice() {
+    for (model, agent) in [("vmware/vcenter-rest", "fence_vmware_rest"), ("ovirt/engine", "fence_rhevm")] {
+        let device = ServedDevice::start(&find(model), agent);
+
+        let report = device.probe(&[("password", WRONG_PASSWORD)]);
+        let reason = finding(&report, "probe-failed")["reason"].as_str().unwrap();
+        assert!(reason.contains("refuses the login (HTTP status 401)"), "{reason}");
+        assert!(device.endpoint.with(|device, _| device.requests().len()) <= 2, "{agent}");
+    }
 }
 
 #[test]

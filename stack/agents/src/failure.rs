@@ -67,6 +67,10 @@ pub enum FailureCode {
     Prompt,
     /// It has no such plug, or none that can be switched.
     NoSuchPlug,
+    /// It shows no plugs at all to this agent and account.
+    NoPlugs,
+    /// Its host reports that nothing listens on the port.
+    PortClosed,
 }
 
 /// The kind of a failure, which decides whether a retry may help.
@@ -89,6 +93,11 @@ impl AgentFailure {
     /// Returns a transient failure.
     pub(crate) fn transient(step: FailedStep, message: impl Into<String>) -> Self {
         Self { step, message: message.into(), code: None, kind: FailureKind::Transient }
+    }
+
+    /// Returns the failure for a device that shows no plugs at all.
+    pub(crate) fn no_plugs(message: impl Into<String>) -> Self {
+        Self::permanent(FailedStep::Parse, message).with_code(FailureCode::NoPlugs)
     }
 
     /// Adds the answer of the device.

@@ -1,5 +1,5 @@
-//! Reads the state of a plug once, and returns the result as values. `fencelab check --probe` finds out in this
-//! way why another agent has failed.
+//! Reads the state of a plug once, and returns the result as values. `fencelab check --probe` uses this to
+//! describe a device before it runs the installed agent.
 
 use fencelab_link::World;
 
@@ -26,13 +26,16 @@ pub struct Inspection {
     pub is_on: Result<bool, AgentFailure>,
     /// The path of the Redfish system that was read, after all redirects.
     pub system: Option<String>,
-    /// All systems of a Redfish service. They are not read if `systems_uri` names one that is on.
+    /// All systems of a Redfish service.
     pub systems: Option<Vec<ListedSystem>>,
+    /// Each plug of the device with its label, if the list was wanted and could be read. The list is empty if
+    /// the device shows no plugs to this agent and account.
+    pub plugs: Option<Vec<(String, String)>>,
 }
 
 /// Reads the state with the options of a call for `status`. It sends no order, whatever the action is, and
 /// does not repeat a login. Returns `None` if there is no such agent.
-pub fn inspect(invocation: &Invocation, world: &mut dyn World) -> Option<Inspection> {
+pub fn inspect(invocation: &Invocation, world: &mut dyn World, wants_list: bool) -> Option<Inspection> {
     let agent = find_agent(&invocation.program)?;
     let mut discard = |_: &str| ();
     let mut log = AgentLog::new(&mut discard);
@@ -49,7 +52,12 @@ pub fn inspect(invocation: &Invocation, world: &mut dyn World) -> Option<Inspect
     context.is_single_try = true;
     let mut inspection = match check_secrets(&agent, &values).and_then(|()| (agent.build)(&values)) {
         Ok(mut fence) => {
-            let inspection = ask(fence.as_mut(), &mut context, &plugs(&agent, &values), &values);
+            let inspection = ask(
+                fence.as_mut(),
+                &mut context,
+                &plugs(&agent, &values),
+                wants_list && agent.abilities.many_plugs,
+            );
             fence.close(&mut context);
             inspection
         }
@@ -67,7 +75,7 @@ pub fn inspect(invocation: &Invocation, world: &mut dyn World) -> Option<Inspect
 
 impl Inspection {
     fn failed(failure: AgentFailure) -> Self {
-        Self { is_on: Err(failure), system: None, systems: None }
+        Self { is_on: Err(failure), system: None, systems: None, plugs: None }
     }
 }
 
@@ -75,28 +83,38 @@ fn ask(
     fence: &mut dyn Fence,
     context: &mut RunContext<'_>,
     plugs: &[String],
-    values: &OptionValues,
+    wants_list: bool,
 ) -> Inspection {
     let first_plug = plugs.first().map_or("", String::as_str);
     let read =
         is_any_on(fence, context, plugs).and_then(|is_on| Ok((is_on, fence.chosen_system(first_plug)?)));
     let mut inspection = match read {
-        Ok((is_on, system)) => Inspection { is_on: Ok(is_on), system, systems: None },
+        Ok((is_on, system)) => Inspection { is_on: Ok(is_on), system, systems: None, plugs: None },
         Err(failure) => Inspection::failed(failure),
     };
 
-    let needs_systems = match &inspection.is_on {
-        Ok(is_on) => !is_on || values.non_empty("systems_uri").is_none(),
-        // A further request could be another refused login, or would wait as long again.
-        Err(failure) => {
-            !matches!(failure.step, FailedStep::Reach | FailedStep::Login)
-                && !matches!(failure.code, Some(FailureCode::HttpStatus(403) | FailureCode::Silence))
-        }
-    };
-    if needs_systems {
-        inspection.systems = fence.systems(context, first_plug);
+    // After these failures, a further request could be another refused login, or would wait as long again.
+    let failure = inspection.is_on.as_ref().err();
+    if failure.is_some_and(|failure| {
+        matches!(failure.step, FailedStep::Reach | FailedStep::Login)
+            || matches!(failure.code, Some(FailureCode::HttpStatus(403) | FailureCode::Silence))
+    }) {
+        return inspection;
     }
+
+    // A plug that is refused as an option has not led to a login yet.
+    if wants_list && failure.is_none_or(|failure| failure.step != FailedStep::Options) {
+        inspection.plugs = list_plugs(fence, context);
+    }
+    inspection.systems = fence.systems(context, first_plug);
     inspection
+}
+
+fn list_plugs(fence: &mut dyn Fence, context: &mut RunContext<'_>) -> Option<Vec<(String, String)>> {
+    match fence.list(context, false) {
+        Ok(outlets) => Some(outlets?.into_iter().map(|outlet| (outlet.plug, outlet.alias)).collect()),
+        Err(failure) => (failure.code == Some(FailureCode::NoPlugs)).then(Vec::new),
+    }
 }
 
 fn is_any_on(

@@ -139,7 +139,8 @@ impl RetryingLink {
     ) -> AgentFailure {
         if silence.refused {
             let target = self.target.clone();
-            return AgentFailure::transient(FailedStep::Reach, LinkError::Refused { target }.to_string());
+            return AgentFailure::transient(FailedStep::Reach, LinkError::Refused { target }.to_string())
+                .with_code(FailureCode::PortClosed);
         }
         AgentFailure::transient(step, otherwise).with_code(FailureCode::Silence)
     }

@@ -12,7 +12,11 @@ use fencelab_link::{DatagramLink, LinkError, LinkTarget, LogLevel, StreamLink, S
 use super::probe::{ThisMachine, UNDER_PACEMAKER};
 
 /// Returns the answer of the device, or `None` if no built-in agent has the name.
-pub(super) fn ask(machine: &ThisMachine<'_>, request: &AgentRequest) -> Option<DeviceAnswer> {
+pub(super) fn ask(
+    machine: &ThisMachine<'_>,
+    request: &AgentRequest,
+    wants_list: bool,
+) -> Option<DeviceAnswer> {
     let invocation = Invocation {
         program: request.agent.clone(),
         args: Vec::new(),
@@ -20,17 +24,22 @@ pub(super) fn ask(machine: &ThisMachine<'_>, request: &AgentRequest) -> Option<D
         env: [(UNDER_PACEMAKER.0.to_owned(), UNDER_PACEMAKER.1.to_owned())].into(),
     };
     let mut world = ProbeWorld { live: LiveWorld::quiet(), machine, limit: request.limit };
-    let inspection = fencelab_agents::inspect(&invocation, &mut world)?;
+    let inspection = fencelab_agents::inspect(&invocation, &mut world, wants_list)?;
 
     Some(DeviceAnswer {
         is_on: inspection.is_on.map_err(device_failure),
         system: inspection.system,
         systems: inspection.systems.map(|systems| systems.into_iter().map(columns).collect()),
+        plugs: inspection.plugs.map(|plugs| plugs.into_iter().map(plug_columns).collect()),
     })
 }
 
 fn columns(ListedSystem { path, name }: ListedSystem) -> Vec<String> {
     [path].into_iter().chain(name).collect()
+}
+
+fn plug_columns((plug, label): (String, String)) -> Vec<String> {
+    if label.is_empty() { vec![plug] } else { vec![plug, label] }
 }
 
 fn device_failure(failure: AgentFailure) -> DeviceFailure {
@@ -49,7 +58,8 @@ fn device_failure(failure: AgentFailure) -> DeviceFailure {
         FailureCode::Busy => DeviceCode::Busy,
         FailureCode::Silence => DeviceCode::Silence,
         FailureCode::Prompt => DeviceCode::Prompt,
-        FailureCode::NoSuchPlug => DeviceCode::NoSuchPlug,
+        FailureCode::NoSuchPlug | FailureCode::NoPlugs => DeviceCode::NoSuchPlug,
+        FailureCode::PortClosed => DeviceCode::PortClosed,
     });
     DeviceFailure { stage, code, words: failure.message }
 }
@@ -104,7 +114,7 @@ impl World for ProbeWorld<'_> {
     fn run_script(&mut self, script: &str) -> Result<String, LinkError> {
         let answer = self
             .machine
-            .run(command::shell(script), "", self.limit)
+            .run(command::shell(script), "", self.limit, None)
             .map_err(|why| LinkError::Script { why })?;
         let secret = answer.output.trim_end();
         if secret.is_empty() && answer.code != Some(0) {

@@ -13,8 +13,6 @@ use rustls::pki_types::ServerName;
 /// How long an address may take to answer.
 const CONTACT_TIME: Duration = Duration::from_secs(5);
 
-/// Get Channel Authentication Capabilities, outside a session (IPMI 2.0, 22.13).
-const IPMI_QUESTION: &[u8] = b"\x06\x00\xff\x07\0\0\0\0\0\0\0\0\0\x09\x20\x18\xc8\x81\x00\x38\x0e\x04\x35";
 /// A request without a user, which an SNMPv3 agent answers with its engine (RFC 3414, section 4).
 const SNMP_QUESTION: &[u8] =
     b"\x30\x38\x02\x01\x03\x30\x0e\x02\x01\x01\x02\x03\x00\xff\xe3\x04\x01\x04\x02\x01\x03\
@@ -28,7 +26,6 @@ pub(super) fn contact(host: &str, port: u16, transport: Transport) -> Result<(),
             Transport::Tcp => connect(address).map(drop),
             Transport::Tls => connect(address).and_then(|stream| check_tls(stream, host, address)),
             Transport::Ssh => connect(address).and_then(read_ssh_greeting),
-            Transport::Ipmi => ask(address, IPMI_QUESTION),
             Transport::Snmp => ask(address, SNMP_QUESTION),
         };
         if !matches!(result, Err(ContactError::Refused | ContactError::Silent)) {
@@ -46,7 +43,7 @@ fn contact_error(error: &io::Error) -> ContactError {
     }
 }
 
-fn connect(address: SocketAddr) -> Result<TcpStream, ContactError> {
+pub(super) fn connect(address: SocketAddr) -> Result<TcpStream, ContactError> {
     TcpStream::connect_timeout(&address, CONTACT_TIME).map_err(|error| contact_error(&error))
 }
 
@@ -110,7 +107,7 @@ fn handshake_error(error: &io::Error) -> ContactError {
 fn certificate_defect(message: &str) -> String {
     let inner = message.split_once('(').and_then(|(_, rest)| rest.rsplit_once(')'));
     match inner.map_or(message, |(reason, _)| reason) {
-        "UnknownIssuer" => "it has signed itself, or its authority is unknown".to_owned(),
+        "UnknownIssuer" => "it is self-signed, or its authority is unknown".to_owned(),
         reason => reason.to_owned(),
     }
 }

@@ -8,11 +8,14 @@ use std::path::Path;
 use std::process::Command;
 use std::time::{Duration, Instant};
 
-use fencelab_check::{AgentAnswer, AgentRequest, ContactError, DeviceAnswer, ProbeHost, Transport};
+use fencelab_check::{
+    AgentAnswer, AgentRequest, ContactError, DeviceAnswer, ProbeHost, Transport, WatchedAnswer, WebServer,
+};
 use fencelab_host::command;
 use fencelab_host::terminal::harmless_lines;
 use fencelab_suites::StopHandle;
 
+use super::watch::WireWatcher;
 use super::{built_in, contact};
 use crate::scratch::ScratchFolder;
 
@@ -45,12 +48,13 @@ impl<'a> ThisMachine<'a> {
         Ok(())
     }
 
-    /// Runs a command in the environment that Pacemaker gives an agent.
+    /// Runs a command in the environment that Pacemaker gives an agent, with at most one more variable.
     pub(super) fn run(
         &self,
         mut program: Command,
         input: &str,
         limit: Duration,
+        variable: Option<(&str, String)>,
     ) -> Result<AgentAnswer, String> {
         self.check_time()?;
         program
@@ -58,6 +62,7 @@ impl<'a> ThisMachine<'a> {
             .env("PATH", "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin")
             .envs([UNDER_PACEMAKER])
             .envs(std::env::var_os("HOME").map(|home| ("HOME", home)))
+            .envs(variable)
             .current_dir("/");
         self.scratch.mark(&mut program);
 
@@ -76,6 +81,11 @@ impl<'a> ThisMachine<'a> {
     }
 }
 
+fn installed_agent(request: &AgentRequest) -> Result<Command, String> {
+    let program = super::rehearsal::installed(&request.agent).ok_or("its agent is not installed here")?;
+    Ok(Command::new(program))
+}
+
 impl ProbeHost for ThisMachine<'_> {
     fn name(&self) -> String {
         nix::sys::utsname::uname()
@@ -87,13 +97,23 @@ impl ProbeHost for ThisMachine<'_> {
     }
 
     fn run_agent(&self, request: &AgentRequest) -> Result<AgentAnswer, String> {
-        let program = super::rehearsal::installed(&request.agent).ok_or("its agent is not installed here")?;
-        self.run(Command::new(program), &request.input, request.limit)
+        self.run(installed_agent(request)?, &request.input, request.limit, None)
     }
 
-    fn ask_device(&self, request: &AgentRequest) -> Result<Option<DeviceAnswer>, String> {
+    fn watch_agent(
+        &self,
+        request: &AgentRequest,
+        server: &WebServer,
+    ) -> Result<Option<WatchedAnswer>, String> {
+        let program = installed_agent(request)?;
+        let Some(watcher) = WireWatcher::start(server) else { return Ok(None) };
+        let answer = self.run(program, &request.input, request.limit, Some(watcher.proxy_variable()))?;
+        Ok(Some(watcher.finish(answer)))
+    }
+
+    fn ask_device(&self, request: &AgentRequest, wants_list: bool) -> Result<Option<DeviceAnswer>, String> {
         self.check_time()?;
-        let answer = built_in::ask(self, request);
+        let answer = built_in::ask(self, request, wants_list);
         // An agent that was stopped looks like one whose device is silent.
         self.check_time().map(|()| answer)
     }
@@ -102,7 +122,7 @@ impl ProbeHost for ThisMachine<'_> {
         let (name, arguments) = words.split_first().ok_or("the name of a program is empty")?;
         let mut program = Command::new(name);
         program.args(arguments);
-        self.run(program, "", limit)
+        self.run(program, "", limit, None)
     }
 
     fn file_mode(&self, path: &str) -> Option<u32> {

@@ -14,7 +14,7 @@ use super::{
 };
 use crate::{
     context::RunContext,
-    failure::{AgentFailure, FailedStep},
+    failure::AgentFailure,
     fence::{Fence, ListedOutlet, PowerState, WantedState},
 };
 
@@ -128,7 +128,7 @@ impl Fence for ConsoleFence {
         let outlets = self.with_session(context, "", true, |dialect, talk| {
             let Some(mut outlets) = dialect.list(talk, states)? else { return Ok(None) };
             if outlets.is_empty() {
-                return Err(AgentFailure::permanent(FailedStep::Parse, "the device lists no plugs at all"));
+                return Err(AgentFailure::no_plugs("the device lists no plugs at all"));
             }
             for outlet in &mut outlets {
                 outlet.alias = super::text::one_line(&outlet.alias);

@@ -18,7 +18,7 @@ use super::{
 };
 use crate::{
     context::RunContext,
-    failure::{AgentFailure, FailedStep},
+    failure::{AgentFailure, FailedStep, FailureCode},
     fence::{Fence, ListedOutlet, PowerState, WantedState},
 };
 
@@ -164,6 +164,12 @@ impl Fence for IpmiFence {
     fn power(&mut self, context: &mut RunContext<'_>, plug: &str) -> Result<PowerState, AgentFailure> {
         let request = Request::new(NetFn::CHASSIS, GET_CHASSIS_STATUS, []);
         let response = self.send_with_retries(context, plug, &request)?;
+        if context.is_single_try && !response.completion.is_ok() {
+            let message = format!("the bmc answers {}: {}", request.name(), response.completion);
+            let lacks_right = response.completion == CompletionCode::INSUFFICIENT_PRIVILEGE;
+            let code = lacks_right.then_some(FailureCode::Privilege);
+            return Err(AgentFailure::permanent(FailedStep::Command, message).with_code(code));
+        }
         let (state, warning) = read_status(&response);
         if let Some(warning) = warning {
             context.warn(&warning);

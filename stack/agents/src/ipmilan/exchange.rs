@@ -111,6 +111,8 @@ impl IpmiSession {
                             ("; a wrong password looks so", FailureCode::Login)
                         }
                         "get session challenge" | "open session" => ("", FailureCode::Protocol),
+                        // pyghmi's BMC ignores a user that it does not know.
+                        _ if names_account(step) => ("", FailureCode::Login),
                         _ => ("", FailureCode::Silence),
                     };
                     let message = format!("{target} does not answer to {step}{hint}");

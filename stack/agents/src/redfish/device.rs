@@ -327,7 +327,9 @@ impl Fence for RedfishFence {
 
         let mut systems = Vec::new();
         for path in service.members(context, &list, until).ok()? {
-            let system = (systems.len() < SYSTEMS_MAX).then(|| service.get(context, &path, until).ok());
+            let is_chosen = service.system.as_ref().is_some_and(|chosen| uri::is_same(chosen, &path));
+            let system =
+                (is_chosen || systems.len() < SYSTEMS_MAX).then(|| service.get(context, &path, until).ok());
             systems.push(ListedSystem { path, name: system.flatten().and_then(|system| system.name()) });
         }
         Some(systems)

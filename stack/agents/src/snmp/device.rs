@@ -245,7 +245,7 @@ impl Fence for SnmpFence {
         let outlets = listing::outlets(context, session, dialect)?;
         if outlets.is_empty() {
             let message = format!("the device has no outlets to list, so it is no {}", dialect.name);
-            return Err(AgentFailure::permanent(FailedStep::Parse, message));
+            return Err(AgentFailure::no_plugs(message));
         }
         Ok(Some(outlets))
     }

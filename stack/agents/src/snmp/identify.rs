@@ -108,10 +108,7 @@ fn identity_value(
 
 /// Returns the failure for a device that the agent must not switch.
 pub(crate) fn unknown_device(identity: Option<&Oid>, known: &[&str]) -> AgentFailure {
-    AgentFailure::permanent(
-        FailedStep::Parse,
-        format!("{}; this agent knows {}", describe_identity(identity), known.join(", ")),
-    )
+    AgentFailure::no_plugs(format!("{}; this agent knows {}", describe_identity(identity), known.join(", ")))
 }
 
 fn describe_identity(identity: Option<&Oid>) -> String {

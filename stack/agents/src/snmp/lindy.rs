@@ -333,7 +333,7 @@ impl Fence for LindyFence {
             }
         }
         if outlets.is_empty() {
-            return Err(AgentFailure::permanent(FailedStep::Parse, "the device has no outlets to list"));
+            return Err(AgentFailure::no_plugs("the device has no outlets to list"));
         }
         Ok(Some(outlets))
     }

@@ -13,7 +13,7 @@ use super::{
 };
 use crate::{
     context::RunContext,
-    failure::{AgentFailure, FailedStep},
+    failure::AgentFailure,
     fence::{ListedOutlet, PowerState},
 };
 
@@ -104,7 +104,7 @@ impl<'d> PlugStates<'d> {
         if self.status.is_empty() && !outlets.is_empty() {
             let column = self.dialect.status.column.name;
             let message = format!("the device shows no {column}; check that the account may read it");
-            return Err(AgentFailure::permanent(FailedStep::Parse, message));
+            return Err(AgentFailure::no_plugs(message));
         }
         Ok(outlets)
     }

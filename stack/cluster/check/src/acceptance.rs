@@ -20,10 +20,10 @@ pub struct Acceptance {
 #[derive(Debug, thiserror::Error)]
 pub enum AcceptanceError {
     /// No kind has this name.
-    #[error("{0:?} is no kind of finding; {1}")]
+    #[error("{0:?} is not a kind of finding; {1}")]
     Kind(String, String),
     /// The report has no node or device of this name.
-    #[error("{0:?} is no node or fence device in the result; {1}")]
+    #[error("{0:?} is not a node or fence device in this report; {1}")]
     Name(String, String),
 }
 
@@ -87,7 +87,7 @@ impl CheckReport {
             return Err(AcceptanceError::Name(name.to_owned(), hint(name, names)));
         }
         if !self.findings.iter().any(|finding| acceptance.covers(finding)) {
-            self.remarks.push(format!("{acceptance} is accepted, but there is no such finding."));
+            self.remarks.push(format!("--accept names {acceptance}, but there is no such finding."));
             return Ok(());
         }
         for finding in &mut self.findings {

@@ -2,7 +2,7 @@
 
 use serde::Serialize;
 
-use crate::finding::MENTIONED_ERROR;
+use crate::finding::FindingRole;
 use crate::{CauseKind, CheckFinding, CheckReport, FencingOutcome, FindingKind, LoggedFencing, Severity};
 
 /// The gravest result of a check.
@@ -73,15 +73,15 @@ impl CheckReport {
 
         let (what, why, advice) = if self.findings.iter().any(|finding| finding.accepted) {
             (
-                "Nothing was found apart from what you have accepted.",
-                "Accepted findings are shown, but do not count.",
+                "No problems were found, apart from the findings that you accepted.",
+                "Accepted findings are shown, but do not affect the exit code.",
                 "Read them again whenever the cluster changes.",
             )
         } else if self.nodes.is_empty() {
             (
                 "No lasting failure was found.",
-                "The logs show none.",
-                "Add the configuration to have it checked too.",
+                "The logs show no failure that is still unresolved.",
+                "To check the configuration too, pass it together with the logs.",
             )
         } else {
             return self.answer_for_pass();
@@ -99,18 +99,18 @@ impl CheckReport {
 
         let (condition, advice) = match probe {
             Some(_) => (
-                "switch what they report",
-                "Fence each node once, when it may reboot. The right to switch was not tested: only fencing shows an account or community that may only read, or a wrong plug that is on.",
+                "can also switch the power",
+                "Fence each node once, at a time when it is safe to reboot. The probe switches nothing, so it cannot detect a read-only account, or a wrong plug that happens to be on.",
             ),
             None => (
                 "work as they are configured",
-                "Ask the real devices with `fencelab check --probe`. Then fence each node once, when it may reboot.",
+                "Ask the real devices with `fencelab check --probe`. Then fence each node once, at a time when it is safe to reboot.",
             ),
         };
         CheckAnswer {
             what: "No mistake was found.".to_owned(),
             why: format!(
-                "Each node can be fenced, if the devices {condition}. This rests on {}.",
+                "Each node can be fenced, if the devices {condition}. This result is based on {}.",
                 crate::finding::join_with_and(basis)
             ),
             advice: advice.to_owned(),
@@ -145,7 +145,7 @@ fn may_explain(finding: &CheckFinding, failure: &LoggedFencing) -> bool {
         | Kind::ReservationSetting
         | Kind::BrokenSbd
         | Kind::OldProtocol => true,
-        Kind::LogIncomplete => finding.reason.starts_with(MENTIONED_ERROR),
+        Kind::LogIncomplete => finding.role == FindingRole::MentionedError,
         Kind::FencingFailed
         | Kind::FencingTrouble
         | Kind::NotEvaluated
@@ -186,10 +186,10 @@ fn from_fencing(fencing: &LoggedFencing) -> CheckAnswer {
     // Of several devices, the last one has ended the attempt. A crash kernel is not expected to answer.
     let cause = fencing.causes.iter().rfind(|cause| cause.kind != CauseKind::NoDump);
     let Some(cause) = cause.or(trigger).or(fencing.causes.first()) else {
-        let gap = fencing.gaps.last().map_or("The lines do not show why.", String::as_str);
-        let (why, advice) =
-            gap.rsplit_once(". ").unwrap_or((gap.trim_end_matches('.'), "Add the logs of all nodes."));
-        return CheckAnswer { what, why: format!("{why}."), advice: advice.to_owned() };
+        let gap = fencing.gaps.last();
+        let why = gap.map_or("The logs do not show why.", |gap| &gap.statement);
+        let advice = gap.and_then(|gap| gap.advice.as_deref()).unwrap_or("Add the logs of all nodes.");
+        return CheckAnswer { what, why: why.to_owned(), advice: advice.to_owned() };
     };
 
     let fixable = cause
@@ -209,7 +209,9 @@ fn from_fencing(fencing: &LoggedFencing) -> CheckAnswer {
     // That a node cannot be fenced only repeats the log, so a finding that says why comes first.
     let fitting = cause.findings.iter().filter(|finding| finding.severity != Severity::Note);
     let why = match fitting.min_by_key(|finding| finding.kind == FindingKind::UnfenceableNode) {
-        Some(finding) => format!("{} In the input: {}", cause.statement, first_sentence(&finding.reason)),
+        Some(finding) => {
+            format!("{} The input also shows: {}", cause.statement, first_sentence(&finding.reason))
+        }
         None => cause.statement.clone(),
     };
     CheckAnswer { what, why, advice }
@@ -217,15 +219,9 @@ fn from_fencing(fencing: &LoggedFencing) -> CheckAnswer {
 
 fn from_finding(finding: &CheckFinding) -> CheckAnswer {
     let (harm, remedy) = harm_and_remedy(finding.kind);
-    let sentence = first_sentence(&finding.reason);
-    // Of several quoted lines, the first has to do.
-    let why = match sentence.split_once("; \"") {
-        Some((first, _)) => format!("{first}, and more."),
-        None => sentence.to_owned(),
-    };
+    let why = finding.summary.as_deref().unwrap_or_else(|| first_sentence(&finding.reason)).to_owned();
     if finding.severity == Severity::Unknown && finding.kind.severity() < Severity::Unknown {
-        let advice =
-            "Pass the whole configuration with its real values, which confirms this or rules it out.";
+        let advice = "To confirm this or rule it out, pass the whole configuration with its real values.";
         return CheckAnswer { what: format!("Not confirmed: {harm}."), why, advice: advice.to_owned() };
     }
 
@@ -246,7 +242,7 @@ fn first_sentence(text: &str) -> &str {
 fn harm_and_remedy(kind: FindingKind) -> (&'static str, &'static str) {
     use FindingKind as Kind;
 
-    const UNSAFE: &str = "A running node can count as fenced";
+    const UNSAFE: &str = "The cluster can consider a node fenced while it is still running";
     const UNUSABLE: &str = "A fence device cannot work";
     const RISKY: &str = "A setting does not work as intended";
     const UNKNOWN: &str = "The check cannot say whether fencing works";
@@ -262,9 +258,9 @@ fn harm_and_remedy(kind: FindingKind) -> (&'static str, &'static str) {
         Kind::SharedPlug | Kind::CrossedNames => {
             ("The wrong node can be fenced", "Give each node its own plug or address")
         }
-        Kind::SplitFeeds => (UNSAFE, "Have all feeds of the node switched off together"),
-        Kind::VictimOnly | Kind::UnusableDevice => (UNUSABLE, "Let the nodes run the device"),
-        Kind::MissingOption | Kind::NoLogin => (UNUSABLE, "Add what is missing"),
+        Kind::SplitFeeds => (UNSAFE, "Configure fencing to switch off all power feeds of the node together"),
+        Kind::VictimOnly | Kind::UnusableDevice => (UNUSABLE, "Allow the other nodes to run the device"),
+        Kind::MissingOption | Kind::NoLogin => (UNUSABLE, "Add the missing options"),
         Kind::InvalidValue | Kind::RehearsalFailed | Kind::ReservationSetting | Kind::OldProtocol => {
             (UNUSABLE, "Correct the options of the device")
         }
@@ -279,7 +275,7 @@ fn harm_and_remedy(kind: FindingKind) -> (&'static str, &'static str) {
             ("One failure can prevent fencing", "Add a second way to fence the node")
         }
         Kind::FenceLoop => {
-            ("Two nodes can fence each other in turn", "Let a node wait for the other at boot")
+            ("Two nodes can fence each other in turn", "Make each node wait for the other when it boots")
         }
         Kind::FenceRace => ("Two nodes can fence each other", "Add a delay"),
         Kind::NoQuorum => ("The surviving node does not fence", "Add a quorum device"),
@@ -290,14 +286,18 @@ fn harm_and_remedy(kind: FindingKind) -> (&'static str, &'static str) {
         | Kind::SbdSetting
         | Kind::RecommendedValue => (RISKY, "Correct or remove the setting"),
         Kind::UnsafeOption => ("Resources can run twice", "Correct or remove the setting"),
-        Kind::NoUnfencing => ("A node never registers its key", "Let each node unfence itself"),
+        Kind::NoUnfencing => ("A node never registers its reservation key", "Let each node unfence itself"),
         Kind::FailedDevice => {
             ("A fence device has failed", "Add the log of that node, which has the agent's message")
         }
         Kind::PlugOff => (UNSAFE, "Correct the plug or the address"),
-        Kind::PlugUnknown => ("A device does not know a node", "Use one of its plugs in pcmk_host_map"),
-        Kind::ProbeFailed => ("A fence device does not work", "Correct its options"),
-        Kind::UnknownTargets => (UNKNOWN, "Name the nodes of the device, or ask it with --probe"),
+        Kind::PlugUnknown => {
+            ("A device does not know a node", "Put one of the device's plugs into pcmk_host_map")
+        }
+        Kind::ProbeFailed => ("A fence device does not work", "Correct the options of the device"),
+        Kind::UnknownTargets => {
+            (UNKNOWN, "Set pcmk_host_list or pcmk_host_map, or ask the device with --probe")
+        }
         Kind::LogIncomplete => (UNKNOWN, "Add the cluster's logs from all nodes"),
         Kind::UnknownVersion | Kind::UnknownAgent | Kind::NotEvaluated | Kind::SbdNotChecked => {
             (UNKNOWN, "Check that part by hand")

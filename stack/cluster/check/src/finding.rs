@@ -4,10 +4,15 @@ use serde::Serialize;
 
 use crate::fix::{ConfigChange, FixCommands};
 
-/// The start of the finding that each fragment gets.
-pub(crate) const PARTIAL_INPUT: &str = "The input is a part of a configuration.";
-/// The start of the finding for an error of an agent outside a log.
-pub(crate) const MENTIONED_ERROR: &str = "The text of";
+/// Marks the findings that a report treats differently from the others of their kind.
+#[derive(Clone, Copy, Debug, Eq, PartialEq)]
+pub(crate) enum FindingRole {
+    Ordinary,
+    /// It says that the input is only a part of a configuration. Each fragment gets it.
+    PartialInput,
+    /// It quotes an error of an agent that the input mentions outside a log.
+    MentionedError,
+}
 
 /// The severity of a finding. The most severe comes first.
 #[derive(Clone, Copy, Debug, Eq, Ord, PartialEq, PartialOrd, Serialize)]
@@ -183,6 +188,11 @@ pub struct CheckFinding {
     /// The part of the reason that says what to do, if the remedy of its kind is too general.
     #[serde(skip)]
     pub(crate) remedy: Option<String>,
+    /// The short form for the answer, if the first sentence of the reason is too long.
+    #[serde(skip)]
+    pub(crate) summary: Option<String>,
+    #[serde(skip)]
+    pub(crate) role: FindingRole,
 }
 
 impl CheckFinding {
@@ -198,6 +208,8 @@ impl CheckFinding {
             reason: reason.into(),
             fix: FixCommands::default(),
             remedy: None,
+            summary: None,
+            role: FindingRole::Ordinary,
         }
     }
 
@@ -212,13 +224,21 @@ impl CheckFinding {
     pub fn is_common(&self) -> bool {
         self.kind == FindingKind::SingleFailure && self.severity == Severity::Note && self.fix.pcs.is_empty()
             || self.kind == FindingKind::LyingAgent
-            || self.reason.starts_with(PARTIAL_INPUT)
+            || self.role == FindingRole::PartialInput
     }
 
     /// Ends the reason with what to do, which the answer then advises.
     pub(crate) fn remedy(self, remedy: impl Into<String>) -> Self {
         let remedy = remedy.into();
         Self { reason: format!("{} {remedy}", self.reason), remedy: Some(remedy), ..self }
+    }
+
+    pub(crate) fn summary(self, summary: String) -> Self {
+        Self { summary: Some(summary), ..self }
+    }
+
+    pub(crate) fn role(self, role: FindingRole) -> Self {
+        Self { role, ..self }
     }
 
     /// Returns what is wrong and what to do, if the reason ends with a remedy.

@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 
 use fencelab_fenced::cib::{DevicePlacement, FenceResource, FencingCib};
 
-use crate::finding::{PARTIAL_INPUT, join_with_and};
+use crate::finding::{FindingRole, join_with_and};
 use crate::{CheckFinding, FindingKind, FixCommands, NodeFenceability, NodeReport, Severity};
 
 /// The node that is added to a fragment which names only one, so that some node can run the devices.
@@ -53,6 +53,8 @@ pub struct InputGaps {
     pub(crate) partial_devices: BTreeSet<String>,
     /// The devices of which a status shows only a failure.
     pub(crate) undefined_devices: BTreeSet<String>,
+    /// The devices of which a status shows only that they are stopped, while no other device runs.
+    pub(crate) stopped_devices: Vec<String>,
     /// The devices and names of the options whose values are placeholders, such as `x.x.x.x`.
     pub(crate) masked_options: BTreeSet<(String, String)>,
     /// The places of the lines that may matter and were not understood. A command has its first words.
@@ -103,7 +105,7 @@ impl InputGaps {
         for finding in findings.iter_mut() {
             if let Some(doubt) = self.doubt(cib, finding) {
                 finding.severity = finding.severity.max(Severity::Unknown);
-                finding.reason = format!("{} This may not hold, because {doubt}.", finding.reason);
+                finding.reason = format!("{} This finding may be wrong, because {doubt}.", finding.reason);
                 finding.fix = FixCommands::default();
             }
         }
@@ -136,25 +138,42 @@ impl InputGaps {
 
     pub(crate) fn findings(&self) -> Vec<CheckFinding> {
         let mut findings = Vec::new();
+        if !self.stopped_devices.is_empty() {
+            let reason = format!(
+                "No fence device is running: the status shows {} as stopped. Pacemaker stops a device that is disabled, is allowed on no node, or has failed to start.",
+                join_with_and(&self.stopped_devices)
+            );
+            let remedy = "Run `fencelab check --probe` on a node, or add the output of `pcs config` and `pcs status --full`.";
+            findings.push(
+                CheckFinding::new(FindingKind::FailedDevice, reason)
+                    .devices(&self.stopped_devices)
+                    .remedy(remedy),
+            );
+        }
         if !self.missing.is_empty() {
             let reason = format!(
-                "{PARTIAL_INPUT} The check assumes that the cluster has no other {}.",
+                "The input is only part of a configuration. The check assumes that the cluster has no other {}.",
                 join_with_and(self.missing.iter().map(|part| part.name()))
             );
             let remedy = "For a full result, pass all of `crm configure show`, or of `pcs config` and `pcs node attribute`.";
-            findings.push(CheckFinding::new(FindingKind::NotEvaluated, reason).remedy(remedy));
+            findings.push(
+                CheckFinding::new(FindingKind::NotEvaluated, reason)
+                    .role(FindingRole::PartialInput)
+                    .remedy(remedy),
+            );
         }
         if !self.unread.is_empty() {
             let reason = format!(
                 "These lines may matter for fencing, but were not understood: {}.",
                 examples(&self.unread)
             );
-            let remedy = "Check that the names in them exist, or pass the resulting CIB as XML.";
+            let remedy =
+                "Check that the devices and nodes in those lines exist, or pass the resulting CIB as XML.";
             findings.push(CheckFinding::new(FindingKind::NotEvaluated, reason).remedy(remedy));
         }
         if !self.skipped.is_empty() {
             let reason = format!("The check could not use {}.", examples(&self.skipped));
-            let remedy = "Pass a readable copy with its content, or leave it out.";
+            let remedy = "Pass a complete, readable copy of each such file, or leave the file out.";
             findings.push(CheckFinding::new(FindingKind::NotEvaluated, reason).remedy(remedy));
         }
         for [first, second] in self.differing_files.iter().take(EXAMPLES) {
@@ -165,10 +184,10 @@ impl InputGaps {
         }
         if !self.uncleared_slots.is_empty() {
             let reason = format!(
-                "A disk of sbd holds a fencing message for {}. With SBD_STARTMODE=clean, sbd does not start there.",
+                "An SBD disk holds a fencing message for {}. With SBD_STARTMODE=clean, sbd does not start on such a node.",
                 join_with_and(&self.uncleared_slots)
             );
-            let remedy = "Run `sbd -d DISK message NODE clear` only when the node has rebooted.";
+            let remedy = "Run `sbd -d DISK message NODE clear` only after the node has rebooted.";
             findings.push(CheckFinding::new(FindingKind::NotEvaluated, reason).remedy(remedy));
         }
         findings

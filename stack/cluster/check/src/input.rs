@@ -55,7 +55,7 @@ pub enum InputError {
     #[error("it is <{0}>, not a whole CIB; save one with `pcs cluster cib FILE` or `cibadmin --query`")]
     NotCib(String),
     /// It is an archive or folder without a CIB or a log.
-    #[error("it holds no cib.xml and no log of a cluster; name the files themselves, or a cluster report")]
+    #[error("it holds no cib.xml and no log of a cluster; pass the files themselves, or a cluster report")]
     NoCib,
     /// It is a text without anything that the check reads.
     #[error(

@@ -48,11 +48,12 @@ pub use fix::{ClusterTool, FixCommands};
 pub use gaps::InputGaps;
 pub use input::{CheckInput, ClusterText, FileStart, InputError, InputReader};
 pub use log::{
-    CauseKind, FencingOutcome, FencingStep, LogCollector, LogLine, LoggedCause, LoggedFencing, StepKind,
+    CauseKind, FencingOutcome, FencingStep, LogCollector, LogGap, LogLine, LoggedCause, LoggedFencing,
+    StepKind,
 };
 pub use probe::{
-    AgentAnswer, AgentRequest, ContactError, DeviceAnswer, DeviceCode, DeviceFailure, FailedStage, ProbeHost,
-    Transport,
+    AgentAnswer, AgentRequest, ContactError, DeviceAnswer, DeviceCode, DeviceFailure, FailedStage,
+    HttpExchange, ProbeHost, Transport, WatchedAnswer, WebServer,
 };
 pub use rehearsal::{CallOutcome, MistakenSetting, PlannedCall, RehearsedMistake, Rehearser};
 pub use report::{

@@ -10,6 +10,7 @@ mod experiments;
 mod failures;
 mod findings;
 mod host;
+mod labels;
 mod listing;
 mod outcome;
 mod session;
@@ -17,6 +18,7 @@ mod ssh;
 mod systems;
 #[cfg(test)]
 mod tests;
+mod wire;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
@@ -26,8 +28,8 @@ use fencelab_cib::Element;
 use self::device::PlugReading;
 use self::endpoint::Endpoint;
 pub use self::host::{
-    AgentAnswer, AgentRequest, ContactError, DeviceAnswer, DeviceCode, DeviceFailure, FailedStage, ProbeHost,
-    Transport,
+    AgentAnswer, AgentRequest, ContactError, DeviceAnswer, DeviceCode, DeviceFailure, FailedStage,
+    HttpExchange, ProbeHost, Transport, WatchedAnswer, WebServer,
 };
 use self::outcome::{PlugState, ProbeFailure};
 use self::session::{DeviceSession, LoginBudget, ReadAction};
@@ -82,8 +84,7 @@ impl<'a> Probe<'a> {
             finding.kind != FindingKind::UnknownTargets
                 || !finding.devices.iter().all(|id| self.has_answered(id))
         });
-        findings.extend(findings::from_probe(self, context, findings));
-        findings::withhold_harmful_fixes(findings);
+        findings::add_from_probe(self, context, findings);
 
         for (plan, node) in context.plans.iter().zip(nodes) {
             let has_route = plan.routes.iter().any(|route| route.iter().all(|id| self.knows(id, plan.name)));
@@ -141,7 +142,7 @@ fn probed_plug(target: &ProbeTarget<'_>, reading: &PlugReading) -> ProbedPlug {
         Ok(PlugState::Off { .. }) => ("off", None),
         Ok(PlugState::Unknown { .. }) => ("unknown-plug", None),
         Err(
-            failure @ (ProbeFailure::NoPlugs
+            failure @ (ProbeFailure::NoPlugs { .. }
             | ProbeFailure::SeveralSystems(_)
             | ProbeFailure::UnconfirmedSystem(_)),
         ) => ("unknown-plug", failure.cause()),
@@ -214,7 +215,7 @@ fn list_targets<'a>(plans: &'a [NodePlan<'a>]) -> Vec<Vec<ProbeTarget<'a>>> {
 /// Returns the text that names the programs and the hosts which a probe will use.
 fn announcement(devices: &[Vec<ProbeTarget<'_>>], from: &str) -> String {
     let mut text =
-        format!("Asking the real devices from {from}, with the actions status, list and monitor only:\n");
+        format!("Asking the real devices from {from}. Only the actions status, list and monitor are used:\n");
     for targets in devices {
         let candidate = targets[0].candidate;
         let hosts = BTreeSet::from_iter(targets.iter().filter_map(|target| target.candidate.address));
@@ -237,7 +238,7 @@ fn announcement(devices: &[Vec<ProbeTarget<'_>>], from: &str) -> String {
         }
         text.push('\n');
     }
-    text + "The built-in agents, and ssh without a login, may ask the same hosts.\n"
+    text + "fencelab also contacts these hosts with its built-in agents, and with ssh without logging in.\n"
 }
 
 /// Returns whether a node is online, or `None` if the CIB does not say.

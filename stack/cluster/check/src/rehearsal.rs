@@ -189,7 +189,7 @@ impl RehearsalReport {
             let reason = "The rehearsal was interrupted.";
             report.findings.push(
                 CheckFinding::new(FindingKind::NotEvaluated, reason)
-                    .remedy("Run the check again, or leave it out with --no-rehearsal."),
+                    .remedy("Run the check again, or skip the rehearsal with --no-rehearsal."),
             );
         }
         report
@@ -203,7 +203,7 @@ impl RehearsalReport {
         let mut all_supplied = BTreeSet::new();
         if results.is_empty() {
             obstacle.get_or_insert(
-                "no node can call it, or the configuration does not say for which nodes it is".to_owned(),
+                "no node can call it, or the configuration does not say which nodes it fences".to_owned(),
             );
         }
         for (device_use, outcome) in results {
@@ -327,8 +327,9 @@ fn lacking_options(device: &str, (device_use, outcome): &UseResult<'_>) -> Optio
             (FindingKind::MissingOption, names, format!("refuses its options: \"{said}\""))
         }
         CallOutcome::NoLogin { model, names } => {
-            let effect =
-                format!("failed on the emulated {model}. It works only if your device asks for no login");
+            let effect = format!(
+                "failed on the emulated {model}. These options work only if your device needs no login"
+            );
             (FindingKind::NoLogin, names, effect)
         }
         _ => return None,
@@ -354,7 +355,7 @@ fn describe(
     if mistake.is_lie {
         (
             FindingKind::RehearsalLied,
-            format!("{start}, but {node} was not fenced. The cluster would believe it."),
+            format!("{start}, but {node} was not fenced. The cluster would trust this false report."),
         )
     } else {
         (FindingKind::RehearsalFailed, format!("{start}, and did not fence {node}."))
@@ -371,8 +372,8 @@ fn wrong_plugs(device: &str, results: &[UseResult<'_>]) -> Option<CheckFinding> 
         wrong.insert(device_use.node, correction.as_deref().unwrap_or("PLUG"));
         if shown.as_ref().is_none_or(|(_, _, other, _)| mistake.is_lie && !other.is_lie) {
             let advice = match correction {
-                Some(plug) => format!("It works with {plug}."),
-                None => format!("It works with a plug such as {example}."),
+                Some(plug) => format!("The agent works with the plug {plug}."),
+                None => format!("The agent works with a plug such as {example}."),
             };
             shown = Some((device_use, model, mistake, advice));
         }
@@ -419,8 +420,10 @@ fn wrong_options(device: &str, results: &[UseResult<'_>]) -> Vec<CheckFinding> {
         let finding = findings.entry(name).or_insert_with(|| {
             let (kind, reason) = describe(device_use, model, mistake, &format!("the {name} of {device}"));
             let (kind, advice) = match mistake.setting {
-                MistakenSetting::Timeout(_) => (FindingKind::ShortTimeout, "It works with a longer time."),
-                _ => (kind, "It works without this option."),
+                MistakenSetting::Timeout(_) => {
+                    (FindingKind::ShortTimeout, "The agent works with a longer timeout.")
+                }
+                _ => (kind, "The agent works without this option."),
             };
             let change = ConfigChange::option(device, name, "");
             CheckFinding::new(kind, format!("{reason} {advice}")).devices([device]).fixed_by([change])

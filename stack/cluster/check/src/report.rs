@@ -128,7 +128,7 @@ pub struct AgentCall {
 
 impl CheckReport {
     pub(crate) fn without_configuration(mut remarks: Vec<String>) -> Self {
-        remarks.push("No configuration was checked. With the output of `pcs config` or `crm configure show`, a cause is linked to its fix.".to_owned());
+        remarks.push("No configuration was checked. Add the output of `pcs config` or `crm configure show` to get commands that fix a cause.".to_owned());
         Self {
             cluster: None,
             pacemaker: None,
@@ -213,7 +213,9 @@ impl RouteDevice {
     /// Returns the agent, address and plug in words.
     #[must_use]
     pub fn description(&self) -> String {
-        let Some(agent) = &self.agent else { return "missing, unreadable or not for this node".to_owned() };
+        let Some(agent) = &self.agent else {
+            return "missing, unreadable or not configured for this node".to_owned();
+        };
         let mut text = agent.clone();
         if let Some(address) = &self.address {
             text += &format!(" at {address}");
@@ -274,7 +276,7 @@ impl DeviceRehearsal {
             ));
         }
         if !self.left_out.is_empty() {
-            parts.push(format!("not with your {}", join_with_and(&self.left_out)));
+            parts.push(format!("tested without your {}", join_with_and(&self.left_out)));
         }
         if !self.supplied.is_empty() {
             parts.push(format!(

@@ -22,6 +22,7 @@ mod unknowns;
 mod versions;
 mod watchdog;
 
+pub(crate) use crossed::mentions;
 pub(crate) use names::map_entry;
 pub(crate) use race::wired_race;
 pub use race::{WiredRace, WiredRacer};

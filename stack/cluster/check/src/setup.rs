@@ -167,10 +167,12 @@ impl ClusterSetup {
         let newer = join_with_and(&self.newer_options);
         let mut remarks = Vec::new();
         if !built_in.is_empty() {
-            remarks.push(format!("The metadata of {built_in} is from the built-in tables."));
+            remarks.push(format!("The metadata of {built_in} comes from fencelab's built-in tables."));
         }
         if !newer.is_empty() {
-            remarks.push(format!("The agents on this machine lack {newer}, which other releases have."));
+            remarks.push(format!(
+                "The agents on this machine do not have {newer}, but other releases of fence-agents do."
+            ));
         }
         remarks
     }

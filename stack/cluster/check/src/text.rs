@@ -73,7 +73,10 @@ impl fmt::Display for CheckReport {
         lines.extend(findings_lines(self, &[Severity::Unknown]));
 
         if !self.nodes.is_empty() {
-            lines.extend([String::new(), "Routes, if the devices work as they are configured:".to_owned()]);
+            lines.extend([
+                String::new(),
+                "How each node is fenced, if the devices work as they are configured:".to_owned(),
+            ]);
             lines.extend(self.nodes.iter().flat_map(node_lines));
         }
         if !self.rehearsals.is_empty() {

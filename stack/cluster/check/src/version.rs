@@ -63,7 +63,7 @@ pub(crate) fn remark(version: &CibVersion) -> String {
             format!("The version of Pacemaker is {name}, according to {source}.")
         }
         VersionSource::OptionNames => format!(
-            "The input names no version of Pacemaker. {name} was assumed, because earlier ones lack the fencing-* options."
+            "The input names no version of Pacemaker. {name} was assumed, because earlier versions lack the fencing-* options."
         ),
         VersionSource::Assumed => format!("The input names no version of Pacemaker, so {name} was assumed."),
     }

@@ -30,7 +30,7 @@ pub(super) fn family(
     let identity =
         identity.map_or("it has no sysObjectID".to_owned(), |oid| format!("its sysObjectID is {oid}"));
     let message = format!("the device has none of the tables of outlets that this agent knows; {identity}");
-    Err(AgentFailure::permanent(FailedStep::Parse, message))
+    Err(AgentFailure::no_plugs(message))
 }
 
 /// Returns the first family with orders that the device has.
@@ -67,7 +67,7 @@ pub(super) fn metered(family: &MibFamily) -> AgentFailure {
          see its outlets",
         family.vendor
     );
-    AgentFailure::permanent(FailedStep::Parse, message)
+    AgentFailure::no_plugs(message)
 }
 
 /// The ranges of identifiers in which the device has no object. One answer to GetNext rules out many families, each of

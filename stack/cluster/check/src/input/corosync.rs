@@ -120,7 +120,8 @@ impl CorosyncDraft {
             && !self.sections.contains_key("quorum")
             && count > 0
         {
-            remarks.push("The quorum is assumed to be as pcs writes it to corosync.conf.".to_owned());
+            remarks
+                .push("The check assumes the quorum settings that pcs writes to corosync.conf.".to_owned());
             self.sections.insert("quorum".to_owned(), quorum.section(count));
         }
         let needs_list = self.sections.get("quorum").is_some_and(|text| !text.contains("expected_votes"));

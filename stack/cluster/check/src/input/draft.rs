@@ -243,7 +243,7 @@ impl InputDraft {
         self.status.add_to(&mut self.cib, !self.is_document);
         if self.creates_cluster && (self.cib.devices().next().is_some() || !self.sbd.is_empty()) {
             self.show(&ConfigPart::ALL);
-            self.remark("The commands create the cluster, so it is assumed to have nothing else.");
+            self.remark("The commands create the cluster, so the check assumes that they are its whole configuration.");
         }
         if !self.is_document {
             self.complete_nodes();
@@ -284,7 +284,9 @@ impl InputDraft {
             self.cib.set_property("dc-version", &version);
         } else if let Some((version, source)) = self.version.take() {
             self.cib.set_property("dc-version", &version);
-            self.remark(format!("The version of Pacemaker, {version}, is the last that {source} mentions."));
+            self.remark(format!(
+                "The version of Pacemaker, {version}, is the last version that {source} mentions."
+            ));
         }
     }
 
@@ -325,9 +327,13 @@ impl InputDraft {
         let is_undefined =
             |id: &&str| self.cib.resource(id).is_none() || self.gaps.undefined_devices.contains(*id);
         let undefined: Vec<_> = self.status.devices().filter(is_undefined).collect();
+        // If the input has the configuration of a stopped device, the rules say what is wrong with it.
+        let mut stopped = self.status.stopped_devices();
+        stopped.retain(|id| undefined.contains(&id.as_str()));
+        self.gaps.stopped_devices = stopped;
         if !undefined.is_empty() {
             let remark = format!(
-                "The status lists {}, but the input has no configuration for that.",
+                "The status lists {}, but the input does not include the matching configuration.",
                 crate::finding::join_with_and(undefined)
             );
             self.remark(remark);

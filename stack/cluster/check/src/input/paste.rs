@@ -162,7 +162,7 @@ impl<'a> PasteReader<'a> {
         let has_logs = lines.iter().any(|line| line.is_log);
         note_shown_files(draft, source, &lines);
         if lines.iter().any(|line| line.is_comment && line.command().is_some_and(commands::is_tool_call)) {
-            draft.remark(format!("The commands after `#` in {source} are taken for comments."));
+            draft.remark(format!("The commands after `#` in {source} were read as comments."));
         }
         let has_commented_output =
             lines.windows(2).any(|pair| asks_for_output(&pair[0]) && pair[1].is_comment);
@@ -172,7 +172,7 @@ impl<'a> PasteReader<'a> {
             .filter_map(|line| line.text.strip_prefix('#'))
             .any(|text| indirect::has_changing_call(text.trim()))
         {
-            draft.remark(format!("The `#` before commands in {source} is taken for the prompt of root."));
+            draft.remark(format!("The `#` before commands in {source} was read as root's shell prompt."));
         }
 
         let mut reader = Self {

@@ -141,7 +141,7 @@ impl<'a> ReportFiles<'a> {
                 Err(error) => self.draft.skip(&format!("the rest of {}", path.display()), &error),
             },
             FileRole::Archive if nesting == NESTING_MAX => {
-                self.skip(&path, &"it is within too many archives")
+                self.skip(&path, &"it is nested in too many archives")
             }
             FileRole::Archive => {
                 match stream::open(file).map_err(|error| InputError::in_file(&path, error))? {
@@ -149,7 +149,7 @@ impl<'a> ReportFiles<'a> {
                         self.add_archive(archive, &path, nesting + 1)
                             .map_err(|error| InputError::in_file(&path, error))?;
                     }
-                    StreamContent::Text(_) => self.skip(&path, &"it is no tar file"),
+                    StreamContent::Text(_) => self.skip(&path, &"it is not a tar file"),
                 }
             }
             _ => match load::bytes(file) {

@@ -133,7 +133,7 @@ impl SbdDraft {
         }
         if self.dump.is_empty() && !self.created.is_empty() {
             remarks.push(
-                "The disks of sbd are assumed to have the timeouts that the commands give them.".to_owned(),
+                "The SBD disks are assumed to have the timeouts that the commands give them.".to_owned(),
             );
             self.dump = self.created.into_values().collect();
         }

@@ -64,6 +64,8 @@ pub(super) struct StatusDraft {
     nodes: Vec<ListedNode>,
     /// The agent of each fence device.
     devices: BTreeMap<String, String>,
+    /// Whether all instances of each device are stopped.
+    is_stopped: BTreeMap<String, bool>,
     failures: Vec<FailedAction>,
     fail_counts: Vec<FailCount>,
     /// The node that the following lines of the migration summary are about.
@@ -84,6 +86,15 @@ impl StatusDraft {
 
     pub(super) fn devices(&self) -> impl Iterator<Item = &str> {
         self.devices.keys().map(String::as_str)
+    }
+
+    /// Returns the devices if all of them are stopped, and no failed action says why.
+    pub(super) fn stopped_devices(&self) -> Vec<String> {
+        let has_failure = self.failures.iter().any(|failure| self.devices.contains_key(&failure.resource));
+        if has_failure || self.is_stopped.values().any(|is_stopped| !is_stopped) {
+            return Vec::new();
+        }
+        self.is_stopped.keys().cloned().collect()
     }
 
     /// Returns the devices that have failed, with options that cannot be evaluated, because a status has none.
@@ -107,6 +118,7 @@ impl StatusDraft {
             // The failures of an earlier status may have been cured since.
             self.failures.clear();
             self.fail_counts.clear();
+            self.is_stopped.clear();
             self.version = version.or(self.version.take());
             self.has_header = !is_filtered;
         } else if let Some(name) = line.strip_prefix("Cluster name: ") {
@@ -127,6 +139,7 @@ impl StatusDraft {
 
     /// Records the failure of a device that is marked `FAILED`, because the failed actions may be cut off.
     fn read_device_state(&mut self, id: &str, state: &str) {
+        *self.is_stopped.entry(id.to_owned()).or_insert(true) &= state.contains("Stopped");
         let Some(found) = pattern!(r"\bFAILED\b[\s\[]*([\w.-]+)?").captures(state) else { return };
         let node = found.get(1).map_or("a node", |node| node.as_str());
         let record = Element::new("lrm_rsc_op").with("operation", UNNAMED_ACTION).with("rc-code", 1);

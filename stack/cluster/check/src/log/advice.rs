@@ -30,13 +30,13 @@ pub(super) fn for_case(proof: &Proof<'_>, setup: &KnownSetup) -> Option<String> 
             "Load the driver of the machine's watchdog at boot, and check SBD_WATCHDOG_DEV."
         }
         CauseKind::WatchdogRefused if proof.detail.contains("fence device") => {
-            "A device for the watchdog must be called watchdog, use fence_watchdog, and have stonith-watchdog-timeout set. Set that only if sbd runs on each node that the device fences."
+            "A watchdog fence device must have the id watchdog and use fence_watchdog, and the cluster needs stonith-watchdog-timeout. Set that option only if sbd runs on each node that the device fences."
         }
         CauseKind::BadOption if pattern!("cipher type|SSH protocol").is_match(proof.detail) => {
-            "The node's ssh lacks what ssh_options, or the agent's default for it, asks for. Set ssh_options to what both sides support."
+            "ssh on the node does not support the settings in ssh_options, which may be the agent's default. Set ssh_options to what both sides support."
         }
         CauseKind::NotPermitted if proof.detail.contains(" role") => {
-            "The account is below the level in privlvl, whose default is administrator. For an operator's account, set privlvl=operator."
+            "The account's privilege level is lower than privlvl, which defaults to administrator. For an operator's account, set privlvl=operator."
         }
         CauseKind::LoginRefused if pattern!("Signature (?:expired|not yet)").is_match(proof.detail) => {
             "Check the clock of the node."
@@ -105,7 +105,7 @@ fn sbd_warning(proof: &Proof<'_>, setup: &KnownSetup) -> Option<&'static str> {
     let warnings = proof.events.iter().filter(|event| event.fact == Fact::WatchdogWarning);
     let words: Vec<_> = warnings.flat_map(|event| event.text.split(' ')).collect();
     if words.iter().any(|word| *word == "devices" || word.starts_with('/')) {
-        return Some("Check the paths to the disks of sbd, and their latency.");
+        return Some("Check the paths to the SBD disks, and their latency.");
     }
 
     let names_cluster = words.iter().any(|word| ["pcmk", "Pacemaker", "cluster"].contains(word));

@@ -65,7 +65,7 @@ pub(super) fn advice(agent: &str, causes: &[CauseKind]) -> String {
             "If it times out, compare the key files, and check that fence_virtd runs and that the firewalls pass \
              multicast and port 1229."
         }
-        _ => "It asks the device, and tells these causes apart.",
+        _ => "The probe asks the device, and finds out which cause applies.",
     };
-    format!("Run `fencelab check --probe` on a node, which switches nothing. {reading}")
+    format!("Run `fencelab check --probe` on a node; it switches nothing. {reading}")
 }

@@ -39,16 +39,16 @@ macro_rules! causes {
 causes! {
     TokenLost "token-lost" []
         "corosync lost its token, and NODE dropped out of the cluster."
-        "No line of NODE shows that it noticed. If its log ends here, it crashed, hung or lost power: read the event log of its BMC or hypervisor. If you have not passed that log, add it.",
+        "No log line from NODE shows that it noticed the loss. If the log of NODE ends here, the node crashed, hung or lost power, so read the event log of its BMC or hypervisor. If you have not passed the log of NODE, add it.",
     CorosyncStalled "corosync-stalled" []
         "corosync on NODE did not run for DETAIL ms, and NODE dropped out of the cluster."
         "Look for a snapshot, migration or overload of the machine. A longer token timeout tolerates such pauses.",
     MessagesLost "messages-lost" []
-        "corosync could not receive some messages despite many repeats, and NODE dropped out of the cluster."
+        "corosync could not receive some messages despite many retransmissions, and NODE dropped out of the cluster."
         "Check the network between the nodes for lost packets, a wrong MTU, and filters.",
     NodeLeft "node-left" []
         "NODE left the cluster without a clean shutdown."
-        "Add the log of corosync, and that of NODE.",
+        "Add the corosync log, and the logs of NODE.",
     PacemakerLost "pacemaker-lost" []
         "Pacemaker's controller on NODE disappeared without a clean shutdown."
         "Read the log of NODE for a daemon that crashed or was killed.",
@@ -71,20 +71,20 @@ causes! {
         "NODE was in a partition without quorum, and no-quorum-policy says to fence such nodes."
         "Read the log of corosync for why the other nodes were lost.",
     TerminateAttribute "terminate-attribute" []
-        "Someone asked for it with the node attribute `terminate`, as `crm node fence` does."
+        "Someone requested the fencing with the node attribute `terminate`, as `crm node fence` does."
         "",
     ManualRequest "manual-request" []
-        "Someone asked for it with stonith_admin, as `pcs stonith fence` does."
+        "Someone requested the fencing with stonith_admin, as `pcs stonith fence` does."
         "",
     OtherClient "other-client" []
-        "The program DETAIL asked for it, and not Pacemaker's scheduler."
-        "DLM and cman ask in this way for a node that they have lost.",
+        "The fencing was requested by the program DETAIL, not by Pacemaker's scheduler."
+        "DLM and cman request fencing in this way when they lose a node.",
     Unfencing "unfencing" []
         "Pacemaker unfences NODE, as it does when a node joins or a device that provides unfencing is added or changed."
         "",
     SelfReset "self-reset" [BrokenSbd]
         "sbd reset NODE by itself, after this warning: DETAIL."
-        "sbd does so when it has lost its disks, quorum or Pacemaker. Its warnings before the reset say which.",
+        "sbd resets a node that has lost its disks, quorum or Pacemaker. The warnings of sbd before the reset show which of these was lost.",
     OtherReason "other-reason" []
         "Pacemaker's scheduler gave this reason: DETAIL."
         "",
@@ -94,18 +94,18 @@ causes! {
         "Check that a device is enabled, is allowed on another node, and has NODE in pcmk_host_list or pcmk_host_map. The map is needed if the device knows the machine by another name.",
     NoDeviceLeft "no-device-left" [UnfenceableNode UnknownNode VictimOnly UnusableDevice BrokenLevel]
         "No node has a fence device for the target, or each device has already failed: DETAIL."
-        "Check that pcmk_host_list or pcmk_host_map has the exact name of the node, and add the lines around this one. With diskless sbd, it is normal.",
+        "Check that pcmk_host_list or pcmk_host_map has the exact name of the node, and add the lines around this one. With diskless sbd, this message is normal.",
     TargetUnknown "target-unknown" []
         "NODE is not the name of a node of this cluster."
         "Use the name that `crm_node -l` shows.",
     NotInHostList "not-in-host-list" [UnfenceableNode UnknownNode VictimOnly UnusableDevice]
         "No node found a fence device for NODE. The name is not in pcmk_host_list or pcmk_host_map of DEVICE."
-        "If NODE has a device of its own, that one is disabled or may not run on the other nodes: see `pcs constraint`. Only if DEVICE really switches NODE, add the name exactly as `crm_node -l` shows it.",
+        "If NODE has its own device, that device is disabled or is not allowed on the other nodes; see `pcs constraint`. If DEVICE really switches NODE, add the node's name to its list, exactly as `crm_node -l` shows the name.",
     NotInDeviceList "not-in-device-list" [UnfenceableNode UnknownNode UnknownTargets]
         "No node found a fence device for NODE. Pacemaker asked DEVICE for its plugs, and got none with this name."
         "Set pcmk_host_map to map NODE to its plug, or to the name of its virtual machine.",
     OnlyTargetHasDevice "only-target-has-device" [VictimOnly UnfenceableNode]
-        "Only NODE itself found a device for its fencing: DEVICE."
+        "Only NODE itself can use the device that fences it: DEVICE."
         "Allow the device on the other nodes.",
     ListFailed "list-failed" [UnknownTargets MissingOption]
         "No node found a fence device for NODE, because DEVICE could not list its plugs."
@@ -120,17 +120,17 @@ causes! {
         "The partition that lost NODE had no quorum, so it did not fence."
         "Bring back enough nodes for a majority. A cluster of two needs two_node or a quorum device in corosync.conf. If another partition had quorum, add its logs.",
     AgentTimeout "agent-timeout" [ShortTimeout]
-        "The agent of DEVICE did not finish in time, so Pacemaker ended it."
+        "The agent of DEVICE did not finish in time, so Pacemaker killed it."
         "Ask the device with `fencelab check --probe`. If it answers, raise the timeout of that action.",
     RequestTimeout "request-timeout" [ShortTimeout]
         "No result arrived within the timeout of the request."
         "Add the log of the node that ran the device, and compare stonith-timeout with the time that the agent needs.",
     AgentMissing "agent-missing" [UnknownAgent]
         "The agent of DEVICE is not installed on the node that tried it."
-        "Install it on all nodes.",
+        "Install the agent on all nodes.",
     ToolMissing "tool-missing" []
         "The agent of DEVICE lacks a program or a library: DETAIL."
-        "Install it on all nodes, or correct the option with its path.",
+        "Install that program or library on all nodes, or correct the option that holds its path.",
     BadOption "bad-option" [MissingOption InvalidValue InvalidOption]
         "The agent of DEVICE refused its options: DETAIL."
         "Correct the options of the device.",
@@ -142,10 +142,10 @@ causes! {
         "Check the user and the password or key, and that they have not expired.",
     NotPermitted "not-permitted" []
         "The account of DEVICE lacks a permission: DETAIL."
-        "Give it the rights to read and to switch the power of each node.",
+        "Allow the account to read and switch the power of each node.",
     PlugUnknown "plug-unknown" [RehearsalFailed RehearsalLied InvalidValue UnknownNode UnknownTargets]
         "DEVICE does not know the plug or machine that it was given: DETAIL."
-        "Compare pcmk_host_map with what the action list of the agent prints.",
+        "Compare pcmk_host_map with the output of the agent's list action.",
     ObjectUnknown "object-unknown" [RehearsalFailed InvalidValue UnknownNode]
         "DEVICE does not offer the SNMP object that the agent asked for."
         "Check that the outlet exists, that the agent fits the model, and that the community may write.",
@@ -162,17 +162,17 @@ causes! {
         "DEVICE does not accept this version or cipher of IPMI: DETAIL."
         "Set lanplus=1, and a cipher that the BMC allows, which is usually 3 or 17.",
     DeviceError "device-error" []
-        "DEVICE is busy or has an error of its own: DETAIL."
-        "Read the device's own log, and try the action status later.",
+        "DEVICE is busy or has an internal error: DETAIL."
+        "Read the device's own log, and try the status action again later.",
     OneOfSeveral "one-of-several" []
-        "The agent of DEVICE writes the same words for several causes: DETAIL."
-        "`fencelab check --probe` asks the device.",
+        "The agent of DEVICE prints the same message for several causes: DETAIL."
+        "Run `fencelab check --probe` to ask the device.",
     NoSession "no-session" [MissingOption]
         "The agent could not connect or log in to DEVICE."
-        "The message is the same for a wrong address, password, protocol and certificate. `fencelab check --probe` tells them apart.",
+        "The message is the same for a wrong address, password, protocol and certificate. `fencelab check --probe` finds out which cause applies.",
     StatusUnreadable "status-unreadable" [RehearsalFailed MissingOption InvalidValue InvalidOption UnknownNode OldProtocol]
         "The agent could not read the power state from DEVICE."
-        "The message is the same for a plug or machine name that the device does not know and, with IPMI, for a wrong address or password, or a missing lanplus=1. `fencelab check --probe` tells them apart.",
+        "Agents print this message for a plug or machine name that the device does not know. With IPMI, they also print it for a wrong address, a wrong password or a missing lanplus=1. `fencelab check --probe` finds out which cause applies.",
     PowerUnchanged "power-unchanged" [ShortTimeout]
         "DEVICE did not report the new power state in time: DETAIL."
         "Raise power_timeout if the machine is slow to switch. Check that the account may switch it, and that the system does not turn the command into a clean shutdown.",
@@ -181,7 +181,7 @@ causes! {
         "If NODE is still off, switch it on. Raise power_wait if the device ignores an early power-on, or power_timeout if it is slow.",
     OwnKey "own-key" [SharedPlug InvalidValue]
         "DEVICE was asked to remove the reservation key of the node that ran it."
-        "A node cannot fence itself with reservations. If another node ran it, give each node its own key.",
+        "A node cannot fence itself with reservations. If another node ran the device, give each node its own key.",
     NotUnfenced "not-unfenced" [NoUnfencing]
         "DEVICE has no key file on the node that ran it. Unfencing writes that file."
         "Set the meta attribute provides=unfencing, and check that the unfencing of this node succeeded.",
@@ -199,21 +199,21 @@ causes! {
         "Each node needs a watchdog device and a running sbd, and stonith-watchdog-timeout must be longer than SBD_WATCHDOG_TIMEOUT.",
     SbdUnhealthy "sbd-unhealthy" []
         "sbd warned that it may have to reset the node: DETAIL."
-        "It does so if this lasts until its watchdog expires. Check the node's quorum and load and, if sbd has disks, their latency.",
+        "sbd resets the node if the problem lasts until the watchdog expires. Check the node's quorum and load and, if sbd has disks, their latency.",
     NoDump "no-dump" []
         "DEVICE got no message from a crash kernel in time."
         "That is normal unless the node has crashed. A power device must follow in the next level.",
     AgentCrashed "agent-crashed" []
-        "The agent of DEVICE ended with an exception: DETAIL."
-        "`fencelab check --probe` shows whether it fails already when it reads the state.",
+        "The agent of DEVICE crashed with an exception: DETAIL."
+        "`fencelab check --probe` shows whether the agent also fails when it only reads the state.",
     HandshakeFailed "handshake-failed" []
-        "The agent and DEVICE have no version or algorithm of TLS or SSH in common: DETAIL."
+        "The agent and DEVICE have no TLS or SSH version or algorithm in common: DETAIL."
         "Check that the port speaks that protocol. Update the firmware of an old device, or allow its algorithm in ssh_options or in the node's crypto policy.",
     NoCredentials "no-credentials" [NoLogin MissingOption]
         "The agent of DEVICE found no credentials for its cloud: DETAIL."
         "Give each node its role, identity or service account, or give the device a login.",
     TooManyMachines "too-many-machines" []
-        "The agent reports that DEVICE has more virtual machines than it lists at once: DETAIL."
+        "The agent reports that DEVICE has more virtual machines than the device can list in one response: DETAIL."
         "Set the option filter, or use an account that sees only the nodes. fence_vmware_rest says this for any HTTP status 400, so check a filter that is already set.",
     WrongPowerState "wrong-power-state" [LyingOption]
         "DEVICE refused the command in the present state of the machine: DETAIL."
@@ -223,24 +223,24 @@ causes! {
         "Check the rights of that file, and look for denials of SELinux with `ausearch -m avc`.",
     NoMetadata "no-metadata" [UnknownAgent]
         "A fence agent is not installed, or fails when asked for its metadata: DETAIL."
-        "Run it with `-o metadata` on each node, and install it or the library that it lacks.",
+        "Run the agent with `-o metadata` on each node, and install the agent or its missing library.",
     SettingRefused "setting-refused" [MissingOption UnknownOption InvalidOption InvalidValue]
         "The cluster refused a setting of a fence device: DETAIL."
         "Compare the options with those that `stonith_admin --metadata --agent AGENT` lists.",
     FencerLost "fencer-lost" []
         "Pacemaker has no connection to its own fencing daemon: DETAIL."
-        "Check that the cluster runs on that node. Read the lines before it for a crash or an overload of that daemon, or for the end of corosync.",
+        "Check that the cluster runs on that node. Look in the earlier lines for a crash or overload of the fencing daemon, or for a stop of corosync.",
     SbdDiskFailed "sbd-disk-failed" [BrokenSbd SbdSetting]
         "sbd cannot read or write a disk, or finds no valid header on it: DETAIL."
         "Run `sbd -d DISK dump` on that node. Check the names in SBD_DEVICE, and that iSCSI or multipath is up before sbd starts.",
     SbdDisksDiffer "sbd-disks-differ" [BrokenSbd SbdSetting]
-        "The disks of sbd have different timeouts: DETAIL."
+        "The SBD disks have different timeouts: DETAIL."
         "Compare them with `sbd -d DISK dump`. Create them again only while the cluster is stopped.",
     SbdSlotNotCleared "sbd-slot-not-cleared" []
         "sbd does not start, because the node's slot still holds the message of its last fencing: DETAIL."
-        "When the node has rebooted, run `sbd -d DISK message NAME clear`. SBD_STARTMODE=clean asks for this step.",
+        "When the node has rebooted, run `sbd -d DISK message NAME clear`. SBD_STARTMODE=clean requires this step.",
     SbdStartTimeout "sbd-start-timeout" [BrokenSbd SbdSetting]
-        "systemd ended sbd before it had started: DETAIL."
+        "systemd stopped sbd before it had finished starting: DETAIL."
         "Make TimeoutStartSec of sbd.service longer than SBD_DELAY_START and msgwait, and check that its disks answer.",
     CorosyncRefused "corosync-refused" [NoQuorum]
         "The configuration of corosync is incomplete or wrong: DETAIL."
@@ -249,11 +249,11 @@ causes! {
         "corosync cannot exchange messages with other nodes: DETAIL."
         "Check the firewalls for its UDP ports, and that all nodes have the same corosync.conf and authkey.",
     CorosyncPaused "corosync-paused" []
-        "corosync did not get the processor for DETAIL ms. A pause beyond the token timeout gets its node fenced."
+        "corosync got no CPU time for DETAIL ms. A pause beyond the token timeout gets its node fenced."
         "Look for a snapshot, migration or overload of the machine. A longer token timeout tolerates such pauses.",
     WaitsForAll "waits-for-all" []
         "corosync waits for all nodes to join, and the logs end before it has quorum. Without quorum, the cluster normally fences no missing node."
-        "Start the other nodes, or add the later logs. wait_for_all asks for this, and two_node implies it.",
+        "Start the other nodes, or add the later logs. The option wait_for_all causes this wait, and two_node turns that option on.",
     SettingsDiffer "settings-differ" []
         "The nodes have different settings: DETAIL."
         "Compare that file on all nodes, and copy the right one to the others.",
@@ -262,13 +262,13 @@ causes! {
         "Set method=onoff for these devices.",
     TargetSurvived "target-survived" [LyingOption LyingAgent IdleAgent SharedPlug SplitFeeds UnsafeSbd ReservationOnly]
         "NODE was running when it learned that it had been fenced."
-        "Check that the device switches the right plug and waits until it is off, and that NODE does not boot before the result arrives. It is normal only for a device that cuts off storage, such as fence_scsi.",
+        "Check that the device switches the right plug and waits until it is off, and that NODE does not boot before the result arrives. This message is normal only for a device that cuts off storage, such as fence_scsi.",
     FenceRace "fence-race" [FenceRace]
         "NODE and DETAIL tried to fence each other at the same time."
         "Give one of them a head start with pcmk_delay_base or priority-fencing-delay.",
     FenceLoop "fence-loop" [FenceLoop]
         "DETAIL was fenced by NODE, started again without reaching it, and then fenced NODE in turn."
-        "Repair the network between them. To prevent this, let a node wait for the other at boot: wait_for_all in corosync.conf, and no no-quorum-policy=ignore.",
+        "Repair the network between them. To prevent the loop, make each node wait for the other at boot: set wait_for_all in corosync.conf, and do not use no-quorum-policy=ignore.",
 }
 
 /// A cause that lines of the logs prove.

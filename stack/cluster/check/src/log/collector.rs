@@ -10,7 +10,7 @@ use super::hints::MentionedError;
 use super::messages::{Fact, Message};
 use super::undefined::OrdinaryResources;
 use super::unexplained::UnknownLines;
-use super::{agent_words, pasted};
+use super::{agent_words, other_programs, pasted};
 
 /// The number of lines that are kept of each kind of message. A flood of one kind cannot push out the others.
 pub(super) const LINES_MAX: usize = 4_000;
@@ -101,10 +101,11 @@ impl LogCollector {
                 self.peer_missed_at = Timestamp::find(line).map(Timestamp::second_of_year);
             }
 
-            if !self.keep_as_last(line, line.len())
-                && let Some(error) = error_lines::daemon_error(line)
-            {
-                self.keep_error(line, error);
+            if !self.keep_as_last(line, line.len()) {
+                match error_lines::daemon_error(line) {
+                    Some(error) => self.keep_error(line, error),
+                    None => _ = self.keep_if_foreign(line),
+                }
             }
             true
         } else {
@@ -154,7 +155,10 @@ impl LogCollector {
         if is_error {
             self.keep_error(text, DaemonError::Unknown);
         }
-        self.keep_if_mentioned(text) || is_error
+        // Without a time, only a process id shows that the line is from a log.
+        let is_foreign =
+            !is_error && pattern!(r"^[\w./-]+\[\d+\]: ").is_match(text) && self.keep_if_foreign(text);
+        self.keep_if_mentioned(text) || is_error || is_foreign
     }
 
     /// Keeps a line if its message is known, and lets the next line continue it.
@@ -216,6 +220,14 @@ impl LogCollector {
         if self.mentions.iter().all(|old| old.kind != mention.kind) {
             self.mentions.push(mention);
         }
+        true
+    }
+
+    /// Returns whether another program reports on fencing in this line.
+    fn keep_if_foreign(&mut self, line: &str) -> bool {
+        let Some((program, report)) = other_programs::read(line) else { return false };
+        self.has_cluster_lines = true;
+        self.unknown.add_of_other_program(&self.source, line, program, report);
         true
     }
 

@@ -86,9 +86,9 @@ fn own_trouble<'a>(episode: &Episode<'a>, history: &'a LogHistory) -> Option<Con
     let node = episode.target;
     let lines = own_lines(episode, history);
     let (own, advice) = [
-        (Fact::KernelTrouble, "Read the kernel's lines around that one, and any crash dump."),
+        (Fact::KernelTrouble, "Read the kernel messages around that line, and any crash dump."),
         (Fact::LinkDown, "Check the cable and the switch port of that link, and whether corosync uses it."),
-        (Fact::WatchdogWarning, "Find out what sbd had lost. Its watchdog may have reset the node."),
+        (Fact::WatchdogWarning, "Find out whether sbd had lost its disks, quorum or Pacemaker. The watchdog may have reset the node."),
     ]
     .into_iter()
     .find_map(|(fact, advice)| Some((*lines.iter().find(|event| event.fact == fact)?, advice)))?;
@@ -116,7 +116,9 @@ fn why_running<'a>(
     if let ([agent, ..], []) = (&fabric[..], &power[..]) {
         return Some(Conclusion {
             statement: format!("{node} kept running, because {agent} only cuts a node off."),
-            advice: format!("Reboot {node}. To have that done for you, add a power device to its level."),
+            advice: format!(
+                "Reboot {node}. For an automatic reboot, add a power device to the node's fencing level."
+            ),
             events: Vec::new(),
         });
     }
@@ -157,7 +159,7 @@ fn why_running<'a>(
     (fabric.is_empty() && !power.is_empty()).then(|| Conclusion {
         statement: format!("{node} was running when its fencing was reported as a success."),
         advice: format!(
-            "Check that the device switches the plug of {node}, and waits until it is off: no method=cycle, and no clean shutdown. If it had already booted again, delay the start of corosync."
+            "Check that the device switches the plug of {node}, and waits until the plug is off. Avoid method=cycle and clean shutdowns. If the node had already booted again, delay the start of corosync."
         ),
         events: Vec::new(),
     })

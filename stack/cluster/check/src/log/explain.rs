@@ -7,7 +7,7 @@ use super::collector::{LINES_MAX, LogCollector};
 use super::devices::{self, DeviceTrouble};
 use super::episode::{self, Episode};
 use super::failure::{self, Diagnosis};
-use super::fencing::{FencingOutcome, LoggedFencing};
+use super::fencing::{FencingOutcome, LogGap, LoggedFencing};
 use super::history::{LogEvent, LogHistory};
 use super::known_setup::KnownSetup;
 use super::messages::Fact;
@@ -37,7 +37,9 @@ pub(crate) fn explain(logs: LogCollector, cib: Option<&Element>, setup: &KnownSe
         return result;
     }
     if logs.has_dropped_lines {
-        result.remarks.push(format!("Of some messages in the logs, only the last {LINES_MAX} were read."));
+        result.remarks.push(format!(
+            "Some messages occur very often in the logs, so only the last {LINES_MAX} of each were read."
+        ));
     }
     let history = LogHistory::new(logs.entries.into_values().flatten().collect());
     let narrator = Narrator::new(cib);
@@ -93,7 +95,7 @@ pub(crate) fn explain(logs: LogCollector, cib: Option<&Element>, setup: &KnownSe
     }
 
     if !logs.has_cluster_lines {
-        let reason = "No line of the logs was understood. They must be those of Pacemaker, corosync or sbd, such as \
+        let reason = "fencelab understood no line of the logs. Pass the logs of Pacemaker, corosync or sbd, such as \
                       /var/log/pacemaker/pacemaker.log or the output of `journalctl`.";
         result.findings.push(CheckFinding::new(FindingKind::LogIncomplete, reason));
     } else if result.fencings.is_empty()
@@ -196,8 +198,9 @@ fn explain_episode<'a>(
         let known = episode
             .first(Fact::ResetReceived)
             .map_or("", |_| ", only that sbd obeyed a fencing message on its disk");
-        gaps.push(format!(
-            "The lines do not show why it began{known}. Add the log of the designated controller (DC)."
+        gaps.push(LogGap::new(
+            format!("The logs do not show why the fencing began{known}."),
+            "Add the log of the designated controller (DC).",
         ));
     }
     gaps.extend(unexplained_runs(&diagnosis, narrator));
@@ -208,15 +211,18 @@ fn explain_episode<'a>(
     {
         let executor = episode.events.iter().rev().find(|event| !event.by.is_empty());
         let node = executor.map_or("the node that ran the device", |event| &event.by);
-        gaps.push(format!(
-            "The lines do not show why it failed.{} Add the log of {node}.",
-            misleading_result(episode)
+        gaps.push(LogGap::new(
+            format!("The logs do not show why the fencing failed.{}", misleading_result(episode)),
+            format!("Add the log of {node}."),
         ));
     }
     let ended_with_its_node =
         outcome == FencingOutcome::Unknown && lifetimes::ended_with_its_node(episode, all);
     if outcome == FencingOutcome::Unknown && !ended_with_its_node {
-        gaps.push("The lines do not show how it ended.".to_owned());
+        gaps.push(LogGap {
+            statement: "The logs do not show how the fencing ended.".to_owned(),
+            advice: None,
+        });
     }
     let proved = trigger.iter().chain(&diagnosis.proofs).flat_map(|proof| &proof.events);
     let warnings = history.between(episode.start() - LEAD_SECONDS, episode.end()).iter();
@@ -246,9 +252,9 @@ fn explain_episode<'a>(
 /// Explains a result of Pacemaker that reads like a cause, but is none. The text begins with a blank.
 fn misleading_result(episode: &Episode<'_>) -> &'static str {
     if episode.failures().any(|event| event.result.contains("No such device")) {
-        " Pacemaker says \"No such device\" if no device is for this node, or if each one has failed."
+        " Pacemaker says \"No such device\" if no device is configured for this node, or if every device has failed."
     } else if episode.failures().any(|event| event.result.contains("No route to host")) {
-        " Pacemaker says \"No route to host\" if no device is left to try, whatever the network does."
+        " Pacemaker says \"No route to host\" if no device is left to try, even if the network works."
     } else {
         ""
     }
@@ -281,14 +287,13 @@ fn split_without_fencing(history: &LogHistory) -> Option<CheckFinding> {
     )
 }
 
-fn unexplained_runs(diagnosis: &Diagnosis<'_>, narrator: &Narrator) -> Vec<String> {
+fn unexplained_runs(diagnosis: &Diagnosis<'_>, narrator: &Narrator) -> Vec<LogGap> {
     if diagnosis.proofs.is_empty()
         && let Some(line) = diagnosis.context.last()
     {
-        return vec![format!(
-            "The agent's error was not understood: \"{}\". `fencelab check --probe` asks the device.",
-            narrator.mask(line, super::agent_words::without_prefix(&line.text))
-        )];
+        let words = narrator.mask(line, super::agent_words::without_prefix(&line.text));
+        let statement = format!("fencelab does not understand the agent's error: \"{words}\".");
+        return vec![LogGap::new(statement, "Run `fencelab check --probe` to ask the device.")];
     }
 
     let name = |run: &LogEvent| if run.device.is_empty() { run.resource.clone() } else { run.device.clone() };
@@ -297,8 +302,9 @@ fn unexplained_runs(diagnosis: &Diagnosis<'_>, narrator: &Narrator) -> Vec<Strin
     names.sort();
     names.dedup();
     let gap = |name| {
-        format!(
-            "The lines do not show why {name} failed. Look for \"stderr\" in the log of the node that ran it (journalctl needs --all), or run `fencelab check --probe` there."
+        LogGap::new(
+            format!("The logs do not show why {name} failed."),
+            "Look for \"stderr\" in the log of the node that ran it (journalctl needs --all), or run `fencelab check --probe` there.",
         )
     };
     names.into_iter().map(gap).collect()

@@ -32,7 +32,7 @@ pub struct LoggedFencing {
     /// What went wrong, as far as the lines prove it. A fencing can succeed after a device has failed.
     pub causes: Vec<LoggedCause>,
     /// What the lines do not show, in sentences.
-    pub gaps: Vec<String>,
+    pub gaps: Vec<LogGap>,
     /// What happened, in order.
     pub steps: Vec<FencingStep>,
 }
@@ -164,7 +164,7 @@ impl LoggedFencing {
                 (Some(FindingKind::FencingFailed), "was not attempted")
             }
             FencingOutcome::Blocked => (Some(FindingKind::FencingTrouble), "was not attempted"),
-            _ if is_suspect => (Some(FindingKind::FencingTrouble), "did not go as it should"),
+            _ if is_suspect => (Some(FindingKind::FencingTrouble), "did not go as expected"),
             FencingOutcome::Unknown if self.ended_with_its_node => (None, ENDED_WITH_ITS_NODE),
             FencingOutcome::Unknown if self.target.is_none() => {
                 (Some(FindingKind::LogIncomplete), "gave a warning")
@@ -227,4 +227,32 @@ fn fits(finding: &CheckFinding, cause: &LoggedCause, target: Option<&str>) -> bo
     }
     // There is nothing to compare, so the finding or the cause must be about the whole cluster.
     finding.devices.is_empty() && (finding.nodes.is_empty() || target.is_none() && cause.devices.is_empty())
+}
+
+/// Something that the logs do not show. Reports print it as one text.
+#[derive(Clone, Debug)]
+pub struct LogGap {
+    /// What is missing.
+    pub statement: String,
+    /// How to find it out.
+    pub advice: Option<String>,
+}
+
+impl LogGap {
+    pub(super) fn new(statement: String, advice: impl Into<String>) -> Self {
+        Self { statement, advice: Some(advice.into()) }
+    }
+}
+
+impl std::fmt::Display for LogGap {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.write_str(&self.statement)?;
+        self.advice.iter().try_for_each(|advice| write!(f, " {advice}"))
+    }
+}
+
+impl Serialize for LogGap {
+    fn serialize<S: serde::Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        serializer.collect_str(self)
+    }
 }

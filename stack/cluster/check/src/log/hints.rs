@@ -9,7 +9,7 @@ use super::fencing::LoggedFencing;
 use super::unexplained::without_secrets;
 use super::wording::fill;
 use super::{agent_words, candidates, signatures};
-use crate::finding::MENTIONED_ERROR;
+use crate::finding::FindingRole;
 use crate::{CheckFinding, FindingKind};
 
 /// A known error of agents outside a log. A guide may only warn of it, or another program may have written it.
@@ -57,14 +57,18 @@ impl MentionedError {
         let quote = without_secrets(&self.text, cib).replace('"', "");
         let (statement, advice) = self.kind.texts();
         let reason = format!(
-            "{MENTIONED_ERROR} {} mentions \"{}\", which for a fence agent means {}: {}",
+            "The text of {} mentions \"{}\", which for a fence agent means {}: {}",
             self.source,
             quote.trim_end_matches([',', '.']),
             self.kind.name(),
             fill(&statement.replace(": DETAIL", ""), &[("DEVICE", "the device")])
         );
         let remedy = format!("{advice} If the error did not occur, remove its line.");
-        Some(CheckFinding::new(FindingKind::LogIncomplete, reason).remedy(remedy))
+        Some(
+            CheckFinding::new(FindingKind::LogIncomplete, reason)
+                .role(FindingRole::MentionedError)
+                .remedy(remedy),
+        )
     }
 }
 

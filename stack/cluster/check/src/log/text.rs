@@ -26,7 +26,7 @@ pub(crate) fn fencing_lines(fencing: &LoggedFencing) -> Vec<String> {
     }
     lines.extend(fencing.trigger.iter().flat_map(|cause| cause_lines("Why it began", cause)));
     lines.extend(fencing.causes.iter().flat_map(|cause| cause_lines("What went wrong", cause)));
-    lines.extend(fencing.gaps.iter().flat_map(|gap| wrap("  ", gap)));
+    lines.extend(fencing.gaps.iter().flat_map(|gap| wrap("  ", &gap.to_string())));
     lines
 }
 
@@ -35,7 +35,7 @@ fn cause_lines(heading: &str, cause: &LoggedCause) -> Vec<String> {
     lines.extend(wrap("    ", &format!("{} {}", cause.statement, cause.advice)));
     lines.extend(cause.lines.iter().map(|line| format!("    > {}", line.text)));
     for finding in &cause.findings {
-        lines.push(format!("    This fits the finding {}.", finding.kind.name()));
+        lines.push(format!("    This matches the finding {}.", finding.kind.name()));
     }
     lines.dedup();
     lines

@@ -100,7 +100,7 @@ pub(super) fn finding(name: &str, failure: &LogEvent) -> CheckFinding {
         if failure.action.is_empty() { "An action".to_owned() } else { format!("The {}", failure.action) };
     let ending = if is_ended_by_pacemaker(&failure.result) { "timed out" } else { "failed" };
     let reason = format!(
-        "{action} of {name} {ending}, and that may be a fence device which the input does not define."
+        "{action} of {name} {ending}, and that resource may be a fence device that the input does not define."
     );
     CheckFinding::new(FindingKind::LogIncomplete, reason)
         .remedy("Add the configuration of that cluster, or the whole output of `pcs status`.")

@@ -15,6 +15,7 @@ use super::failure::{RUN_SECONDS_MAX, failed_power_on};
 use super::header::{Timestamp, host};
 use super::history::{LogEvent, LogHistory};
 use super::messages::{Fact, Message};
+use super::other_programs::ForeignReport;
 use super::proof::Proof;
 use crate::{CheckFinding, FindingKind, quote};
 
@@ -26,6 +27,11 @@ const QUOTES_MAX: usize = 5;
 enum Writer {
     Agent(Box<Message>),
     Daemon(DaemonError),
+    /// Another program, which has logged a failure or that it waits.
+    Other {
+        program: String,
+        is_waiting: bool,
+    },
 }
 
 #[derive(Debug)]
@@ -52,6 +58,25 @@ pub(super) struct UnknownLines {
 impl UnknownLines {
     pub(super) fn add_of_daemon(&mut self, source: &Arc<str>, line: &str, error: DaemonError) {
         self.add(source, line, Writer::Daemon(error));
+    }
+
+    /// Adds a line in which another program reports on fencing. A success ends that program's waits on the same node.
+    pub(super) fn add_of_other_program(
+        &mut self,
+        source: &Arc<str>,
+        line: &str,
+        program: &str,
+        report: ForeignReport,
+    ) {
+        if report != ForeignReport::Succeeded {
+            let is_waiting = report == ForeignReport::Waiting;
+            return self.add(source, line, Writer::Other { program: program.to_owned(), is_waiting });
+        }
+        self.lines.retain(|old| {
+            let is_wait =
+                matches!(&old.writer, Writer::Other { program: name, is_waiting: true } if name == program);
+            !(is_wait && host(&old.line) == host(line))
+        });
     }
 
     /// Adds a line of an agent. Unless it is verbose, an agent logs only warnings and errors.
@@ -170,9 +195,11 @@ impl UnknownLines {
         if lines.len() > QUOTES_MAX {
             quotes.push(format!("and {} more", lines.len() - QUOTES_MAX));
         }
-        let reason = format!("The logs have errors that were not understood: {}.", quotes.join("; "));
-        let remedy = "Read the lines around them. If their cause is fixed, pass only the logs since then.";
-        Some(CheckFinding::new(FindingKind::NotEvaluated, reason).remedy(remedy))
+        let start = "The logs contain errors that fencelab does not understand";
+        let summary = format!("{start}: {}{}.", quotes[0], if quotes.len() > 1 { ", and more" } else { "" });
+        let reason = format!("{start}: {}.", quotes.join("; "));
+        let remedy = "Read the lines around them. If you have already fixed their cause, pass only the logs written since then.";
+        Some(CheckFinding::new(FindingKind::NotEvaluated, reason).summary(summary).remedy(remedy))
     }
 }
 
@@ -286,7 +313,7 @@ impl<'a> Explained<'a> {
             Writer::Agent(message) => self.has_words(message, time),
             Writer::Daemon(DaemonError::EchoOfFailure) => self.failures.is_near(time),
             Writer::Daemon(DaemonError::EchoOfFencing) => self.fencings.is_near(time),
-            Writer::Daemon(DaemonError::Unknown) => false,
+            Writer::Daemon(DaemonError::Unknown) | Writer::Other { .. } => false,
         }
     }
 

@@ -297,7 +297,9 @@ fn describe(event: &LogEvent) -> (StepKind, String) {
         (Fact::Ended | Fact::Summary, Some(false)) => (Failure, format!("The request fails{result}")),
         (Fact::Ended, None) => (Failure, "A result arrives too late".to_owned()),
         (Fact::Summary, None) => (Progress, format!("{target} is waiting to be fenced")),
-        (Fact::Survived, _) => (Failure, "The target is running, and hears that it was fenced".to_owned()),
+        (Fact::Survived, _) => {
+            (Failure, "The target is still running, and learns that it was fenced".to_owned())
+        }
         (Fact::GaveUp, _) => (Failure, "The controller gives up for now".to_owned()),
     }
 }

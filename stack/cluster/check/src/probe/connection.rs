@@ -17,8 +17,6 @@ pub(super) enum Reach {
     Unknown,
     /// Something answers at the address.
     Answers,
-    /// The TLS of this program fails, but that of the agent may not.
-    OnlyWithOtherTls,
     /// The handshake of SSH or TLS works.
     Handshake,
 }
@@ -30,7 +28,7 @@ pub(super) fn check_files(host: &dyn ProbeHost, target: &ProbeTarget<'_>) -> Res
             None => "is missing",
             Some(mode) if file.is_program && mode & 0o111 == 0 => "is not executable",
             Some(mode) if file.option == "identity_file" && mode & OPEN_TO_OTHERS != 0 => {
-                "is open to other users, so ssh ignores it"
+                "can be read by other users, so ssh ignores it"
             }
             Some(_) => continue,
         };
@@ -57,7 +55,9 @@ pub(super) fn check(
         return Ok(Reach::Handshake);
     }
 
-    let Endpoint { host: name, port, transport } = endpoint;
+    let Endpoint { host: name, port, transport: Some(transport) } = endpoint else {
+        return Ok(Reach::Unknown);
+    };
     match host.contact(name, *port, *transport) {
         Ok(()) => {}
         // A device without SNMPv3 is silent too.
@@ -98,7 +98,7 @@ fn check_tls(
         Err(ContactError::Handshake(why)) if may_be_handshake => {
             Err(ProbeFailure::Handshake { protocol: "TLS", why })
         }
-        Err(_) => Ok(Reach::OnlyWithOtherTls),
+        Err(_) => Ok(Reach::Answers),
     }
 }
 

@@ -6,69 +6,74 @@ use fencelab_fenced::FenceAction;
 
 use super::diagnosis::Diagnosis;
 use super::experiments::OptionChange;
-use super::listing::PlugList;
+use super::listing::{PlugLabel, PlugList};
 use super::outcome::{PlugResult, PlugState, ProbeFailure};
 use super::session::{DeviceSession, ReadAction, USUAL_SECONDS};
 use super::{ProbeTarget, is_online};
 
 /// The result for one plug.
+#[derive(Clone)]
 pub(super) struct PlugReading {
     pub(super) result: PlugResult,
+    /// What the device calls the plug.
+    pub(super) labels: Vec<PlugLabel>,
+    /// The reason why the built-in agent could not ask the device, if the result rests on the installed agent alone.
+    pub(super) unconfirmed: Option<String>,
     /// The change with which this result was obtained, because the device fails as it is configured.
     pub(super) change: Option<OptionChange>,
 }
 
 /// Returns a reading for each target of one device.
 pub(super) fn probe(session: &mut DeviceSession<'_>, targets: &[ProbeTarget<'_>]) -> Vec<PlugReading> {
-    let mut results = ask_all(session, targets);
-    let change = results.iter().find_map(|result| match result {
-        Err(ProbeFailure::WorksWith(change)) => Some(*change),
+    let readings = ask_all(session, targets);
+    session.change = readings.iter().find_map(|reading| match reading.result {
+        Err(ProbeFailure::WorksWith(change)) => Some(change),
         _ => None,
     });
 
-    // One call that works does not show what the change does for the other nodes, or to the monitor.
-    if change.is_some() {
-        session.change = change;
-        results = ask_all(session, targets);
-    }
-    results.into_iter().map(|result| PlugReading { result, change }).collect()
+    // One answer does not show that both agents agree, or what the change does for the other nodes and the monitor.
+    if session.change.is_some() { ask_all(session, targets) } else { readings }
 }
 
-fn ask_all(session: &mut DeviceSession<'_>, targets: &[ProbeTarget<'_>]) -> Vec<PlugResult> {
-    let mut results: Vec<PlugResult> = Vec::new();
+fn ask_all(session: &mut DeviceSession<'_>, targets: &[ProbeTarget<'_>]) -> Vec<PlugReading> {
+    let mut readings: Vec<PlugReading> = Vec::new();
     let mut list = PlugList::default();
     for target in targets {
-        let mut earlier = targets.iter().zip(&results);
+        let mut earlier = targets.iter().zip(&readings);
         let first = earlier.find(|(other, _)| other.candidate.address == target.candidate.address);
-        let result = match first {
-            // A failure before the first answer is not about the plug, so the next one would only repeat it.
-            Some((_, Err(failure))) if list.rows().is_empty() && !is_about_plug(failure) => {
-                Err(failure.clone())
+        let reading = match first {
+            Some((_, reading)) if is_about_device(&reading.result, &list) => {
+                PlugReading { labels: Vec::new(), ..reading.clone() }
             }
             _ => Diagnosis::new(session, target, &mut list).run(),
         };
         session.keep_charges();
-        results.push(result);
+        readings.push(reading);
     }
 
     // Pacemaker stops a device whose monitor fails, even if it could fence.
-    let working = targets.iter().zip(&mut results).find(|(target, result)| match result {
+    let working = targets.iter().zip(&mut readings).find(|(target, reading)| match reading.result {
         Ok(PlugState::On { .. }) => true,
         Ok(PlugState::Off { .. }) => {
             target.nodes.iter().any(|node| is_online(session.context.root, node) == Some(false))
         }
         _ => false,
     });
-    if let Some((target, result)) = working
+    if let Some((target, reading)) = working
         && let Err(failure) = check_monitor(session, target)
     {
-        *result = Err(failure);
+        reading.result = Err(failure);
     }
-    results
+    readings
 }
 
-fn is_about_plug(failure: &ProbeFailure) -> bool {
-    matches!(failure, ProbeFailure::UnconfirmedSystem(_))
+/// Returns whether a result is a failure that the next plug would only repeat.
+fn is_about_device(result: &PlugResult, list: &PlugList) -> bool {
+    match result {
+        Ok(_) | Err(ProbeFailure::UnconfirmedSystem(_) | ProbeFailure::Disagreement { .. }) => false,
+        Err(ProbeFailure::WorksWith(_)) => true,
+        Err(_) => list.rows().is_empty(),
+    }
 }
 
 fn check_monitor(session: &mut DeviceSession<'_>, target: &ProbeTarget<'_>) -> Result<(), ProbeFailure> {

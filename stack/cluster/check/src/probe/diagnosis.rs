@@ -1,23 +1,24 @@
-//! Asks a device for one plug, and narrows a failure: the connection, one query by the built-in agent, the list of plugs, and
-//! one changed option at a time.
+//! Asks a device for one plug. This file has the steps that both ways of asking share.
+//!
+//! If there is a built-in agent, it describes the device, and the installed agent is compared with it (`built_in`).
+//! Otherwise the installed agent and its traffic are all there is (`installed`).
+
+mod built_in;
+mod installed;
 
 use std::collections::BTreeMap;
 
 use super::connection::{self, Reach};
-use super::endpoint::{Endpoint, uses_tls};
-use super::experiments::{self, OPERATOR, OptionChange, with_change};
+use super::device::PlugReading;
+use super::endpoint::Endpoint;
+use super::experiments::{self, OptionChange, with_changes};
 use super::listing::PlugList;
-use super::outcome::{PlugResult, PlugState, ProbeFailure, UnexplainedCall, cause_of};
-use super::session::{DeviceSession, ReadAction, may_ignore_login};
-use super::{
-    AgentAnswer, ContactError, DeviceAnswer, DeviceCode, DeviceFailure, FailedStage, ProbeTarget, Transport,
-    systems,
-};
+use super::outcome::{PlugResult, ProbeFailure, UnexplainedCall};
+use super::session::{DeviceSession, ReadAction, state_of};
+use super::{AgentAnswer, ContactError, ProbeTarget, Transport, systems};
 use crate::agents::AgentOptions;
 use crate::log::CauseKind;
 
-/// The exit code of `status` for a plug that is off.
-const OFF: i32 = 2;
 /// The causes with which an agent gives up on this machine, whatever the device would do.
 const LOCAL_CAUSES: [CauseKind; 3] =
     [CauseKind::BadOption, CauseKind::ToolMissing, CauseKind::BlockedLocally];
@@ -29,6 +30,12 @@ pub(super) struct Diagnosis<'a, 's> {
     list: &'a mut PlugList,
     /// The options of a call for `status`. They have the stored secrets.
     given: BTreeMap<String, String>,
+    /// The answer of the installed agent to that call, once it has run.
+    status: Option<AgentAnswer>,
+    /// The path of the Redfish system that the built-in agent has read.
+    system: Option<String>,
+    /// The reason why the built-in agent could not ask the device.
+    unconfirmed: Option<String>,
 }
 
 impl<'a, 's> Diagnosis<'a, 's> {
@@ -37,116 +44,54 @@ impl<'a, 's> Diagnosis<'a, 's> {
         target: &'a ProbeTarget<'a>,
         list: &'a mut PlugList,
     ) -> Self {
-        Self { session, target, list, given: BTreeMap::new() }
+        Self { session, target, list, given: BTreeMap::new(), status: None, system: None, unconfirmed: None }
     }
 
-    pub(super) fn run(mut self) -> PlugResult {
+    pub(super) fn run(mut self) -> PlugReading {
+        let result = self.find_result();
+        let labels = self.list.labels(self.target, self.system.as_deref());
+        PlugReading { result, labels, unconfirmed: self.unconfirmed, change: self.session.change }
+    }
+
+    fn find_result(&mut self) -> PlugResult {
         if !self.target.has_action(ReadAction::Status) {
-            let why = "its agent is not installed here, or has no action status";
+            let why = "its agent is not installed here, or has no status action";
             return Err(ProbeFailure::NotAsked(why.to_owned()));
         }
 
         self.given = self.session.options(self.target, true)?;
+        self.check_host_key()?;
+        match self.ask_built_in(None)? {
+            Some(answer) => self.compare_with_built_in(answer),
+            None => self.ask_installed_alone(),
+        }
+    }
+
+    /// Returns the answer of the installed agent to `status`. The agent runs only once.
+    fn installed_status(&mut self) -> Result<AgentAnswer, ProbeFailure> {
+        if let Some(answer) = &self.status {
+            return Ok(answer.clone());
+        }
         let answer = self.session.call(self.target, ReadAction::Status, None)?;
-        if answer.code == Some(0) {
-            return self.confirm_on();
-        }
-        if says_off(&answer) { self.examine_off() } else { self.narrow(&answer) }
+        Ok(self.status.insert(answer).clone())
     }
 
-    /// Finds out whether "on" is the state of the machine that Pacemaker would fence.
-    fn confirm_on(&mut self) -> PlugResult {
-        // Pacemaker looks for the node in the list of the device.
-        if self.target.is_asked() {
-            if let Some(failed) = self.read_list()? {
-                return Err(ProbeFailure::Said(
-                    self.session.describe(self.target, ReadAction::List, &failed).into(),
-                ));
-            }
-            if let Some(state) = self.list.unknown_plug(self.target) {
-                return Ok(state);
-            }
-        }
-
-        // An agent says "on" if one of several plugs is, even if another does not exist.
-        if self.target.candidate.plugs().len() > 1
-            && self.read_list()?.is_none()
-            && let Some(state) = self.list.unknown_plug(self.target)
-        {
-            return Ok(state);
-        }
-
-        if self.options().takes(systems::OPTION)
-            && let Some(answer) = self.session.ask_device(self.target, None)?
-        {
-            return systems::confirm(self.named_system(), answer);
-        }
-        Ok(PlugState::On { system: None })
-    }
-
-    /// Finds out what "off" rests on. Many agents say so for a plug that the device lacks, and for any answer that they do not know.
-    fn examine_off(&mut self) -> PlugResult {
-        let answer = self.session.ask_device(self.target, None).ok().flatten();
-        let is_refused = answer.as_ref().and_then(failure_of).is_some_and(DeviceFailure::is_refused_login);
-        // For TLS, the built-in agent may only have refused the certificate.
-        if !is_refused || uses_tls(self.options()) {
-            self.session.refund();
-        }
-        if let Some(result) = self.find_wrong_plug(answer.as_ref()) {
-            return result;
-        }
-
-        let objection = answer.as_ref().and_then(|answer| match &answer.is_on {
-            Ok(is_on) => is_on.then(|| "reads that it is on".to_owned()),
-            Err(failure) if matches!(failure.stage, FailedStage::Options | FailedStage::Reach) => None,
-            Err(_) if is_refused && uses_tls(self.options()) => None,
-            Err(failure) => Some(format!("gets no state ({})", failure.words)),
-        });
-        let listed = answer.and_then(|answer| answer.systems).unwrap_or_else(|| self.list.rows().to_vec());
-        Ok(PlugState::Off { listed, objection })
-    }
-
-    fn narrow(&mut self, first: &AgentAnswer) -> PlugResult {
-        if let Some(state) = self.list.unknown_plug(self.target) {
-            return Ok(state);
-        }
-        connection::check_files(self.session.host, self.target)?;
-        let mut call = self.session.describe(self.target, ReadAction::Status, first);
+    /// Fails with the cause if a failed call cannot have come as far as the login. Otherwise it describes the call.
+    fn check_before_login(&mut self, answer: &AgentAnswer) -> Result<UnexplainedCall, ProbeFailure> {
+        connection::check_files(self.session.host, self.target).inspect_err(|_| self.session.refund())?;
+        let mut call = self.session.describe(self.target, ReadAction::Status, answer);
         if matches!(call.causes[..], [cause] if LOCAL_CAUSES.contains(&cause)) {
             return Err(ProbeFailure::Said(call.into()));
         }
 
         let reach = self.check_connection(&call.causes)?;
         rule_out(&mut call, reach);
-        // A device ignores a wrong community and a wrong version alike. The only login that is left tries the other version.
-        let has_community =
-            self.options().takes("community") && self.options().get("snmp_version") != Some("3");
-        if has_community && call.causes.contains(&CauseKind::NoAnswer) {
-            call.obstacle = self.try_changes(&self.changes())?;
-            return Err(if call.is_reachable {
-                ProbeFailure::IgnoredLogin
-            } else {
-                ProbeFailure::Said(call.into())
-            });
-        }
-
-        let answer = self.ask_device(reach).unwrap_or_else(|obstacle| {
-            call.obstacle = Some(obstacle);
-            None
-        });
-        if let Some(answer) = &answer {
-            self.settle_login(answer, &call)?;
-        }
-        if let Some(result) = self.find_wrong_plug(answer.as_ref()) {
-            return result;
-        }
-        call.has_empty_list = matches!(self.list, PlugList::Empty);
-        self.conclude(call, answer.map(|answer| answer.is_on))
+        Ok(call)
     }
 
     /// Returns how far a connection comes without a login. It fails with the cause if the agent cannot have come to one.
     fn check_connection(&mut self, causes: &[CauseKind]) -> Result<Reach, ProbeFailure> {
-        let Some(endpoint) = self.endpoint(&self.given) else { return Ok(Reach::Unknown) };
+        let Some(endpoint) = self.endpoint(None) else { return Ok(Reach::Unknown) };
         let checked = connection::check(self.session.host, &endpoint, self.options(), causes);
         let reach = checked.inspect_err(|_| self.session.refund());
 
@@ -157,7 +102,7 @@ impl<'a, 's> Diagnosis<'a, 's> {
                 ("ssl", _) => Transport::Tls,
                 _ => continue,
             };
-            let Some(other) = self.endpoint(&with_change(&self.given, Some(change))) else { continue };
+            let Some(other) = self.endpoint(Some(change)) else { continue };
             let is_own_port = other.port == endpoint.port;
             if is_own_port != reach.is_ok() || !self.speaks(&other, transport) {
                 continue;
@@ -166,7 +111,7 @@ impl<'a, 's> Diagnosis<'a, 's> {
             if transport == Transport::Ssh {
                 self.session.refund();
             }
-            self.try_changes(&[change])?;
+            self.try_changes(&[change], None)?;
         }
         reach
     }
@@ -176,117 +121,27 @@ impl<'a, 's> Diagnosis<'a, 's> {
         matches!(contact, Ok(()) | Err(ContactError::Certificate(_)))
     }
 
-    /// Asks with the built-in agent, unless it cannot stand for the installed one. It fails with the reason if that is not allowed.
-    fn ask_device(&mut self, reach: Reach) -> Result<Option<DeviceAnswer>, String> {
-        let uses_ssh = self.options().is_set("ssh");
-        if reach == Reach::OnlyWithOtherTls {
-            return Ok(None);
-        }
-
-        // A BMC would refuse the account of an operator a second time, which leaves no login for the proof of the fix.
-        let change = Some(OPERATOR).filter(|change| self.changes().contains(change));
-        let answer = match self.session.ask_device(self.target, change) {
-            Err(ProbeFailure::NotAsked(obstacle)) => return Err(obstacle),
-            answer => answer.ok().flatten(),
-        };
-
-        // On consoles, it lacks some options, algorithms and kinds of keys. Its own failure then says nothing about the call.
-        let is_console = uses_ssh || self.options().takes("command_prompt");
-        let stage = answer.as_ref().and_then(failure_of).map(|failure| failure.stage);
-        let is_own_failure = stage == Some(FailedStage::Options) && is_console
-            || stage == Some(FailedStage::Reach) && uses_ssh;
-        Ok(answer.filter(|_| !is_own_failure))
-    }
-
-    /// Fails if the device refuses the login. Otherwise the first call has not been refused either.
-    fn settle_login(&mut self, answer: &DeviceAnswer, call: &UnexplainedCall) -> Result<(), ProbeFailure> {
-        match &answer.is_on {
-            Err(failure) if may_ignore_login(self.target, failure.code) && call.is_reachable => {
-                Err(ProbeFailure::IgnoredLogin)
-            }
-            Err(failure) if may_ignore_login(self.target, failure.code) || failure.is_refused_login() => {
-                Err(ProbeFailure::Device(failure.clone()))
-            }
-            _ => {
-                self.session.refund();
-                Ok(())
-            }
-        }
-    }
-
-    /// Returns the result if the systems or the plugs of the device lack that of the node.
-    fn find_wrong_plug(&mut self, answer: Option<&DeviceAnswer>) -> Option<PlugResult> {
-        if let Some(result) = answer.and_then(|answer| systems::wrong_choice(self.named_system(), answer)) {
-            return Some(result);
-        }
-        // The list needs a login too.
-        let failure = answer.and_then(failure_of);
-        if failure.is_some_and(|it| {
-            matches!(it.stage, FailedStage::Options | FailedStage::Reach | FailedStage::Login)
-        }) {
-            return None;
-        }
-
-        self.read_list().ok()?;
-        let is_missing = failure.is_some_and(|failure| failure.code == Some(DeviceCode::NoSuchPlug));
-        // Some agents also print an empty list after a refused login, so the built-in agent must agree.
-        if matches!(self.list, PlugList::Empty) && is_missing {
-            return Some(Err(ProbeFailure::NoPlugs));
-        }
-        self.list.unknown_plug(self.target).map(Ok)
-    }
-
-    /// Tries the changes that the result of the built-in agent leaves open, and otherwise returns what is known.
-    fn conclude(
+    /// Fails with the first change with which the installed agent reports a state. That must be the `known` state, if the
+    /// built-in agent has read one. Otherwise it returns the reason if not all changes could be tried.
+    fn try_changes(
         &mut self,
-        mut call: UnexplainedCall,
-        built_in: Option<Result<bool, DeviceFailure>>,
-    ) -> PlugResult {
-        let mut changes = self.changes();
-        match &built_in {
-            None if call.causes == [CauseKind::LoginRefused] => changes.clear(),
-            None | Some(Ok(_)) => {}
-            Some(Err(failure))
-                if matches!(failure.code, None | Some(DeviceCode::Protocol | DeviceCode::Silence)) =>
-            {
-                changes.retain(|change| *change != OPERATOR && failure.stage != FailedStage::Options);
-            }
-            Some(Err(_)) => changes.clear(),
-        }
-        call.obstacle = self.try_changes(&changes)?.or(call.obstacle);
-
-        match built_in {
-            Some(Err(failure)) if failure.code.is_some() || cause_of(&failure).is_some() => {
-                return Err(ProbeFailure::Device(failure));
-            }
-            // The words of the agent are the same for many causes, and the device has shown none of them.
-            Some(result) => {
-                call.causes.clear();
-                call.built_in = Some(result.map_err(|failure| failure.words));
-            }
-            None => {}
-        }
-        Err(ProbeFailure::Said(call.into()))
-    }
-
-    /// Fails with the first change that makes `status` work. Otherwise it returns the reason if not all could be tried.
-    fn try_changes(&mut self, changes: &[OptionChange]) -> Result<Option<String>, ProbeFailure> {
-        let own_port = self.endpoint(&self.given).map(|endpoint| endpoint.port);
+        changes: &[OptionChange],
+        known: Option<bool>,
+    ) -> Result<Option<String>, ProbeFailure> {
+        let own_port = self.endpoint(None).map(|endpoint| endpoint.port);
         for change in changes {
-            let other = self.endpoint(&with_change(&self.given, Some(*change)));
-            if other
-                .is_some_and(|other| Some(other.port) != own_port && !self.speaks(&other, other.transport))
-            {
+            let other = self.endpoint(Some(*change)).filter(|other| Some(other.port) != own_port);
+            if other.is_some_and(|other| !self.speaks(&other, Transport::Tcp)) {
                 continue;
             }
-            match self.session.call(self.target, ReadAction::Status, Some(*change)) {
-                Ok(answer) if answer.code == Some(0) || says_off(&answer) => {
-                    self.session.refund();
-                    return Err(ProbeFailure::WorksWith(*change));
-                }
-                Ok(_) => {}
+            let state = match self.session.call(self.target, ReadAction::Status, Some(*change)) {
+                Ok(answer) => state_of(&answer),
                 Err(ProbeFailure::NotAsked(obstacle)) => return Ok(Some(obstacle)),
                 Err(failure) => return Err(failure),
+            };
+            if state.is_some() && (known.is_none() || state == known) {
+                self.session.refund();
+                return Err(ProbeFailure::WorksWith(*change));
             }
         }
         Ok(None)
@@ -297,20 +152,17 @@ impl<'a, 's> Diagnosis<'a, 's> {
         if self.session.change.is_some() { Vec::new() } else { experiments::for_options(self.options()) }
     }
 
-    /// Runs `list` unless it has worked before, and returns its answer if it fails.
-    fn read_list(&mut self) -> Result<Option<AgentAnswer>, ProbeFailure> {
-        let can_list = self.target.candidate.plug.is_some() && self.target.has_action(ReadAction::List);
-        if !can_list || !matches!(self.list, PlugList::NotRead) {
+    /// Runs `list` with the installed agent, unless the device has none. It fails if the agent does.
+    fn run_list(&mut self) -> Result<Option<AgentAnswer>, ProbeFailure> {
+        if self.target.candidate.plug.is_none() || !self.target.has_action(ReadAction::List) {
             return Ok(None);
         }
         let answer = self.session.call(self.target, ReadAction::List, None)?;
         if answer.code != Some(0) {
-            return Ok(Some(answer));
+            let call = self.session.describe(self.target, ReadAction::List, &answer);
+            return Err(ProbeFailure::Said(call.into()));
         }
-
-        let separator = self.options().explicit("separator").filter(|it| !it.is_empty()).unwrap_or(",");
-        *self.list = PlugList::parse(&answer.output, separator);
-        Ok(None)
+        Ok(Some(answer))
     }
 
     fn options(&self) -> AgentOptions<'_> {
@@ -321,18 +173,10 @@ impl<'a, 's> Diagnosis<'a, 's> {
         self.options().explicit(systems::OPTION).filter(|path| !path.is_empty())
     }
 
-    fn endpoint(&self, given: &BTreeMap<String, String>) -> Option<Endpoint> {
+    fn endpoint(&self, change: Option<OptionChange>) -> Option<Endpoint> {
+        let given = &with_changes(&self.given, change);
         Endpoint::new(self.target.candidate.address?, AgentOptions { given, ..self.options() })
     }
-}
-
-fn says_off(answer: &AgentAnswer) -> bool {
-    // Python ends with the same code if it cannot start.
-    answer.code == Some(OFF) && (answer.output.contains("OFF") || answer.errors.is_empty())
-}
-
-fn failure_of(answer: &DeviceAnswer) -> Option<&DeviceFailure> {
-    answer.is_on.as_ref().err()
 }
 
 /// Removes the causes that a connection without a login has disproved.

@@ -12,7 +12,8 @@ const TLS_FLAGS: [&str; 3] = ["ssl", "ssl_secure", "ssl_insecure"];
 pub(super) struct Endpoint {
     pub(super) host: String,
     pub(super) port: u16,
-    pub(super) transport: Transport,
+    /// The way to try it without a login. IPMI has none, because the built-in agent shows whether a BMC answers.
+    pub(super) transport: Option<Transport>,
 }
 
 impl Endpoint {
@@ -33,9 +34,9 @@ impl Endpoint {
             usual => usual,
         };
         let transport = match () {
-            () if options.takes("lanplus") => Transport::Ipmi,
-            () if options.takes("community") => Transport::Snmp,
-            () => Transport::Tcp,
+            () if options.takes("lanplus") => None,
+            () if options.takes("community") => Some(Transport::Snmp),
+            () => Some(Transport::Tcp),
         };
 
         let port = own_port.or(options.explicit("ipport")).or(implied)?.parse().ok()?;
@@ -45,6 +46,11 @@ impl Endpoint {
 
 pub(super) fn uses_tls(options: AgentOptions<'_>) -> bool {
     TLS_FLAGS.iter().any(|name| options.is_set(name))
+}
+
+/// Returns whether the agent talks to a command line, over telnet or SSH.
+pub(super) fn is_console(options: AgentOptions<'_>) -> bool {
+    options.is_set("ssh") || options.takes("command_prompt")
 }
 
 /// A file that an option names.

@@ -37,11 +37,11 @@ pub(super) fn for_options(options: AgentOptions<'_>) -> Vec<OptionChange> {
         .collect()
 }
 
-pub(super) fn with_change(
+pub(super) fn with_changes(
     options: &BTreeMap<String, String>,
-    change: Option<OptionChange>,
+    changes: impl IntoIterator<Item = OptionChange>,
 ) -> BTreeMap<String, String> {
     let mut options = options.clone();
-    options.extend(change.map(|(name, value)| (name.to_owned(), value.to_owned())));
+    options.extend(changes.into_iter().map(|(name, value)| (name.to_owned(), value.to_owned())));
     options
 }

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use super::device::PlugReading;
 use super::experiments::OptionChange;
 use super::outcome::{ListedPlug, PlugState};
-use super::{Probe, ProbeTarget, failures, is_online, systems};
+use super::{Probe, ProbeTarget, failures, is_online, labels, systems};
 use crate::finding::{CheckFinding, FindingKind, Severity, join_with_and};
 use crate::fix::{ConfigChange, FixCommands};
 use crate::log;
@@ -41,7 +41,7 @@ fn fix_risk(kind: FindingKind) -> FixRisk {
 }
 
 /// Removes the commands that would make a device work while it would then switch the wrong machine.
-pub(super) fn withhold_harmful_fixes(findings: &mut [CheckFinding]) {
+fn withhold_harmful_fixes(findings: &mut [CheckFinding]) {
     let harmful =
         findings.iter().filter(|it| fix_risk(it.kind) == FixRisk::Harmful && it.severity != Severity::Note);
     let devices = BTreeSet::from_iter(harmful.flat_map(|finding| finding.devices.clone()));
@@ -52,18 +52,35 @@ pub(super) fn withhold_harmful_fixes(findings: &mut [CheckFinding]) {
     }
 }
 
-/// Returns the findings of a probe. `known` has those of the rules and of the rehearsal.
-pub(super) fn from_probe(
-    probe: &Probe<'_>,
-    context: &RuleContext<'_>,
-    known: &[CheckFinding],
-) -> Vec<CheckFinding> {
+/// Adds the findings of a probe to those of the rules and of the rehearsal, and removes the commands that would do harm.
+pub(super) fn add_from_probe(probe: &Probe<'_>, context: &RuleContext<'_>, findings: &mut Vec<CheckFinding>) {
+    let mut mislabelled = BTreeSet::new();
+    for (target, reading) in &probe.results {
+        if let Some(finding) = labels::crossed_names(target, &reading.labels, context) {
+            findings.push(finding.nodes(&target.nodes).devices([target.candidate.id()]));
+            mislabelled.insert(target.candidate.id());
+        }
+    }
+    findings.extend(from_results(probe, context, findings));
+    withhold_harmful_fixes(findings);
+
+    // Any change, even to a timeout, could be the last thing that keeps such a device from fencing the wrong node.
+    for finding in findings {
+        let enables_fencing = finding.kind == FindingKind::FencingDisabled && !mislabelled.is_empty();
+        if enables_fencing || finding.devices.iter().any(|id| mislabelled.contains(id.as_str())) {
+            finding.fix = FixCommands::default();
+        }
+    }
+}
+
+/// Returns the findings for the states and the failures of the plugs. `known` has all findings so far.
+fn from_results(probe: &Probe<'_>, context: &RuleContext<'_>, known: &[CheckFinding]) -> Vec<CheckFinding> {
     let mut findings: Vec<CheckFinding> = Vec::new();
     for (target, reading) in &probe.results {
         let finding = match &reading.result {
-            Ok(PlugState::On { .. }) => None,
-            Ok(PlugState::Off { listed, objection }) => {
-                plug_is_off(target, listed, objection.as_deref(), context)
+            Ok(PlugState::On { .. }) => unconfirmed_state(target, reading).map(CheckFinding::into_note),
+            Ok(PlugState::Off { listed }) => {
+                plug_is_off(target, listed, context).or_else(|| unconfirmed_state(target, reading))
             }
             Ok(PlugState::Unknown { plug, listed }) => plug_is_unknown(probe, target, plug, listed, context),
             Err(failure) => Some(failures::finding(target, failure, &probe.from, context)),
@@ -103,19 +120,24 @@ fn works_with(
     let harmful = known
         .iter()
         .filter(|finding| fix_risk(finding.kind) == FixRisk::Harmful && finding.severity != Severity::Note);
+    let probed = probed.iter().filter(|finding| finding.severity != Severity::Note);
     let obstacles = harmful.chain(probed).filter(|finding| finding.devices.iter().any(|other| other == id));
     let obstacles = BTreeSet::from_iter(obstacles.map(|finding| finding.kind.name()));
 
     let targets = probe.results.iter().map(|(target, _)| target).filter(|target| target.candidate.id() == id);
-    let start = format!("{id} fails as it is configured.");
     let finding = if obstacles.is_empty() {
-        CheckFinding::new(FindingKind::ProbeFailed, format!("{start} It works with {name}={value}."))
-            .fixed_by([ConfigChange::option(id, name, value)])
+        CheckFinding::new(
+            FindingKind::ProbeFailed,
+            format!("{id} fails with its current options, but works with {name}={value}."),
+        )
+        .fixed_by([ConfigChange::option(id, name, value)])
     } else {
-        let reason =
-            format!("{start} It answers with {name}={value}, but may then not fence the right machine.");
+        let kinds = join_with_and(obstacles);
+        let reason = format!(
+            "{id} fails with its current options, and has a further problem ({kinds}). The device answers with {name}={value}, but that change alone would not make fencing work correctly."
+        );
         CheckFinding::new(FindingKind::ProbeFailed, reason)
-            .remedy(format!("Fix its {} first, and run the probe again.", join_with_and(obstacles)))
+            .remedy(format!("Fix the finding {kinds} first, and then run the probe again."))
     };
     finding.nodes(targets.flat_map(|target| &target.nodes)).devices([id])
 }
@@ -143,12 +165,12 @@ fn shared_machines(probe: &Probe<'_>, known: &[CheckFinding]) -> Vec<CheckFindin
             let (nodes_text, devices_text) = (join_with_and(&nodes), join_with_and(&devices));
             let (reason, remedy) = match system {
                 Some(system) => (
-                    format!("{nodes_text} are fenced through the same system, {system}, by {devices_text}."),
+                    format!("{devices_text} would fence {nodes_text} through the same system, {system}."),
                     "Give each node the address and the systems_uri of its own machine.",
                 ),
                 None => (
                     format!(
-                        "{nodes_text} are fenced through the same machine by {devices_text}, whose hosts have one address."
+                        "{devices_text} would fence {nodes_text} through the same machine, because the host names resolve to the same address."
                     ),
                     "Give each node the address or the plug of its own machine.",
                 ),
@@ -167,10 +189,27 @@ fn system_of(reading: &PlugReading) -> Option<&str> {
     }
 }
 
+/// Returns the finding for a state that only the installed agent could read, although there is a built-in agent.
+fn unconfirmed_state(target: &ProbeTarget<'_>, reading: &PlugReading) -> Option<CheckFinding> {
+    let reason = format!(
+        "Only the installed agent of {} could read the state, so fencelab could not confirm it. The built-in agent failed: {}.",
+        target.candidate.id(),
+        reading.unconfirmed.as_ref()?
+    );
+    Some(
+        CheckFinding::new(FindingKind::NotEvaluated, reason)
+            .remedy("Compare the state with what the device itself shows."),
+    )
+}
+
+/// Returns the words for what a target switches.
+pub(super) fn describe_plug(target: &ProbeTarget<'_>) -> String {
+    target.candidate.plug.map_or_else(|| "its machine".to_owned(), |plug| format!("the plug {plug}"))
+}
+
 fn plug_is_off(
     target: &ProbeTarget<'_>,
     listed: &[ListedPlug],
-    objection: Option<&str>,
     context: &RuleContext<'_>,
 ) -> Option<CheckFinding> {
     let states = Vec::from_iter(target.nodes.iter().map(|node| is_online(context.root, node)));
@@ -179,20 +218,15 @@ fn plug_is_off(
     }
 
     let (id, nodes) = (target.candidate.id(), join_with_and(&target.nodes));
-    let subject =
-        target.candidate.plug.map_or_else(|| "its machine".to_owned(), |plug| format!("the plug {plug}"));
-    let effect =
-        format!("The cluster would count {nodes} as fenced while it runs.{}", describe_list(listed, context));
-    if let Some(objection) = objection {
-        let reason = format!("{id} says that {subject} is off, but the built-in agent {objection}. {effect}");
-        return Some(CheckFinding::new(FindingKind::PlugOff, reason).remedy(
-            "The plug may be right, because agents take an answer that they do not know for off. Make the device answer as the agent expects: a hypervisor must have its tools, and answer in English for this account.",
-        ));
-    }
+    let subject = describe_plug(target);
+    let effect = format!(
+        "The cluster would consider {nodes} fenced while it is still running.{}",
+        describe_list(listed, context)
+    );
     let remedy = "Correct the plug or the address";
     if states.contains(&None) {
         let reason = format!(
-            "{id} says that {subject} is off, and the input does not say whether {nodes} is online. If it is, that is wrong. {effect}"
+            "{id} says that {subject} is off, and the input does not say whether {nodes} is online. If {nodes} is online, this state is wrong. {effect}"
         );
         let finding = CheckFinding::new(FindingKind::PlugOff, reason)
             .remedy(format!("{remedy}, unless the node is off."));
@@ -225,13 +259,18 @@ fn plug_is_unknown(
     let (id, nodes) = (target.candidate.id(), join_with_and(&target.nodes));
     if target.candidate.options.takes(systems::OPTION) {
         let plug = log::quote_agent(plug, context.root);
-        let reason =
-            format!("{id} does not list {plug}, the system of {nodes}.{}", describe_list(listed, context));
+        let reason = format!(
+            "{id} fences {nodes} through the system {plug}, but the device has no such system.{}",
+            describe_list(listed, context)
+        );
         return Some(CheckFinding::new(FindingKind::PlugUnknown, reason).remedy(format!(
-            "Set systems_uri to the system of {nodes}. Do not remove it: the agent would take the last system, whichever machine that is."
+            "Set systems_uri to the system of {nodes}. Do not remove the option, because the agent would then switch the last system in the list."
         )));
     }
-    let reason = format!("{id} does not list {plug}, the plug of {nodes}.{}", describe_list(listed, context));
+    let reason = format!(
+        "{id} fences {nodes} through the plug {plug}, but the device has no such plug.{}",
+        describe_list(listed, context)
+    );
     Some(CheckFinding::new(FindingKind::PlugUnknown, reason))
 }
 
@@ -247,6 +286,6 @@ pub(super) fn describe_list(listed: &[ListedPlug], context: &RuleContext<'_>) ->
         listed.len().checked_sub(PLUGS_SHOWN).filter(|count| *count > 0).map(|count| format!("{count} more"));
     match join_with_and(listed.iter().take(PLUGS_SHOWN).map(describe).chain(more)) {
         names if names.is_empty() => names,
-        names => format!(" The device has {names}."),
+        names => format!(" The device lists {names}."),
     }
 }

@@ -19,11 +19,23 @@ pub trait ProbeHost {
     /// It was not run to its end for this reason, such as an interruption or the time limit of the whole probe.
     fn run_agent(&self, request: &AgentRequest) -> Result<AgentAnswer, String>;
 
-    /// Reads the state once with the built-in agent of the same name. Returns `None` if there is no such agent.
+    /// Runs an installed agent with the recorder as its HTTP proxy. Returns `None`, and runs nothing, if the recorder
+    /// cannot reach the server.
     ///
     /// # Errors
     /// As for [`run_agent`](Self::run_agent).
-    fn ask_device(&self, request: &AgentRequest) -> Result<Option<DeviceAnswer>, String>;
+    fn watch_agent(
+        &self,
+        request: &AgentRequest,
+        server: &WebServer,
+    ) -> Result<Option<WatchedAnswer>, String>;
+
+    /// Reads the state once with the built-in agent of the same name, and the list of plugs if that is wanted. Returns
+    /// `None` if there is no such agent.
+    ///
+    /// # Errors
+    /// As for [`run_agent`](Self::run_agent).
+    fn ask_device(&self, request: &AgentRequest, wants_list: bool) -> Result<Option<DeviceAnswer>, String>;
 
     /// Runs a program with its arguments, in the environment of an agent and without input.
     ///
@@ -73,6 +85,43 @@ pub struct AgentAnswer {
     pub took: Duration,
 }
 
+/// The web server of a device.
+#[derive(Clone, Debug)]
+pub struct WebServer {
+    /// Its name or address.
+    pub host: String,
+    /// Its port.
+    pub port: u16,
+    /// Whether it speaks HTTPS.
+    pub uses_tls: bool,
+}
+
+/// The result of an agent that had the recorder as its proxy.
+#[derive(Clone, Debug)]
+pub struct WatchedAnswer {
+    /// What the agent has printed and returned.
+    pub answer: AgentAnswer,
+    /// Its requests. There are none if the agent has ignored the proxy.
+    pub exchanges: Vec<HttpExchange>,
+    /// Whether the recorder has kept the agent from working, for example with its certificate.
+    pub was_hindered: bool,
+}
+
+/// A request of an agent, and the status of the response.
+#[derive(Clone, Debug, Default)]
+pub struct HttpExchange {
+    /// The method of the request.
+    pub method: String,
+    /// Its path and query.
+    pub target: String,
+    /// Its content.
+    pub body: Vec<u8>,
+    /// Whether it has the header `Authorization` or a cookie.
+    pub has_credentials: bool,
+    /// The status of the response, if there was one.
+    pub status: Option<u16>,
+}
+
 /// What a device has answered to the built-in agent.
 #[derive(Clone, Debug)]
 pub struct DeviceAnswer {
@@ -80,11 +129,13 @@ pub struct DeviceAnswer {
     pub is_on: Result<bool, DeviceFailure>,
     /// The path of the Redfish system that was read, after all redirects.
     pub system: Option<String>,
-    /// The path of each system of a Redfish service, and often its name. They need not be read if the named one is on.
+    /// The path of each system of a Redfish service, and often its name.
     pub systems: Option<Vec<Vec<String>>>,
+    /// Each plug of the device, and often its label. The list is empty if the device shows no plugs to this account.
+    pub plugs: Option<Vec<Vec<String>>>,
 }
 
-/// The reason why the built-in agent has got no state.
+/// The reason why a device has given no state, as the built-in agent or the recorder has seen it.
 #[derive(Clone, Debug, Eq, PartialEq)]
 pub struct DeviceFailure {
     /// How far it has come.
@@ -129,6 +180,8 @@ pub enum DeviceCode {
     Prompt,
     /// It has no such plug, or none that can be switched.
     NoSuchPlug,
+    /// Its host reports that nothing listens on the port.
+    PortClosed,
 }
 
 impl DeviceFailure {
@@ -148,8 +201,6 @@ pub enum Transport {
     Tls,
     /// A connection on which the device greets as a server of SSH.
     Ssh,
-    /// The question to a BMC which logins it offers.
-    Ipmi,
     /// The question to an SNMPv3 agent for its engine.
     Snmp,
 }

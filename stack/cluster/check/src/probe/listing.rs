@@ -1,21 +1,32 @@
 //! The plugs that a device lists, and whether that of a node is among them.
 
-use super::ProbeTarget;
 use super::outcome::{ListedPlug, PlugState};
+use super::{ProbeTarget, systems};
 
-/// What the action `list` of one device has printed.
+/// The plugs of one device, or the systems of a Redfish service. They come from the built-in agent if there is one, and
+/// otherwise from the action `list` of the installed agent.
 #[derive(Default)]
 pub(super) enum PlugList {
-    /// It has not worked so far.
     #[default]
     NotRead,
-    /// It has printed nothing.
+    /// The device shows no plugs.
     Empty,
-    /// It has printed these plugs. There are none if it has only printed that it cannot list them.
+    /// There are no rows if the agent has only printed that it cannot list the plugs.
     Rows(Vec<ListedPlug>),
 }
 
+/// A name that a device gives one of its plugs.
+#[derive(Clone, Debug)]
+pub(super) struct PlugLabel {
+    pub(super) plug: String,
+    pub(super) label: String,
+}
+
 impl PlugList {
+    pub(super) fn from_rows(rows: Vec<ListedPlug>) -> Self {
+        if rows.is_empty() { Self::Empty } else { Self::Rows(rows) }
+    }
+
     pub(super) fn parse(output: &str, separator: &str) -> Self {
         if output.trim().is_empty() {
             return Self::Empty;
@@ -32,6 +43,10 @@ impl PlugList {
 
     /// Returns the state for a plug that the list lacks. An empty list may be a fault of the agent.
     pub(super) fn unknown_plug(&self, target: &ProbeTarget<'_>) -> Option<PlugState> {
+        if target.candidate.options.takes(systems::OPTION) {
+            return None;
+        }
+
         let rows = self.rows();
         let plugs = target.candidate.plugs();
         let has_all =
@@ -40,6 +55,21 @@ impl PlugList {
             plug: target.candidate.plug.unwrap_or_default().to_owned(),
             listed: rows.to_vec(),
         })
+    }
+
+    /// Returns the other names that the list has for the plugs of a target, or for its Redfish system.
+    pub(super) fn labels(&self, target: &ProbeTarget<'_>, system: Option<&str>) -> Vec<PlugLabel> {
+        let mut labels = Vec::new();
+        for plug in system.map_or_else(|| target.candidate.plugs(), |system| vec![system]) {
+            let is_plug = |name: &String| is_same(target, name, plug) || systems::is_same_path(name, plug);
+            // The label of one plug may look like the number of another, so the first column has priority.
+            let row = self.rows().iter().find(|row| row.first().is_some_and(is_plug));
+            let row = row.or_else(|| self.rows().iter().find(|row| row.iter().any(is_plug)));
+            for label in row.into_iter().flatten().filter(|name| !is_plug(name)) {
+                labels.push(PlugLabel { plug: plug.to_owned(), label: label.clone() });
+            }
+        }
+        labels
     }
 }
 
@@ -56,8 +86,6 @@ pub(super) fn listed_plug(line: &str, separator: &str) -> Option<ListedPlug> {
         _ if line.contains(separator) => {
             line.split(separator).map(str::trim).filter(|it| !it.is_empty()).collect()
         }
-        // fence_virt and fence_xvm print the name, the UUID and the state.
-        [name, uuid, "on" | "off"] => vec![name, uuid],
         [plug] if plug != "N/A" => vec![plug],
         _ => Vec::new(),
     };

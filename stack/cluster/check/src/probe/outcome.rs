@@ -18,8 +18,6 @@ pub(super) enum PlugState {
     },
     Off {
         listed: Vec<ListedPlug>,
-        /// What the built-in agent has found, if that is not "off".
-        objection: Option<String>,
     },
     Unknown {
         plug: String,
@@ -66,10 +64,18 @@ pub(super) enum ProbeFailure {
     SshOptions(String),
     /// The device answers SNMP, but not with the configured login.
     IgnoredLogin,
-    /// The built-in agent has found the cause, or at least a status of HTTP.
+    /// The built-in agent or the recorder has seen what the device does.
     Device(DeviceFailure),
-    /// The login works, and the list of the device is empty.
-    NoPlugs,
+    /// The installed agent reports a state, and the built-in agent reads the other state or none.
+    Disagreement {
+        installed_says_on: bool,
+        built_in: Option<DeviceFailure>,
+    },
+    /// The device answers, but shows no plugs to this agent and account.
+    NoPlugs {
+        /// Whether the installed agent reports "off" all the same.
+        says_off: bool,
+    },
     /// The Redfish service has these systems, and none is chosen.
     SeveralSystems(Vec<ListedPlug>),
     /// The agent has reported a state, but it is not known of which Redfish system, for this reason.
@@ -80,7 +86,7 @@ pub(super) enum ProbeFailure {
         has_ended: bool,
         limit: u32,
     },
-    /// The call works with this change.
+    /// The device answers with this change. A second round with both agents shows whether it then works.
     WorksWith(OptionChange),
     /// Nothing has shown the cause, apart from the words of the agent.
     Said(Box<UnexplainedCall>),
@@ -98,8 +104,8 @@ pub(super) struct UnexplainedCall {
     pub(super) is_reachable: bool,
     /// Whether the agent's `list` has printed nothing.
     pub(super) has_empty_list: bool,
-    /// The result of the built-in agent, if it was asked: whether the plug is on, or its words.
-    pub(super) built_in: Option<Result<bool, String>>,
+    /// Whether the built-in agent has read the state of this plug.
+    pub(super) works_with_built_in: bool,
     /// The reason why further calls were left out.
     pub(super) obstacle: Option<String>,
 }
@@ -114,13 +120,16 @@ impl ProbeFailure {
             Self::Device(DeviceFailure { code: Some(DeviceCode::Prompt), .. }) => {
                 return Some("prompt-unknown");
             }
-            Self::Device(failure) => cause_of(failure)?,
+            Self::Device(failure) => cause_of(failure),
+            Self::Disagreement { built_in, .. } => {
+                built_in.as_ref().map_or(CauseKind::StatusUnreadable, cause_of)
+            }
             Self::IgnoredLogin => CauseKind::LoginRefused,
             Self::Unreachable { .. } => CauseKind::DeviceUnreachable,
             Self::Certificate(_) => CauseKind::CertificateRefused,
             Self::OtherProtocol { expected: "SSH", .. } => CauseKind::WrongProtocol,
             Self::OtherProtocol { .. } | Self::Handshake { .. } => CauseKind::HandshakeFailed,
-            Self::NoPlugs | Self::SeveralSystems(_) => CauseKind::PlugUnknown,
+            Self::NoPlugs { .. } | Self::SeveralSystems(_) => CauseKind::PlugUnknown,
             Self::SlowMonitor { .. } => CauseKind::AgentTimeout,
             Self::SshOptions(_) | Self::WorksWith(_) => CauseKind::BadOption,
             Self::Said(call) => *call.causes.first().filter(|_| call.causes.len() == 1)?,
@@ -130,17 +139,32 @@ impl ProbeFailure {
 }
 
 /// Returns the cause that the stage and the code of a failure show.
-pub(super) fn cause_of(failure: &DeviceFailure) -> Option<CauseKind> {
-    let Some(code) = failure.code else {
-        return (failure.stage == FailedStage::Options).then_some(CauseKind::BadOption);
-    };
-    match code {
-        DeviceCode::Login | DeviceCode::HttpStatus(401) => Some(CauseKind::LoginRefused),
-        DeviceCode::Privilege | DeviceCode::HttpStatus(403) => Some(CauseKind::NotPermitted),
-        DeviceCode::Busy | DeviceCode::HttpStatus(429 | 500 | 502..=504) => Some(CauseKind::DeviceError),
-        DeviceCode::Protocol => Some(CauseKind::WrongProtocol),
-        DeviceCode::Silence => Some(CauseKind::NoAnswer),
-        DeviceCode::NoSuchPlug => Some(CauseKind::PlugUnknown),
-        DeviceCode::HttpStatus(_) | DeviceCode::Prompt => None,
+pub(super) fn cause_of(failure: &DeviceFailure) -> CauseKind {
+    match (failure.code, failure.stage) {
+        (Some(DeviceCode::HttpStatus(status)), _) => {
+            cause_of_status(status).unwrap_or(CauseKind::DeviceError)
+        }
+        (Some(DeviceCode::Login), _) => CauseKind::LoginRefused,
+        (Some(DeviceCode::Privilege), _) => CauseKind::NotPermitted,
+        (Some(DeviceCode::Protocol), _) => CauseKind::WrongProtocol,
+        (Some(DeviceCode::Silence), _) => CauseKind::NoAnswer,
+        (Some(DeviceCode::NoSuchPlug), _) => CauseKind::PlugUnknown,
+        (Some(DeviceCode::Busy), _) | (None, FailedStage::Command) => CauseKind::DeviceError,
+        (Some(DeviceCode::PortClosed), _) => CauseKind::DeviceUnreachable,
+        (Some(DeviceCode::Prompt), _) | (None, FailedStage::Reach | FailedStage::Login) => {
+            CauseKind::NoSession
+        }
+        (None, FailedStage::Options) => CauseKind::BadOption,
+        (None, FailedStage::Parse) => CauseKind::StatusUnreadable,
+    }
+}
+
+/// Returns the cause for an HTTP status that means the same on all devices.
+pub(super) fn cause_of_status(status: u16) -> Option<CauseKind> {
+    match status {
+        401 => Some(CauseKind::LoginRefused),
+        403 => Some(CauseKind::NotPermitted),
+        429 | 500 | 502..=504 => Some(CauseKind::DeviceError),
+        _ => None,
     }
 }

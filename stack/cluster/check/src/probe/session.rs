@@ -9,9 +9,14 @@ use fencelab_fenced::device::AgentCapabilities;
 use fencelab_fenced::secrets::{self, SecretError};
 
 use super::endpoint::usual_spelling;
-use super::experiments::{OptionChange, with_change};
+use super::experiments::{OptionChange, with_changes};
 use super::outcome::{ProbeFailure, UnexplainedCall};
-use super::{AgentAnswer, AgentRequest, DeviceAnswer, DeviceCode, ProbeHost, ProbeTarget};
+use super::wire::{self, SeenLogin};
+use super::{
+    AgentAnswer, AgentRequest, DeviceAnswer, DeviceCode, FailedStage, ProbeHost, ProbeTarget, WatchedAnswer,
+    WebServer,
+};
+use crate::agents::AgentOptions;
 use crate::log::{self, CauseKind};
 use crate::rules::RuleContext;
 
@@ -21,6 +26,8 @@ const REFUSALS_MAX: usize = 2;
 pub(super) const USUAL_SECONDS: u32 = 60;
 /// The longest time limit for these two actions.
 const SECONDS_MAX: u32 = 120;
+/// The exit code of `status` for a plug that is off.
+const OFF: i32 = 2;
 /// The names under which some agent takes its action.
 const ACTION_OPTIONS: [&str; 3] = ["action", "option", "operation"];
 /// The options with which an agent writes its dialogue to a file, or keeps its errors from us.
@@ -66,7 +73,20 @@ type Login = (Account, Vec<String>);
 #[derive(Default)]
 pub(super) struct LoginBudget {
     refusals: BTreeMap<Account, usize>,
-    accepted: Vec<Login>,
+    accepted: Vec<(Login, Caller)>,
+}
+
+/// Who logs in. An installed agent may garble a password that works for the built-in agent, for example in a shell.
+#[derive(Clone, Copy, Eq, PartialEq)]
+enum Caller {
+    BuiltIn,
+    Installed,
+}
+
+impl LoginBudget {
+    fn is_accepted(&self, login: &Login, caller: Caller) -> bool {
+        self.accepted.iter().any(|(known, by)| known == login && (*by == caller || *by == Caller::Installed))
+    }
 }
 
 /// The calls to one device.
@@ -77,7 +97,9 @@ pub(super) struct DeviceSession<'a> {
     pub(super) change: Option<OptionChange>,
     budget: &'a mut LoginBudget,
     /// The accounts that the failures for the current plug were charged to.
-    charges: Vec<Account>,
+    charges: Vec<(Account, Caller)>,
+    /// The number of logins in one call of the installed agent, once a call has shown it.
+    logins_per_call: Option<usize>,
     stored_secrets: Vec<String>,
 }
 
@@ -87,7 +109,15 @@ impl<'a> DeviceSession<'a> {
         host: &'a dyn ProbeHost,
         budget: &'a mut LoginBudget,
     ) -> Self {
-        Self { context, host, change: None, budget, charges: Vec::new(), stored_secrets: Vec::new() }
+        Self {
+            context,
+            host,
+            change: None,
+            budget,
+            charges: Vec::new(),
+            logins_per_call: None,
+            stored_secrets: Vec::new(),
+        }
     }
 
     /// Runs the installed agent for `status` or `list`, with the time limit of that action.
@@ -98,10 +128,9 @@ impl<'a> DeviceSession<'a> {
         change: Option<OptionChange>,
     ) -> Result<AgentAnswer, ProbeFailure> {
         let is_status = action == ReadAction::Status;
-        let limit =
-            target.candidate.device.timeout(if is_status { FenceAction::Status } else { FenceAction::List });
-        let options = with_change(&self.options(target, is_status)?, change);
-        self.run(target, action, &options, limit.unwrap_or(USUAL_SECONDS).min(SECONDS_MAX))
+        let limit = time_limit(target, if is_status { FenceAction::Status } else { FenceAction::List });
+        let options = with_changes(&self.options(target, is_status)?, change);
+        self.run(target, action, &options, limit)
     }
 
     /// Runs the installed agent with these options, for at most this number of seconds.
@@ -112,70 +141,154 @@ impl<'a> DeviceSession<'a> {
         options: &BTreeMap<String, String>,
         seconds: u32,
     ) -> Result<AgentAnswer, ProbeFailure> {
-        let login = self.permit_login(target, options)?;
+        self.permit_login(target, options, Caller::Installed)?;
         let request = request(target, action, options, seconds);
         let answer = self.host.run_agent(&request).map_err(ProbeFailure::NotAsked)?;
-
-        // Some monitors do not log in, and some agents say "off" or print an empty list after any error.
-        if answer.code == Some(0) && action == ReadAction::List && answer.output.trim().is_empty() {
-            self.charge(login);
-        } else if answer.code == Some(0) && action != ReadAction::Monitor {
-            self.refund();
-            self.budget.accepted.push(login);
-        } else if answer.code != Some(0) && may_be_refusal(&self.describe(target, action, &answer).causes) {
-            self.charge(login);
-        }
+        self.count_call(target, action, options, &answer);
         Ok(answer)
+    }
+
+    /// Runs the installed agent for `status` through the recorder. Returns `None` if the recorder cannot reach the server.
+    pub(super) fn watch_status(
+        &mut self,
+        target: &ProbeTarget<'_>,
+        server: &WebServer,
+    ) -> Result<Option<WatchedAnswer>, ProbeFailure> {
+        let options = self.options(target, true)?;
+        self.permit_login(target, &options, Caller::Installed)?;
+        let request = request(target, ReadAction::Status, &options, time_limit(target, FenceAction::Status));
+        let watched = self.host.watch_agent(&request, server).map_err(ProbeFailure::NotAsked)?;
+        let Some(watched) = watched else { return Ok(None) };
+
+        let login = login_of(target, &options);
+        match (!watched.exchanges.is_empty()).then(|| wire::login(&watched.exchanges)) {
+            None if watched.was_hindered => {}
+            None => self.count_call(target, ReadAction::Status, &options, &watched.answer),
+            Some(SeenLogin::Accepted) => self.accept(login, Caller::Installed),
+            Some(SeenLogin::Refused(count)) if watched.answer.code != Some(0) => {
+                self.logins_per_call = Some(count);
+                self.charge(&login, Caller::Installed, count);
+            }
+            Some(SeenLogin::Refused(count) | SeenLogin::Unclear(count)) => {
+                self.logins_per_call = Some(count);
+                self.count_call(target, ReadAction::Status, &options, &watched.answer);
+            }
+        }
+        Ok(Some(watched))
     }
 
     /// Asks the device once with the built-in agent. Returns `None` if there is no such agent.
     pub(super) fn ask_device(
         &mut self,
         target: &ProbeTarget<'_>,
-        change: Option<OptionChange>,
+        changes: impl IntoIterator<Item = OptionChange>,
+        wants_list: bool,
     ) -> Result<Option<DeviceAnswer>, ProbeFailure> {
-        let options = with_change(&self.options(target, true)?, change);
-        let login = self.permit_login(target, &options)?;
+        let options = with_changes(&self.options(target, true)?, changes);
+        self.permit_login(target, &options, Caller::BuiltIn)?;
         let request = request(target, ReadAction::Status, &options, USUAL_SECONDS);
-        let mut answer = self.host.ask_device(&request).map_err(ProbeFailure::NotAsked)?;
+        let mut answer = self.host.ask_device(&request, wants_list).map_err(ProbeFailure::NotAsked)?;
 
-        if let Some(DeviceAnswer { is_on: Err(failure), .. }) = &mut answer {
-            if failure.is_refused_login() || may_ignore_login(target, failure.code) {
-                self.charge(login);
-            }
-            // A page or a screen of the device may repeat a secret in a form that the agent has not masked.
-            if matches!(failure.code, Some(DeviceCode::HttpStatus(_))) || failure.words.contains('"') {
-                failure.words = self.quote(&failure.words);
+        let login = login_of(target, &options);
+        match answer.as_mut().map(|answer| &mut answer.is_on) {
+            None => {}
+            Some(Ok(_)) => self.accept(login, Caller::BuiltIn),
+            Some(Err(failure)) => {
+                if failure.is_refused_login() || may_ignore_login(target, failure.code) {
+                    self.charge(&login, Caller::BuiltIn, 1);
+                } else if matches!(failure.stage, FailedStage::Command | FailedStage::Parse) {
+                    // The device has talked to this account, so it has not refused the earlier calls either.
+                    self.refund();
+                }
+                // A page or a screen of the device may repeat a secret in a form that the agent has not masked.
+                if matches!(failure.code, Some(DeviceCode::HttpStatus(_))) || failure.words.contains('"') {
+                    failure.words = self.quote(&failure.words);
+                }
             }
         }
         Ok(answer)
+    }
+
+    /// Counts a call of the installed agent whose traffic does not show what has become of its login.
+    fn count_call(
+        &mut self,
+        target: &ProbeTarget<'_>,
+        action: ReadAction,
+        options: &BTreeMap<String, String>,
+        answer: &AgentAnswer,
+    ) {
+        let login = login_of(target, options);
+        // Some monitors do not log in, and some agents say "off" or print an empty list after any error.
+        if answer.code == Some(0) {
+            match action {
+                ReadAction::Monitor => {}
+                ReadAction::List if answer.output.trim().is_empty() => {
+                    self.charge(&login, Caller::Installed, 1)
+                }
+                ReadAction::List | ReadAction::Status => self.accept(login, Caller::Installed),
+            }
+            return;
+        }
+
+        let causes = self.describe(target, action, answer).causes;
+        if !may_be_refusal(&causes) {
+            return;
+        }
+        // If nothing suggests a refusal, one more call is allowed, so that `list` can show a wrong plug.
+        if state_of(answer).is_some() || !causes.is_empty() && !causes.contains(&CauseKind::LoginRefused) {
+            self.logins_per_call.get_or_insert(1);
+        }
+        self.charge(&login, Caller::Installed, self.logins_in_call(target, options));
+    }
+
+    /// Returns how often one call of the installed agent may send a wrong password.
+    fn logins_in_call(&self, target: &ProbeTarget<'_>, given: &BTreeMap<String, String>) -> usize {
+        // An agent that leaves the login to ipmitool, net-snmp or ssh starts that tool once. Others may try again: over
+        // telnet with another line ending, and over HTTP with each request.
+        let options = AgentOptions { given, ..target.candidate.options };
+        let uses_tool = options.takes("lanplus") || options.takes("community") || options.is_set("ssh");
+        self.logins_per_call.unwrap_or(if uses_tool { 1 } else { REFUSALS_MAX })
     }
 
     fn permit_login(
         &self,
         target: &ProbeTarget<'_>,
         options: &BTreeMap<String, String>,
-    ) -> Result<Login, ProbeFailure> {
+        caller: Caller,
+    ) -> Result<(), ProbeFailure> {
         let login = login_of(target, options);
-        let is_used_up = self.budget.refusals.get(&login.0).is_some_and(|count| *count >= REFUSALS_MAX);
-        if is_used_up && !self.budget.accepted.contains(&login) {
-            return Err(ProbeFailure::NotAsked(format!(
-                "its account may have refused {REFUSALS_MAX} logins, and could be locked by another"
-            )));
+        let refusals = self.budget.refusals.get(&login.0).copied().unwrap_or(0);
+        let further = if caller == Caller::BuiltIn { 1 } else { self.logins_in_call(target, options) };
+        if refusals > 0 && refusals + further > REFUSALS_MAX && !self.budget.is_accepted(&login, caller) {
+            let why =
+                "the device may already have refused this account, and more failed logins could lock it";
+            return Err(ProbeFailure::NotAsked(why.to_owned()));
         }
-        Ok(login)
+        Ok(())
     }
 
-    fn charge(&mut self, login: Login) {
-        if !self.budget.accepted.contains(&login) {
-            *self.budget.refusals.entry(login.0.clone()).or_default() += 1;
-            self.charges.push(login.0);
+    fn charge(&mut self, login: &Login, caller: Caller, count: usize) {
+        if !self.budget.is_accepted(login, caller) {
+            *self.budget.refusals.entry(login.0.clone()).or_default() += count;
+            self.charges.extend(std::iter::repeat_n((login.0.clone(), caller), count));
         }
+    }
+
+    fn accept(&mut self, login: Login, caller: Caller) {
+        self.refund();
+        self.budget.accepted.push((login, caller));
     }
 
     /// Takes back the failures for the current plug, which are now known not to have been refused logins.
     pub(super) fn refund(&mut self) {
-        for account in self.charges.drain(..) {
+        for (account, _) in self.charges.drain(..) {
+            self.budget.refusals.entry(account).and_modify(|count| *count -= 1);
+        }
+    }
+
+    /// Takes back the failures of the installed agent. The built-in agent has shown that the device fails them for another reason.
+    pub(super) fn refund_installed(&mut self) {
+        for (account, _) in self.charges.extract_if(.., |(_, caller)| *caller == Caller::Installed) {
             self.budget.refusals.entry(account).and_modify(|count| *count -= 1);
         }
     }
@@ -192,7 +305,7 @@ impl<'a> DeviceSession<'a> {
         is_about_node: bool,
     ) -> Result<BTreeMap<String, String>, ProbeFailure> {
         let device = target.candidate.device;
-        let mut options = with_change(&device.parameters, self.change);
+        let mut options = with_changes(&device.parameters, self.change);
         if is_about_node {
             let node = target.nodes[0];
             let capabilities = AgentCapabilities::parse(self.context.setup.metadata_text(&device.agent));
@@ -270,6 +383,20 @@ impl<'a> DeviceSession<'a> {
         let end = secret_starts.min().unwrap_or(line.len());
         log::quote_agent(&line[..end], self.context.root)
     }
+}
+
+/// Returns whether the installed agent says that a plug is on, or `None` if it has failed.
+pub(super) fn state_of(answer: &AgentAnswer) -> Option<bool> {
+    match answer.code {
+        Some(0) => Some(true),
+        // Python exits with the same code if it cannot start.
+        Some(OFF) if answer.output.contains("OFF") || answer.errors.is_empty() => Some(false),
+        _ => None,
+    }
+}
+
+fn time_limit(target: &ProbeTarget<'_>, action: FenceAction) -> u32 {
+    target.candidate.device.timeout(action).unwrap_or(USUAL_SECONDS).min(SECONDS_MAX)
 }
 
 /// Returns whether a call with these possible causes may have been a refused login.

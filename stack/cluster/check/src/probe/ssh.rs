@@ -34,7 +34,7 @@ pub(super) fn reaches_login(
         Some((CauseKind::HandshakeFailed, why)) => Err(ProbeFailure::Handshake { protocol: "SSH", why }),
         Some((CauseKind::BadOption, words)) => Err(ProbeFailure::SshOptions(words)),
         Some(_) => Ok(false),
-        // The agent has just accepted the key if it was new, so one that is still refused has changed or is forbidden.
+        // The agent accepts a new key. So a key that is still refused after the agent has run has changed, or is forbidden.
         None => match ask(host, endpoint, options, &WITHOUT_HOST_KEYS) {
             Some((CauseKind::LoginRefused, _)) => Err(ProbeFailure::HostKey),
             _ => Ok(false),

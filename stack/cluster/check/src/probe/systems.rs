@@ -4,7 +4,7 @@
 //! exit code does not show which machine has answered.
 
 use super::outcome::{PlugResult, PlugState, ProbeFailure};
-use super::{DeviceAnswer, DeviceCode, FailedStage};
+use super::{DeviceAnswer, DeviceCode, DeviceFailure, FailedStage};
 
 /// The option that names a system.
 pub(super) const OPTION: &str = "systems_uri";
@@ -14,7 +14,7 @@ pub(super) fn wrong_choice(named: Option<&str>, answer: &DeviceAnswer) -> Option
     let systems = answer.systems.as_ref()?;
     let Some(named) = named else {
         return match systems.len() {
-            0 => Some(Err(ProbeFailure::NoPlugs)),
+            0 => Some(Err(ProbeFailure::NoPlugs { says_off: false })),
             1 => None,
             _ => Some(Err(ProbeFailure::SeveralSystems(systems.clone()))),
         };
@@ -27,27 +27,22 @@ pub(super) fn wrong_choice(named: Option<&str>, answer: &DeviceAnswer) -> Option
         .then(|| Ok(PlugState::Unknown { plug: named.to_owned(), listed: systems.clone() }))
 }
 
-/// Returns the result for a system that the installed agent has reported as on.
-pub(super) fn confirm(named: Option<&str>, answer: DeviceAnswer) -> PlugResult {
-    let wrong_choice = wrong_choice(named, &answer);
-    let failure = match answer.is_on {
-        Ok(_) => return wrong_choice.unwrap_or(Ok(PlugState::On { system: answer.system })),
-        Err(failure) => failure,
-    };
-
+/// Fails if the installed agent reports "on", the built-in agent has failed, and it is not known which system is on.
+pub(super) fn confirm(
+    named: Option<&str>,
+    answer: &DeviceAnswer,
+    failure: &DeviceFailure,
+) -> Result<(), ProbeFailure> {
     if failure.code == Some(DeviceCode::NoSuchPlug) {
-        return wrong_choice.unwrap_or(Err(ProbeFailure::Device(failure)));
+        return Err(ProbeFailure::Device(failure.clone()));
     }
-    let is_doubtful = match (named, wrong_choice) {
-        (None, Some(result)) => return result,
-        (None, None) => answer.systems.is_none(),
+
+    let is_doubtful = match named {
+        None => answer.systems.is_none(),
         // The built-in agent stops at its options if the service redirects to what may be another machine.
-        (Some(_), wrong_choice) => wrong_choice.is_some() || failure.stage == FailedStage::Options,
+        Some(_) => failure.stage == FailedStage::Options,
     };
-    if is_doubtful {
-        return Err(ProbeFailure::UnconfirmedSystem(failure.words));
-    }
-    Ok(PlugState::On { system: named.map(str::to_owned) })
+    if is_doubtful { Err(ProbeFailure::UnconfirmedSystem(failure.words.clone())) } else { Ok(()) }
 }
 
 pub(super) fn is_same_path(left: &str, right: &str) -> bool {

@@ -1,3 +1,6 @@
+mod built_in;
+mod wire;
+
 use std::cell::RefCell;
 use std::io;
 use std::path::Path;
@@ -11,13 +14,17 @@ type Script = fn(&str) -> (i32, &'static str);
 /// The last line of `ssh`, for its arguments.
 type SshScript = fn(&str) -> &'static str;
 
+type DeviceScript = Box<dyn Fn(&str) -> Option<DeviceAnswer>>;
+
 /// A machine whose agents and devices answer as its fields say. Each address answers, and only text files exist.
 struct ScriptedHost {
     agent: Script,
     /// The time that a monitor takes.
     monitor_seconds: u64,
-    /// What the built-in agent gets from each device. Without it, there is no built-in agent.
-    device: Option<DeviceAnswer>,
+    /// What the built-in agent gets from a device, for its input. `None` means that there is no built-in agent.
+    device: DeviceScript,
+    /// What the recorder sees in each call. If it is empty, the recorder cannot reach the device.
+    traffic: Vec<HttpExchange>,
     ssh: SshScript,
     tls: Result<(), ContactError>,
     /// The checksum beside each stored secret.
@@ -32,7 +39,8 @@ impl ScriptedHost {
         Self {
             agent,
             monitor_seconds: 1,
-            device: None,
+            device: Box::new(|_| None),
+            traffic: Vec::new(),
             ssh: |_| "",
             tls: Err(ContactError::Silent),
             checksum: "f34f4a6c38212435136c4cfa7e46c83e",
@@ -43,30 +51,33 @@ impl ScriptedHost {
 
     /// Returns a machine on which each agent fails without a reason, and the built-in one with this stage and code.
     fn failing(stage: FailedStage, code: Option<DeviceCode>) -> Self {
-        let failure = DeviceFailure { stage, code, words: "its words".to_owned() };
-        let device = DeviceAnswer { is_on: Err(failure), system: None, systems: None };
-        Self { device: Some(device), tls: Ok(()), ..Self::new(|_| (1, "The moon is wrong")) }
+        Self { tls: Ok(()), ..Self::with_device(|_| (1, "The moon is wrong"), no_state(stage, code)) }
     }
 
     /// Returns a machine on which the built-in agent reads that the plug is on.
     fn with_working_device(agent: Script) -> Self {
-        Self {
-            device: Some(DeviceAnswer { is_on: Ok(true), system: None, systems: None }),
-            ..Self::new(agent)
-        }
+        Self::with_device(agent, state(true))
+    }
+
+    fn with_device(agent: Script, answer: DeviceAnswer) -> Self {
+        Self { device: Box::new(move |_| Some(answer.clone())), ..Self::new(agent) }
     }
 
     /// Probes three online nodes with these devices. `more` is further XML for the configuration.
     fn probe(&self, devices: &[&str], more: &str) -> CheckReport {
+        self.probe_text(&Self::cib(devices, more))
+    }
+
+    fn cib(devices: &[&str], more: &str) -> String {
         let resources = String::from_iter(devices.iter().enumerate().map(primitive));
         let each_node =
             |text: &str| String::from_iter(["1", "2", "3"].map(|number| text.replace('#', number)));
-        self.probe_text(&format!(
+        format!(
             "<cib crm_feature_set='3.16.2'><configuration><nodes>{}</nodes><resources>{resources}</resources>{more}\
              </configuration><status>{}</status></cib>",
             each_node("<node id='#' uname='n#'/>"),
             each_node("<node_state id='#' uname='n#' in_ccm='true' crmd='online' expected='member'/>"),
-        ))
+        )
     }
 
     fn probe_text(&self, text: &str) -> CheckReport {
@@ -93,9 +104,20 @@ impl ProbeHost for ScriptedHost {
         Ok(AgentAnswer { code: Some(code), output: output.to_owned(), errors: errors.to_owned(), took })
     }
 
-    fn ask_device(&self, request: &AgentRequest) -> Result<Option<DeviceAnswer>, String> {
+    fn watch_agent(&self, request: &AgentRequest, _: &WebServer) -> Result<Option<WatchedAnswer>, String> {
+        if self.traffic.is_empty() {
+            return Ok(None);
+        }
+        Ok(Some(WatchedAnswer {
+            answer: self.run_agent(request)?,
+            exchanges: self.traffic.clone(),
+            was_hindered: false,
+        }))
+    }
+
+    fn ask_device(&self, request: &AgentRequest, _: bool) -> Result<Option<DeviceAnswer>, String> {
         self.built_in_inputs.borrow_mut().push(request.input.clone());
-        Ok(self.device.clone())
+        Ok((self.device)(&request.input))
     }
 
     fn run_program(&self, words: &[String], _: Duration) -> Result<AgentAnswer, String> {
@@ -124,6 +146,14 @@ impl ProbeHost for ScriptedHost {
             _ => Ok(()),
         }
     }
+}
+
+fn state(is_on: bool) -> DeviceAnswer {
+    DeviceAnswer { is_on: Ok(is_on), system: None, systems: None, plugs: None }
+}
+
+fn no_state(stage: FailedStage, code: Option<DeviceCode>) -> DeviceAnswer {
+    DeviceAnswer { is_on: Err(DeviceFailure { stage, code, words: "its words".to_owned() }), ..state(true) }
 }
 
 const PDU: &str = "fence_apc ip=192.0.2.9 username=u password=Secret-Pw-7 pcmk_host_map=n1:1;n2:2;n3:3";
@@ -179,7 +209,7 @@ fn a_pass_says_that_it_rests_on_the_real_devices() {
 
     assert_eq!(report.verdict, CheckVerdict::Passed, "{report}");
     assert!(report.answer().why.contains("the real devices, asked from n1"), "{report}");
-    assert!(report.answer().advice.contains("The right to switch was not tested"), "{report}");
+    assert!(report.answer().advice.contains("cannot detect a read-only account"), "{report}");
 }
 
 #[test]
@@ -192,8 +222,8 @@ fn an_online_node_whose_plug_is_off_is_an_error() {
 
     assert_eq!(
         reason(&report, FindingKind::PlugOff),
-        "n3 is online, but fence says that the plug 3 is off. The cluster would count n3 as fenced while it runs. \
-         The device has 1 (n1), 2 (n2), 3 (spare) and 4 (n3)."
+        "n3 is online, but fence says that the plug 3 is off. The cluster would consider n3 fenced while it is still running. \
+         The device lists 1 (n1), 2 (n2), 3 (spare) and 4 (n3)."
     );
     let fenceable = Vec::from_iter(report.nodes.iter().map(|node| node.fenceable));
     assert_eq!(fenceable, [NodeFenceability::Yes, NodeFenceability::Yes, NodeFenceability::No]);
@@ -206,11 +236,8 @@ fn no_option_can_choose_the_action() {
     );
     let (_, inputs) = probe(&device, |_| (0, ""));
 
-    assert_eq!(inputs.len(), 3);
-    assert!(
-        inputs.iter().all(|input| input.ends_with("action=status\n") && !input.contains("=off")),
-        "{inputs:?}"
-    );
+    assert_eq!(inputs.iter().filter(|input| input.ends_with("action=status\n")).count(), 3);
+    assert!(inputs.iter().all(|input| !input.contains("=off") && !input.contains("=reboot")), "{inputs:?}");
 }
 
 #[test]
@@ -222,13 +249,13 @@ fn a_value_with_a_second_line_is_not_passed_on() {
 }
 
 #[test]
-fn an_unexplained_failure_costs_two_logins_for_all_plugs() {
+fn an_agent_that_may_log_in_twice_gets_one_failed_call_for_all_plugs() {
     let (report, inputs) = probe(PDU, |_| (1, "The moon is wrong"));
 
-    assert_eq!(inputs.len(), 2);
+    assert_eq!(inputs.len(), 1);
     assert_eq!(
         reason(&report, FindingKind::ProbeFailed),
-        "The status of fence fails, and its agent said \"The moon is wrong\". The device does answer at its address. Nothing further was tried: its account may have refused 2 logins, and could be locked by another."
+        "The status action of fence fails, and its agent said \"The moon is wrong\". The device does answer at its address. The probe tried nothing else, because the device may already have refused this account, and more failed logins could lock it."
     );
 }
 
@@ -259,7 +286,7 @@ fn a_missing_script_is_named() {
 
     assert_eq!(
         reason(&report, FindingKind::ProbeFailed),
-        "fence fails, and on n1 its password_script, /opt/login.sh, is missing."
+        "fence fails, because the file /opt/login.sh (password_script) is missing on n1."
     );
 }
 
@@ -268,12 +295,11 @@ fn a_script_that_cannot_run_is_not_called_a_wrong_login() {
     let (report, _) =
         probe(&format!("{BMC} password_script=/opt/login.txt"), |_| (1, "> RAKP 2 HMAC is invalid"));
 
-    assert!(reason(&report, FindingKind::ProbeFailed).ends_with("is not executable."), "{report}");
+    assert!(reason(&report, FindingKind::ProbeFailed).ends_with("is not executable on n1."), "{report}");
 }
 
 #[test]
-fn a_list_may_have_blanks_between_its_columns_and_a_sentence_is_no_plug() {
-    assert_eq!(listing::listed_plug("n1    6f1c-22 on", ",").unwrap(), ["n1", "6f1c-22"]);
+fn a_sentence_in_a_list_is_no_plug() {
     assert_eq!(listing::listed_plug("3,db node", ",").unwrap(), ["3", "db node"]);
     assert_eq!(listing::listed_plug("This device cannot list its plugs yet.", ","), None);
 }
@@ -286,13 +312,18 @@ fn no_call_is_verbose_or_writes_a_debug_file() {
 }
 
 #[test]
-fn only_a_refused_login_uses_up_the_account() {
+fn only_a_possibly_refused_login_uses_up_the_account() {
     for (stage, code, expected) in [
-        (FailedStage::Login, Some(DeviceCode::HttpStatus(401)), ["login-refused", "not-asked", "not-asked"]),
+        (
+            FailedStage::Login,
+            Some(DeviceCode::HttpStatus(401)),
+            ["login-refused", "login-refused", "not-asked"],
+        ),
         (FailedStage::Command, Some(DeviceCode::HttpStatus(403)), ["not-permitted"; 3]),
         (FailedStage::Command, Some(DeviceCode::HttpStatus(503)), ["device-error"; 3]),
-        (FailedStage::Options, None, ["bad-option"; 3]),
-        (FailedStage::Reach, None, ["failed"; 3]),
+        // The built-in agent has not tried the login, so the installed agent may have been refused.
+        (FailedStage::Options, None, ["bad-option", "not-asked", "not-asked"]),
+        (FailedStage::Reach, None, ["no-session", "not-asked", "not-asked"]),
     ] {
         assert_eq!(causes(&probe_service(&ScriptedHost::failing(stage, code))), expected);
     }
@@ -301,10 +332,10 @@ fn only_a_refused_login_uses_up_the_account() {
 #[test]
 fn a_failed_handshake_is_named_and_gets_no_further_login() {
     for error in [ContactError::OtherProtocol, ContactError::Handshake("too old".to_owned())] {
-        let host = ScriptedHost { tls: Err(error), ..ScriptedHost::new(|_| (1, "")) };
+        let host = ScriptedHost { tls: Err(error), ..ScriptedHost::failing(FailedStage::Reach, None) };
 
         assert_eq!(causes(&probe_service(&host)), ["handshake-failed"; 3]);
-        assert_eq!(host.built_in_inputs.into_inner(), [""; 0]);
+        assert_eq!(host.inputs.into_inner().len(), 3);
     }
 }
 
@@ -343,13 +374,17 @@ fn no_fix_makes_a_device_work_that_would_then_do_harm() {
     let is_off: Script = |input| if input.contains("lanplus=1") { (2, "Status: OFF") } else { (1, "") };
 
     for (devices, agent, expected) in [
-        (&[device.as_str()][..], needs_lanplus, "It works with lanplus=1."),
-        (&[&device, &twin], needs_lanplus, "Fix its shared-plug first"),
-        (&[&cycling], needs_lanplus, "Fix its lying-option first"),
-        (&[&device], is_off, "Fix its plug-off first"),
+        (&[device.as_str()][..], needs_lanplus, "but works with lanplus=1."),
+        (&[&device, &twin], needs_lanplus, "Fix the finding shared-plug first"),
+        (&[&cycling], needs_lanplus, "Fix the finding lying-option first"),
+        (&[&device], is_off, "Fix the finding plug-off first"),
     ] {
+        let refusal = no_state(FailedStage::Login, Some(DeviceCode::Protocol));
+        let answer = move |input: &str| {
+            if input.contains("lanplus=1") { state(agent(input).0 == 0) } else { refusal.clone() }
+        };
         let host =
-            ScriptedHost { agent, ..ScriptedHost::failing(FailedStage::Login, Some(DeviceCode::Protocol)) };
+            ScriptedHost { device: Box::new(move |input| Some(answer(input))), ..ScriptedHost::new(agent) };
         let report = host.probe(devices, "");
 
         assert!(report.findings.iter().any(|finding| finding.reason.contains(expected)), "{report}");
@@ -359,11 +394,11 @@ fn no_fix_makes_a_device_work_that_would_then_do_harm() {
 
 #[test]
 fn two_names_of_one_system_are_a_shared_plug() {
-    let device = DeviceAnswer { is_on: Ok(true), system: Some("/s/n2".to_owned()), systems: None };
-    let report = probe_service(&ScriptedHost { device: Some(device), ..ScriptedHost::new(|_| (0, "")) });
+    let device = DeviceAnswer { system: Some("/s/n2".to_owned()), ..state(true) };
+    let report = probe_service(&ScriptedHost::with_device(|_| (0, ""), device));
 
     assert!(
-        reason(&report, FindingKind::SharedPlug).starts_with("n1 and n2 are fenced through the same system")
+        reason(&report, FindingKind::SharedPlug).contains("would fence n1 and n2 through the same system")
     );
 }
 
@@ -373,7 +408,7 @@ fn a_service_whose_systems_cannot_be_read_passes_only_with_a_named_one() {
     let unnamed = "fence_redfish ip=192.0.2.9 username=u password=p pcmk_host_list=n3";
 
     assert_eq!(causes(&probe_service(&host())), ["on"; 3]);
-    assert!(reason(&host().probe(&[unnamed], ""), FindingKind::NotEvaluated).contains("of which system"));
+    assert!(reason(&host().probe(&[unnamed], ""), FindingKind::NotEvaluated).contains("which system"));
 }
 
 #[test]
@@ -396,21 +431,23 @@ fn ssh_shows_what_fails_before_the_login() {
 
 #[test]
 fn an_empty_list_is_one_finding_about_the_account() {
-    let agent: Script = |input| (i32::from(!input.ends_with("=list\n")), "");
-    let host =
-        ScriptedHost { agent, ..ScriptedHost::failing(FailedStage::Command, Some(DeviceCode::NoSuchPlug)) };
+    let missing = no_state(FailedStage::Command, Some(DeviceCode::NoSuchPlug));
+    let host = ScriptedHost::with_device(|_| (1, ""), DeviceAnswer { plugs: Some(Vec::new()), ..missing });
     let report = host.probe(&[HYPERVISOR], "");
 
     let errors = Vec::from_iter(report.findings.iter().filter(|it| it.severity == crate::Severity::Error));
     assert_eq!(errors.len(), 1, "{report}");
-    assert!(errors[0].reason.contains("is empty") && errors[0].reason.contains("use_sudo=1"), "{report}");
+    assert!(
+        errors[0].reason.contains("shows no outlets") && errors[0].reason.contains("use_sudo=1"),
+        "{report}"
+    );
 }
 
 #[test]
 fn an_empty_list_alone_does_not_show_that_the_login_works() {
-    let (report, inputs) = probe(PDU, |input| (i32::from(!input.ends_with("=list\n")), ""));
+    let (report, inputs) = probe(HYPERVISOR, |input| (i32::from(!input.ends_with("=list\n")), ""));
 
-    assert!(reason(&report, FindingKind::ProbeFailed).contains("Its list of plugs is empty."), "{report}");
+    assert!(reason(&report, FindingKind::ProbeFailed).contains("The agent lists no plugs."), "{report}");
     assert_eq!(inputs.len(), 2);
 }
 
@@ -419,7 +456,9 @@ fn a_plug_is_not_blamed_for_an_answer_that_the_agent_misreads() {
     let host =
         ScriptedHost { agent: |_| (2, "Status: OFF"), ..ScriptedHost::failing(FailedStage::Parse, None) };
 
-    assert!(host.probe(&[HYPERVISOR], "").answer().advice.starts_with("The plug may be right"));
+    assert!(
+        host.probe(&[HYPERVISOR], "").to_string().replace("\n ", "").contains("the plug itself may be right")
+    );
 }
 
 #[test]

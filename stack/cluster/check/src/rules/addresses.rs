@@ -57,7 +57,8 @@ fn wrong_form(candidate: &DeviceCandidate<'_>) -> Option<&'static str> {
     let appends_port = APPEND_PORT.contains(&agent)
         || ["lanplus", "community", "ssh"].iter().any(|option| candidate.options.takes(option));
     let has_port = value.split_once(':').is_some_and(|(_, port)| port.parse::<u16>().is_ok());
-    (has_port && appends_port).then_some("has a port, which this agent takes only in ipport")
+    (has_port && appends_port)
+        .then_some("includes a port number, but this agent expects that in the option ipport")
 }
 
 fn wrong_number(candidate: &DeviceCandidate<'_>) -> Option<&'static str> {
@@ -97,7 +98,7 @@ fn belongs_to_node(
     let host = host_of(candidate.address?);
     if has_address(context, target, host) {
         return Some(format!(
-            "is the address of {target} itself, so nothing answers there when {target} has failed"
+            "is the address of {target} itself, so nothing will answer at that address once {target} has failed"
         ));
     }
 

@@ -28,11 +28,11 @@ pub(super) fn split_brain(context: &RuleContext<'_>) -> Vec<CheckFinding> {
     let mut findings = Vec::new();
     // Two nodes have no majority to lose, so the rules about their race and their loop cover them.
     if options.no_quorum_policy() == Ok("ignore") && context.setup.members().count() > 2 {
-        let reason = "no-quorum-policy is ignore, so a node that loses contact fences the healthy majority and starts its resources.";
+        let reason = "no-quorum-policy is ignore, so an isolated node fences the healthy majority and takes over their resources.";
         findings.push(unsafe_option(reason).fixed_by(set("no-quorum-policy", "stop")));
     }
     if options.flag("startup-fencing", true) == Ok(false) {
-        let reason = "startup-fencing is false, so a node that has not been seen since the start counts as down without being fenced. It may still run the resources that are then started elsewhere.";
+        let reason = "startup-fencing is false, so Pacemaker assumes that a node is down, without fencing it, if the node has not been seen since the cluster started. That node may still be running resources that Pacemaker then starts elsewhere.";
         findings.push(unsafe_option(reason).fixed_by(set("startup-fencing", "true")));
     }
     let mut defaults =
@@ -46,9 +46,9 @@ pub(super) fn split_brain(context: &RuleContext<'_>) -> Vec<CheckFinding> {
     if skips_fencing {
         findings.push(
             unsafe_option(
-                "The resource default requires lets each resource start before a lost node has been fenced.",
+                "The resource default `requires` lets every resource start before a lost node has been fenced.",
             )
-            .remedy("Remove it, and set it only for resources that may run twice."),
+            .remedy("Remove this default, and set `requires` only on resources that can safely run twice."),
         );
     }
     if options.flag("maintenance-mode", false) == Ok(true) {
@@ -66,9 +66,9 @@ pub(super) fn unknown_names(context: &RuleContext<'_>) -> Vec<CheckFinding> {
     let finding_for_name = |name: &str| {
         let lower = name.to_lowercase();
         let similar = EditMetric::DamerauLevenshtein.nearest(&lower, known(), 2);
-        let hint = similar.map(|known| format!(" It may be meant as {known}.")).unwrap_or_default();
+        let hint = similar.map(|known| format!(" Did you mean {known}?")).unwrap_or_default();
         let reason = format!(
-            "The cluster option {name} seems to be about fencing, but no version of Pacemaker that this check knows has it.{hint}"
+            "The cluster option {name} seems to be about fencing, but fencelab knows no version of Pacemaker that has this option.{hint}"
         );
         (similar.is_some() || TOPICS.iter().any(|topic| lower.contains(topic)))
             .then(|| CheckFinding::new(FindingKind::NotEvaluated, reason))

@@ -21,7 +21,7 @@ pub(super) fn disabled_fencing(context: &RuleContext<'_>) -> Vec<CheckFinding> {
     }
     let name = options.name(RenamedOption::ENABLED);
     let reason = format!(
-        "{name} is false, so no node is ever fenced. The resources of a lost node are started elsewhere while it may still run them."
+        "{name} is false, so no node is ever fenced. Pacemaker starts the resources of a lost node elsewhere, although that node may still be running them."
     );
     let finding = CheckFinding::new(FindingKind::FencingDisabled, reason)
         .fixed_by([ConfigChange::Property { name, value: "true".to_owned() }]);
@@ -48,7 +48,7 @@ pub(super) fn unfenceable_nodes(context: &RuleContext<'_>) -> Vec<CheckFinding> 
         let (cause, fix) = super::sbd::why_unfenceable(context, plan)
             .unwrap_or_else(|| explain_unfenceable(context, plan, &causes));
         let reason = format!(
-            "Nothing can fence {}: {cause}. If it fails, its resources are not recovered.",
+            "Nothing can fence {}: {cause}. If that node fails, its resources are not recovered.",
             plan.name
         );
         CheckFinding { fix, ..CheckFinding::new(FindingKind::UnfenceableNode, reason).nodes([plan.name]) }
@@ -74,9 +74,9 @@ fn explain_unfenceable(
         return (format!("no other node can run {ids}"), changes.collect());
     }
     let cause = if plan.candidates.is_empty() {
-        "no device is for it"
+        "no device is configured for it"
     } else if !plan.candidates.iter().any(|candidate| switches(&candidate)) {
-        "its devices succeed only after a crash"
+        "its devices succeed only after a kernel crash"
     } else if plan.levels.is_empty() {
         "its devices do not finish in time"
     } else {
@@ -185,11 +185,11 @@ pub(super) fn broken_levels(context: &RuleContext<'_>) -> Vec<CheckFinding> {
                 None if id == "watchdog" && context.setup.cib.options.uses_watchdog => continue,
                 // Another rule reports a device that cannot be read.
                 Some(Err(_)) => continue,
-                Some(Ok(_)) => ("which is not for the node", corrected_device(context, plan, id)),
-                None => ("which is no fence device", corrected_levels(context, plan)),
+                Some(Ok(_)) => ("which is not configured for that node", corrected_device(context, plan, id)),
+                None => ("which is not a fence device", corrected_levels(context, plan)),
             };
             let reason = format!(
-                "Level {} of {} can never succeed, because it has {id}, {cause}.",
+                "Level {} of {} can never succeed, because it contains {id}, {cause}.",
                 level.key.index, plan.name
             );
             findings.push(

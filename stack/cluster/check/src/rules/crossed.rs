@@ -57,7 +57,7 @@ fn device_finding(context: &RuleContext<'_>, id: &str, uses: &[CrossedUse<'_>]) 
         format!("{node} by {word}, which is named after {named_after}")
     });
     let reason = format!(
-        "{id} fences {}. If the names are true, the wrong node is switched off while the failed one counts as fenced.",
+        "{id} fences {}. If these names are right, fencing switches off the wrong node, and the cluster considers the failed node fenced.",
         join_with_and(facts)
     );
     let change = match (candidate.reach, candidate.plug_option()) {
@@ -69,7 +69,7 @@ fn device_finding(context: &RuleContext<'_>, id: &str, uses: &[CrossedUse<'_>]) 
 }
 
 /// Returns whether a text has the name of a node as a word of its own. Domains are left out of both, since nodes share them.
-fn mentions(text: &str, node: &str) -> bool {
+pub(crate) fn mentions(text: &str, node: &str) -> bool {
     let [text, name] = [text, node].map(|host| host.split('.').next().unwrap_or_default().to_lowercase());
     let is_apart = |at: usize| {
         !text[..at].ends_with(char::is_alphanumeric)

@@ -130,8 +130,8 @@ fn note_for_all_users(
     let (first, others) = bugs.split_first()?;
     let more = match others.len() {
         0 => String::new(),
-        1 => "; it has one more such bug".to_owned(),
-        count => format!("; it has {count} more such bugs"),
+        1 => "; the agent has one more such bug".to_owned(),
+        count => format!("; the agent has {count} more such bugs"),
     };
 
     let reason = format!("{}{more} ({TABLE}).", first.describe(agent));

@@ -213,12 +213,9 @@ fn unknown_in_option(
         Some(role) => role.join(&corrected),
         None => Vec::from_iter(written).join(if is_map { ";" } else { "," }),
     };
-    let which = if wrong.len() == 1 { "which is no node" } else { "which are no nodes" };
-    let hint = if meant.is_empty() {
-        String::new()
-    } else {
-        format!(" It probably means {}.", join_with_and(&meant))
-    };
+    let which = if wrong.len() == 1 { "which is not a node" } else { "which are not nodes" };
+    let hint =
+        if meant.is_empty() { String::new() } else { format!(" Did you mean {}?", join_with_and(&meant)) };
     let reason = format!(
         "The {option} of {} has {}, {which} of the cluster.{hint}",
         resource.id,
@@ -277,9 +274,9 @@ pub(super) fn unknown_in_levels(context: &RuleContext<'_>) -> Vec<CheckFinding> 
             LevelTarget::Attribute(name, value) => format!("attrib%{name}={value}"),
         };
         let cause = if matching.is_empty() {
-            "no node of the cluster fits that target"
+            "no node of the cluster matches that target"
         } else {
-            "other levels have the exact spelling of the node"
+            "Pacemaker prefers the levels that spell the node's name exactly"
         };
         let reason = format!("Level {index} for {target} is never used, because {cause}.");
         // The fix deletes the level, and adds it again under the right name if that is certain.

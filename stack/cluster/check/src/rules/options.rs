@@ -85,7 +85,7 @@ pub(super) fn weak_privileges(context: &RuleContext<'_>) -> Vec<CheckFinding> {
         let level = candidate.options.explicit("privlvl")?;
         let level = ["callback", "user"].into_iter().find(|weak| weak.eq_ignore_ascii_case(level))?;
         let reason = format!(
-            "With privlvl={level}, {} cannot switch the power. IPMI demands operator or higher for that.",
+            "With privlvl={level}, {} cannot switch the power. IPMI requires the level operator or higher for that.",
             candidate.id()
         );
         let change = ConfigChange::option(candidate.id(), "privlvl", "operator");
@@ -123,7 +123,7 @@ fn unknown_options(
     }
     let agent = resource.agent.as_deref()?;
     let reason = format!(
-        "{} has {}, which the metadata of {agent} and of Pacemaker lack.",
+        "{} has {}, which neither {agent} nor Pacemaker lists in its metadata.",
         resource.id,
         join_with_and(names)
     );
@@ -198,7 +198,7 @@ fn invalid_values(resource: &FenceResource, device: &Device, metadata: &AgentMet
         let command = device.command(action);
         if command != action.name() && !metadata.has_action(command) {
             let reason = format!(
-                "{id} replaces {action} by an action that {agent} lacks, so it will fail. The agent has {}.",
+                "{id} replaces {action} with an action that {agent} does not have, so the call will fail. The agent's actions are {}.",
                 join_with_and(metadata.actions.keys())
             );
             found.push((reason, default_command(resource, action)));
@@ -248,7 +248,7 @@ pub(super) fn wrong_orders(context: &RuleContext<'_>) -> Vec<CheckFinding> {
                 && candidate.options.metadata.is_some_and(|metadata| metadata.has_action(&command))
             {
                 let reason = format!(
-                    "{id} runs the action {command} in place of {action}. Whether that stops a node is not known."
+                    "{id} runs the action {command} in place of {action}. fencelab does not know whether that action stops a node."
                 );
                 findings.push(CheckFinding::new(FindingKind::NotEvaluated, reason).devices([id]));
             }
@@ -256,7 +256,7 @@ pub(super) fn wrong_orders(context: &RuleContext<'_>) -> Vec<CheckFinding> {
                 && device.parameters.contains_key("domain");
             if has_domain && device.host_argument == HostArgument::Automatic {
                 let reason = format!(
-                    "{id} has domain, and Pacemaker adds the plug. {} fails if it gets both.",
+                    "{id} sets the option domain, and Pacemaker adds the plug. {} fails if it gets both.",
                     device.agent
                 );
                 let change = ConfigChange::option(id, "pcmk_host_argument", "none");
@@ -276,7 +276,7 @@ pub(super) fn idle_routes(context: &RuleContext<'_>) -> Vec<CheckFinding> {
             |id: &str| plan.known(id).is_some_and(|device| device.hardware == HardwareKind::Nothing);
         let ids = plan.whole_routes().find(|ids| ids.iter().all(|id| is_idle(id)))?;
         let reason = format!(
-            "{} can count as fenced by {} alone, whose agent switches nothing.",
+            "The cluster can consider {} fenced after running only {}, whose agent switches nothing.",
             plan.name,
             join_with_and(ids)
         );
@@ -331,7 +331,7 @@ pub(super) fn old_protocols(context: &RuleContext<'_>) -> Vec<CheckFinding> {
         return Vec::new();
     }
     let reason = format!(
-        "lanplus is not set for {}, so the agent speaks IPMI 1.5. Most BMCs of today accept only IPMI 2.0, and the agent then fails with \"Connection timed out\" or \"Unable to obtain correct plug status\".",
+        "lanplus is not set for {}, so the agent speaks IPMI 1.5. Most current BMCs accept only IPMI 2.0, and the agent then fails with \"Connection timed out\" or \"Unable to obtain correct plug status\".",
         join_with_and(devices.keys())
     );
     let changes = devices.iter().map(|(id, (name, value))| ConfigChange::option(id, name, value));

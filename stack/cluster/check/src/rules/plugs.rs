@@ -14,7 +14,8 @@ use crate::ownership::KnownDevice;
 use crate::plan::NodePlan;
 use crate::setup::{DeviceCandidate, DeviceReach, TargetClaim, finds_by_name};
 
-const WRONG_NODE: &str = "The wrong node may be switched off while the failed one counts as fenced.";
+const WRONG_NODE: &str =
+    "Fencing may switch off the wrong node, and the cluster then considers the failed node fenced.";
 
 /// A node, and a device in one of its routes.
 type PlugUser<'a> = (&'a str, KnownDevice<'a>);
@@ -55,8 +56,10 @@ fn shared_plug(
     };
     let cause = match last.claim {
         TargetClaim::Named => String::new(),
-        TargetClaim::AnyNode => format!(" {id} has no host list, so it is used for any node."),
-        TargetClaim::Asked => format!(" {id} has no host list, so it is used for each node that it lists."),
+        TargetClaim::AnyNode => format!(" {id} has no host list, so Pacemaker uses it for every node."),
+        TargetClaim::Asked => format!(
+            " {id} has no host list, so Pacemaker uses it for every node that the device itself lists."
+        ),
     };
     // Nothing shows whose plug it really is, so the fix asks for that of each node.
     let changes = devices.iter().filter_map(|id| {
@@ -227,7 +230,7 @@ pub(super) fn cycled_feeds(context: &RuleContext<'_>) -> Vec<CheckFinding> {
         }
         let ids: Vec<_> = cycling.iter().map(|device| device.id()).collect();
         let reason = format!(
-            "The feeds of {} are never off together, because reboot is run in place of off by {}. Pacemaker reports success while the node keeps running.",
+            "The feeds of {} are never off at the same time, because the action is reboot instead of off for {}. Pacemaker reports success while the node keeps running.",
             plan.name,
             join_with_and(&ids)
         );

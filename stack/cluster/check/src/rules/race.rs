@@ -125,7 +125,7 @@ pub(super) fn ignored_delay_maps(context: &RuleContext<'_>) -> Vec<CheckFinding>
     }
 
     let reason = format!(
-        "Pacemaker {} ignores the pcmk_delay_base of {}, because a delay for each node came with 2.1.2.",
+        "Pacemaker {} ignores the pcmk_delay_base of {}, because per-node delays need Pacemaker 2.1.2 or later.",
         context.setup.cib.options.version.name,
         join_with_and(ids)
     );
@@ -251,7 +251,7 @@ fn fence_race(context: &RuleContext<'_>, first: &NodePlan<'_>, second: &NodePlan
         None => "",
     };
     let reason = format!(
-        "If {} and {} lose contact, each fences the other at the same time, and both may go down.{ignored}{priority} A delay on the devices of {0} lets it win.{proviso}",
+        "If {} and {} lose contact, each fences the other at the same time, and both may go down.{ignored}{priority} A delay on the devices that fence {0} lets {0} win.{proviso}",
         first.name, second.name
     );
     let leading = first.routes.iter().filter_map(|ids| first.candidate(ids.first()?));
@@ -272,7 +272,7 @@ fn fence_race(context: &RuleContext<'_>, first: &NodePlan<'_>, second: &NodePlan
             finding.fixed_by(changes.into_iter().chain(removals))
         }
         None => finding.remedy(format!(
-            "With this version of Pacemaker, create a separate device for each node, and delay only that of {} by {ADVISED_DELAY} s.",
+            "With this version of Pacemaker, create a separate device for each node, and delay only the device that fences {} by {ADVISED_DELAY} s.",
             first.name
         )),
     }

@@ -87,7 +87,7 @@ pub(super) fn for_sbd(context: &RuleContext<'_>) -> Vec<CheckFinding> {
     {
         let name = options.name(RenamedOption::TIMEOUT);
         reasons.push(format!(
-            "{name} is {limit} s, and sbd needs {time} s. The vendors recommend a fifth more than that."
+            "{name} is {limit} s, and sbd needs {time} s. The vendors recommend 120 % of the time that sbd needs."
         ));
     }
 
@@ -101,7 +101,7 @@ pub(super) fn for_sbd(context: &RuleContext<'_>) -> Vec<CheckFinding> {
     {
         let least = time + membership;
         if parse_seconds(delay).unwrap_or(0) < least {
-            reasons.push(format!("A node that boots in less than {least} s returns before its fencing has ended, and Pacemaker then stops there. For virtual machines, the vendors recommend an SBD_DELAY_START of at least that time."));
+            reasons.push(format!("A node that boots in less than {least} s rejoins before its fencing has finished, and Pacemaker then shuts down on that node. For virtual machines, the vendors recommend an SBD_DELAY_START of at least that time."));
         }
     }
 
@@ -156,8 +156,8 @@ pub(super) fn for_sap(context: &RuleContext<'_>) -> Vec<CheckFinding> {
         ("priority-fencing-delay", priority_delay, PRIORITY_DELAY, " s"),
         ("corosync's token", token, guide.token, " ms"),
         ("corosync's consensus", consensus, with_margin(guide.token), " ms"),
-        ("the watchdog timeout on the disks of sbd", watchdog, guide.disk_watchdog, " s"),
-        ("the number of disks of sbd", disks.and_then(|count| count.try_into().ok()), 3, ""),
+        ("the watchdog timeout on the SBD disks", watchdog, guide.disk_watchdog, " s"),
+        ("the number of SBD disks", disks.and_then(|count| count.try_into().ok()), 3, ""),
     ];
     let mut differences = Vec::new();
     for (name, value, least, unit) in rows {

@@ -108,12 +108,12 @@ fn one_route(nodes: &[(&str, Vec<&DeviceCandidate<'_>>)]) -> Option<CheckFinding
     let ids: BTreeSet<_> = vital().map(|candidate| candidate.id()).collect();
     let names = nodes.iter().map(|(name, _)| name);
     let hint = if vital().any(|candidate| candidate.hardware == HardwareKind::Bmc) {
-        " A BMC is silent when its server has lost power; a second level with a PDU covers that."
+        " A BMC does not answer when its server has lost power. A second fencing level with a PDU covers that case."
     } else {
         ""
     };
     let reason = format!(
-        "There is no second way to fence {}, so the cluster waits if {} does not answer. The vendors' guides accept that.{hint}",
+        "There is no second way to fence {}, so the cluster waits if {} does not answer. The vendors' guides accept this risk.{hint}",
         join_with_and(names.clone()),
         Vec::from_iter(ids.iter().copied()).join(" or ")
     );
@@ -171,7 +171,7 @@ pub(super) fn shared_power(context: &RuleContext<'_>) -> Vec<CheckFinding> {
         return Vec::new();
     }
     let reason = format!(
-        "The power of {} comes from a single PDU. If that loses power, the BMC is silent too, and the cluster waits until you confirm that the node is off.",
+        "The power of {} comes from a single PDU. If that PDU loses power, the BMC stops answering too, and the cluster waits until you confirm that the node is off.",
         join_with_and(&nodes)
     );
     let confirm = ConfigChange::Run("stonith_admin --confirm NODE");

@@ -50,7 +50,7 @@ pub(super) fn unfencing(context: &RuleContext<'_>) -> Vec<CheckFinding> {
             _ => return None,
         };
         let reason = format!(
-            "{node} may not run {id}, but only a node itself can register its key. It is never unfenced, so it starts no resources."
+            "{node} is not allowed to run {id}, but each node must register its own key. So {node} is never unfenced, and starts no resources."
         );
         Some(finding(reason).nodes([node]).fixed_by(changes))
     };
@@ -75,7 +75,7 @@ pub(super) fn multipath_options(context: &RuleContext<'_>) -> Vec<CheckFinding> 
         if candidate.device.host_map.is_none() && !["key", "plug", "port"].into_iter().any(has) {
             let nodes = uses(context).filter(|(_, other)| other.id() == id);
             let map: Vec<_> = nodes.map(|(plan, _)| map_entry(plan.name, "KEY")).collect();
-            let text = "has no keys, so fence_mpath takes the name of a node for its key. Map each node to the reservation_key in its multipath.conf.";
+            let text = "has no keys, so fence_mpath uses the node's name as its key. Map each node to the reservation_key in its multipath.conf.";
             findings.push(finding(text, "pcmk_host_map", map.join(";")));
         }
     }
@@ -94,7 +94,7 @@ pub(super) fn running_nodes(context: &RuleContext<'_>) -> Vec<CheckFinding> {
         return Vec::new();
     }
     let reason = format!(
-        "Fencing takes only the disks from {}. Such a node keeps running, with its addresses and services, until someone reboots it. To have it reboot itself, let the watchdog daemon run {}, or add a power device to its level.",
+        "Fencing only cuts {} off from the disks. Such a node keeps running, with its addresses and services, until someone reboots it. For an automatic reboot, let the watchdog daemon run {}, or add a power device to the node's fencing level.",
         join_with_and(&nodes),
         join_with_and(agents.iter().map(|agent| format!("{agent}_check")))
     );

@@ -72,62 +72,62 @@ pub(super) fn daemon(context: &RuleContext<'_>) -> Vec<CheckFinding> {
         (
             !sbd.has_watchdog(),
             UnsafeSbd,
-            "The settings of sbd switch its watchdog off. A node that hangs is then not reset, although it counts as fenced.",
+            "The settings of sbd switch its watchdog off. A node that hangs is then not reset, although the cluster considers it fenced.",
             "Set SBD_WATCHDOG_DEV to a watchdog device, and remove SBD_WATCHDOG=no or a double -W.",
         ),
         (
             sbd.only_pretends(),
             UnsafeSbd,
-            "SBD_OPTS has -Z more than once, which is meant for tests. sbd then does not reset its node at once, although the node counts as fenced.",
+            "SBD_OPTS has -Z more than once, which is meant for tests. sbd then does not reset its node at once, although the cluster considers the node fenced.",
             "Remove -Z.",
         ),
         (
             !has_disks && sbd.reset_seconds() == Some(0),
             UnsafeSbd,
-            "A watchdog timeout of 0 switches off the action that sbd takes when it runs out.",
+            "The watchdog timeout is 0, which disables sbd's timeout action.",
             "Set SBD_WATCHDOG_TIMEOUT to 5 or more.",
         ),
         (
             !sbd.watches_pacemaker() && !has_disks,
             UnsafeSbd,
-            "sbd has no disks and does not watch Pacemaker, so a node that loses quorum keeps running while it counts as fenced.",
+            "sbd has no disks and does not watch Pacemaker, so a node that loses quorum keeps running while the cluster considers it fenced.",
             "Set SBD_PACEMAKER=yes, and remove a double -P.",
         ),
         (
             !sbd.watches_pacemaker() && has_disks,
             SbdSetting,
-            "sbd does not watch Pacemaker, so an outage of its disks resets all nodes, and with SBD_SYNC_RESOURCE_STARTUP=yes it does not start.",
+            "sbd does not watch Pacemaker, so an outage of its disks resets all nodes. With SBD_SYNC_RESOURCE_STARTUP=yes, sbd does not even start.",
             "Set SBD_PACEMAKER=yes, and remove a double -P.",
         ),
         (
             sbd.disks().is_some_and(|disks| disks.len() > DISKS_MAX),
             BrokenSbd,
             "sbd has more than three disks, so it does not start.",
-            "Use one to three.",
+            "Use one to three disks.",
         ),
         (
             sbd.variable("SBD_DEVICE").is_some_and(has_other_separator),
             BrokenSbd,
-            "SBD_DEVICE has commas or blanks between its disks, so sbd takes them for one path.",
-            "Separate them by semicolons.",
+            "SBD_DEVICE has commas or blanks between its disks, so sbd reads the whole value as one path.",
+            "Separate the disks with semicolons.",
         ),
         (
             sbd.variable("SBD_DEVICE").is_some_and(has_gap),
             SbdSetting,
-            "SBD_DEVICE has an empty entry. sbd skips it, but its fence agents take it for a disk.",
+            "SBD_DEVICE has an empty entry. sbd skips that entry, but the fence agents for sbd treat it as a disk.",
             "Remove the extra semicolon.",
         ),
         (
             sbd.variable("SBD_TIMEOUT_ACTION").is_some_and(|text| !is_action(text)),
             BrokenSbd,
-            "sbd does not start with this SBD_TIMEOUT_ACTION. It takes flush or noflush, and reboot, crashdump or off, with a comma between them.",
-            "Correct or remove it.",
+            "sbd does not start with this SBD_TIMEOUT_ACTION. Valid values combine flush or noflush with reboot, crashdump or off, for example flush,reboot.",
+            "Correct or remove the setting.",
         ),
         (
             sbd.variable("SBD_WATCHDOG_TIMEOUT").is_some() && sbd.timeout_variable().is_none(),
             NotEvaluated,
             "SBD_WATCHDOG_TIMEOUT is not a time such as 5, so the timeouts that depend on it are not checked.",
-            "Correct or remove it.",
+            "Correct or remove the setting.",
         ),
     ];
     let found = problems.into_iter().filter(|(holds, ..)| *holds);
@@ -146,7 +146,7 @@ pub(super) fn other_disks(context: &RuleContext<'_>) -> Vec<CheckFinding> {
         let wrong_separator = if separator == "," { ";/" } else { ",/" };
         let finding = if watched.as_ref().is_some_and(Vec::is_empty) {
             let reason = format!(
-                "{id} fences by a message on a disk, but the settings of sbd have no SBD_DEVICE. No node reads that message, so a node that counts as fenced keeps running."
+                "{id} fences a node by writing a message to a disk, but the settings of sbd have no SBD_DEVICE. No node reads that message, so a node keeps running while the cluster considers it fenced."
             );
             CheckFinding::new(FindingKind::UnsafeSbd, reason)
         } else if given?.replace(' ', "").contains(wrong_separator) {
@@ -157,7 +157,7 @@ pub(super) fn other_disks(context: &RuleContext<'_>) -> Vec<CheckFinding> {
         } else if BTreeSet::from_iter(split_disks(given?, separator)) != BTreeSet::from_iter(watched.clone()?)
         {
             let reason = format!(
-                "The {option} of {id} differs from SBD_DEVICE. Unless both are names of the same disks, a node may never read the message, and keep running while it counts as fenced."
+                "The {option} of {id} differs from SBD_DEVICE. Unless both settings name the same disks, a node may never read the message, and keep running while the cluster considers it fenced."
             );
             CheckFinding::new(FindingKind::SbdSetting, reason).fixed_by(fix)
         } else {
@@ -175,20 +175,23 @@ pub(super) fn headers(context: &RuleContext<'_>) -> Vec<CheckFinding> {
         headers.iter().filter_map(|header| header.watchdog.zip(header.msgwait)).collect();
     let finding_for_header = |&(watchdog, msgwait): &(u32, u32)| {
         let (kind, effect) = if msgwait <= watchdog {
-            (FindingKind::UnsafeSbd, "A node that hangs counts as fenced before its watchdog has reset it.")
+            (
+                FindingKind::UnsafeSbd,
+                "The cluster considers a hung node fenced before the watchdog has reset that node.",
+            )
         } else {
             (
                 FindingKind::SbdSetting,
-                "A node that hangs just before it would read the message may still run when it counts as fenced.",
+                "A node that hangs just before it would read the message may still be running when the cluster considers it fenced.",
             )
         };
         let reason = format!(
-            "A disk of sbd has a msgwait of {msgwait} s and a watchdog timeout of {watchdog} s. {effect} Stop the cluster, and create the header again with `sbd -d DISK -1 {watchdog} -4 {} create`.",
+            "An SBD disk has a msgwait of {msgwait} s and a watchdog timeout of {watchdog} s. {effect} Stop the cluster, and create the header again with `sbd -d DISK -1 {watchdog} -4 {} create`.",
             2 * watchdog
         );
         (msgwait < 2 * watchdog).then(|| CheckFinding::new(kind, reason))
     };
-    let differ = "The disks of sbd have different timeouts, so the time that a node needs depends on which of them it can read. Stop the cluster, and create all headers with the same values.";
+    let differ = "The SBD disks have different timeouts, so the time to fence a node depends on which disks that node can read. Stop the cluster, and create all headers with the same values.";
     let differ = (timeouts.len() > 1).then(|| CheckFinding::new(FindingKind::SbdSetting, differ));
     timeouts.iter().filter_map(finding_for_header).chain(differ).collect()
 }
@@ -208,7 +211,7 @@ pub(super) fn short_timeouts(context: &RuleContext<'_>) -> Vec<CheckFinding> {
             let advised = with_margin(needed).max(PLUGIN_TIMEOUT_MIN);
             let found = if limit < needed {
                 let reason = format!(
-                    "Pacemaker gives {id} {limit} s for {}, but sbd waits for its msgwait of {msgwait} s. The node is reset, and fencing still fails.",
+                    "Pacemaker gives {id} {limit} s for {}, but sbd waits for its msgwait of {msgwait} s. The node is reset, but Pacemaker reports that fencing failed.",
                     call.action
                 );
                 let change = match device_timeout {
@@ -261,7 +264,7 @@ fn plugin_timeout(
     let least = (msgwait + msgwait / 5).max(PLUGIN_TIMEOUT_MIN);
     let timeout = context.simulation.timeout;
     let reason = format!(
-        "With a msgwait of {msgwait} s, external/sbd fails while stonith-timeout is below {least} s, and then overwrites that option. It is {timeout} s."
+        "With a msgwait of {msgwait} s, external/sbd fails while stonith-timeout is below {least} s, and then overwrites that option. stonith-timeout is now {timeout} s."
     );
     (timeout < least && !candidate.options.is_set("timeout_bypass")).then(|| {
         CheckFinding::new(FindingKind::ShortTimeout, reason)
@@ -317,7 +320,7 @@ pub(super) fn missing_files(context: &RuleContext<'_>) -> Vec<CheckFinding> {
         String::new()
     };
     let reason = format!(
-        "The cluster relies on sbd. To have more of its settings and timeouts checked, add {} to the input.{assumed}",
+        "The cluster relies on sbd. To check more of sbd's settings and timeouts, add {} to the input.{assumed}",
         join_with_and(files)
     );
     vec![CheckFinding::new(FindingKind::SbdNotChecked, reason)]

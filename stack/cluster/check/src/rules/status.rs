@@ -75,9 +75,9 @@ pub(super) fn failed_devices(context: &RuleContext<'_>) -> Vec<CheckFinding> {
     }
     let finding = |((id, has_recovered, what), nodes): ((&str, bool, String), Vec<&str>)| {
         let effect = if has_recovered {
-            "It has worked there since."
+            "The device has worked on that node since."
         } else {
-            "Fencing with it will probably fail too. The log of pacemaker-fenced has the agent's message. After the repair, clear the failure with `crm_resource --cleanup`."
+            "Fencing with this device will probably fail too. The log of pacemaker-fenced has the agent's message. After the repair, clear the failure with `crm_resource --cleanup`."
         };
         let reason = format!("The status of {id} on {} says that {what}. {effect}", join_with_and(&nodes));
         let finding = CheckFinding::new(FindingKind::FailedDevice, reason).nodes(nodes).devices([id]);
@@ -108,7 +108,7 @@ pub(super) fn unclean_nodes(context: &RuleContext<'_>) -> Vec<CheckFinding> {
     }
 
     let reason = format!(
-        "The status says that {} left without a shutdown, and no fencing has ended since.",
+        "The status says that {} left without a shutdown, and no fencing has completed since.",
         join_with_and(&nodes)
     );
     let remedy = "Add the logs of the other nodes, or ask the devices with --probe.";

@@ -14,7 +14,9 @@ use crate::setup::{DeviceCandidate, DeviceReach, TargetEvidence};
 fn not_evaluated(error: &ConfigError) -> CheckFinding {
     CheckFinding::new(
         FindingKind::NotEvaluated,
-        format!("This cannot be evaluated, so what depends on it is not checked: {error}."),
+        format!(
+            "fencelab cannot evaluate a part of the configuration, and has not checked anything that depends on that part: {error}."
+        ),
     )
 }
 
@@ -94,10 +96,12 @@ fn asked_device(context: &RuleContext<'_>, candidate: &DeviceCandidate<'_>, node
         )
     };
     if candidate.evidence == TargetEvidence::Customary {
-        let text =
-            format!("The vendors' guides rely on that, and the routes assume that it knows {names} by name.");
+        let text = format!(
+            "The vendors' guides rely on that, and this report assumes that the device knows {names} by name."
+        );
         return if ["fence_azure_arm", "fence_gce"].contains(&device.agent.as_str()) {
-            let text = format!("{text} If the virtual machines have other names, it needs a host map.");
+            let text =
+                format!("{text} If the virtual machines have other names, the device needs pcmk_host_map.");
             finding(text).fixed_by([ask_for_plugs(context, candidate, nodes)]).into_note()
         } else {
             finding(text).into_note()
@@ -105,12 +109,13 @@ fn asked_device(context: &RuleContext<'_>, candidate: &DeviceCandidate<'_>, node
     }
     if candidate.reach == DeviceReach::Fixed {
         let text = format!(
-            "It always switches the same machine, so it must not be used for any other. The routes assume that it lists {names}."
+            "The device always switches the same machine, so it must not be used for any other node. This report assumes that the device lists {names}."
         );
         return finding(text).fixed_by([limit_to_owner(candidate)]);
     }
-    let text =
-        format!("The configuration does not say what it answers. The routes assume that it knows {names}.");
+    let text = format!(
+        "The configuration does not show what the device will answer. This report assumes that the device knows {names}."
+    );
     let has_names = device.host_list.is_some() || device.host_map.is_some();
     let check = static_check(device).map(|(name, value)| ConfigChange::option(id, name, value));
     finding(text).fixed_by(match candidate.reach {
@@ -132,7 +137,7 @@ pub(super) fn cluster(context: &RuleContext<'_>) -> Vec<CheckFinding> {
         );
     }
     if let Some(error) = &context.quorum_error {
-        let reason = format!("The quorum of corosync.conf is not checked: {error}.");
+        let reason = format!("The quorum settings in corosync.conf were not checked: {error}.");
         findings.push(CheckFinding::new(FindingKind::NotEvaluated, reason));
     }
     findings

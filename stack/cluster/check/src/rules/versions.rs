@@ -34,7 +34,7 @@ pub(super) fn renamed_options(context: &RuleContext<'_>) -> Vec<CheckFinding> {
             old_value.map(|_| CheckFinding::new(FindingKind::IgnoredOption, reason).into_note())
         } else {
             let reason = format!(
-                "{new} has no effect, because Pacemaker {} knows this option only as {old}. The new name came with {}.",
+                "{new} has no effect, because Pacemaker {} knows this option only as {old}. The new name was introduced in {}.",
                 options.version.name,
                 PacemakerRelease::RENAMED_OPTIONS
             );
@@ -73,7 +73,7 @@ pub(super) fn fixed_ports(context: &RuleContext<'_>) -> Vec<CheckFinding> {
         return Vec::new();
     }
     let reason = format!(
-        "The plug of {} is fixed with the option port. Pacemaker 3.0.1 and later also pass the name of the node as plug. The agent uses whichever comes last, and their order is not defined, so it may look for the wrong plug.",
+        "The plug of {} is fixed with the option port. Pacemaker 3.0.1 and later also pass the name of the node as plug. The agent uses whichever option comes last, and the order is not defined, so the agent may look for the wrong plug.",
         join_with_and(&ids)
     );
     let changes = ids.iter().map(|id| ConfigChange::option(id, "pcmk_host_argument", "port"));

@@ -37,13 +37,15 @@ pub(super) fn why_unused(context: &RuleContext<'_>, plan: &NodePlan<'_>) -> Opti
     } else if sbd.watchdog_wait(cib).is_some() {
         Some(if sbd::is_left_out(cib, plan.name) {
             format!(
-                "it has no device, and the pcmk_host_list of {WATCHDOG_ID} lacks it. Add it there if sbd runs on it"
+                "it has no device, and is not in the pcmk_host_list of {WATCHDOG_ID}. If sbd runs on that node, add the node to the list"
             )
         } else {
             format!("it has levels, and none of them is the device {WATCHDOG_ID}")
         })
     } else if cib.options.watchdog_timeout() == Ok(WatchdogTimeout::Automatic) {
-        Some(format!("{name} is negative, which switches it off because SBD_WATCHDOG_TIMEOUT is not set"))
+        Some(format!(
+            "{name} is negative, which disables watchdog fencing because SBD_WATCHDOG_TIMEOUT is not set"
+        ))
     } else if runs_sbd && has_disks(context) {
         Some("sbd runs, but no device of the type fence_sbd writes to its disks for this node".to_owned())
     } else {
@@ -64,7 +66,7 @@ pub(super) fn ignored_devices(context: &RuleContext<'_>) -> Vec<CheckFinding> {
         let cause = match (has_watchdog_agent, id == WATCHDOG_ID) {
             (true, _) if is_off => format!("{} is not set", option_name(context)),
             (true, false) => format!(
-                "its id is not {WATCHDOG_ID}. Its host list has no effect, so each node is taken to have a watchdog"
+                "its id is not {WATCHDOG_ID}. Its host list has no effect, so Pacemaker assumes that every node has a watchdog"
             ),
             (false, true) => format!("that id is reserved for the agent {WATCHDOG_AGENT}"),
             _ => continue,
@@ -93,7 +95,7 @@ pub(super) fn timeouts(context: &RuleContext<'_>) -> Vec<CheckFinding> {
         findings.push(CheckFinding::new(FindingKind::BrokenSbd, reason).fixed_by(fix));
     } else if let Some(reset) = sbd.reset_seconds().filter(|seconds| is_known && wait <= *seconds) {
         let reason = format!(
-            "A lost node counts as fenced after {wait} s ({name}), but its watchdog may take {reset} s from the moment at which sbd notices the loss."
+            "The cluster considers a lost node fenced after {wait} s ({name}), but the node's watchdog may take {reset} s to fire after sbd notices the loss."
         );
         findings.push(CheckFinding::new(FindingKind::UnsafeSbd, reason).fixed_by(fix));
     }
@@ -101,7 +103,7 @@ pub(super) fn timeouts(context: &RuleContext<'_>) -> Vec<CheckFinding> {
     let limit = context.simulation.timeout;
     if is_known && with_margin(limit) <= wait && options.version.release < PacemakerRelease(2, 1, 8) {
         let reason = format!(
-            "A request to fence ends after {limit} s and a fifth, but the cluster waits {wait} s for the watchdog. Before Pacemaker 2.1.8, the request then times out."
+            "A fencing request times out after {limit} s plus 20 %, but the cluster waits {wait} s for the watchdog. Before Pacemaker 2.1.8, the request then times out."
         );
         let fix = set_timeout(context, with_margin(wait));
         findings.push(CheckFinding::new(FindingKind::ShortTimeout, reason).fixed_by([fix]));
@@ -118,7 +120,7 @@ pub(super) fn with_disks(context: &RuleContext<'_>) -> Vec<CheckFinding> {
         return Vec::new();
     }
     let reason = format!(
-        "A lost node counts as fenced after {wait} s ({}), even if no message has reached it. But sbd does not reset a node that can still read its disks. That option is meant for sbd without disks.",
+        "The cluster considers a lost node fenced after {wait} s ({}), even if no message has reached the node. But sbd does not reset a node that can still read its disks. That option is meant for sbd without disks.",
         option_name(context)
     );
     // The fix switches the wait off, so it is offered only if each of these nodes also has a working device.
@@ -150,7 +152,7 @@ pub(super) fn two_nodes(context: &RuleContext<'_>) -> Vec<CheckFinding> {
             vec![
                 finding(
                     FindingKind::BrokenSbd,
-                    "Here one node breaks the tie, so if that node fails, the other resets itself too.",
+                    "This cluster uses one node as the tie breaker, so if that node fails, the other node resets itself too.",
                 )
                 .into_note(),
             ]

@@ -48,6 +48,9 @@ const ERROR_LINES: &[&str] = &[
     "corosync-qdevice[6]: Can't WORD",
     "pacemaker-controld[4]: error: Corosync WORD",
     "systemd[1]: sbd.service: Failed with result 'WORD'.",
+    "dlm_controld[9]: 885 fence result 2 pid 51 result 1 WORD",
+    "WORD[9]: fencing of n2 has failed",
+    "kernel: drbd WORD: fence-peer helper broken, returned 1",
 ];
 const UNKNOWN_COMMANDS: &[&str] = &[
     "pcs WORD",
@@ -230,6 +233,26 @@ fn a_device_that_a_status_marks_as_failed_is_found() {
 }
 
 #[test]
+fn a_status_whose_only_device_is_stopped_says_so() {
+    let status = |state| format!("Online: [ n1 n2 ]\n  * vc\t(stonith:fence_vmware_rest):\t {state}");
+
+    assert!(run(&[&status("Stopped")]).answer().why.starts_with("No fence device is running"));
+    assert!(!has_reason(&run(&[&status("Started n1")]), "No fence device is running"));
+}
+
+#[test]
+fn a_program_that_waits_for_fencing_prevents_a_pass_until_it_reports_a_success() {
+    let waiting = format!("{RECOVERED_LOG}Mar 03 10:00:10 n1 dlm_controld[9]: 884 shared wait for fencing\n");
+    let success = |node| {
+        format!("{waiting}Mar 03 10:00:11 {node} dlm_controld[9]: 885 fence status 2 receive 0 from 1\n")
+    };
+
+    assert!(has_reason(&run(&[&waiting]), "shared wait for fencing"));
+    assert_eq!(run(&[&success("n3")]).verdict, CheckVerdict::Unknown);
+    assert_eq!(run(&[&success("n1")]).verdict, CheckVerdict::Passed);
+}
+
+#[test]
 fn a_fencing_message_in_a_slot_matters_unless_sbd_always_starts() {
     for (mode, message, matters) in
         [("clean", "reset\tn1", true), ("clean", "clear", false), ("always", "off\tn1", false)]
@@ -273,7 +296,10 @@ fn no_part_of_a_password_is_quoted() {
         let report = run(&[COMMANDS, text]);
 
         let all = format!("{report}{}", serde_json::to_string(&report).unwrap());
-        assert!(has_reason(&report, "not understood"), "{text}\n{report}");
+        assert!(
+            has_reason(&report, "not understood") || has_reason(&report, "does not understand"),
+            "{text}\n{report}"
+        );
         assert!(!all.contains("Pecan") && !all.contains("Hazel"), "{report}");
     }
 }
@@ -425,7 +451,7 @@ fn a_command_after_the_prompt_of_root_is_applied_and_remarked() {
         run(&[&format!("# crm configure show\n{LISTING}# crm configure property stonith-enabled=false")]);
 
     assert_eq!(kinds(&report), "fencing-disabled");
-    assert!(report.to_string().contains("taken for the prompt of root"), "{report}");
+    assert!(report.to_string().contains("read as root's shell prompt"), "{report}");
 }
 
 #[test]
@@ -452,7 +478,7 @@ fn the_advice_is_the_whole_remedy_of_the_finding() {
 
     assert_eq!(
         report.answer().advice,
-        "Read the lines around them. If their cause is fixed, pass only the logs since then."
+        "Read the lines around them. If you have already fixed their cause, pass only the logs written since then."
     );
 }
 

@@ -24,7 +24,7 @@ fn an_unusable_address_is_named_with_its_flaw() {
         ("192.0.2.102/24", "prefix length"),
         ("https://bmc/", "is a URL"),
         ("bmc1,bmc2", "several words"),
-        ("bmc:623", "has a port"),
+        ("bmc:623", "includes a port"),
         ("192.0.2.302", "not a valid IPv4"),
         ("0.0.0.0", "single host"),
         ("localhost", "loopback"),

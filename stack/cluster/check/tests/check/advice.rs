@@ -93,6 +93,9 @@ fn an_older_installed_agent_does_not_rule_out_newer_options() {
         let input = CheckInput { cib: Some(edit_guide(guide, "")), ..CheckInput::default() };
         let report = check(input, &installed, &jiff::Zoned::default()).unwrap();
         assert_eq!(report.verdict, CheckVerdict::Passed, "{report}");
-        assert_eq!(report.to_string().contains("lack skip_os_shutdown of fence_aws"), guide == "aws-rhel");
+        assert_eq!(
+            report.to_string().contains("do not have skip_os_shutdown of fence_aws"),
+            guide == "aws-rhel"
+        );
     }
 }

@@ -137,7 +137,7 @@ fn a_fragment_proves_only_what_it_shows() {
         let report = run(&text);
         assert_eq!(proven(&report), kinds, "{text}\n{report}");
         assert_ne!(report.verdict, CheckVerdict::Passed, "{text}");
-        let mut doubted = report.findings.iter().filter(|it| it.reason.contains("may not hold"));
+        let mut doubted = report.findings.iter().filter(|it| it.reason.contains("may be wrong"));
         assert!(doubted.all(|it| it.fix.pcs.is_empty()), "{report}");
     }
     let report = run(&first);

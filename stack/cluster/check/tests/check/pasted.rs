@@ -104,7 +104,7 @@ fn a_watchdog_timeout_of_zero_is_an_error_without_disks() {
         "pcs cluster setup c n1 n2 n3\npcs property set stonith-watchdog-timeout=10\n\
          SBD_PACEMAKER=yes\nSBD_WATCHDOG_DEV=/dev/watchdog\nSBD_WATCHDOG_TIMEOUT=0\n",
     );
-    assert!(report.findings.iter().any(|it| it.reason.starts_with("A watchdog timeout of 0")), "{report}");
+    assert!(report.findings.iter().any(|it| it.reason.starts_with("The watchdog timeout is 0")), "{report}");
     assert_eq!(report.verdict, CheckVerdict::Failed);
 }
 

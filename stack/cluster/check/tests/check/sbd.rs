@@ -238,8 +238,8 @@ fn what_the_vendors_only_recommend_is_a_note() {
     assert_eq!(reasons(&run(AZURE_ISCSI, true), FindingKind::RecommendedValue), "");
     for (guide, right, other, expected) in [
         (AZURE_ISCSI, "token 30000", "token 5000", "on Azure, SUSE recommends 30000 ms for corosync's token"),
-        (AZURE_ISCSI, "disk 60 120", "disk 15 30", "60 s for the watchdog timeout on the disks"),
-        (AZURE_ISCSI, "timeout=144", "timeout=130", "a fifth more"),
+        (AZURE_ISCSI, "disk 60 120", "disk 15 30", "60 s for the watchdog timeout on the SBD disks"),
+        (AZURE_ISCSI, "timeout=144", "timeout=130", "120 %"),
         (AZURE_ISCSI, "delay=30", "delay=20", "twice the longest delay"),
         (AZURE_ISCSI, "START=186", "START=no", "less than 186 s"),
         (AZURE_ISCSI, "MODE=always", "MODE=clean", "SBD_STARTMODE=always"),

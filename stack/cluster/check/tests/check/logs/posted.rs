@@ -169,7 +169,7 @@ Jun  3 08:00:09 ash pacemaker-controld[5]: notice: Result of start operation for
 fn the_advice_names_the_setting_that_the_error_is_about() {
     for (line, setting) in [
         ("sbd[5]: error: Not a valid header on /dev/sdq", "SBD_DEVICE"),
-        ("fence_apc: Unknown cipher type 'old'", "ssh lacks what ssh_options"),
+        ("fence_apc: Unknown cipher type 'old'", "does not support the settings in ssh_options"),
         ("fence_aws: Failed: (SignatureDoesNotMatch) Signature expired", "clock"),
         ("fence_aws: Failed: (IncorrectInstanceState)", "state of the instance"),
         ("fence_azure_arm: Failed: AADSTS90002", "tenantId"),
