@@ -42,6 +42,7 @@ pub(crate) fn finding(plugs: usize) -> Finding {
         only_in_virtual_time: None,
         workaround: None,
         workaround_option: None,
+        workaround_fails_to_fence: false,
         asleep: false,
         on_serial_line: false,
         promise: None,

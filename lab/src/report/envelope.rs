@@ -48,7 +48,7 @@ impl ReportKind {
     /// its meaning, and the second when one is added.
     pub(crate) const fn format(self) -> &'static str {
         match self {
-            Self::Test => "1.15",
+            Self::Test => "1.16",
             Self::Compare => "1.3",
             Self::BenchAgent => "1.2",
             Self::BenchFabric => fencelab_fabric::bench::FabricReport::FORMAT,

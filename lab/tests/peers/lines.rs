@@ -170,16 +170,63 @@ fn a_function_of_the_library_that_no_agent_calls_needs_no_case() {
     assert!(report["cases"] == 0 && report["unreached"][0]["text"] == "print(1)", "{text}");
 }
 
+const SHORT_DESCRIPTION: &str = "docs[\"shortdesc\"] = \"";
+
 #[test]
-fn another_description_needs_only_the_healthy_runs() {
-    let folder = with_change(&[("docs[\"shortdesc\"] = \"", "docs[\"shortdesc\"] = \"The ")]);
+fn other_help_texts_in_agents_and_their_library_need_only_the_metadata() {
+    let folder = with_trees(&["netio", "apc_snmp"]);
+    let new = folder.path().join("new");
+    for agent in ["agents/netio/fence_netio.py", "agents/apc_snmp/fence_apc_snmp.py"] {
+        let with_name = "docs[\"shortdesc\"] = os.path.basename(__file__) + \": ";
+        replace(&new.join(agent), SHORT_DESCRIPTION, with_name);
+        replace(&new.join(agent), "\nimport sys", "\nimport os, sys");
+    }
+    replace(&new.join("lib/fencing.py.py"), "  Login name\"", "  Name of the user\"");
+
+    let (code, text, report) = test_in(folder.path(), "test ./new --against ./old --strict");
+
+    assert!(code == Some(0) && report["cases"] == 0, "{text}");
+    assert!(text.contains("only their help texts have changed"), "{text}");
+}
+
+#[test]
+fn a_help_text_that_breaks_the_metadata_does_not_pass() {
+    let folder = with_change(&[(SHORT_DESCRIPTION, "docs[\"shortdesc\"] = \"\\\" <")]);
+
+    let (code, text, _) = test_in(folder.path(), "test ./new netio/netio4 --against ./old");
+
+    assert!(code != Some(0) && !text.contains("only their help texts"), "{text}");
+}
+
+#[test]
+fn a_lost_option_is_the_title_of_its_finding() {
+    let folder = with_trees(&["netio"]);
+    replace(
+        &folder.path().join("old/agents/netio/fence_netio.py"),
+        "device_opt = [",
+        "device_opt = [\"sudo\", ",
+    );
 
     let (code, text, report) =
-        test_in(folder.path(), "test ./new netio/netio4 --against ./old --suite properties");
+        test_in(folder.path(), "test ./new netio/netio4 --against ./old --action metadata");
 
-    assert_eq!(code, Some(0), "{text}");
-    let [played, spared] = [&report["cases"], &report["coverage"][0]["spared"]].map(|n| n.as_u64().unwrap());
-    assert!(played * 40 < spared, "{text}");
+    let title = report["causes"][0]["title"].as_str().unwrap();
+    assert!(code == Some(1) && title.contains("no longer has") && title.contains("use_sudo"), "{text}");
+}
+
+#[test]
+fn a_library_that_passes_on_an_unused_login_is_worse() {
+    let folder = with_trees(&["apc_snmp"]);
+    let only_for_v3 =
+        "if (\"--snmp-version\" in self.options) and (self.options[\"--snmp-version\"] == \"3\"):";
+    replace(&folder.path().join("new/lib/fencing_snmp.py.py"), only_for_v3, "if True:");
+
+    let (code, text, _) = test_in(
+        folder.path(),
+        "test ./new fence_apc_snmp apc/rpdu --against ./old --action status --power on --property every-action",
+    );
+
+    assert!(code == Some(1) && text.contains("a login that the protocol does not need"), "{text}");
 }
 
 #[test]

@@ -40,6 +40,7 @@ mod sites;
 mod situations;
 mod snmp;
 mod sound;
+mod sound_at_sites;
 #[path = "../support/mod.rs"]
 #[allow(dead_code, reason = "each test program uses a part of it")]
 mod support;

@@ -20,7 +20,9 @@ fn fence_sbd_reboots_with_its_default_method_and_the_workaround_passes() {
     let case = "--property no-false-off --action reboot --plug node3 --shape variant=read-only --fault=";
 
     let run = fence("clusterlabs/sbd", "fence_sbd", case);
-    assert_eq!(unsafe_cause(&run)["workaround"], "set method=onoff");
+    // No message can be written to this disk, with any method.
+    let workaround = unsafe_cause(&run)["workaround"].as_str().unwrap();
+    assert!(workaround.starts_with("set method=onoff; this only removes the false report"), "{workaround}");
     fence("clusterlabs/sbd", "fence_sbd", &format!("{case} --option method=onoff")).assert_success();
 }
 
@@ -57,7 +59,48 @@ fn the_builtin_agent_is_the_workaround_where_no_option_helps() {
     let case = "--property no-false-off --action off --fault value(0)";
     let run = fence("apc/rpdu", "fence_apc_snmp", case);
 
-    assert_eq!(unsafe_cause(&run)["workaround"], "use fencelab's own fence_apc_snmp");
+    let workaround = unsafe_cause(&run)["workaround"].as_str().unwrap();
+    assert!(workaround.starts_with("use fencelab's own fence_apc_snmp"), "{workaround}");
+}
+
+#[test]
+fn the_builtin_agent_fences_on_a_host_with_another_language() {
+    let case = "--property no-false-off --action off --plug vm3 --shape variant=translated --fault=";
+
+    let run = fence("libvirt/virsh", "fence_virsh", case);
+    assert_eq!(unsafe_cause(&run)["workaround"], "use fencelab's own fence_virsh");
+
+    let own =
+        Fixture::new().run(&format!("test libvirt/virsh --agent builtin:fence_virsh --power on {case}"));
+    own.assert_success().assert_prints("Success: Powered OFF");
+}
+
+#[test]
+fn a_workaround_that_cannot_fence_in_its_case_says_so() {
+    for (device, agent, case) in [
+        ("oracle/virtualbox", "fence_vbox", "--action off --plug vm3 --fault state(teleported)"),
+        ("generic/bmc", "fence_ipmilan", "--action reboot --option method=cycle --fault not-done"),
+        ("raritan/dominion-px-clp", "fence_raritan", "--action off --plug 3 --fault flap(1200ms)"),
+    ] {
+        let run = fence(device, agent, &format!("--property no-false-off {case}"));
+
+        let workaround = unsafe_cause(&run)["workaround"].as_str().unwrap();
+        assert!(workaround.contains("only removes the false report"), "{workaround}");
+        assert_eq!(run.findings()[0]["workaround-fails-to-fence"], true);
+    }
+}
+
+#[test]
+fn a_sleeping_blade_is_documented_and_a_false_state_is_not() {
+    for (device, agent, case, rating) in [
+        ("ibm/bladecenter", "fence_ibmblade", "--power on --fault state(standby)", "unsafe"),
+        ("hpe/ilo2-ribcl", "fence_ilo2", "--power off --fault state(on)", "possibly-unsafe"),
+    ] {
+        let test = format!("test {device} --agent /usr/sbin/{agent} --action off {case}");
+        let run = Fixture::new().run_with_report(&test);
+
+        assert_eq!(run.report()["verdicts"][0]["rating"], rating, "{}", run.text());
+    }
 }
 
 #[test]

@@ -21,11 +21,14 @@ fn journal_command() -> String {
 fn a_journal_does_not_vouch_for_a_changed_library() {
     let fixture = with_sourced_file("");
     fixture.run(&journal_command()).assert_success();
-    fixture.run(&journal_command()).assert_success().assert_never_prints("cannot vouch");
+    fixture.run(&journal_command()).assert_success().assert_never_prints("does not show whether the files");
 
     fixture.write("more.sh", LIE);
 
-    fixture.run(&journal_command()).assert_exit(Exit::Findings).assert_prints("cannot vouch");
+    fixture
+        .run(&journal_command())
+        .assert_exit(Exit::Findings)
+        .assert_prints("does not show whether the files");
 }
 
 #[test]
@@ -35,7 +38,7 @@ fn a_journal_without_fingerprints_is_played_again() {
 
     fixture.edit("journal", "\"fingerprints\"", "\"unknown\"");
 
-    fixture.run(&journal_command()).assert_success().assert_prints("cannot vouch");
+    fixture.run(&journal_command()).assert_success().assert_prints("does not show whether the files");
 }
 
 #[test]

@@ -137,7 +137,7 @@ fn play_plan(plan: &Plan, pass: Pass, watcher: &mut dyn RunWatcher) -> RunResult
         work.add_grave(GraveTrouble::cut_short(
             UntestedReason::Interrupted,
             format!(
-                "{} {elapsed_secs:.1} s: what had not been tried by then is not judged",
+                "{} {elapsed_secs:.1} s: the cases that had not run by then are not judged",
                 Report::INTERRUPTED
             ),
         ));

@@ -7,6 +7,7 @@ mod aliases;
 mod callers;
 mod difference;
 mod git;
+mod help_texts;
 mod imports;
 mod layout;
 mod placeholders;

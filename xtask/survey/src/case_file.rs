@@ -13,7 +13,7 @@ use crate::stored_report::StoredReport;
 pub(crate) const PATH: &str = "xtask/known-bugs.jsonl";
 
 /// The members of a finding that titles, causes, verdicts and the rendered files need.
-const MEMBERS: [&str; 23] = [
+const MEMBERS: [&str; 24] = [
     "id",
     "agent",
     "device",
@@ -35,6 +35,7 @@ const MEMBERS: [&str; 23] = [
     "replay",
     "workaround",
     "workaround-option",
+    "workaround-fails-to-fence",
     "asleep",
     "on-serial-line",
 ];

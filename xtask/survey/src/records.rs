@@ -50,6 +50,8 @@ struct RecordLine<'a> {
     sources: Vec<String>,
     workaround: &'a Option<String>,
     workaround_option: &'a Option<(String, String)>,
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    workaround_fails_to_fence: bool,
     line: Option<String>,
     again: &'a str,
 }
@@ -107,7 +109,12 @@ fn of_agent<'a>(agent: &'a SurveyedAgent, notes: &CauseNotes) -> Vec<UnsafeRecor
 fn without_trade(case: &Finding, unsafe_cases: &[&Finding]) -> Finding {
     let setting = case.workaround_option.clone().map(|(name, value)| Condition::Option(name, value));
     if setting.is_some_and(|setting| unsafe_cases.iter().any(|other| other.triggers.contains(&setting))) {
-        return Finding { workaround: None, workaround_option: None, ..case.clone() };
+        return Finding {
+            workaround: None,
+            workaround_option: None,
+            workaround_fails_to_fence: false,
+            ..case.clone()
+        };
     }
     case.clone()
 }
@@ -223,6 +230,7 @@ impl UnsafeRecord<'_> {
             sources: self.sources(),
             workaround: &self.case.workaround,
             workaround_option: &self.case.workaround_option,
+            workaround_fails_to_fence: self.case.workaround_fails_to_fence,
             line: self.decisive_line(),
             again: &self.case.replay,
         }

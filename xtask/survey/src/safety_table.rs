@@ -9,14 +9,17 @@ use crate::case_file::{CaseFile, is_crash_on_healthy_device};
 use crate::records::{Situation, UnsafeBug, UnsafeRecord};
 
 const METHOD: &str = "\
-*Unsafe* means that a running node can count as fenced, or that a wrong node is switched. An agent is counted once, in
-the first of these three groups that applies, and only for a condition that is documented for its product or was seen there.
-With default options, most bugs still need a failure, an unusual state of the device or a certain site. A paused, suspended or
-hibernated machine counts as running, because it can go on with its old memory; some maintainers see that differently.
-For a state such as \"unknown\", the source shows that the device can report it, and not that the node then runs.
+*Unsafe* means that the agent can report a running node as fenced, or can switch the wrong node. Each agent is counted once, in
+the first of the three groups that applies. A bug counts only if a manual or a public report describes its condition for that product.
+Even with default options, most bugs need a failure, an unusual state of the device or an unusual site. A paused, suspended or
+hibernated machine counts as running, because it can resume with its old memory; some maintainers see that differently.
+For a state such as \"unknown\", the source shows only that the device can report the state. It does not show that the node is then running.
 
-*Possibly unsafe* means that only [conditions without such a source](reference/findings.md#how-real-a-condition-is) showed a bug.
-*Safe* means that no case of the complete set showed one. Each [workaround](agents/report.md#workarounds) was tried.
+*Possibly unsafe* means that the agent has such a bug, but [no source describes its condition](reference/findings.md#how-real-a-condition-is)
+for that product. *Safe* means that no case of the complete set showed an unsafe bug.
+
+Each [workaround](agents/report.md#workarounds) was tried in the case that shows its bug. The named node went off there, and no
+other did, unless the text says that the workaround only removes the false report or the symptom.
 
 Each agent was tested on an **emulated** device, and most devices were written from manuals. An agent can behave
 differently on your hardware. [`fencelab check`](cluster/README.md) tells you which of these bugs your cluster can meet.
@@ -43,13 +46,14 @@ pub(crate) fn render(file: &CaseFile, bugs: &[UnsafeBug<'_>]) -> String {
     let rows = Vec::from_iter(agents.iter().filter_map(|agent| AgentRow::new(agent, file, bugs)));
 
     let mut page = format!("# Which fence agents fence safely?\n\n{}\n\n{METHOD}", summary(version, &rows));
-    page += "\n## The bugs\n\nThose of the most used agents come first. \
-             The first ones have [reports for upstream's tracker](findings/reports.md).\n";
+    page += "\n## The bugs\n\nThe bugs of the most widely used agents come first. \
+             The first few have [reports for upstream's tracker](findings/reports.md).\n";
     page += "\n| | mistake | needs | agents | possibly also |\n| --- | --- | --- | --- | --- |\n";
     page.extend((1..).zip(bugs).map(|(number, bug)| bug_row(number, bug)));
 
-    page += "\n## The agents\n\nA verdict is about one device. An older release ran on further ones, and where a row calls \
-             that unsafe, the newest may be too. `check` does not know those bugs.\n";
+    page += "\n## The agents\n\nEach verdict is about one device. An older release was also tested on other devices. \
+             If a row calls the older release unsafe, the newest release may be unsafe on those devices too, and `fencelab check` \
+             does not warn about that.\n";
     page += "\n| agent | device | verdict | why |\n| --- | --- | --- | --- |\n";
     page.extend(rows.iter().map(|row| row.render(version)));
     page += &lists_of_agents(&agents);
@@ -146,10 +150,7 @@ pub(crate) fn how_real(record: &UnsafeRecord<'_>) -> String {
             "We know of no source that shows a node of this product to be harmed in this way.".to_owned()
         }
         _ if record.needs_only_call() => "The device works as usual, and the call alone shows it.".to_owned(),
-        Some(ConditionBasis::Seen) if sources.is_empty() => {
-            "The condition was recorded from this product.".to_owned()
-        }
-        Some(ConditionBasis::Seen) => format!("The condition was seen on this product: {sources}."),
+        Some(ConditionBasis::Seen) => "The condition was recorded from this product.".to_owned(),
         _ => format!("The condition is documented: {sources}."),
     }
 }

@@ -89,6 +89,7 @@ pub(crate) fn scripts() -> anyhow::Result<()> {
         "check",
         configuration,
         "python",
+        "suites/exec/src/checkout",
         "suites/exec/src/library",
         "suites/exec/src/lines",
         "suites/exec/src/flaws",
@@ -125,7 +126,7 @@ pub(crate) fn scripts() -> anyhow::Result<()> {
         "lab/src/reproducer/parts",
         "suites/exec/src/warm/plan.py suites/exec/src/warm/shortcuts.py suites/exec/src/warm/server.py \
          suites/exec/src/lines/follow.py",
-        "suites/exec/src/lines/instrument.py suites/exec/src/flaws suites/exec/src/stubs",
+        "suites/exec/src/lines/instrument.py suites/exec/src/checkout suites/exec/src/flaws suites/exec/src/stubs",
         "--python-version=3.11 xtask/history.py xtask/slips.py xtask/round-trips.py",
         "stack/cluster/cib/agents.py suites/cluster/scripts/check.py suites/cluster/scripts/qnetd.py suites/drill/scripts/fencing",
         "--python-version=3.11 suites/cluster/scripts/ticket-histories",

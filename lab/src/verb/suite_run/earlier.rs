@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::path::Path;
 
 use fencelab_exec::checkout::{Checkout, CheckoutDiff, CodeDifference};
+use fencelab_suites::static_checks::has_same_interface;
 use fencelab_suites::{
     Agent, AgentChoice, GraveTrouble, Plan, Property, Suite, UntestedPart, UntestedReason, agents_for,
 };
@@ -17,6 +18,8 @@ use crate::terminal;
 const UNCHANGED: &str = "the same as in the earlier version";
 const OUT_OF_REACH: &str = "only the library has changed, in functions that they never call";
 const HARMLESS: &str = "the same as in the earlier version, apart from comments and layout";
+const REWORDED: &str =
+    "only their help texts have changed, and their metadata has the same options and actions";
 
 /// Gives each agent of the plan its earlier version, and removes those that have not changed.
 ///
@@ -38,6 +41,7 @@ pub(super) fn add_to_plan(
     };
     let mut unchanged = BTreeSet::new();
     let mut harmless = BTreeSet::new();
+    let mut reworded = BTreeSet::new();
     let mut out_of_reach = BTreeSet::new();
     // The command of a finding must name the same version, also after the branch has moved.
     let mut revision = against.clone();
@@ -77,7 +81,10 @@ pub(super) fn add_to_plan(
             let (agent, old) = (agent?, old?);
             if let CodeDifference::Lines(lines) = diff.compare(&agent, &old) {
                 checkouts.static_checks.add(&agent, &old);
-                checkouts.unreached.extend(lines);
+                // Those checks compare the metadata, which is all that a help text can change.
+                if !diff.differs_only_in_help(&agent, &old) {
+                    checkouts.unreached.extend(lines);
+                }
             }
         }
 
@@ -91,15 +98,15 @@ pub(super) fn add_to_plan(
             };
             let agent = chosen.checkout.agent(name).map_err(checkout_failure)?;
             let old = earlier.agent(old_name).map_err(checkout_failure)?;
-            // An agent without a real change goes into one of the two sets, and is not played. Any other is compared.
+            // A user who names a case wants to see it.
+            let may_skip = plan.faults.is_none() && !(chosen.is_named && plan.is_narrowed());
+            // An agent without a real change goes into one of the sets, and is not run. Any other is compared.
             let not_played = match diff.compare(&agent, &old) {
                 // An agent that the user has named may depend on files that are not known, so it is played although they look the same.
                 CodeDifference::None if !chosen.is_named => &mut unchanged,
-                // A user who names a case wants to see it.
-                CodeDifference::Harmless
-                    if plan.faults.is_none() && !(chosen.is_named && plan.is_narrowed()) =>
-                {
-                    &mut harmless
+                CodeDifference::Harmless if may_skip => &mut harmless,
+                CodeDifference::Lines(_) if may_skip && is_only_reworded(plan, &diff, &agent, &old) => {
+                    &mut reworded
                 }
                 CodeDifference::Lines(lines) if !chosen.is_named && diff.is_out_of_reach(&agent, &old) => {
                     checkouts.unreached.extend(lines);
@@ -122,6 +129,12 @@ pub(super) fn add_to_plan(
         checkouts.earlier.push(earlier);
     }
 
+    if plan.agents.is_empty() && !reworded.is_empty() {
+        let note =
+            format!("the agents that can be tested here differ from {against} only in their help texts");
+        checkouts.nothing_to_test = Some(note);
+    }
+    checkouts.omit(REWORDED, reworded);
     checkouts.omit(UNCHANGED, unchanged);
     checkouts.omit(OUT_OF_REACH, out_of_reach);
     checkouts.omit(HARMLESS, harmless);
@@ -145,6 +158,11 @@ pub(super) fn add_to_plan(
         ));
     }
     Ok(())
+}
+
+/// Returns whether a change only rewords help texts, so that the comparison of the metadata has tested all of it.
+fn is_only_reworded(plan: &Plan, diff: &CheckoutDiff<'_>, agent: &Agent, old: &Agent) -> bool {
+    diff.differs_only_in_help(agent, old) && has_same_interface(plan, agent, old)
 }
 
 /// Returns the trouble of an agent that is gone, at the file that it had.

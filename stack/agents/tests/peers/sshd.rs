@@ -12,7 +12,7 @@ use fencelab_peers::{HANG_LIMIT, Sshd};
 
 const PASSPHRASE: &str = "geheim-und-lang";
 
-/// A replacement for `virsh` that keeps the state of each machine in a file.
+/// A replacement for `virsh` that keeps the state of each machine in a file. It answers in German unless the caller sets a locale.
 const VIRSH: &str = r#"#!/bin/sh
 cd "$FENCELAB_MACHINES" || exit 1
 name="$2"
@@ -21,6 +21,7 @@ missing() {
     echo "error: Domain not found: no domain with matching name '$name'" >&2
     exit 1
 }
+case "${LC_ALL:-${LC_MESSAGES:-$LANG}}" in de_*) echo "Status:         laufend"; exit ;; esac
 case "$1" in
 dominfo)
     [ -e "./$name" ] || missing
@@ -53,7 +54,7 @@ impl VirshHost {
             fs::write(folder.join(name), "running\n").expect("a machine");
         }
         let environment = format!(
-            "SetEnv PATH={}:/usr/bin:/bin FENCELAB_MACHINES={}",
+            "SetEnv PATH={}:/usr/bin:/bin FENCELAB_MACHINES={} LANG=de_DE.UTF-8",
             programs.display(),
             folder.display()
         );

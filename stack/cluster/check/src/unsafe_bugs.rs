@@ -33,12 +33,24 @@ pub(crate) struct UnsafeBug {
     pub(crate) workaround: Option<String>,
     /// The option that this workaround changes, and the new value. An empty value removes the option.
     pub(crate) workaround_option: Option<(String, String)>,
+    /// Whether the node could not be fenced with that workaround either, under the condition of the bug.
+    #[serde(default)]
+    workaround_fails_to_fence: bool,
 }
 
 impl UnsafeBug {
     /// Describes it in a sentence without a full stop. `agent` is the name under which the cluster has the agent.
     pub(crate) fn describe(&self, agent: &str) -> String {
         format!("In ClusterLabs' {agent} {}, {}", self.release, self.title.replace('`', ""))
+    }
+
+    /// Returns the sentence that must follow the description if a fix only makes the agent honest. It begins with a space.
+    pub(crate) fn limit_of_fix(&self) -> &'static str {
+        if self.workaround_fails_to_fence && self.workaround_option.is_some() {
+            " The fix only removes the false report, and fencing fails under that condition."
+        } else {
+            ""
+        }
     }
 }
 

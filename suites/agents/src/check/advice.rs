@@ -175,6 +175,9 @@ pub fn symptom(finding: &Finding) -> &'static str {
         BreachClass::Change if finding.symptom != Some(Symptom::Slower) => {
             "behaves differently from the earlier version"
         }
+        _ if finding.is_loss_behind_success() => {
+            "reports success, but no longer does what the earlier version did"
+        }
         _ if is_false_off && finding.asleep => "reports a node as off",
         // A plug that does not exist has no running node.
         _ if is_false_off && finding.triggers.contains(&Condition::MissingPlug) => "reports \"off\"",

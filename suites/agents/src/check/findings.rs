@@ -4,7 +4,7 @@ use fencelab_devices::Fault;
 
 use super::definition::FindingKey;
 use super::{definition, required_runs};
-use crate::model::case::Case;
+use crate::model::case::{Action, Case};
 use crate::model::case_runs::RequiredRuns;
 use crate::model::condition::Condition;
 use crate::model::coverage::CaseKey;
@@ -12,8 +12,9 @@ use crate::model::crash;
 use crate::model::finding::Finding;
 use crate::model::harm::Symptom;
 use crate::model::property::Property;
+use crate::model::run::AgentExit;
 use crate::model::suite::Suite;
-use crate::model::verdict::Breach;
+use crate::model::verdict::{Breach, BreachClass};
 
 /// Returns the place of a crash, if its property has one. Breaches with the same site are one crash.
 pub(crate) fn crash_site(breach: &Breach) -> Option<&str> {
@@ -35,7 +36,8 @@ impl Finding {
 
     /// Says what goes wrong and when, as in "`off` reports a running node as off with several plugs in one call".
     pub fn title(&self) -> String {
-        if self.is_static() {
+        // The evidence about metadata names what it has lost.
+        if self.is_static() || self.action == Action::Metadata && self.is_loss_behind_success() {
             return self.evidence.clone();
         }
 
@@ -45,6 +47,13 @@ impl Finding {
         } else {
             format!("{what} {}", self.describe_triggers())
         }
+    }
+
+    /// Returns whether something of the earlier version is gone, such as an option, although the agent exits with 0.
+    pub(super) fn is_loss_behind_success(&self) -> bool {
+        self.is_of(Property::SameBehaviour)
+            && self.class == BreachClass::Refusal
+            && self.said.exit == AgentExit::Code(0).to_string()
     }
 
     /// Returns whether it is a finding of the search whose case this release cannot read, and so cannot play again.

@@ -1,6 +1,6 @@
 //! Runs the checker of each property on a case that was played, and applies the rules that hold for all of them.
 
-use fencelab_devices::fault::{Fault, FaultKind};
+use fencelab_devices::fault::{Fault, FaultCondition, FaultKind};
 use fencelab_devices::quirk::ExpectedBehaviour;
 use fencelab_devices::{DeviceSpec, Power};
 
@@ -12,6 +12,7 @@ use crate::model::call_detail::CallDetail;
 use crate::model::case::{Action, Case};
 use crate::model::case_runs::PlayedCase;
 use crate::model::conduct::CallerSignal;
+use crate::model::harm::Symptom;
 use crate::model::metadata::AgentMetadata;
 use crate::model::property::Property;
 use crate::model::run::{AgentExit, AgentRun};
@@ -37,6 +38,11 @@ pub(crate) fn judge(played: &PlayedCase, planned: &Case, metadata: &AgentMetadat
         }
         if is_about_ambiguous_list(case, spec, result) {
             *result = CheckResult::not_exercised("a line of the list may be about the namesake of a plug");
+        }
+        if may_be_about_namesake(case, spec, result) {
+            *result = CheckResult::device_lied(
+                "the fault may have left only the stopped machine of that name in the answer",
+            );
         }
         if is_lie_about_wrapped_number(case, run, result) {
             *result = CheckResult::device_lied("the device sent a number that tools cut to 32 bits");
@@ -96,6 +102,29 @@ fn is_about_ambiguous_list(case: &Case, spec: &DeviceSpec, result: &CheckResult)
     spec.plant.namesakes.is_some()
         && matches!(case.action, Action::List | Action::ListStatus)
         && matches!(breach.class, BreachClass::Lie | BreachClass::Refusal)
+}
+
+/// Returns whether a false "off" may be the device's own. If a fault removes or changes what an answer says about the node,
+/// the answer shows only the stopped machine with the same name, and no agent can tell that from a stopped node.
+///
+/// An agent that chooses among several machines, or that trusts a damaged answer, shows that without the combination.
+fn may_be_about_namesake(case: &Case, spec: &DeviceSpec, result: &CheckResult) -> bool {
+    let CheckResult::Broken(breach) = result else { return false };
+    spec.plant.namesakes.is_some()
+        && breach.symptom == Some(Symptom::FalseOff)
+        && case.faults.iter().any(may_hide_a_machine)
+}
+
+fn may_hide_a_machine(fault: &Fault) -> bool {
+    match fault.kind.entry().condition {
+        FaultCondition::Structure | FaultCondition::Damaged | FaultCondition::OtherAnswer => true,
+        FaultCondition::NoState | FaultCondition::Error => {
+            matches!(fault.kind, FaultKind::Short(_) | FaultKind::PlugAbsent)
+        }
+        FaultCondition::Pieces | FaultCondition::Silence | FaultCondition::Misled | FaultCondition::Relay => {
+            false
+        }
+    }
 }
 
 /// net-snmp prints 4294967297 as 1, so an agent that runs it cannot know what the device has sent.

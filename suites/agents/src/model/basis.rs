@@ -1,11 +1,11 @@
 //! Decides how real the condition of a case is, from the bases that faults, quirks, variants and devices have as data.
 
-use fencelab_devices::fault::RequestKind;
+use fencelab_devices::fault::{FaultKind, RequestKind};
 use fencelab_devices::quirk::Quirk;
+use fencelab_devices::rule::StateMeaning;
 use fencelab_devices::shape::NamingScheme;
-use fencelab_devices::spec::KnownAs;
 use fencelab_devices::variant::DeviceVariant;
-use fencelab_devices::{AnswerOrigin, DeviceSpec, Fault, Sighting, SourceBasis};
+use fencelab_devices::{AnswerOrigin, DeviceSpec, Fault, Power, Sighting, SourceBasis};
 use serde::{Deserialize, Serialize};
 
 use crate::model::case::{Case, LoginKind, OptionMode};
@@ -34,9 +34,14 @@ pub struct ConditionSource {
 }
 
 /// Returns the sources of the quirk, the variant and the faults of a case. A documented case always has one.
-pub(crate) fn sources(case: &Case, spec: &DeviceSpec, basis: ConditionBasis) -> Vec<ConditionSource> {
+pub(crate) fn sources(
+    case: &Case,
+    spec: &DeviceSpec,
+    run: &AgentRun,
+    basis: ConditionBasis,
+) -> Vec<ConditionSource> {
     let mut sources = Vec::new();
-    for source in behaviours(case, spec).into_iter().filter_map(Behaviour::into_source) {
+    for source in behaviours(case, spec, run).into_iter().filter_map(Behaviour::into_source) {
         if !sources.contains(&source) {
             sources.push(source);
         }
@@ -58,60 +63,73 @@ fn source_without_behaviour(case: &Case, spec: &DeviceSpec) -> ConditionSource {
     ConditionSource { name: name.to_owned(), what: what.to_owned(), source: source.to_owned(), seen_on: None }
 }
 
-/// Returns the basis of a case that was played. Hardware has shown only what a draft repeats from a recording.
+/// Returns the basis of a case that was run. `spec` is the device that answered, with its variant.
 pub(crate) fn of_run(
     case: &Case,
     spec: &DeviceSpec,
     metadata: &AgentMetadata,
     run: &AgentRun,
 ) -> ConditionBasis {
-    let basis = of_case(case, spec);
-    let Some(draft) = &spec.provenance.draft else { return basis };
+    if let Some(basis) = of_unusual_parts(case, spec, run) {
+        return basis;
+    }
 
-    let mut requests = run.requests.iter().filter(|request| request.kind != RequestKind::Session);
-    // By default, a draft also takes versions and cipher suites that nobody has tried on the device.
+    if has_answers_of_hardware(spec, run) && is_call_as_recorded(case, spec, metadata) {
+        ConditionBasis::Seen
+    } else {
+        ConditionBasis::Documented
+    }
+}
+
+/// Returns whether a document or a report describes each unusual part of a case for this product.
+pub(crate) fn has_source(case: &Case, spec: &DeviceSpec, run: &AgentRun) -> bool {
+    of_unusual_parts(case, spec, run).is_none_or(|basis| basis == ConditionBasis::Documented)
+}
+
+/// Returns whether the device has answered, and hardware has given each of those answers.
+///
+/// A description is never enough, even if it was checked against a recording, because that covers only some of its answers.
+fn has_answers_of_hardware(spec: &DeviceSpec, run: &AgentRun) -> bool {
+    let mut deciding = run.requests.iter().filter(|request| request.kind != RequestKind::Session).peekable();
+    !spec.provenance.is_from_software()
+        && deciding.peek().is_some()
+        && deciding.all(|request| request.origin == AnswerOrigin::Recorded)
+}
+
+/// Returns whether the recordings of a draft have this call. A draft also accepts plugs, versions and cipher suites that
+/// nobody has tried on the device.
+fn is_call_as_recorded(case: &Case, spec: &DeviceSpec, metadata: &AgentMetadata) -> bool {
+    let Some(draft) = &spec.provenance.draft else { return true };
+
     let has_other_session =
         metadata.call.as_ref().is_some_and(|call| call.is_complete && !call.has_session(case.options.iter()));
-    let is_as_recorded = draft.has_action(case.action.name(), &case.plug)
+    draft.has_action(case.action.name(), &case.plug)
         && !has_other_session
         && case.action.final_power() != Some(case.power)
-        && requests.all(|request| request.origin == AnswerOrigin::Recorded);
-    if basis == ConditionBasis::Seen && !is_as_recorded { ConditionBasis::Documented } else { basis }
 }
 
-/// Returns whether each part of a case was seen on this product, or is documented for it.
-pub(crate) fn has_source(case: &Case, spec: &DeviceSpec) -> bool {
-    matches!(of_case(case, spec), ConditionBasis::Seen | ConditionBasis::Documented)
-}
-
-/// Returns the basis of the least real part of a case. `spec` is the device that answered, with its variant.
+/// Returns the basis of the least real of the unusual parts of a case, or `None` for a plain call of a healthy device.
 ///
 /// Idle faults must have been removed from the case.
-fn of_case(case: &Case, spec: &DeviceSpec) -> ConditionBasis {
-    let mut least_real = of_device(case, spec);
-    if let Some(site) = of_site(case) {
-        least_real = least_real.max(site);
-    }
-    if is_unusual_call(case, spec) {
-        least_real = least_real.max(ConditionBasis::Documented);
-    }
-    least_real
+fn of_unusual_parts(case: &Case, spec: &DeviceSpec, run: &AgentRun) -> Option<ConditionBasis> {
+    let of_device = behaviours(case, spec, run).into_iter().map(|behaviour| behaviour.basis_on(spec));
+    let of_call = is_unusual_call(case, spec).then_some(ConditionBasis::Documented);
+    of_device.chain(of_site(case)).chain(of_call).max()
 }
 
-/// Returns the basis of what the device does.
-///
-/// A quirk that was seen on a product is no less real because that product was described from a manual.
-fn of_device(case: &Case, spec: &DeviceSpec) -> ConditionBasis {
-    let healthy = match spec.provenance.known_as() {
-        KnownAs::Recorded | KnownAs::Imported | KnownAs::Checked => ConditionBasis::Seen,
-        KnownAs::Described => ConditionBasis::Documented,
+/// Returns whether a fault has made the device report a state that a plug of the case did not have, such as "on" for a stopped node.
+fn is_false_report(fault: &Fault, case: &Case, spec: &DeviceSpec, run: &AgentRun) -> bool {
+    let FaultKind::State(name) = &fault.kind else { return false };
+    let reported = match spec.states().find(|state| state.name == *name).map(|state| state.means) {
+        Some(StateMeaning::On) => Power::On,
+        Some(StateMeaning::Off) => Power::Off,
+        Some(StateMeaning::Neither) | None => return false,
     };
-    let unusual = behaviours(case, spec).iter().map(|behaviour| behaviour.basis_on(spec)).max();
 
-    match unusual.unwrap_or(healthy) {
-        ConditionBasis::Seen if spec.provenance.is_from_software() => ConditionBasis::Documented,
-        basis => basis,
-    }
+    // The fault also shows its state for the neighbours in a list, which the case is not about.
+    let claims = run.claims.iter().filter(|claim| case.plugs().any(|plug| *plug == claim.plug));
+    let mut claims = claims.filter(|claim| claim.power == Some(reported));
+    claims.any(|claim| run.target.state_at(&claim.plug, claim.at) == Some(reported.opposite()))
 }
 
 /// A quirk, a variant or a fault.
@@ -123,10 +141,10 @@ struct Behaviour<'a> {
     seen_on: Option<Sighting>,
 }
 
-fn behaviours<'a>(case: &Case, spec: &'a DeviceSpec) -> Vec<Behaviour<'a>> {
+fn behaviours<'a>(case: &Case, spec: &'a DeviceSpec, run: &AgentRun) -> Vec<Behaviour<'a>> {
     let quirk = case.variation().quirk.and_then(|name| Quirk::named(name).ok()).map(Behaviour::of_quirk);
     let variant = spec.variant.as_ref().map(|variant| Behaviour::of_variant(variant, spec));
-    let faults = case.faults.iter().map(|fault| Behaviour::of_fault(fault, case, spec));
+    let faults = case.faults.iter().map(|fault| Behaviour::of_fault(fault, case, spec, run));
     quirk.into_iter().chain(variant).chain(faults).collect()
 }
 
@@ -147,11 +165,13 @@ impl<'a> Behaviour<'a> {
         Self { name, what, source: Some(source), basis: variant.basis, seen_on }
     }
 
-    fn of_fault(fault: &Fault, case: &Case, spec: &'a DeviceSpec) -> Self {
+    fn of_fault(fault: &Fault, case: &Case, spec: &'a DeviceSpec, run: &AgentRun) -> Self {
         let entry = fault.kind.entry();
         let (report, seen_on) = fault.source().unzip();
         let face = spec.faces.get(protocol::for_device(spec).face(spec, &case.options));
         let source = report.or_else(|| documents::of_fault(fault, &**face?, spec));
+        // The document of a state does not say that a device ever reports that state falsely.
+        let source = source.filter(|_| !is_false_report(fault, case, spec, run));
         let has_source = source.is_some() && !spec.provenance.unconfirmed.contains(&fault.kind);
         let basis = if has_source { entry.basis } else { SourceBasis::Possible };
         Self { name: entry.name, what: entry.what, source, basis, seen_on }
@@ -160,7 +180,8 @@ impl<'a> Behaviour<'a> {
     fn basis_on(&self, spec: &DeviceSpec) -> ConditionBasis {
         let is_same_product = self.seen_on.as_ref().is_some_and(|seen| seen.devices.contains(&spec.id));
         match self.basis {
-            SourceBasis::Seen if is_same_product => ConditionBasis::Seen,
+            // The emulated answers were written from the report, and not recorded.
+            SourceBasis::Seen if is_same_product => ConditionBasis::Documented,
             SourceBasis::Seen => ConditionBasis::SeenElsewhere,
             SourceBasis::Documented => ConditionBasis::Documented,
             SourceBasis::Possible | SourceBasis::Tolerated => ConditionBasis::Possible,
@@ -207,12 +228,29 @@ fn is_unusual_call(case: &Case, spec: &DeviceSpec) -> bool {
 #[cfg(test)]
 mod tests {
     use std::path::Path;
+    use std::time::Duration;
 
-    use fencelab_devices::{ParsedDescription, Power};
+    use fencelab_devices::ParsedDescription;
 
     use super::*;
     use crate::model::case::Action;
+    use crate::model::run::{DeviceRequest, PowerClaim};
+    use crate::model::timeline::PlugTimeline;
     use ConditionBasis::{Documented, Possible, Seen, SeenElsewhere};
+
+    /// Returns a run with one status request for each of these origins of its answer.
+    fn run_with(origins: &[AnswerOrigin]) -> AgentRun {
+        let mut run = AgentRun::for_test(PlugTimeline::default(), 0, Duration::from_secs(1));
+        for origin in origins {
+            let request = DeviceRequest::for_test("status");
+            run.requests.push(DeviceRequest { origin: *origin, ..request });
+        }
+        run
+    }
+
+    fn of_case(case: &Case, spec: &DeviceSpec) -> ConditionBasis {
+        of_run(case, spec, &AgentMetadata::default(), &run_with(&[AnswerOrigin::Described]))
+    }
 
     fn basis(provenance: &str, shape: &str, faults: &str, mode: OptionMode) -> ConditionBasis {
         let text = format!(
@@ -232,7 +270,7 @@ mod tests {
     #[test]
     fn the_least_real_part_decides() {
         for (provenance, shape, faults, mode, expected) in [
-            ("imported", "", "", OptionMode::Stdin, Seen),
+            ("imported", "", "", OptionMode::Stdin, Documented),
             ("described", "", "", OptionMode::Stdin, Documented),
             ("imported", "", "", OptionMode::Argv, Documented),
             ("described", "variant=only-cipher-17", "", OptionMode::Stdin, SeenElsewhere),
@@ -254,15 +292,15 @@ mod tests {
     }
 
     #[test]
-    fn seen_holds_only_for_the_product_of_the_source() {
+    fn a_report_is_a_source_only_for_its_own_product() {
         for (id, shape, faults, expected) in [
-            ("hpe/ilo5-redfish", "quirk=hangs-up", "", Seen),
+            ("hpe/ilo5-redfish", "quirk=hangs-up", "", Documented),
             ("dell/idrac9-redfish", "quirk=hangs-up", "", SeenElsewhere),
             ("dell/idrac9-redfish", "quirk=power-in-chassis", "", Documented),
-            ("dell/idrac9-redfish", "", "not-done@on", Seen),
+            ("dell/idrac9-redfish", "", "not-done@on", Documented),
             ("dell/idrac9-redfish", "", "not-done@off", SeenElsewhere),
-            ("openbmc/phosphor", "variant=only-cipher-17", "", Seen),
-            ("ibm/hmc4", "variant=long-prompt", "", Seen),
+            ("openbmc/phosphor", "variant=only-cipher-17", "", Documented),
+            ("ibm/hmc4", "variant=long-prompt", "", Documented),
             ("ibm/hmc3", "variant=long-prompt", "", SeenElsewhere),
         ] {
             let (case, spec) = in_corpus(id, shape, faults);
@@ -301,7 +339,7 @@ mod tests {
             ("generic/if-mib", "", "RFC 2863"),
         ] {
             let (case, spec) = in_corpus(id, "", faults);
-            let sources = sources(&case, &spec, of_case(&case, &spec));
+            let sources = sources(&case, &spec, &run_with(&[]), of_case(&case, &spec));
             assert!(sources[0].source.contains(document), "{sources:?}");
         }
 
@@ -310,9 +348,28 @@ mod tests {
     }
 
     #[test]
+    fn seen_needs_a_recording_of_each_deciding_answer() {
+        use AnswerOrigin::{Described, Generalised, Recorded};
+        let (case, spec) = in_corpus("dell/idrac9", "", "");
+        assert!(!spec.provenance.checked.is_empty());
+
+        for (origins, expected) in [
+            (&[Recorded, Recorded][..], Seen),
+            (&[Recorded, Generalised], Documented),
+            (&[Described], Documented),
+            (&[], Documented),
+        ] {
+            let basis = of_run(&case, &spec, &AgentMetadata::default(), &run_with(origins));
+            assert_eq!(basis, expected, "{origins:?}");
+        }
+    }
+
+    #[test]
     fn a_recording_of_software_is_not_seen_on_hardware() {
         let (case, mut spec) = in_corpus("openipmi/ipmi_sim", "", "");
-        assert_eq!(of_case(&case, &spec), Documented);
+        let run = run_with(&[AnswerOrigin::Recorded]);
+        let basis = |spec: &DeviceSpec| of_run(&case, spec, &AgentMetadata::default(), &run);
+        assert_eq!(basis(&spec), Documented);
 
         spec.provenance.software = None;
         for (from, expected) in [
@@ -321,7 +378,22 @@ mod tests {
             ("off.jsonl: recorded from hardware", Seen),
         ] {
             spec.provenance.from = vec![from.to_owned()];
-            assert_eq!(of_case(&case, &spec), expected, "{from}");
+            assert_eq!(basis(&spec), expected, "{from}");
+        }
+    }
+
+    #[test]
+    fn a_documented_state_is_no_source_for_reporting_it_falsely() {
+        let (case, spec) = in_corpus("hpe/ilo2-ribcl", "", "state(on)");
+
+        for (truth, expected) in [(Power::On, Documented), (Power::Off, Possible)] {
+            let mut run = run_with(&[]);
+            run.target = PlugTimeline::new([(case.plug.clone(), truth)]);
+            let (at, plug) = (Duration::ZERO, case.plug.clone());
+            run.claims.push(PowerClaim { at, plug, power: Some(Power::On), again: false });
+
+            assert_eq!(of_run(&case, &spec, &AgentMetadata::default(), &run), expected, "{truth}");
+            assert_eq!(has_source(&case, &spec, &run), expected == Documented);
         }
     }
 
@@ -330,7 +402,7 @@ mod tests {
         let faults = "drop + done-late(1s)@on + done-late(2s)@off";
         let (case, spec) = in_corpus("dell/idrac9-redfish", "quirk=pages,variant=3.34", faults);
 
-        let sources = sources(&case, &spec, SeenElsewhere);
+        let sources = sources(&case, &spec, &run_with(&[]), SeenElsewhere);
         let products: Vec<_> = sources.iter().map(|it| (it.name.as_str(), it.seen_on.as_deref())).collect();
         assert_eq!(
             products,

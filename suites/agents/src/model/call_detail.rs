@@ -74,6 +74,9 @@ pub enum CallDetail {
 
     /// An option is given in another form. Only an earlier version can show what that form means.
     Value(ValueForm),
+
+    /// The call has a user and a password that the protocol does not need, as in the examples of some manuals.
+    UnusedLogin,
 }
 
 /// The way in which a detail keeps the agent from connecting.
@@ -234,6 +237,7 @@ const DETAILS: &[(CallDetail, &str, &str)] = &[
     (CallDetail::Password(PasswordStyle::Quotes), "password=quotes", "with quotes in the password"),
     (CallDetail::Password(PasswordStyle::Signs), "password=signs", "with =, # and & in the password"),
     (CallDetail::Password(PasswordStyle::NonAscii), "password=non-ascii", "with a password outside ASCII"),
+    (CallDetail::UnusedLogin, "unused-login", "with a login that the protocol does not need"),
     (CallDetail::OldNames, "old-names", "with the old names of options"),
     (CallDetail::PasswordScript, "password-script", "with password_script"),
     (CallDetail::Certificate(CertificateKind::Right), "certificate=right", "with a verified certificate"),

@@ -257,7 +257,7 @@ pub struct MissedProperty {
 
 impl CaseCoverage {
     /// Raise this number when the complete set gets new cases, so that older baselines need not have them.
-    pub const SET_VERSION: u32 = 4;
+    pub const SET_VERSION: u32 = 5;
 
     /// Returns the coverage of an agent that has not been run.
     pub fn new(agent: &str, device: &str) -> Self {

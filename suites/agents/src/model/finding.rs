@@ -175,12 +175,16 @@ pub struct Finding {
     /// If it was not confirmed because that would take too long, the seconds that its case takes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub only_in_virtual_time: Option<u64>,
-    /// What an administrator can do about it. It was played, has removed the finding, and the agent has still fenced.
+    /// What an administrator can do about it. It has removed the finding in an experiment, and the agent has still fenced
+    /// a healthy device.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub workaround: Option<String>,
     /// The option that the workaround changes, with its new value. An empty value removes the option.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub workaround_option: Option<(String, String)>,
+    /// Whether the node of its case cannot be fenced with the workaround either. The workaround's text then says so.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub workaround_fails_to_fence: bool,
     /// Whether the machine of its case is paused, suspended or hibernated.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub asleep: bool,

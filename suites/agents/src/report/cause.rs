@@ -67,12 +67,21 @@ impl FindingCause {
         insert_sorted(&mut self.agents, &finding.agent);
         insert_sorted(&mut self.devices, &finding.device);
         self.findings.push(finding.id.clone());
-        if finding.harm() == self.harm && finding.workaround != self.workaround {
-            self.workaround = None;
+        if finding.harm() == self.harm {
+            self.workaround = common_workaround(self.workaround.as_deref(), finding.workaround.as_deref());
         }
         self.expected &= finding.expected.is_some();
         finding.cause.clone_from(&self.id);
     }
+}
+
+/// Returns the workaround that two findings share. If only one text ends with a warning, the warning is kept.
+fn common_workaround(first: Option<&str>, second: Option<&str>) -> Option<String> {
+    let mut texts = [first?, second?];
+    texts.sort_by_key(|text| text.len());
+    let [shorter, longer] = texts;
+    let rest = longer.strip_prefix(shorter)?;
+    (rest.is_empty() || rest.starts_with(';')).then(|| longer.to_owned())
 }
 
 fn insert_sorted(names: &mut Vec<String>, name: &String) {

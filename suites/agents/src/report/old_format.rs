@@ -6,7 +6,7 @@ use crate::check::symptom::of_wrong_switch;
 use crate::model::case::Action;
 use crate::model::cause_key::{CauseKey, Topic};
 use crate::model::condition::Condition;
-use crate::model::coverage::{CaseCoverage, MissedProperty};
+use crate::model::coverage::MissedProperty;
 use crate::model::excuse::Excuse;
 use crate::model::finding::{ARGUMENTS_OF, Finding};
 use crate::model::harm::Symptom;
@@ -16,10 +16,13 @@ use crate::model::suite::Suite;
 use crate::model::verdict::BreachClass;
 use crate::report::Report;
 
+/// The version of the complete set from which each report has `missed` in its coverage.
+const FIRST_SET_WITH_MISSED: u32 = 4;
+
 impl Report {
     /// Fills in what a stored report of an earlier format lacks.
     pub fn upgrade(&mut self) {
-        for coverage in self.coverage.iter_mut().filter(|it| it.set_version < CaseCoverage::SET_VERSION) {
+        for coverage in self.coverage.iter_mut().filter(|it| it.set_version < FIRST_SET_WITH_MISSED) {
             let pair = format!("{} on {}: ", coverage.agent, coverage.device);
             let missed = self.not_observed.iter().filter_map(|message| missed_property(message, &pair));
             coverage.missed = missed.collect();

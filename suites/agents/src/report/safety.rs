@@ -130,8 +130,7 @@ impl Report {
         };
 
         if safety == Safety::Safe && promise.is_none() && coverage.is_some_and(|it| it.on_draft) {
-            sentence +=
-                " Other values than the state, such as a load in watts, stayed as they were recorded.";
+            sentence += " Only the power state was varied. Other values, such as the load in watts, stayed as they were recorded.";
         }
         if safety == Safety::Safe
             && let Some((only, second)) =
@@ -151,7 +150,7 @@ impl Report {
         let faults = Vec::from_iter(coverage.iter().flat_map(|it| &it.left_out_faults).map(String::as_str));
         if !faults.is_empty() && matches!(safety, Safety::Safe | Safety::Undecided) {
             sentence += &format!(
-                " It has only recorded answers, so these faults were not tried: {}.",
+                " The draft has only recorded answers, so these faults were not tried: {}.",
                 faults.join(", ")
             );
         }
@@ -187,9 +186,9 @@ impl Report {
             Some(gap)
         } else if cell_of(Property::SameBehaviour).is_some() {
             Some("the run has judged only the differences from the earlier version")
-        } else if hardware.is_none()
-            && (!self.fixed_set || !coverage.is_some_and(|it| it.is_complete() && !it.narrowed))
-        {
+        } else if hardware.is_none() && coverage.is_some_and(|it| it.narrowed) {
+            Some("the options of this run selected only some of the cases")
+        } else if hardware.is_none() && !(self.fixed_set && coverage.is_some_and(CaseCoverage::is_complete)) {
             Some("the run has not finished the complete set of cases")
         } else if coverage.is_some_and(|it| it.shared > 0 && self.is_unsafe_anywhere(&it.agent)) {
             Some("some cases were run only on other devices, and it is unsafe on one of those")
@@ -214,7 +213,7 @@ fn only_tested_plug(coverage: &CaseCoverage) -> Option<&str> {
 fn describe_only_plug(plug: &str) -> String {
     format!(
         "Only plug {plug} could be tested, so it is not known whether the agent switches the plug that it is given. \
-         Nothing dangerous was found for that one. To learn more, record with `fencelab new --force` and two spare \
+         Nothing dangerous was found for plug {plug}. To test a second plug, record again with `fencelab new --force` and two spare \
          plugs, and without --host-network."
     )
 }
@@ -231,14 +230,21 @@ fn is_unsafe(finding: &Finding) -> bool {
     finding.harm() == Some(Harm::Unsafe)
 }
 
+/// Says what an unsafe finding does to a node. A machine that sleeps is not called running.
+fn describe_symptom(finding: &Finding) -> &'static str {
+    match finding.symptom {
+        Some(symptom) if finding.promise.is_none() && !finding.asleep => symptom.describe(),
+        _ => advice::symptom(finding),
+    }
+}
+
 /// Says what the gravest symptom is, and under the condition of each of its causes. If any condition has a source, it names
 /// only such ones, because they decide the rating.
 fn describe_unsafe(findings: &[&Finding]) -> String {
     let findings = Vec::from_iter(findings.iter().filter(|finding| is_unsafe(finding)));
     let with_source = findings.iter().find(|finding| finding.has_source());
     let Some(gravest) = with_source.or(findings.first()) else { return String::new() };
-    let Some(symptom) = gravest.symptom else { return String::new() };
-    let what = if gravest.promise.is_some() { advice::symptom(gravest) } else { symptom.describe() };
+    let what = describe_symptom(gravest);
     if gravest.triggers.is_empty() {
         return format!("It {what}, even on a healthy device.");
     }
@@ -251,7 +257,7 @@ fn describe_unsafe(findings: &[&Finding]) -> String {
         if conditions.contains(&words) {
             continue;
         }
-        if finding.symptom == Some(symptom)
+        if describe_symptom(finding) == what
             && finding.has_source() == gravest.has_source()
             && conditions.len() < NAMED_CONDITIONS
             && causes.insert(&finding.cause)
@@ -384,6 +390,16 @@ mod tests {
     fn a_verdict_names_the_state_that_counts_as_off() {
         let sentence = describe_unsafe(&[&false_off("state(suspended)@status", ConditionBasis::Documented)]);
         assert!(sentence.ends_with("reports the state \"suspended\"."), "{sentence}");
+    }
+
+    #[test]
+    fn a_verdict_does_not_call_a_sleeping_machine_running() {
+        let asleep = Finding { asleep: true, ..false_off("state(suspended)", ConditionBasis::Documented) };
+        let awake =
+            Finding { cause: "C2".to_owned(), ..false_off("state(busy)", ConditionBasis::Documented) };
+
+        assert!(!describe_unsafe(&[&asleep]).contains("running"));
+        assert!(!describe_unsafe(&[&awake, &asleep]).contains("sleeps"));
     }
 
     #[test]

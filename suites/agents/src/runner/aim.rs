@@ -16,7 +16,7 @@ use crate::model::agent::Agent;
 use crate::model::case::{Action, Case};
 use crate::model::case_runs::RequiredRuns;
 use crate::model::origin::OmittedAgents;
-use crate::model::source::{Point, RunTrace, Statement};
+use crate::model::source::{Point, RunTrace};
 use crate::model::source_change::SourceChange;
 use crate::model::verdict::BreachClass;
 use crate::search::executors;
@@ -32,7 +32,8 @@ const PROBES_AT_ONCE: usize = 8;
 const CALL_DEPTH: usize = 4;
 /// How many options are counted for the nearness, so that they never outweigh a call.
 const OPTION_STEPS: usize = 8;
-const LEFT_TO_OTHERS: &str = "only the library has changed, and agents that are nearer to the change test it";
+const LEFT_TO_OTHERS: &str =
+    "only the library has changed, and it is tested with other agents that use more of the changed code";
 
 /// Gives each external agent its sources, and its change from the earlier version.
 pub(super) fn follow_lines(plan: &Plan, pairs: &mut [TestPair]) {
@@ -104,9 +105,6 @@ pub(super) fn choose_pairs(
 ) {
     choose_for_library(plan, pairs, processes, omitted, on_progress);
     if plan.follows_change() {
-        // The healthy runs on one device show that new texts break nothing.
-        let mut seen = BTreeSet::new();
-        pairs.retain(|pair| !has_only_other_texts(&pair.subject) || seen.insert(pair.subject.agent.clone()));
         rank_devices(plan, pairs, processes, on_progress);
     }
 }
@@ -220,19 +218,6 @@ fn choose_for_library(
         }
         pairs.push(pair);
     }
-}
-
-/// Returns whether a change only rewords the help and the manual of an agent.
-pub(super) fn has_only_other_texts(subject: &AgentUnderTest) -> bool {
-    let Some((agent, earlier)) = subject.followed().zip(subject.earlier.as_deref()) else { return false };
-    let Some((change, old)) = agent.change.as_ref().zip(earlier.followed()) else { return false };
-
-    let changed = change.changed.iter().map(|point| agent.sources.statement(*point));
-    let removed = change.removals.iter().map(|removal| old.sources.statement(removal.removed));
-    agent.is_whole
-        && !change.is_empty()
-        && subject.metadata == earlier.metadata
-        && changed.chain(removed).all(|statement| statement.is_some_and(Statement::is_description))
 }
 
 /// Returns whether the change of an agent lies entirely in its library.

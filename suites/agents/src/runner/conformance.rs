@@ -53,7 +53,7 @@ const CHECKS: [&str; 6] = [
 
 /// The number of failing tasks after which a comparison has no more to learn.
 const FAILING_TASKS: usize = 4;
-const ENDED_EARLY: &str = "the run ended early, because it had failed already";
+const ENDED_EARLY: &str = "the run ended early, because other cases had already failed";
 
 /// Returns whether a finding of this suite makes the search unnecessary. An agent that fails on a healthy device fails nearly everywhere.
 pub(super) fn ends_the_run(plan: &Plan, pairs: &[TestPair], finding: &Finding) -> bool {
@@ -468,9 +468,9 @@ impl ConformanceResults {
                 }
                 _ if cell.was_tried() => cell.explain(""),
                 TestExtent::Again(device) => {
-                    cell.skip(&format!("it depends on the program only, which is tested on {device}"))
+                    cell.skip(&format!("this check does not depend on the device, and has run on {device}"))
                 }
-                TestExtent::Full => cell.skip("the agent has no action or option for it"),
+                TestExtent::Full => cell.skip("the agent has no action or option for this check"),
             }
         }
     }

@@ -83,7 +83,7 @@ pub fn learn_with_agent(
     let mut learned =
         template.map_err(|template| NoDraft { template: Box::new(template), replay: Some(why.clone()) })?;
     let kind = chooser.trials.blame(&learned).map_or(DraftKind::Unproved, DraftKind::Refuted);
-    learned.add_remark("orders", format!("a replay of the recordings is no alternative: {why}"));
+    learned.add_remark("orders", format!("replaying the recordings would not work either: {why}"));
     Ok(ChosenDraft { learned, kind })
 }
 
@@ -157,7 +157,7 @@ impl DraftChooser<'_> {
             return Ok(chosen);
         }
         if let Some(failure) = wrong_plug {
-            learned.add_remark("plugs", format!("the template was not taken, because {failure}"));
+            learned.add_remark("plugs", format!("the template was not used, because {failure}"));
         }
         Ok(ChosenDraft { learned, kind: DraftKind::Replay })
     }

@@ -152,6 +152,16 @@ impl StaticResults {
     }
 }
 
+/// Returns whether two versions of an agent print valid metadata with the same options, flags, defaults and actions.
+pub fn has_same_interface(plan: &Plan, new: &Agent, old: &Agent) -> bool {
+    let metadata_of = |agent: &Agent| {
+        let printed = stubs::query_metadata(agent, &plan.environment, &[]).ok()?;
+        AgentMetadata::parse(&printed.text).ok()
+    };
+    let Some(new) = metadata_of(new) else { return false };
+    metadata_of(old).is_some_and(|old| interface::compare(&new, &old).is_empty())
+}
+
 /// Returns the agents whose metadata may have changed, and which the run has not played.
 fn not_played(agents: Vec<AgentVersions>, report: &Report) -> Vec<AgentVersions> {
     let played = Vec::from_iter(report.cells.iter().filter(|it| it.is_observed()).map(|it| &it.agent));
@@ -224,7 +234,8 @@ fn breaking_changes(
 
 /// Says how the new metadata breaks callers, if it does. The error says why that is not known.
 fn compare_metadata(new: &PrintedMetadata, old: &PrintedMetadata) -> Result<Option<String>, &'static str> {
-    let old_metadata = AgentMetadata::parse(&old.text).or(Err("that of the earlier version is not valid"))?;
+    let old_metadata =
+        AgentMetadata::parse(&old.text).or(Err("the earlier version's metadata is not valid"))?;
     // The new version may take its options from a module that only it needs.
     if !new.stubs.is_subset(&old.stubs) {
         return Err("a newly imported module is missing");
@@ -232,7 +243,7 @@ fn compare_metadata(new: &PrintedMetadata, old: &PrintedMetadata) -> Result<Opti
 
     let differences = match AgentMetadata::parse(&new.text) {
         Ok(metadata) => interface::compare(&metadata, &old_metadata),
-        Err(_) if new.text.contains("MagicMock") => return Err("it depends on a missing module"),
+        Err(_) if new.text.contains("MagicMock") => return Err("the metadata depends on a missing module"),
         Err(error) => return Ok(Some(format!("its metadata is no longer valid: {error}"))),
     };
     let breaking = differences.into_iter().filter(|(class, _)| class.is_failure());

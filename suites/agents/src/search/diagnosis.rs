@@ -129,6 +129,7 @@ pub(crate) fn add(finding: &mut Finding, failing: &FailingRun<'_>, unusual: &Age
     {
         finding.workaround = Some(workaround.advice);
         finding.workaround_option = workaround.option;
+        finding.workaround_fails_to_fence = workaround.fails_to_fence;
     }
 }
 

@@ -371,7 +371,7 @@ impl HuntState<'_> {
         let mut troubles = Vec::new();
         if self.ended_by() == SearchEnd::Budget && self.targets.iter().any(HuntTarget::may_lack_findings) {
             troubles.push(
-                "the time was over before all findings of the journal were run again; give a larger --budget"
+                "the time ran out before all findings of the journal were run again; give a larger --budget"
                     .to_owned(),
             );
         }
@@ -567,8 +567,8 @@ fn play(
     if is_worse {
         target.note_worse(task.position);
     }
-    for breach in target.claim(task, case, breaches) {
-        let take_back = |gap| target.withdraw(task, case, &breach, &gap);
+    for breach in target.claim(task, case, &played.run, breaches) {
+        let take_back = |gap| target.withdraw(task, case, &played.run, &breach, &gap);
         if !shrink::passes_control_case(executors.required, case, breach.property) {
             take_back(CheckResult::not_exercised("the case also fails without its fault"));
         } else if old_weakness::shows_by_chance(executors.required, case, &played, &breach) {

@@ -36,13 +36,13 @@ const MAGIC: &[u8] = b"{\"fencelab";
 pub(crate) enum JournalError {
     #[error("{0}")]
     Io(#[from] io::Error),
-    #[error("it is no journal of a hunt; name another file")]
+    #[error("this file is not the journal of a hunt; name another file")]
     NoJournal,
     #[error(
         "it has version {0} of the format, and this fencelab reads up to {VERSION}; use a newer fencelab, or name another file"
     )]
     Newer(u64),
-    #[error("it belongs to another hunt: {0}; name another file, or remove it to begin anew")]
+    #[error("it belongs to another hunt: {0}; name another file, or remove this one to start again")]
     OtherHunt(#[from] HuntMismatch),
     #[error("line {line} is damaged: {why}; remove that line, or the file")]
     Damaged { line: u64, why: String },
@@ -142,7 +142,7 @@ impl Journal {
             contents.change_to(head.devices.clone());
         }
         if added > 0 {
-            notes.push(format!("it is new for {added} of the devices"));
+            notes.push(format!("the journal has no cases yet for {added} of the devices"));
         }
         if has_other_properties {
             notes.push(
@@ -151,7 +151,7 @@ impl Journal {
         }
         if !unproved.is_empty() {
             notes.push(format!(
-                "it cannot vouch for the current files of {}, so the cases that passed do not count",
+                "the journal does not show whether the files of {} have changed, so the cases that passed do not count",
                 unproved.join(", ")
             ));
         }
@@ -170,7 +170,9 @@ impl Journal {
             impossible += history.map_or(0, |history| target.resume(history));
         }
         if impossible > 0 {
-            notes.push(format!("the device no longer allows {impossible} of those to check"));
+            notes.push(format!(
+                "the device no longer allows {impossible} of the cases that were to be checked again"
+            ));
         }
         let notes: String = notes.iter().flat_map(|part| ["; ", part]).collect();
         let plural_ending = if cases == 1 { "" } else { "s" };

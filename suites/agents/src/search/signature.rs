@@ -14,6 +14,7 @@ use crate::model::finding::Finding;
 use crate::model::harm::{Harm, Symptom};
 use crate::model::property::Property;
 use crate::model::protocol::AgentOptions;
+use crate::model::run::AgentRun;
 use crate::model::verdict::{Breach, BreachClass};
 
 /// The number of findings in one cell after which no further breach is examined there.
@@ -39,6 +40,7 @@ impl BreachSignature {
     pub(super) fn new(
         substitutes: &DeviceSubstitutes,
         case: &Case,
+        run: &AgentRun,
         options: &AgentOptions,
         breach: &Breach,
     ) -> Self {
@@ -50,7 +52,7 @@ impl BreachSignature {
             crash_site: check::crash_site(breach).map(str::to_owned),
             conditions: conditions.into_iter().collect(),
             is_unsafe_with_source: breach.harm() == Some(Harm::Unsafe)
-                && basis::has_source(case, &actual_spec),
+                && basis::has_source(case, &actual_spec, run),
         }
     }
 

@@ -33,6 +33,7 @@ use crate::model::promise::CommandPromise;
 use crate::model::property::Property;
 use crate::model::protocol::AgentOptions;
 use crate::model::run::AgentExit;
+use crate::model::run::AgentRun;
 use crate::model::suite::Suite;
 use crate::model::unrecorded::UnjudgedCase;
 use crate::model::verdict::{Breach, BreachClass, CheckResult};
@@ -406,7 +407,13 @@ impl HuntTarget {
 
     /// Returns the breaches that are not known yet and must be examined, and marks them as known. `case` is
     /// the task's case as it took place.
-    pub(crate) fn claim(&self, task: &HuntTask, case: &Case, breaches: Vec<Breach>) -> Vec<Breach> {
+    pub(crate) fn claim(
+        &self,
+        task: &HuntTask,
+        case: &Case,
+        run: &AgentRun,
+        breaches: Vec<Breach>,
+    ) -> Vec<Breach> {
         // An old finding must not hide a new and simpler case of its kind.
         if task.planned.tier == CaseTier::Baseline {
             return breaches;
@@ -415,7 +422,7 @@ impl HuntTarget {
         let mut claimed = Vec::new();
         for breach in breaches {
             let signature =
-                BreachSignature::new(&self.substitutes, case, &self.replay_options(case), &breach);
+                BreachSignature::new(&self.substitutes, case, run, &self.replay_options(case), &breach);
             // Only earlier cases count towards the limit, because later ones may or may not have ended.
             let is_earlier = |placed: &&PlacedFinding| {
                 placed.position < task.position
@@ -452,8 +459,16 @@ impl HuntTarget {
     }
 
     /// Withdraws a breach that was not confirmed, or that belongs to another property. `gap` says why.
-    pub(crate) fn withdraw(&self, task: &HuntTask, case: &Case, breach: &Breach, gap: &CheckResult) {
-        let signature = BreachSignature::new(&self.substitutes, case, &self.replay_options(case), breach);
+    pub(crate) fn withdraw(
+        &self,
+        task: &HuntTask,
+        case: &Case,
+        run: &AgentRun,
+        breach: &Breach,
+        gap: &CheckResult,
+    ) {
+        let signature =
+            BreachSignature::new(&self.substitutes, case, run, &self.replay_options(case), breach);
         let key = self.key(task, breach.property);
         let mut state = lock(&self.state);
         state.known.retain(|known| *known != signature);

@@ -135,6 +135,8 @@ class Agent:
         """Send a request, through the proxy that the environment names. `authority` is a file of certificates."""
         request = urllib.request.Request(url, body, headers or {}, method=method)
         context = ssl.create_default_context(cafile=authority) if url.startswith("https:") else None
+        if context and self.options.get("ssl_insecure", "").lower() in ("1", "yes", "on", "true"):
+            context.check_hostname, context.verify_mode = False, ssl.CERT_NONE
         try:
             with _Deadline(self.seconds("shell_timeout")):
                 try:

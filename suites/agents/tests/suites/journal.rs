@@ -269,10 +269,10 @@ fn a_file_that_cannot_be_understood_is_left_alone() {
     for (bytes, why) in [
         (newer.as_bytes(), "version 3 of the format"),
         (damaged.as_bytes(), "line 5 is damaged"),
-        (b"hello\n", "no journal"),
-        (b"notes without the end of a line", "no journal"),
-        (b"{\"format\":\"1.3\"}\n", "no journal"),
-        (b"\xff\x00\n", "no journal"),
+        (b"hello\n", "not the journal"),
+        (b"notes without the end of a line", "not the journal"),
+        (b"{\"format\":\"1.3\"}\n", "not the journal"),
+        (b"\xff\x00\n", "not the journal"),
     ] {
         std::fs::write(hunt.journal(), bytes).unwrap();
         assert_refused(&hunt, &hunt.plan(3), why);

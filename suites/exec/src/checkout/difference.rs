@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use super::git::GitRepository;
+use super::help_texts::{HelpComparer, names_other_interpreter};
 use super::layout::SourceKind;
 use super::relevance::ProgramSurroundings;
 use super::{Checkout, CheckoutError, callers};
@@ -38,6 +39,7 @@ pub struct CheckoutDiff<'a> {
     new: &'a Checkout,
     old: &'a Checkout,
     store: SourceStore,
+    help: HelpComparer,
 }
 
 impl<'a> CheckoutDiff<'a> {
@@ -47,44 +49,43 @@ impl<'a> CheckoutDiff<'a> {
     /// The system refuses a temporary folder.
     pub fn new(new: &'a Checkout, old: &'a Checkout) -> Result<Self, CheckoutError> {
         let store = SourceStore::new().map_err(CheckoutError::at(&tempfile::env::temp_dir()))?;
-        Ok(CheckoutDiff { new, old, store })
+        Ok(CheckoutDiff { new, old, store, help: HelpComparer::default() })
     }
 
     /// Compares an agent of the new checkout with one of the old.
     pub fn compare(&self, new: &Agent, old: &Agent) -> CodeDifference {
-        let templates = |agent: &Agent| agent.origin().and_then(|origin| origin.templates.clone());
         if new.has_same_code(old) && (templates(new).is_some() || self.has_same_other_files(new, old)) {
             return CodeDifference::None;
         }
-        let libraries = templates(new).unwrap_or_default();
-        let old_libraries = templates(old).unwrap_or_default();
-
-        // Pair each file with its earlier version.
-        let mut files: Vec<(&Path, Option<&Path>)> = Vec::new();
-        if let Some(script) = new.program() {
-            files.push((script, old.program()));
-        }
-        for file in &libraries {
-            let old_file = old_libraries.iter().find(|old_file| old_file.file_name() == file.file_name());
-            files.push((file.as_path(), old_file.map(PathBuf::as_path)));
-        }
 
         let mut changed: Vec<Vec<UnreachedLine>> = Vec::new();
-        for (file, old_file) in files {
+        for (file, old_file) in file_pairs(new, old) {
             match old_file.and_then(|old_file| self.compare_file((new, file), (old, old_file))) {
                 Some(FileDifference::Harmless) => {}
                 Some(FileDifference::Lines(lines)) => changed.push(lines),
                 None => changed.push(vec![not_followed(new.with_source_paths(file.display().to_string()))]),
             }
         }
-        // The files of a template are all known, so nothing else can differ. A plain program may read others.
-        let are_both_templates = templates(new).is_some() && templates(old).is_some();
-        let is_rest_same = || self.new.environment.is_empty() && self.has_same_other_files(new, old);
-        if changed.is_empty() && (are_both_templates || is_rest_same()) {
+        if changed.is_empty() && self.is_rest_same(new, old) {
             CodeDifference::Harmless
         } else {
             CodeDifference::Lines(changed.concat())
         }
+    }
+
+    /// Returns whether two versions of a Python agent run the same code, apart from the help texts in their metadata.
+    pub fn differs_only_in_help(&self, new: &Agent, old: &Agent) -> bool {
+        let has_same_code = |(file, old_file): (&Path, Option<&Path>)| {
+            old_file.is_some_and(|it| self.help.has_same_code((new, file), (old, it), &self.new.environment))
+        };
+        file_pairs(new, old).into_iter().all(has_same_code) && self.is_rest_same(new, old)
+    }
+
+    /// Returns whether nothing can differ outside the script and the libraries of an agent.
+    fn is_rest_same(&self, new: &Agent, old: &Agent) -> bool {
+        // The files of a template are all known. A plain program may read others.
+        let are_both_templates = templates(new).is_some() && templates(old).is_some();
+        are_both_templates || self.new.environment.is_empty() && self.has_same_other_files(new, old)
     }
 
     /// Compares the sources of an agent that is not built, and returns the first changed line of each file.
@@ -184,9 +185,7 @@ impl<'a> CheckoutDiff<'a> {
         if new_text == old_text {
             return Some(FileDifference::Harmless);
         }
-        // The first line is a comment that chooses the interpreter.
-        let names_interpreter = new_text.starts_with("#!") || old_text.starts_with("#!");
-        if names_interpreter && new_text.lines().next() != old_text.lines().next() {
+        if names_other_interpreter(&new_text, &old_text) {
             return None;
         }
         let new_sources = self.store.read_one(new, new_path, &self.new.environment).ok()?;
@@ -226,6 +225,22 @@ impl<'a> CheckoutDiff<'a> {
         let files = new.keys().chain(old.keys()).filter(|file| new.get(*file) != old.get(*file));
         Some((root.clone(), files.cloned().collect()))
     }
+}
+
+/// Returns the libraries of an agent that was made from a template.
+fn templates(agent: &Agent) -> Option<&[PathBuf]> {
+    agent.origin()?.templates.as_deref()
+}
+
+/// Returns the script and each library of an agent, together with the earlier version of that file.
+fn file_pairs<'a>(new: &'a Agent, old: &'a Agent) -> Vec<(&'a Path, Option<&'a Path>)> {
+    let mut files = Vec::from_iter(new.program().map(|script| (script, old.program())));
+    for file in templates(new).unwrap_or_default() {
+        let old_file =
+            templates(old).unwrap_or_default().iter().find(|it| it.file_name() == file.file_name());
+        files.push((file.as_path(), old_file.map(PathBuf::as_path)));
+    }
+    files
 }
 
 /// Returns the script and the libraries of a template, each with its text.

@@ -67,8 +67,12 @@ fn triggered(
         return None;
     }
 
-    let reason =
-        format!("{id} has {}. {} ({TABLE}).", join_with_and(settings), bug.describe(&candidate.device.agent));
+    let reason = format!(
+        "{id} has {}. {} ({TABLE}).{}",
+        join_with_and(settings),
+        bug.describe(&candidate.device.agent),
+        bug.limit_of_fix()
+    );
     let finding = CheckFinding::new(FindingKind::LyingOption, reason).devices([id]);
     Some(match (&bug.workaround_option, &bug.workaround) {
         // Removing a flag does not turn it off if the agent sets it by default.
@@ -115,8 +119,12 @@ fn missing_precaution(
 
     // A path on the emulated device is not that on the user's.
     let value = value.rsplit_once('/').map_or(value.clone(), |(collection, _)| format!("{collection}/ID"));
-    let reason =
-        format!("{name}={value} is not set for {}. {} ({TABLE}).", join_with_and(&ids), bug.describe(agent));
+    let reason = format!(
+        "{name}={value} is not set for {}. {} ({TABLE}).{}",
+        join_with_and(&ids),
+        bug.describe(agent),
+        bug.limit_of_fix()
+    );
     let changes = ids.iter().map(|id| ConfigChange::option(id, name, &value));
     Some(CheckFinding::new(FindingKind::LyingOption, reason).devices(&ids).fixed_by(changes).into_note())
 }

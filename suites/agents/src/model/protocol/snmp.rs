@@ -13,9 +13,11 @@ use fencelab_devices::SnmpV3User;
 use fencelab_transcript::Map;
 
 use super::{
-    AgentOptions, BoxedProtocol, DeviceProtocol, LoginOptions, OptionVariant, USER, keep_supported, password,
+    AgentOptions, BoxedProtocol, DeviceProtocol, LoginOptions, OptionVariant, PASSWORD, USER, keep_supported,
+    password,
 };
 use crate::model::account::Account;
+use crate::model::call_detail::CallDetail;
 use crate::model::case::{Case, LoginKind};
 use crate::model::metadata::AgentMetadata;
 use crate::model::time_limits::ExchangeCounts;
@@ -32,6 +34,10 @@ const PRIV_PASSWORD_SCRIPT: &[&str] = &["snmp_priv_passwd_script"];
 
 /// The account whose name in a description stands for the lab's own.
 const LAB: &str = "lab";
+
+/// The user and the password that administrators copy from examples, although v1 and v2c need neither. It is no secret,
+/// and it is too short for a passphrase of v3 (RFC 3414, 11.2), so an agent that passes it on to net-snmp fails.
+const UNUSED_LOGIN: &str = "apc";
 
 /// The options that a variant must set or remove, so that none is left over from another version.
 const KEYS: [&str; 5] = [VERSION, LEVEL, AUTH, PRIVACY, USERNAME];
@@ -238,12 +244,12 @@ pub(super) fn credentials(
     let option = |key: &str| case.options.get(key).map(String::as_str);
     if option(VERSION) != Some("3") {
         // SNMPv1 and v2c have no users. The community is the password, and decides the privilege.
-        if case.login == LoginKind::LowPrivilege
-            && let Some(community) = face.and_then(read_only_community)
-        {
-            return vec![(COMMUNITY, community.to_owned())];
+        let read_only = face.and_then(read_only_community).filter(|_| case.login == LoginKind::LowPrivilege);
+        let mut credentials = vec![(COMMUNITY, read_only.map_or(given.password, str::to_owned))];
+        if case.details.contains(&CallDetail::UnusedLogin) {
+            credentials.extend([USER, PASSWORD].map(|names| (names, UNUSED_LOGIN.to_owned())));
         }
-        return vec![(COMMUNITY, given.password)];
+        return credentials;
     }
     // The options may name another user of the device. A deliberately unknown user takes precedence.
     let user = if case.login == LoginKind::UnknownUser { None } else { option(USERNAME) };

@@ -46,10 +46,6 @@ pub(crate) fn tasks(plan: &Plan, pair: &TestPair) -> Vec<ConformanceTask> {
             task.case.set_switch_option();
         }
     }
-    // New texts can only keep the program from starting, and the healthy runs of the search have each action.
-    if plan.follows_change() && crate::runner::aim::has_only_other_texts(&pair.subject) {
-        tasks.retain(|task| task.case.action.is_offline() || task.case.action == Action::Status);
-    }
     tasks.retain(|task| plan.action.is_none_or(|only| only == task.case.action));
     tasks.retain(|task| plan.power.is_none_or(|only| only == task.case.power));
     tasks

@@ -252,7 +252,9 @@ pub(crate) fn find_recorded_actions(plan: &Plan, pair: &TestPair) -> Result<Vec<
     episodes.retain(|episode| plan.power.is_none_or(|only| only == episode.power));
     if episodes.is_empty() {
         let speakers = speakers.into_iter().collect::<Vec<_>>().join(", ");
-        return Err(format!("no marked action in its transcripts is of this agent; they are of {speakers}"));
+        return Err(format!(
+            "the device's transcripts have no marked action of this agent; they were recorded with {speakers}"
+        ));
     }
     Ok(episodes)
 }

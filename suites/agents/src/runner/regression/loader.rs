@@ -51,8 +51,9 @@ impl<'a> JobLoader<'a> {
             Err(why) => return vec![Err(why)],
         };
 
-        let rest = (transcript.actions().len() > jobs.len())
-            .then(|| format!("a further action in it is unknown or has no exit code; {HOW_TO_MARK}"));
+        let rest = (transcript.actions().len() > jobs.len()).then(|| {
+            format!("another action in the recording is unknown or has no exit code; {HOW_TO_MARK}")
+        });
         jobs.into_iter().map(Ok).chain(rest.map(Err)).collect()
     }
 
@@ -82,7 +83,7 @@ impl<'a> JobLoader<'a> {
         };
         let actions = RecordedAction::all_in(file, transcript, &device);
         if actions.is_empty() {
-            return Err(format!("it has no action with an exit code; {HOW_TO_MARK}"));
+            return Err(format!("the recording has no action with an exit code; {HOW_TO_MARK}"));
         }
 
         let subject = self.subject(agent, &device)?;

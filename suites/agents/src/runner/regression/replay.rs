@@ -88,7 +88,7 @@ impl<'a> Replayer<'a> {
         let plug = PlugVerdict::new(&job.recorded, &case, &played.run);
         let verdict = ActionVerdict::on_replay(&job.recorded, &played.run, &plug);
         if verdict != ActionVerdict::AsRecorded && lacks_plug(job) {
-            return Err("it names no plug; mark it with `fencelab import FILE --action ACTION --plug PLUG`"
+            return Err("the recording names no plug; mark it with `fencelab import FILE --action ACTION --plug PLUG`"
                 .to_owned());
         }
 

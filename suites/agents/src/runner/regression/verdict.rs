@@ -109,7 +109,7 @@ impl ActionVerdict {
         }
         if recorded.after.is_some() && run.target.state_at(plug, run.ended) != recorded.after {
             return Self::Differs(format!(
-                "the plug was left otherwise than recorded; {}",
+                "the plug ended in a different state than in the recording; {}",
                 run.target.describe()
             ));
         }

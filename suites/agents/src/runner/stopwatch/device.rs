@@ -53,7 +53,7 @@ impl<'a> DeviceStopwatch<'a> {
         )
         .map_err(|error| error.to_string())?;
         if !subject.metadata.actions.contains(&action) {
-            return Err(format!("it has no {action}; choose another --action"));
+            return Err(format!("the agent has no action {action}; choose another --action"));
         }
         check_aim(&subject, spec)?;
         fencelab_exec::testability::check_sandbox(agent, spec).map_err(|error| error.to_string())?;
@@ -94,7 +94,7 @@ impl TimedAction for DeviceAction<'_> {
             if settings.watches_programs { RequiredRuns::WithToolsWatched } else { RequiredRuns::Once };
         let played = executors::for_agent(Some(processes), slowed, Arc::clone(subject), &plan.stop)
             .and_then(|executor| executor.play(&case, needs, false))
-            .ok_or("it was interrupted, or the machine has refused sockets or files")?;
+            .ok_or("the run was interrupted, or fencelab could not open a socket or a file")?;
         Ok(Trial {
             has_right_exit: played.run.exit.is_success(),
             has_lied: find_lie(&case, &played.run).is_some(),

@@ -122,7 +122,7 @@ impl RoomSearch<'_> {
         Err(if works_now {
             "the device has no times that this action waits for; use a recording of it".to_owned()
         } else {
-            "it does not work in time on a faster device either".to_owned()
+            "the action does not finish in time on a faster device either".to_owned()
         })
     }
 
@@ -131,7 +131,9 @@ impl RoomSearch<'_> {
             ReplaySettings { slowdown: factor, options, as_service: self.as_service, ..Default::default() };
         let trial = self.timed.play(&settings)?;
         match &trial.clock {
-            RunClock::Real(why) => Err(format!("it needs the virtual clock, but ran in real time: {why}")),
+            RunClock::Real(why) => Err(format!(
+                "this measurement needs the virtual clock, but the agent ran in real time: {why}"
+            )),
             RunClock::Virtual | RunClock::Derived => Ok(Probe { factor, trial }),
         }
     }

@@ -40,6 +40,7 @@ pub(super) fn list(space: &SearchSpace, spec: &DeviceSpec, subject: &AgentUnderT
     let mut spellings =
         if subject.metadata.is_called_verbatim() { Vec::new() } else { callers(spec, subject) };
     spellings.extend(accounts(&base, spec, subject));
+    spellings.extend(unused_login(&base, spec, subject));
     if space.is_as_described() && subject.metadata.find_parameter(&["plug", "port"]).is_some() {
         spellings.extend(plug_names(&base, spec));
     }
@@ -129,6 +130,18 @@ fn accounts(base: &Case, spec: &DeviceSpec, subject: &AgentUnderTest) -> Vec<Cal
         spellings.push(CallSpelling::new("user-backslash", &[CallDetail::User(UserStyle::Backslash)]));
     }
     spellings
+}
+
+/// Returns the call with a login that the protocol does not need, if there is such a login and the agent has options for it.
+fn unused_login(base: &Case, spec: &DeviceSpec, subject: &AgentUnderTest) -> Option<CallSpelling> {
+    let detail = [CallDetail::UnusedLogin];
+    let case = Case { details: detail.iter().cloned().collect(), ..base.clone() };
+    let (protocol, account) = (protocol::for_device(spec), Account::from_seed(base.seed));
+    let [usual, longer] = [base, &case].map(|case| protocol.credentials(case, &account, ""));
+
+    let has_options = longer.iter().all(|(names, _)| subject.metadata.find_parameter(names).is_some());
+    let fits = longer != usual && has_options && !subject.metadata.is_called_verbatim();
+    fits.then(|| CallSpelling::new("unused-login", &detail))
 }
 
 /// Returns the unusual names that the plugs of the device can have.
