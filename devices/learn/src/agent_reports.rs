@@ -42,8 +42,8 @@ pub(crate) fn with_expected_statuses(
     }
 
     let text = format!(
-        "the agent's `status` ends with 0 even for a plug that is off, as in {}; the states were learnt from its \
-         off and its on",
+        "the agent's `status` exits with 0 even when the plug is off, as in {}; the \
+         states were learned from the recorded off and on instead",
         first_wrong?
     );
     Some((corrected, LearnNote::new(Certainty::Likely, "status", text)))

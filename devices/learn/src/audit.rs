@@ -83,7 +83,7 @@ pub(crate) fn run<P: RequestPlayer>(
                     request: name.clone(),
                     recorded: describe(act),
                     learnt: format!(
-                        "with the order `{}` for plug {}{}",
+                        "with the power command `{}` for plug {}{}",
                         order.command,
                         order.plug,
                         hint(act)
@@ -123,7 +123,7 @@ fn allows(spec: &DeviceSpec, act: &AgentAction, plug: &str, command: PowerComman
 fn hint(act: &AgentAction) -> String {
     match act.goal {
         ActionGoal::Power(goal) if act.exit.is_some() && !act.has_succeeded() => {
-            format!("; the recorded `{goal}` has failed, so check the agent before the description")
+            format!("; the recorded `{goal}` failed, so check the agent before you change device.toml")
         }
         _ => String::new(),
     }
@@ -133,7 +133,7 @@ fn describe(act: &AgentAction) -> String {
     let plug = act.plug.as_ref().map_or_else(|| "the plug".to_owned(), |plug| format!("plug {plug}"));
     match act.goal {
         _ if act.is_reading => "no switching".to_owned(),
-        ActionGoal::Power(power) => format!("only an {power} of {plug}"),
+        ActionGoal::Power(power) => format!("only a power {power} of {plug}"),
         ActionGoal::Cycle | ActionGoal::Status | ActionGoal::Other => format!("only switching of {plug}"),
     }
 }

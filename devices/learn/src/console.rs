@@ -150,13 +150,17 @@ fn find(
     check_orders(read, steps, orders)?;
     if read.early_inputs > 0 {
         let text = format!(
-            "{} inputs were typed while the device was still sending; their answers were found by the echo and the prompts",
+            "the client typed {} inputs while the device was still sending, so their \
+             answers were identified by the echo and the prompts",
             read.early_inputs
         );
         notes.push(LearnNote::new(Certainty::Likely, "answers", text));
     }
     if let Some([first, second]) = &read.alternating {
-        let text = format!("the prompts `{first}` and `{second}` take turns; the draft always has the first");
+        let text = format!(
+            "the device alternates between the prompts `{first}` and \
+            `{second}`; the draft always shows the first"
+        );
         notes.push(LearnNote::new(Certainty::Likely, "prompts", text));
     }
     let story = timing::story(read, steps);
@@ -207,11 +211,13 @@ fn find(
         let text = format!("`{on_word}` means on, `{off_word}` means off");
         notes.push(LearnNote::new(Certainty::Certain, "status", text).with_evidence(answers.witnesses()));
     } else {
-        let text = "the client reads no state, so its power commands are known only by their words";
+        let text = "the client never reads the power state, so the power \
+            commands were identified only by their names";
         notes.push(LearnNote::new(Certainty::Unknown, "status", text));
     }
     if !steps.single && steps.plugs.len() == 1 {
-        let text = "one plug was recorded; the others are expected to be named in the same way. Record a second one to be sure";
+        let text = "only one plug was recorded, so the draft assumes that the others are named \
+            in the same way. Record a second plug to confirm this";
         notes.push(LearnNote::new(Certainty::Likely, "plugs", text));
     }
     note_unnamed_plug(steps, &mut notes);
@@ -245,8 +251,10 @@ fn note_roster(
     notes: &mut Vec<LearnNote>,
 ) {
     if let Some(typed) = steps.typed.iter().find(|typed| typed.has_id && typed.pattern.contains(PLUG)) {
-        let text =
-            format!("`{}` chooses its plug by the id that the device shows for its name", typed.step.typed);
+        let text = format!(
+            "`{}` selects a plug by the id that the device shows next to the plug's name",
+            typed.step.typed
+        );
         notes.push(LearnNote::new(Certainty::Likely, "plugs", text).with_evidence([&typed.step.place]));
     }
 
@@ -257,7 +265,8 @@ fn note_roster(
     lost.retain(|name| plugs.iter().all(|(plug, _)| plug != name));
     if !lost.is_empty() && !steps.single {
         let text = format!(
-            "the recordings also name {}, which the draft lacks; if that is a plug, record its off and its on",
+            "the recordings also name {}, which the draft lacks; if that \
+             is a plug, record an off and an on of it",
             Vec::from_iter(lost).join(", ")
         );
         notes.push(LearnNote::new(Certainty::Unknown, "plugs", text));
@@ -271,7 +280,8 @@ fn note_unnamed_plug(steps: &ClassifiedSteps<'_>, notes: &mut Vec<LearnNote>) {
     let order = orders.find(|typed| typed.step.typed.contains(|c: char| c.is_ascii_digit()));
     if let Some((plug, order)) = plug.zip(order) {
         let text = format!(
-            "the marks name plug {plug}, but no line does, so the draft has no other plug; check that `{}` is about this one",
+            "the recordings are marked with plug {plug}, but no typed command names it, so the \
+             draft has only this plug; check that `{}` switches this plug",
             order.step.typed
         );
         notes.push(LearnNote::new(Certainty::Unknown, "plugs", text).with_evidence([&order.step.place]));
@@ -310,13 +320,15 @@ fn login(read: &ConsoleEvidence, notes: &mut Vec<LearnNote>) -> Option<LearnedLo
     let with_login: Vec<_> = read.visits.iter().filter(|visit| !visit.login.is_empty()).collect();
     let mut lines = read.visits.iter().flat_map(|visit| &visit.steps);
     if let Some(line) = lines.find(|step| step.typed.contains(PLACEHOLDER)) {
-        let text = "a line has a password; the draft takes any there, and any word before it as the user";
+        let text = "a typed command contains a password; the draft accepts any password \
+            there, and any word before it as the user name";
         notes.push(LearnNote::new(Certainty::Unknown, "login", text).with_evidence([&line.place]));
     }
     let Some(first) = read::clearest_login(&read.visits) else {
         let over_ssh = read.visits.iter().all(|visit| visit.carrier == fencelab_devices::ConsoleCarrier::Ssh);
         let text = if over_ssh {
-            "SSH asked for the login; what the device itself would ask is not known"
+            "the login was handled by SSH, so the recordings do not show \
+             whether the device has a login prompt of its own"
         } else {
             "the device did not ask for a login"
         };
@@ -350,12 +362,12 @@ fn login(read: &ConsoleEvidence, notes: &mut Vec<LearnNote>) -> Option<LearnedLo
     let places = with_login.iter().filter_map(|visit| visit.login.first()).map(|step| &step.place);
     let text = match read.refusals.login {
         Some(_) => "the device asks for a login, and refuses a wrong one",
-        None => "the device asks for a login; what it says to a wrong password is not known",
+        None => "the device asks for a login; the recordings do not show how it answers a wrong password",
     };
     notes.push(LearnNote::new(Certainty::Certain, "login", text).with_evidence(places));
     if read.lacks_password_prompt {
         let text =
-            format!("the prompt for the password is not recorded; the draft has `{}`", read::ASSUMED_PROMPT);
+            format!("the password prompt was not recorded, so the draft uses `{}`", read::ASSUMED_PROMPT);
         notes.push(LearnNote::new(Certainty::Unknown, "login", text));
     }
     Some(LearnedLogin { greeting: greeting.to_owned(), user, password, mask, names })
@@ -400,7 +412,7 @@ fn modes(
             steps.typed.iter().filter(is_same_command).filter(|other| other.next != typed.next).collect();
         if let Some(other) = others.first() {
             let text = format!(
-                "`{}` did not always lead to the same prompt; the draft has the first one",
+                "`{}` did not always lead to the same prompt; the draft uses the first recorded prompt",
                 typed.step.typed
             );
             notes.push(
@@ -420,8 +432,8 @@ fn modes(
         let only_plug = if is_ambiguous { typed.plug.clone() } else { None };
         if let Some(plug) = &only_plug {
             let text = format!(
-                "plug {plug} could stand in several places of `{}`, so the draft takes this line only for this plug; record it \
-                 for a second one",
+                "the name of plug {plug} matches several parts of `{}`, so the draft accepts this \
+                 command only for this plug; record the command for a second plug",
                 typed.step.typed
             );
             notes.push(LearnNote::new(Certainty::Unknown, "plugs", text).with_evidence([&typed.step.place]));
@@ -445,7 +457,8 @@ fn modes(
         }
         if let Some(place) = &answer.unexplained {
             let text = format!(
-                "the answer to `{}` changes for another reason than the power; the draft gives the first one",
+                "the answer to `{}` changes for a reason other than the power state; \
+                 the draft always gives the first recorded answer",
                 typed.step.typed
             );
             notes.push(
@@ -499,8 +512,10 @@ fn note_orders(steps: &ClassifiedSteps<'_>, found: &ConsoleOrders, notes: &mut V
             }
             (None, OrderEffect::Cycle) => {}
             (None, _) => {
-                let text =
-                    format!("no order for power {} is known, so the draft cannot do it", effect.name());
+                let text = format!(
+                    "no command for power {} was found, so the draft does not support that action",
+                    effect.name()
+                );
                 notes.push(LearnNote::new(Certainty::Unknown, "orders", text));
             }
         }

@@ -16,9 +16,8 @@ const DATE_LENGTH: usize = "YYYY-MM-DD".len();
 pub(crate) fn head(transcripts: &[NamedTranscript]) -> String {
     let names: Vec<&str> = transcripts.iter().map(|named| evidence_name(&named.name)).collect();
     format!(
-        "# Written by `fencelab learn` from {}.\n\
-         # What is only likely says so; what the recordings do not tell is left out.\n\
-         format = \"1.0\"\n\n[device]\n",
+        "# Written by `fencelab learn` from {}.\n# Comments mark what is only likely. Anything that \
+         the recordings do not show is left out.\nformat = \"1.0\"\n\n[device]\n",
         escape_controls(&names.join(", "))
     )
 }

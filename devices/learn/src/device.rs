@@ -101,7 +101,7 @@ impl LearnedDevice {
     /// The folder holds a device already, or cannot be written.
     pub fn write(&self, folder: &Path, transcripts: &[NamedTranscript]) -> io::Result<()> {
         if holds_device(folder) {
-            let what = format!("{} holds a device already", folder.display());
+            let what = format!("{} already contains a device", folder.display());
             return Err(io::Error::new(io::ErrorKind::AlreadyExists, what));
         }
         self.replace(folder, transcripts)

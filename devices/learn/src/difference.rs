@@ -33,7 +33,7 @@ impl fmt::Display for AnswerDifference {
             let [recorded, learnt] = [recorded, learnt].map(|text| printable(text));
             return write!(
                 f,
-                "{place}: {}: recorded is {recorded}, the emulated device answers {learnt}",
+                "{place}: {}: the recording shows {recorded}, but the emulated device answers {learnt}",
                 printable(request)
             );
         }
@@ -86,7 +86,7 @@ mod tests {
     fn only_lines_that_differ_are_shown() {
         assert_eq!(
             difference("on", "off"),
-            "off.jsonl:12: 1: recorded is on, the emulated device answers off"
+            "off.jsonl:12: 1: the recording shows on, but the emulated device answers off"
         );
         let screen = |time: &str| format!("Outlets\n 1 on\nUp {time}\n\u{1b}[2J> ");
         assert_eq!(

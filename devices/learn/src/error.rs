@@ -8,11 +8,12 @@ use fencelab_devices::spec::PLUG_LIMIT;
 #[derive(Clone, Debug, Eq, PartialEq, thiserror::Error)]
 pub enum LearnError {
     /// No transcript was given.
-    #[error("no recording is given; make one with `fencelab record`")]
+    #[error("no recording was given; make one with `fencelab record`")]
     Nothing,
     /// The protocol has no learner yet.
     #[error(
-        "{file}: learning from {protocol} is not supported; supported are ipmi, snmp, redfish, https, http, telnet, ssh, serial, ribcl and command"
+        "{file}: learning from {protocol} is not supported; the supported protocols are ipmi, \
+         snmp, redfish, https, http, telnet, ssh, serial, ribcl and command"
     )]
     Protocol {
         /// The transcript's name.
@@ -32,8 +33,8 @@ pub enum LearnError {
     },
     /// No command of IPMI is in the clear.
     #[error(
-        "{file} holds no IPMI command in the clear; give the BMC's password when you record or import it \
-         (FENCELAB_BMC_USER, FENCELAB_BMC_PASSWORD)"
+        "{file} contains no decrypted IPMI command; give the BMC's password when you \
+         record or import it (FENCELAB_BMC_USER, FENCELAB_BMC_PASSWORD)"
     )]
     NoCommands {
         /// The first transcript's name.
@@ -41,11 +42,12 @@ pub enum LearnError {
     },
     /// The Redfish service has no system that accepts a reset.
     #[error(
-        "no system that takes a reset was read; record `fence_redfish`, or another client that reads the systems"
+        "the recordings contain no Redfish system with a reset action; record \
+         `fence_redfish`, or another client that reads the systems"
     )]
     NoSystem,
     /// A message is malformed.
-    #[error("{file}: {what}; `fencelab lint` says what a transcript may hold")]
+    #[error("{file}: {what}; run `fencelab lint` to check the transcript")]
     Damaged {
         /// The transcript's name.
         file: String,
@@ -53,7 +55,7 @@ pub enum LearnError {
         what: String,
     },
     /// The device that is to be checked does not speak the protocol of the recordings.
-    #[error("{device} does not speak {protocol}, which was recorded")]
+    #[error("{device} does not speak {protocol}, the protocol of the recording")]
     Unspoken {
         /// The device's id.
         device: String,
@@ -64,7 +66,7 @@ pub enum LearnError {
     #[error("two recordings are called `{0}`; rename one, because both go into the device's folder")]
     SameName(String),
     /// A line is not a message of its protocol.
-    #[error("{place}: {what}; `fencelab lint` says what a transcript may hold")]
+    #[error("{place}: {what}; run `fencelab lint` to check the transcript")]
     Unreadable {
         /// The line.
         place: EvidenceLine,
@@ -73,13 +75,15 @@ pub enum LearnError {
     },
     /// No action is marked.
     #[error(
-        "the recordings do not say which action was done to which plug, so nothing tells which answer means off; record an \
-         off and an on of one plug, each marked with its action and plug"
+        "the recordings do not say which action was done to which plug, so \
+         fencelab cannot work out which answer means off; record an off and an on \
+         of one plug, each marked with its action and plug"
     )]
     NoMarks,
     /// No marked action succeeded.
     #[error(
-        "{place}: no recorded action succeeded, so no power is known; record an off and an on of one plug that succeed"
+        "{place}: no recorded action succeeded, so the power state is never known; \
+         record a successful off and a successful on of one plug"
     )]
     NothingDone {
         /// The first marked action.
@@ -98,8 +102,9 @@ pub enum LearnError {
     },
     /// An action succeeded without sending an order.
     #[error(
-        "{place}: the agent reported success for plug {plug}, but no order was found, perhaps because there was nothing to \
-         do; record an off of a plug that is on, and an on of one that is off, with a status before and after each"
+        "{place}: the agent reported success for plug {plug}, but no power command was found, \
+         perhaps because the plug was already in that state; record an off of a plug that is on, \
+         and an on of one that is off, with a status before and after each"
     )]
     NoOrder {
         /// The plug.
@@ -109,7 +114,8 @@ pub enum LearnError {
     },
     /// The marks name one plug, and the answers show the change of another.
     #[error(
-        "{place}: the marks name plug {marked}, but in this list it is plug {changed} that changes; mark the recordings with the \
+        "{place}: the recording is marked with plug {marked}, but the device's \
+         list shows that plug {changed} changed; mark the recordings with the \
          plug that was switched, as the device names it"
     )]
     WrongPlug {
@@ -122,7 +128,8 @@ pub enum LearnError {
     },
     /// The same request switches off and on.
     #[error(
-        "{off} and {on}: the same request ({request}) switches off and on; a device that only toggles cannot be described"
+        "{off} and {on}: the same request ({request}) switches the plug both off and \
+         on; fencelab cannot emulate a device that only toggles"
     )]
     Toggles {
         /// What is written.
@@ -134,8 +141,8 @@ pub enum LearnError {
     },
     /// The agent sends the order for the other power.
     #[error(
-        "{place}: the agent's `{goal}` sent `{request}`, which switches the plug {} ({proof}). This is a bug of the agent; fix \
-         it, or record the {goal} with another client",
+        "{place}: the agent's `{goal}` sent `{request}`, which switches the plug {} ({proof}). This \
+         is a bug in the agent; fix it, or record the {goal} with another client",
         .goal.opposite()
     )]
     OppositeOrder {
@@ -150,8 +157,8 @@ pub enum LearnError {
     },
     /// An agent that reads no state writes something else than the MIB says.
     #[error(
-        "{place}: the agent's `{goal}` wrote {request}. By the vendor's MIB, that does not switch plug {plug} {goal}; check the \
-         device, and fix the agent"
+        "{place}: the agent's `{goal}` wrote {request}. According to the vendor's MIB, that does \
+         not switch plug {plug} {goal}; check the device, and fix the agent"
     )]
     AgainstMib {
         /// The power that the action was to bring.
@@ -165,7 +172,8 @@ pub enum LearnError {
     },
     /// The recordings do not show how an object's identifier depends on the plug.
     #[error(
-        "{place}: how {object} depends on plug {plug} is not known ({why}); record the status of a second plug"
+        "{place}: the recordings do not show how the OID {object} depends on plug \
+         {plug} ({why}); record the status of a second plug"
     )]
     NoPlace {
         /// The plug.
@@ -179,13 +187,14 @@ pub enum LearnError {
     },
     /// A plug that the user has named cannot be added.
     #[error(
-        "the recordings do not show how the device names plug {0}, or they list its plugs without it; record an off and an on of \
-         that plug, or leave it out"
+        "the recordings do not show how the device names plug {0}, or the device's list of plugs does \
+         not include it; record an off and an on of that plug, or leave it out"
     )]
     NoSuchPlug(String),
     /// More plugs than a device can have.
     #[error(
-        "{count} plugs were recorded, and a device has at most {limit}; learn a part of them, from recordings of their own",
+        "{count} plugs were recorded, but a device can have at most {limit}; \
+         record fewer plugs, and learn from those recordings",
         limit = PLUG_LIMIT
     )]
     TooManyPlugs {
@@ -193,7 +202,7 @@ pub enum LearnError {
         count: usize,
     },
     /// The draft does not load, which is a bug in the learner.
-    #[error("the description that was learnt does not parse: {0}")]
+    #[error("the learned device description does not parse: {0}")]
     Broken(fencelab_devices::Error),
 }
 

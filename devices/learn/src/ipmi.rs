@@ -67,7 +67,7 @@ pub(crate) fn check(
 fn describe(history: &PowerHistory, delays: &OrderDelays, notes: &mut Vec<LearnNote>) {
     let statuses = history.statuses.iter().filter(|status| status.answer.is_ok()).map(|status| &status.place);
     if history.statuses.is_empty() {
-        let text = "nobody asked for the power (Get Chassis Status); record `ipmitool … power status`";
+        let text = "the power state was never queried (Get Chassis Status); record `ipmitool … power status`";
         notes.push(LearnNote::new(Certainty::Unknown, "status", text));
     } else {
         let text = "the chassis status says whether the power is on";
@@ -76,7 +76,8 @@ fn describe(history: &PowerHistory, delays: &OrderDelays, notes: &mut Vec<LearnN
     for (code, place) in history.refusals() {
         let meaning = fencelab_wire::ipmi::CompletionCode(code).meaning();
         let text = format!(
-            "the chassis status was refused at times: {meaning} (0x{code:02x}); when is not known, and the draft does not do it"
+            "the device sometimes refused Get Chassis Status: {meaning} (0x{code:02x}); \
+             the cause is unknown, so the draft never refuses it"
         );
         notes.push(LearnNote::new(Certainty::Unknown, "status", text).with_evidence([place]));
     }
@@ -93,8 +94,8 @@ fn describe(history: &PowerHistory, delays: &OrderDelays, notes: &mut Vec<LearnN
     for (action, delay) in [("off", &delays.off), ("on", &delays.on)] {
         if delay.is_none() {
             let text = format!(
-                "no power {action} was recorded; the draft does at once what the specification says. Record \
-                 `ipmitool … power {action}` and then `ipmitool … power status`"
+                "no power {action} was recorded; the draft follows the IPMI specification and switches \
+                 immediately. Record `ipmitool … power {action}` and then `ipmitool … power status`"
             );
             notes.push(LearnNote::new(Certainty::Unknown, "orders", text));
         }

@@ -100,8 +100,8 @@ pub(crate) fn learn(
         resources.name_only_system(&name);
     }
     if transcripts.iter().any(|named| named.transcript.header.link.protocol == "http") {
-        let text =
-            "the service was recorded without TLS, and the draft speaks TLS, as Redfish requires for a login";
+        let text = "the service was recorded without TLS, but the draft uses TLS, \
+             because Redfish requires it for a login";
         notes.push(LearnNote::new(Certainty::Unknown, "transport", text));
     }
     let machines: Vec<&str> = resources.machines().collect();
@@ -116,7 +116,8 @@ pub(crate) fn learn(
         let Some(delay) = delay(&recordings, command, power) else {
             if command != PowerCommand::SoftOff {
                 let text = format!(
-                    "no power {key} was recorded, and the draft obeys at once; record `fence_redfish --action={key}`"
+                    "no power {key} was recorded, so the draft carries it out \
+                     immediately; record `fence_redfish --action={key}`"
                 );
                 notes.push(LearnNote::new(Certainty::Unknown, "orders", text));
             }
@@ -150,7 +151,7 @@ pub(crate) fn learn(
         let Some(resets) = &draft.resets else { return text + &tables + &rules };
         text.extend(tables.split_inclusive('\n').filter(|line| !line.starts_with("resets =")));
         text + &format!(
-            "# A system took a reset that it does not list.\nresets = [{}]\n",
+            "# A system accepted a reset type that it did not advertise.\nresets = [{}]\n",
             description::list(resets.iter().copied())
         ) + &rules
     };

@@ -165,7 +165,7 @@ impl<R> AgentPart<'_, R> {
 
 /// Describes the first text that a device could not make, as the end of the sentence of a difference.
 pub(crate) fn text_error(device: &Device) -> Option<String> {
-    device.text_error().map(|error| format!("with a text that cannot be made ({error})"))
+    device.text_error().map(|error| format!("with a template that cannot be rendered ({error})"))
 }
 
 fn check_answers(played: &PlayedPart) -> Result<(), String> {

@@ -90,8 +90,8 @@ pub(crate) fn learn(
     for power in [Power::Off, Power::On] {
         if changes.iter().all(|change| change.to != power) {
             let text = format!(
-                "no recording shows the server going {power}; the draft does what the manual of RIBCL says. Record \
-                 an {power} with a status before and after it"
+                "no recording shows the server going {power}; the draft follows the RIBCL \
+                 manual. Record an {power} with a status before and after it"
             );
             notes.push(LearnNote::new(Certainty::Unknown, "orders", text));
         }

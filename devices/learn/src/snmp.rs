@@ -96,10 +96,13 @@ fn find(read: &SnmpEvidence, options: &LearnOptions) -> Result<SnmpModel, LearnE
     let overlaps_status = !status_oids.is_disjoint(&control_oids);
     if control.location != status.location && (overlaps_status || orders_go_to_shared_text) {
         let what = status.location.template.describe();
-        return Err(control::no_place(&control, format!("it overlaps {what}, which reports the power")));
+        return Err(control::no_place(
+            &control,
+            format!("it overlaps {what}, which reports the power state"),
+        ));
     }
     if control_oids.len() < plugs.len() && !orders_go_to_shared_text {
-        return Err(control::no_place(&control, "several plugs would share it".to_owned()));
+        return Err(control::no_place(&control, "several plugs would share the same OID".to_owned()));
     }
 
     // Add the further objects that show the power.
@@ -163,17 +166,20 @@ fn note_access_and_refusals(read: &SnmpEvidence, notes: &mut Vec<LearnNote>) {
     if !access.versions.is_empty() {
         let versions = access.versions.iter().map(String::as_str).collect::<Vec<_>>().join(", ");
         let text = format!(
-            "SNMP version {versions} was recorded; whether the device speaks others is not known, but the draft does"
+            "SNMP version {versions} was recorded; the draft also speaks the \
+             other versions, although the device may not"
         );
         notes.push(LearnNote::new(Certainty::Unknown, "access", text));
     }
     if !access.contexts.is_empty() {
         let contexts = access.contexts.iter().map(String::as_str).collect::<Vec<_>>().join(", ");
-        let text = format!("the device was asked in the SNMP contexts {contexts}; the draft answers in any");
+        let text = format!(
+            "the device was queried in the SNMP contexts {contexts}; the draft answers in any context"
+        );
         notes.push(LearnNote::new(Certainty::Unknown, "access", text));
     }
     for RefusedWrite { object, value, error, place } in read.refused.iter().take(REFUSALS_SHOWN) {
-        let text = format!("writing {value} to {object} was refused ({error}); why is not known");
+        let text = format!("the device refused to set {object} to {value} ({error}), for an unknown reason");
         notes.push(LearnNote::new(Certainty::Unknown, "orders", text).with_evidence([place]));
     }
 }

@@ -28,19 +28,26 @@ pub(crate) fn value(delay: &DelayBounds) -> Duration {
 /// Returns a sentence about the delay, and its certainty.
 pub(crate) fn sentence(what: &str, delay: &DelayBounds) -> (Certainty, String) {
     match (&delay.after, &delay.within) {
-        (None, None) => {
-            (Certainty::Unknown, format!("how long {what} takes is not known: nobody looked after the order"))
-        }
+        (None, None) => (
+            Certainty::Unknown,
+            format!(
+                "the recordings do not show how long {what} takes, because the \
+                state was not read after the power command"
+            ),
+        ),
         (after, Some((Duration::ZERO, _))) if after.as_ref().is_none_or(|(time, _)| time.is_zero()) => (
             Certainty::Unknown,
-            format!("how long {what} takes is not known: no time passes in the recording"),
+            format!("the recordings do not show how long {what} takes, because no time passes in them"),
         ),
         (None, Some((within, _))) => {
             (Certainty::Likely, format!("{what} takes at most {}", format_seconds(*within)))
         }
         (Some((after, _)), None) => (
             Certainty::Unknown,
-            format!("{what} takes longer than {}: nobody looked later", format_seconds(*after)),
+            format!(
+                "{what} takes longer than {}, but the state was not read again after that",
+                format_seconds(*after)
+            ),
         ),
         (Some((after, _)), Some((within, _))) if delay.estimate().is_some() => (
             Certainty::Certain,
@@ -49,7 +56,7 @@ pub(crate) fn sentence(what: &str, delay: &DelayBounds) -> (Certainty, String) {
         (Some((after, _)), Some((within, _))) => (
             Certainty::Unknown,
             format!(
-                "{what} varies: once it took longer than {}, once at most {}",
+                "the time for {what} varies: once it took longer than {}, and once at most {}",
                 format_seconds(*after),
                 format_seconds(*within)
             ),

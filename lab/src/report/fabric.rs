@@ -144,8 +144,9 @@ fn beside_tools_note(report: &FabricReport) -> Option<&'static str> {
             && !result.kind.is_rdma()
     });
     has_socket_stream.then_some(
-        "Our UDP and TCP streams pass up to 32 messages in one system call, and qperf passes one. Those calls \
-         limit short messages, so ours can be many times faster. To compare links, use 32 KiB or more.",
+        "fencelab's UDP and TCP streams pass up to 32 messages per system call, while qperf \
+         passes one. System calls limit the rate of short messages, so fencelab can be many \
+         times faster. To compare links, use messages of 32 KiB or more.",
     )
 }
 
@@ -169,18 +170,20 @@ fn method(report: &FabricReport) -> String {
     }
     if has(LoadKind::PingPong) || has(LoadKind::WriteLatency) {
         parts.push(format!(
-            "ping-pong of {} round trips after {} to warm up",
+            "ping-pong of {} round trips after {} warm-up round trips",
             settings.iterations, settings.warm_up
         ));
     }
     if report.transports.iter().any(|tested| !tested.pairs.is_empty()) {
-        parts.push(String::from("a matrix of short runs, with disjoint pairs side by side"));
+        parts.push(String::from(
+            "short runs between pairs of hosts, with disjoint pairs measured in parallel",
+        ));
     }
     if has(LoadKind::Stream) || has(LoadKind::WriteStream) {
         parts.push(format!("streams of {run_duration}"));
     }
     if has(LoadKind::Ring) {
-        parts.push(format!("rings of {run_duration} with a token timeout of {} ms", settings.token_ms));
+        parts.push(format!("ring runs of {run_duration} with a token timeout of {} ms", settings.token_ms));
     }
     if has(LoadKind::Locks) {
         parts.push(format!("locks for {run_duration}"));
@@ -189,7 +192,7 @@ fn method(report: &FabricReport) -> String {
         parts.push(format!("token timeouts tried in runs of {run_duration}"));
     }
     parts.push(format!("packets of {} bytes at most", settings.packet));
-    parts.push(format!("clocks agree to {:.0} us", report.clock_error_us));
+    parts.push(format!("clocks agree to within {:.0} us", report.clock_error_us));
     parts.join("; ")
 }
 
@@ -259,9 +262,11 @@ fn processor_time_note(report: &FabricReport) -> Option<&'static str> {
     let mut cases = report.transports.iter().flat_map(|tested| &tested.cases).peekable();
     cases.peek().filter(|_| report.clock_error_us > 0.0)?;
     Some(if cases.any(|case| case.median("cpu_error_us").is_some()) {
-        "processor time includes the kernel's receiving only for streams and replays; do not compare the others"
+        "processor time includes the kernel's receive processing only for \
+         streams and replays; do not compare it for other loads"
     } else {
-        "processor time leaves out the kernel's receiving, so do not compare it between RDMA and IP"
+        "processor time excludes the kernel's receive processing, so \
+         do not compare it between RDMA and IP"
     })
 }
 
@@ -310,8 +315,9 @@ mod tests {
         report.clock_error_us = 0.0;
         assert_eq!(
             method(&report),
-            "2 nodes; medians of 5 runs; ping-pong of 20 round trips after 2 to warm up; streams of 0.05 s; rings of 0.05 s with a \
-             token timeout of 1000 ms; token timeouts tried in runs of 0.05 s; packets of 1408 bytes at most; clocks agree to 0 us"
+            "2 nodes; medians of 5 runs; ping-pong of 20 round trips after 2 warm-up round trips; streams of 0.05 s; \
+             ring runs of 0.05 s with a token timeout of 1000 ms; token timeouts tried in runs of 0.05 s; \
+             packets of 1408 bytes at most; clocks agree to within 0 us"
         );
         report.transports[0].cases[0].runs.truncate(2);
         assert!(method(&report).contains("medians of 2 to 5 runs"));
@@ -319,7 +325,7 @@ mod tests {
         report.transports[0].detection.clear();
         assert_eq!(
             method(&report),
-            "2 nodes; token timeouts tried in runs of 0.05 s; packets of 1408 bytes at most; clocks agree to 0 us"
+            "2 nodes; token timeouts tried in runs of 0.05 s; packets of 1408 bytes at most; clocks agree to within 0 us"
         );
     }
 

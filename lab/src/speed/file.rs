@@ -93,8 +93,8 @@ impl TimingFile {
     }
 
     pub(crate) fn read(path: &Path) -> Result<Self, VerbError> {
-        const ADVICE: &str =
-            "this is not a file of `fencelab bench agent --json` or `fencelab replay FOLDER --json`";
+        const ADVICE: &str = "this file was not written by `fencelab bench agent \
+             --json` or `fencelab replay FOLDER --json`";
         let bytes = output::read(path, InputKind::Report)?;
         let json: Value = crate::input::json(path.display(), &bytes, ADVICE).or_exit(ExitKind::Input)?;
         let mut timings = Self::deserialize(json.get(REPLAY_FIELD).unwrap_or(&json)).map_err(|error| {

@@ -39,7 +39,7 @@ pub(crate) fn answer(timings: &TimingFile) -> String {
     match times.max_by(|left, right| left.1.total_cmp(&right.1)) {
         None => "Speed: nothing could be measured.".to_owned(),
         Some((row, said)) if timings.rows.len() == 1 => format!("Speed: {} takes {said:.2} s.", row.title()),
-        Some((row, said)) => format!("Speed: the slowest is {}, with {said:.2} s.", row.title()),
+        Some((row, said)) => format!("Speed: the slowest is {}, which takes {said:.2} s.", row.title()),
     }
 }
 
@@ -70,9 +70,13 @@ fn least_room(timings: &TimingFile) -> Option<String> {
     };
 
     let sentence = if row.has_no_room() {
-        format!("Room: NONE. {} fails on the device as it is.", row.title())
+        format!("Room: NONE. {} fails on the device at its normal speed.", row.title())
     } else {
-        format!("Room: the device may take {} times as long, and then {} fails.", factor(room), row.title())
+        format!(
+            "Room: the device may take {} times as long. Beyond that, {} fails.",
+            factor(room),
+            row.title()
+        )
     };
     Some(if open > 0 { format!("{sentence} {caveat}") } else { sentence })
 }
@@ -97,10 +101,14 @@ fn describe_room(room: &Room) -> String {
             let verb = if options.len() == 1 { "ends" } else { "end" };
             format!("{} {verb} first", Vec::from_iter(names).join(" and "))
         }
-        RoomLimit::FalseSuccess => "then it reports success while the plug is on".to_owned(),
-        RoomLimit::Failure(how) => format!("then it fails, also with longer timeouts ({how})"),
+        RoomLimit::FalseSuccess => "beyond that, the agent reports success while the plug is on".to_owned(),
+        RoomLimit::Failure(how) => format!("beyond that, the agent fails even with longer timeouts ({how})"),
     };
-    format!("works up to {} times, in {:.1} s; {limit}", factor(room), room.said)
+    format!(
+        "works on a device up to {} times as slow, and then takes {:.1} s; {limit}",
+        factor(room),
+        room.said
+    )
 }
 
 /// Returns the notes of all rows as lines, with those of the worst rows first.
@@ -118,13 +126,13 @@ pub(super) fn note_lines(timings: &TimingFile) -> Vec<String> {
         lines.extend(notes(row).into_iter().map(|(label, note)| format!("{label}: {title}: {note}")));
     }
     if timings.rows.iter().any(|row| row.is_hidden_by_noise() && row.series.ungoverned.is_none()) {
-        lines.push("To decide, measure both with --virtual-time.".to_owned());
+        lines.push("To get a clear result, measure both versions with --virtual-time.".to_owned());
     }
     if timings.rows.iter().any(|row| {
         row.is_hidden_by_noise() && row.series.ungoverned.is_some() && row.series.laps.len() < ROUNDS_MIN
     }) {
         lines.push(
-            "The counts have not grown. To decide the times, run both versions with --against.".to_owned(),
+            "The counts have not grown. To compare the times, run both versions with --against.".to_owned(),
         );
     }
     lines
@@ -152,19 +160,24 @@ pub(super) fn notes(row: &BenchRow) -> Vec<(&'static str, String)> {
     if let Some(why) =
         [&row.series].into_iter().chain(&row.against).find_map(|series| series.ungoverned.as_ref())
     {
-        notes.push(("real time", format!("{why}, so load can move these figures")));
+        notes.push(("real time", format!("{why}, so load on this machine can affect these figures")));
     }
     if row.series.clock == SeriesClock::Virtual
         && !row.series.is_user_command
         && row.series.laps.iter().any(|run| run.programs.is_none())
     {
-        notes.push(("warning", "its programs could not be counted, which needs ptrace(2)".to_owned()));
+        notes.push((
+            "warning",
+            "the programs that the agent starts could not be counted, because that needs ptrace(2)"
+                .to_owned(),
+        ));
     }
     if let Some((_, slowest)) = row.series.range(&ANSWER_TIME)
         && slowest > PACEMAKER_TIMEOUT_S
     {
         let words = format!(
-            "it takes {slowest:.1} s, and Pacemaker gives up after {PACEMAKER_TIMEOUT_S} s by default"
+            "the action takes {slowest:.1} s, but Pacemaker gives up \
+             after {PACEMAKER_TIMEOUT_S} s by default"
         );
         notes.push(("warning", words));
     }
@@ -204,7 +217,10 @@ mod tests {
 
     #[test]
     fn a_run_beyond_the_limit_of_pacemaker_gets_a_warning() {
-        assert_eq!(notes_after(74.7)[0].1, "it takes 74.7 s, and Pacemaker gives up after 60 s by default");
+        assert_eq!(
+            notes_after(74.7)[0].1,
+            "the action takes 74.7 s, but Pacemaker gives up after 60 s by default"
+        );
         assert_eq!(notes_after(59.0), []);
     }
 

@@ -85,8 +85,8 @@ impl FromStr for Tolerance {
     type Err = String;
 
     fn from_str(text: &str) -> Result<Self, String> {
-        const ADVICE: &str =
-            "write a time (500ms or said=2s), a share (10%), or a count with its figure (requests=2)";
+        const ADVICE: &str = "write a time (500ms or said=2s), a percentage (10%), or the \
+             name of a counter with a number (requests=2)";
         let Some((key, amount)) = text.split_once('=') else {
             let amount = Amount::parse(text).filter(|amount| !matches!(amount, Amount::Count(_)));
             return Ok(Tolerance { figure: None, amount: amount.ok_or(ADVICE)? });

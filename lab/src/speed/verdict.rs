@@ -65,7 +65,10 @@ impl BenchRow {
         // Time that is saved by a lie is no gain.
         results.retain(|(verdict, _)| *verdict != SpeedVerdict::Better || !self.series.has_lied());
         if old.clock == SeriesClock::Real && self.rounds(old) < ROUNDS_MIN {
-            results.push((SpeedVerdict::Undecided, format!("times need at least {ROUNDS_MIN} rounds")));
+            results.push((
+                SpeedVerdict::Undecided,
+                format!("comparing times needs at least {ROUNDS_MIN} rounds"),
+            ));
         }
 
         let verdict = results.iter().map(|(verdict, _)| *verdict).min().unwrap_or(SpeedVerdict::Same);
@@ -103,7 +106,10 @@ impl BenchRow {
                 if new.clock == old.clock {
                     return Ok(old);
                 }
-                (SpeedVerdict::Undecided, "one ran in real time, and the other in virtual time".to_owned())
+                (
+                    SpeedVerdict::Undecided,
+                    "one measurement ran in real time, and the other in virtual time".to_owned(),
+                )
             }
             _ => (SpeedVerdict::NotCompared, "there is nothing to compare it with".to_owned()),
         };

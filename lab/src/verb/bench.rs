@@ -25,16 +25,16 @@ pub(crate) struct BenchArgs {
 // The subcommands of `bench`.
 #[derive(Debug, Subcommand)]
 enum BenchCommand {
-    /// Measure how long an agent takes to fence, and compare it with another one or with an earlier run.
+    /// Measure how long an agent takes to fence, and compare it with another agent or with an earlier run.
     #[command(after_help = agent::EXAMPLES)]
     Agent(Box<agent::AgentBenchArgs>),
-    /// Compare transports for a cluster's interconnect: which token timeouts hold under load, and how soon a failed node is detected.
+    /// Compare transports for a cluster's interconnect: which token timeouts are stable under load, and how soon a failed node is detected.
     #[command(after_help = fabric::EXAMPLES)]
     Fabric(Box<fabric::FabricArgs>),
-    /// Run a node of a bench that is started on another machine.
+    /// Run one node for a `bench fabric` that is started on another machine.
     #[command(after_help = node::EXAMPLES)]
     Node(node::BenchNodeArgs),
-    /// The process of one node: orders on standard input, answers on standard output.
+    /// Run the worker process of one node, which reads commands on standard input and answers on standard output.
     #[command(hide = true)]
     Worker(node::WorkerArgs),
 }

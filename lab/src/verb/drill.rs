@@ -32,43 +32,45 @@ const IPMI_AGENT: &str = "fence_ipmilan";
 
 /// Options of `drill`.
 #[derive(clap::Args, Debug)]
-#[command(after_help = "Examples:\n  fencelab drill cib.xml corosync.conf --html drill.html\n  \
-    fencelab drill cib.xml corosync.conf --event split --runs 10\n  \
-    fencelab drill cib.xml corosync.conf --baseline before.json\n\n\
-    It needs corosync, Pacemaker and the fence agents, but not root. It contacts no real device, and runs no real service.\n\
-    The exit code is 1 if the cluster fails, and 8 if it is undecided or was not drilled (docs/cluster/drill.md).")]
+#[command(
+    after_help = "Examples:\n  fencelab drill cib.xml corosync.conf --html drill.html\n  fencelab drill cib.xml \
+    corosync.conf --event split --runs 10\n  fencelab drill cib.xml corosync.conf --baseline \
+    before.json\n\nThe drill needs corosync, Pacemaker and the fence agents, but not root. It contacts \
+    no real device and runs no real service.\nThe exit code is 1 if the cluster fails, and 8 if the \
+    result is undecided or the drill could not run (docs/cluster/drill.md)."
+)]
 pub(crate) struct DrillArgs {
-    /// The configuration, in any form that `check` reads. Without a file, this cluster node is read.
+    /// The configuration, in any form that `check` reads. The default is the configuration of the cluster node that you run this on.
     #[arg(value_name = "FILE")]
     files: Vec<PathBuf>,
     /// Run only these events: split, hang, power-loss, stop-fails, dead-device or disk-loss. The cluster must survive each.
     #[arg(long, value_name = "EVENT", value_delimiter = ',')]
     event: Vec<EventKind>,
-    /// Let the events happen to these nodes, instead of those that the drill chooses.
+    /// Apply the events to these nodes. By default, the drill chooses the nodes.
     #[arg(long, value_name = "NODE", value_delimiter = ',')]
     node: Vec<String>,
-    /// Run each scenario N times. By default, a split of two nodes runs 4 times and all else once. With 0, only predict.
+    /// Run each scenario N times. By default, a split of two nodes runs 4 times and every other scenario once. With 0, only show the scheduler's prediction.
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u16).range(0..=1000))]
     runs: Option<u16>,
-    /// Give all devices, or one, a fault from the event on, for example 'bmc1=not-done@off'.
+    /// Inject a fault into one fence device or all of them when the event starts, for example 'bmc1=not-done@off'.
     #[arg(long, value_name = "[RESOURCE=]EXPR")]
     fault: Vec<String>,
-    /// Emulate a fence device by this model, or by a folder of `fencelab new`.
+    /// Emulate a fence device with this model, or with a folder that `fencelab new` created.
     #[arg(long, value_name = "[RESOURCE=]DEVICE")]
     device: Vec<String>,
     /// Say which node a plug really powers, if the configuration is wrong about it.
     #[arg(long, value_name = "RESOURCE[:PLUG]=NODE")]
     cable: Vec<Cable>,
-    /// The time that a node takes from the return of its power to the start of corosync.
+    /// The boot time of a node, from power-on until corosync starts.
     #[arg(long, value_name = "SECONDS", default_value_t = 30)]
     boot: u16,
-    /// Run the programs of the system that is unpacked in this folder, to try another version.
+    /// Run the cluster software from the root file system in this folder, for example to try another version of Pacemaker.
     #[arg(long, value_name = "DIR")]
     system: Option<PathBuf>,
-    /// Run our fence agents instead of the installed ones.
+    /// Run fencelab's built-in fence agents instead of the installed ones.
     #[arg(long)]
     our_agents: bool,
-    /// Run our fencing daemon instead of Pacemaker's on these nodes.
+    /// Run fencelab's fencing daemon instead of Pacemaker's on these nodes.
     #[arg(long, value_name = "NODE", value_delimiter = ',')]
     our_fencer: Vec<String>,
     /// The number of clusters that run at the same time.
@@ -77,13 +79,13 @@ pub(crate) struct DrillArgs {
     /// Fail only if an outcome is worse than in this JSON report, or a recovery is clearly slower.
     #[arg(long, value_name = "FILE")]
     baseline: Option<PathBuf>,
-    /// Keep the logs of the nodes in this new folder, instead of one below drill-logs.
+    /// Keep the logs of the nodes in this new folder. The default is a new folder in drill-logs.
     #[arg(long, value_name = "DIR")]
     logs: Option<PathBuf>,
-    /// Write the result as JSON. With `-`, it is printed instead of the text.
+    /// Write the result as JSON. With `-`, print the JSON instead of the text report.
     #[arg(long, value_name = "FILE", num_args = 0..=1, default_missing_value = "-")]
     json: Option<PathBuf>,
-    /// Write the result as a page with a lane for each node.
+    /// Write the result as an HTML page with a timeline for each node.
     #[arg(long, value_name = "FILE")]
     html: Option<PathBuf>,
     /// Write the result as JUnit.
@@ -246,7 +248,10 @@ fn save(args: &DrillArgs, report: &DrillReport) -> Result<(), VerbError> {
     let mut json_file = args.json.as_ref().filter(|path| *path != Path::new("-"));
     let text = if args.json.is_some() && json_file.is_none() { json.clone() } else { pages::text(report) };
     if let Some(path) = json_file.take_if(|path| !is_complete(report) && is_baseline(args, path)) {
-        eprintln!("Not all was run, so the baseline {} is kept.", harmless(&path.display().to_string()));
+        eprintln!(
+            "The drill is incomplete, so the baseline {} was not overwritten.",
+            harmless(&path.display().to_string())
+        );
     }
 
     let results = [

@@ -35,14 +35,14 @@ What to record first, and how to read the result: docs/devices/learning.md";
 #[derive(Args, Debug)]
 #[command(after_help = EXAMPLES)]
 pub(crate) struct LearnArgs {
-    /// Recordings of one device, made by `fencelab record` or marked by `fencelab import --action`: at least an off and an on of one plug. For SNMP, also walks of the
-    /// device as snmpwalk or snmpsim write them. The files are sorted by the time of their recording.
+    /// Recordings of one device, made by `fencelab record` or marked by `fencelab import --action`: at least an off and an on of one plug. For SNMP, you can add walks of the
+    /// device in the format of snmpwalk or snmpsim. The files are sorted by the time of their recording.
     #[arg(required = true, value_name = "TRANSCRIPT")]
     files: Vec<PathBuf>,
-    /// The folder for the device, with its description (device.toml) and the recordings. It is made if it does not exist.
+    /// The folder in which to save the device's description (device.toml) and the recordings. It is created if it does not exist.
     #[arg(short, long, value_name = "FOLDER")]
     output: PathBuf,
-    /// Replace the device that the folder holds.
+    /// Replace the device that is already in the folder.
     #[arg(long)]
     force: bool,
     /// The vendor of the device. By default it is taken from the recordings.
@@ -51,23 +51,23 @@ pub(crate) struct LearnArgs {
     /// The model of the device. By default it is taken from the recordings.
     #[arg(long, value_name = "NAME")]
     model: Option<String>,
-    /// The version of its firmware. By default it is taken from the recordings.
+    /// The firmware version of the device. By default it is taken from the recordings.
     #[arg(long, value_name = "VERSION")]
     firmware: Option<String>,
-    /// All plugs of a console or a web server whose recordings do not list them: names and ranges, such as `1-8` or `a,b`.
+    /// The device's plugs, if the recordings of a console or a web server do not list them. Give names or ranges, such as `1-8` or `a,b`.
     #[arg(long, value_name = "PLUGS", value_delimiter = ',', value_parser = plug_range)]
     plugs: Vec<PlugNames>,
-    /// The path of the recorded agent. It is run on the draft to find where it reads the state. If
-    /// it does not work on the learnt template, the draft is a replay of the recordings.
+    /// The path of the recorded agent. fencelab runs the agent on the draft to find out where it reads the power
+    /// state. If the agent does not work on the learned template, the draft replays the recordings instead.
     #[arg(long, value_name = "PATH")]
     agent: Option<PathBuf>,
-    /// With --agent, also show the differences that mislead no agent, such as those of an uptime.
+    /// With --agent, also show differences that cannot mislead an agent, such as a different uptime.
     #[arg(long, requires = "agent")]
     verbose: bool,
-    /// Pass this variable on to the agent, like `PYTHONPATH`.
+    /// Pass this environment variable to the agent, for example `PYTHONPATH`.
     #[arg(long, hide = true, value_name = "NAME")]
     keep_variable: Vec<String>,
-    /// End together with the parent process, which has this id.
+    /// Exit when the parent process with this id exits.
     #[arg(long, hide = true, value_name = "PID")]
     parent: Option<u32>,
     #[command(flatten)]
@@ -84,7 +84,7 @@ fn plug_range(text: &str) -> Result<PlugNames, String> {
         .and_then(|(first, last)| first.parse::<usize>().ok().zip(last.parse::<usize>().ok()));
     match ends {
         Some((first, last)) if last.checked_sub(first).is_none_or(|more| more >= PLUG_LIMIT) => {
-            Err(format!("a range must go upwards, and have at most {PLUG_LIMIT} plugs"))
+            Err(format!("a range must be ascending, such as 1-8, and have at most {PLUG_LIMIT} plugs"))
         }
         Some((first, last)) => Ok(PlugNames((first..=last).map(|number| number.to_string()).collect())),
         None if text.is_empty() => Err("the name of a plug is empty".to_owned()),
@@ -98,8 +98,10 @@ pub(crate) fn run(args: LearnArgs) -> Result<ExitKind, VerbError> {
     }
     if !args.force && learn::holds_device(&args.output) {
         let folder = args.output.display();
-        let words =
-            format!("{folder} holds a device already; give another folder, or --force to replace the device");
+        let words = format!(
+            "{folder} already contains a device; choose another folder, \
+                or add --force to replace the device"
+        );
         return Err(VerbError::new(ExitKind::Refused, words));
     }
     let mut named: Vec<NamedTranscript> =
@@ -169,16 +171,16 @@ fn agent_variables(names: &[String]) -> AgentVariables {
 
 fn describe_trials(named: &[NamedTranscript]) -> &'static str {
     if named.iter().any(|named| named.transcript.header.link.protocol == ConsoleCarrier::Serial.name()) {
-        return "the agent is tried on drafts, in real time because the device is on a serial line";
+        return "trying the agent on the drafts, in real time because the device is on a serial line";
     }
-    "the agent is tried on drafts"
+    "trying the agent on the drafts"
 }
 
 fn find_agent(path: &Path) -> Result<PathBuf, VerbError> {
     if !path.is_file() {
         return Err(VerbError::new(
             ExitKind::Input,
-            format!("{} is no file; give --agent the path of the agent", path.display()),
+            format!("{} is not a file; give --agent the path of the agent", path.display()),
         ));
     }
     std::path::absolute(path).or_exit(ExitKind::Input)
@@ -221,7 +223,11 @@ pub(super) fn sort(named: &mut [NamedTranscript]) -> Vec<String> {
     }
     let undated = named.iter().enumerate().filter(|(_, named)| time(named).is_none());
     let hint = |(place, named): (usize, &NamedTranscript)| {
-        format!("{} does not say when it was recorded, and is taken as number {}", named.name, place + 1)
+        format!(
+            "{} does not say when it was recorded, so it is treated as recording number {}",
+            named.name,
+            place + 1
+        )
     };
     undated.map(hint).collect()
 }
@@ -234,8 +240,9 @@ fn describe_failure(NoDraft { template, replay }: &NoDraft, named: &[NamedTransc
         [MarkedPower::Off, MarkedPower::On].iter().all(|it| kinds.contains(&ActionKind::Switch(*it)));
     match replay {
         Some(why) if has_both => format!(
-            "no template fits the recordings, and the agent does not work on a replay of them: {why}\n\
-             `fencelab replay` shows where the agent leaves a recording, and `fencelab show` prints one."
+            "no template fits the recordings, and the agent does not work on a replay of \
+             them: {why}\n`fencelab replay` shows where the agent departs from a \
+             recording, and `fencelab show` prints a recording."
         ),
         _ => with_commands(template, named),
     }
@@ -263,8 +270,9 @@ pub(super) fn with_commands(error: &LearnError, named: &[NamedTranscript]) -> St
         )
     };
     format!(
-        "{error}:{}{}\nIf you have such a log, capture or transcript already, mark it:\n  \
-         fencelab import FILE --action off --plug 3 -o off.jsonl\nThen learn from all files together.",
+        "{error}:{}{}\nIf you already have such a log, capture or transcript, mark it \
+         with its action and plug:\n  fencelab import FILE --action off --plug 3 -o \
+         off.jsonl\nThen learn from all files together.",
         command("off"),
         command("on")
     )

@@ -149,8 +149,8 @@ fn a_bench_that_is_killed_leaves_nothing() {
 #[test]
 fn what_corosync_would_not_take_is_refused_before_anything_is_measured() {
     for (words, expected) in [
-        ("--transport corosync-knet --detection-token 100", "127 ms and more"),
-        ("--transport corosync-knet --parts rings --token 126", "127 ms and more"),
+        ("--transport corosync-knet --detection-token 100", "at least 127 ms"),
+        ("--transport corosync-knet --parts rings --token 126", "at least 127 ms"),
         ("--transport corosync-knet --cpgbench /nowhere/cpgbench", "/nowhere/cpgbench"),
         ("--transport corosync-tcp", "corosync-udpu"),
         ("--namespaces --node 127.0.0.1:1 --node 127.0.0.1:2", "cannot be used with"),

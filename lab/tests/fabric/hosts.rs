@@ -262,7 +262,7 @@ fn what_keeps_a_run_from_starting_is_named() {
     for (fault, warning) in [
         (
             "ip neighbour replace 10.78.0.1 lladdr 02:00:00:00:00:99 dev net1",
-            "c: 10.78.0.0/24 is not measured: it does not answer",
+            "c: 10.78.0.0/24 is not measured: the host does not answer",
         ),
         ("ip route add blackhole 10.78.0.1/32", "10.78.0.0/24 is not measured: node 2: sending to 10.78.0.1"),
     ] {

@@ -33,10 +33,7 @@ fn the_check_shows_the_plan_and_an_unrelated_card_fails_nothing() {
     hosts.write("net/eth0/mtu", |host| format!("{}", 1500 - u16::from(host)));
 
     let check = hosts.bench("--check --transport rdma,ipoib");
-    assert_has(
-        &check.stdout,
-        &format!("Comparison for the answer: rc, ud against udp, tcp on {FIRST_IPOIB}"),
-    );
+    assert_has(&check.stdout, &format!("Main comparison: rc, ud against udp, tcp on {FIRST_IPOIB}"));
     assert_has(&check.stdout, "cannot measure iWARP");
     assert_has(&check.stdout, "Note: a: eth0 has an MTU of 1499");
     // The machine that runs the test may have warnings of its own, about its processors.
@@ -60,7 +57,7 @@ fn a_firewall_is_named_and_roce_does_not_give_the_answer() {
     let (report, text) = hosts.measure(SHORT, 8);
 
     assert_has(&text, &format!("a firewall seems to block IPoIB on {FIRST_IPOIB}, because RC gets through"));
-    assert!(!text.contains("no active port"), "{text}");
+    assert!(!text.contains("no matching active port"), "{text}");
     assert_eq!(
         report["answer"]["headline"],
         "It is unknown what RDMA gains on InfiniBand (mlx5_0, port 1): a firewall seems to block its IPoIB."
@@ -94,7 +91,7 @@ fn rdma_and_ipoib_on_different_adapters_give_no_answer() {
     let choice = "--transport rdma,ipoib --device mlx5_1";
 
     assert_eq!(hosts.bench(&format!("--check {choice}")).code, Some(1));
-    assert_has(&hosts.measure(&format!("{SHORT} {choice}"), 8).1, "no IP was measured on its port");
+    assert_has(&hosts.measure(&format!("{SHORT} {choice}"), 8).1, "IP was not measured on the RDMA port");
 }
 
 #[test]
@@ -168,8 +165,11 @@ fn the_matrix_comes_first_and_names_a_slow_host() {
     );
     assert_has(&text, "First answer, from one short run between the hosts");
     for shown in [text, std::fs::read_to_string(hosts.path("page.html")).unwrap()] {
-        assert_has(&shown, "Host c stands out with UDP over Ethernet (eth0, MTU 1500): the bandwidth falls");
-        assert_has(&shown, "wire of 0.04 Gbit/s");
+        assert_has(
+            &shown,
+            "Host c is an outlier with UDP over Ethernet (eth0, MTU 1500): the bandwidth falls",
+        );
+        assert_has(&shown, "link of 0.04 Gbit/s");
     }
 }
 
@@ -208,7 +208,7 @@ fn the_gain_is_unknown_if_ip_gets_through_only_by_another_wire() {
 
     assert_has(
         report["answer"]["headline"].as_str().unwrap(),
-        "IP could not be bound to the interface of its port",
+        "IP could not be bound to the interface of the RDMA port",
     );
 }
 

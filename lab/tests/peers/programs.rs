@@ -46,7 +46,11 @@ fn the_real_powerman_is_recorded_replayed_and_learnt() {
     }
     folder.expect(&format!("replay off.jsonl -- {agent} --action=off"), 0, "Powered OFF");
     folder.expect("verify llnl/powerman off.jsonl", 0, "fits");
-    folder.expect("learn on.jsonl off.jsonl --plugs node1 -o learnt", 0, "--off node2` is the order `off`");
+    folder.expect(
+        "learn on.jsonl off.jsonl --plugs node1 -o learnt",
+        0,
+        "--off node2` is the power command `off`",
+    );
     let test = "test learnt --agent /usr/sbin/fence_powerman --option delay=0 --option power_wait=0";
     folder.expect(&format!("{test} --suite regression"), 0, "");
     folder.expect(

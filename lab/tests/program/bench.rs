@@ -46,7 +46,7 @@ fn a_recorded_clusters_load_is_put_on_another_transport() {
     std::fs::write(&recording, cluster(&[(0.0, 1, 1), (0.0, 2, 1), (0.0, 3, 1), (0.0, 4, 1)])).unwrap();
     let (output, _) = bench(folder.path(), &load);
     assert_eq!(output.status.code(), Some(3), "{}", all_output(&output));
-    assert!(all_output(&output).contains("4 nodes speak in it"), "{}", all_output(&output));
+    assert!(all_output(&output).contains("the recording has 4 nodes"), "{}", all_output(&output));
 }
 
 /// Starts a proxy in front of a node. It forwards everything, except that it answers some orders to run a
@@ -163,7 +163,10 @@ fn what_was_measured_before_a_node_was_gone_is_kept() {
     let why = report.broken_off.unwrap();
     // The report still says whose figures these are.
     assert!(report.environments.len() == 2 && text.contains("EMULATED"), "{text}");
-    assert!(why.contains("node 0 at") && text.contains(&why) && page.contains("ended before all"), "{text}");
+    assert!(
+        why.contains("node 0 at") && text.contains(&why) && page.contains("ended before everything"),
+        "{text}"
+    );
 }
 
 #[test]

@@ -63,7 +63,7 @@ fn more_bandwidth_is_better_but_does_not_make_up_for_loss() {
         with_reports(&limited_link(), &changed(faster.clone(), "ping-pong", sign, |_| 4.0))
             .run(COMPARE)
             .assert_exit(Exit::Findings)
-            .assert_prints("loss (ping-pong 1 KiB) was 0 %, and is 0.943 %");
+            .assert_prints("loss (ping-pong 1 KiB) was 0 %, and is now 0.943 %");
     }
 }
 

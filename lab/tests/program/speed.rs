@@ -154,7 +154,7 @@ fn an_action_that_is_late_already_has_no_room() {
 #[test]
 fn the_room_of_a_fixed_wait_ends_with_a_false_success() {
     let fixed_wait = ("\tsend_command \"$1\"\n", "\tsend_command \"$1\"; sleep 1; return\n");
-    room(&[fixed_wait], "").assert_prints("then it reports success while the plug is on");
+    room(&[fixed_wait], "").assert_prints("beyond that, the agent reports success while the plug is on");
 }
 
 #[test]

@@ -130,7 +130,7 @@ fn every_code_of_a_family_for_on_and_off_is_known() {
     verify(&fixture, &walk([0, 2, 1, 3])).assert_exit(Exit::Findings).assert_prints("outletControlState");
     verify(&fixture, &walk([0, 2, 1, 2]))
         .assert_success()
-        .assert_prints("contradicts the other states of most outlets");
+        .assert_prints("contradicts the other status objects");
 }
 
 #[test]
@@ -153,7 +153,7 @@ fn a_walk_that_speaks_against_switching_fits_only_in_part() {
         ("6.1.2.0.N|2|1", "6.1.2.0.N|2|0", "draw power"),
         ("6.1.9.0.N|2|1", "6.1.9.0.N|2|2", "none of its outlets"),
         ("6.1.3.0.N|", "6.1.33.0.N|", "lacks the object"),
-        ("1.1.3.0.N|", "1.1.3.0.1N|", "other indexes"),
+        ("1.1.3.0.N|", "1.1.3.0.1N|", "different indexes"),
     ] {
         let change =
             |text: String, outlet: &&str| text.replace(&from.replace('N', outlet), &to.replace('N', outlet));
@@ -172,7 +172,7 @@ fn a_walk_without_outlets_is_no_evidence_for_switching() {
         .assert_prints("fits in part");
     let metered: String =
         walk(&FOUR).split_inclusive('\n').filter(|line| !line.contains("32473.5.")).collect();
-    verify(&fixture, &metered).assert_success().assert_prints("no object that takes orders");
+    verify(&fixture, &metered).assert_success().assert_prints("no object that accepts power commands");
     verify(&fixture, "1.3.6.1.2.1.1.1.0|4|Some PDU\n")
         .assert_exit(Exit::Untested)
         .assert_prints("not compared: the recording has nothing");
@@ -259,7 +259,7 @@ fn a_crawl_is_compared_by_its_vendor_addresses_and_resets() {
         ("ResetType@Redfish.AllowableValues", "Other", Exit::Findings, "recorded no list"),
         ("SessionService/Sessions", "Logins", Exit::Findings, "the login"),
         ("Actions/ComputerSystem.Reset", "Reset", Exit::Findings, "target of"),
-        ("ForceOff", "Nmi", Exit::Findings, "allows no known order"),
+        ("ForceOff", "Nmi", Exit::Findings, "allows no known value"),
         ("\"target\"", "\"title\"", Exit::Findings, "has no target"),
     ] {
         for (folder, resource) in [("", &root), ("Systems/", &systems), ("Systems/1/", &system)] {

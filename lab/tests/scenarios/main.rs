@@ -154,7 +154,7 @@ fn a_sound_cluster_survives_a_hang_and_its_nodes_reach_nothing_real() {
     let (code, text, report, folder) = drill.finish();
     assert_eq!(code, Some(0), "{text}");
     assert!(text.contains("alder is fenced after") && text.contains("db runs on birch after"), "{text}");
-    assert!(text.lines().next().unwrap().contains("SURVIVES. Without a whole corosync.conf"), "{text}");
+    assert!(text.lines().next().unwrap().contains("SURVIVES. Without a complete corosync.conf"), "{text}");
     let cells = &report["services"][0]["losses"];
     assert_eq!(
         [&cells[0]["fate"], &cells[0]["evidence"], &cells[1]["evidence"]],

@@ -160,7 +160,11 @@ fn a_baseline_is_compared_if_both_have_runs_enough() {
     std::fs::write(&baseline, report.to_string()).unwrap();
     let (output, _) = bench(folder.path(), &compared);
     assert_eq!(output.status.code(), Some(4), "{}", all_output(&output));
-    assert!(all_output(&output).contains("no table holds both"), "{}", all_output(&output));
+    assert!(
+        all_output(&output).contains("Emulated and hardware results cannot be compared"),
+        "{}",
+        all_output(&output)
+    );
 }
 
 #[test]
@@ -176,12 +180,8 @@ fn the_first_answer_has_a_verdict() {
     let timeout = udp.timeout.as_ref().unwrap();
     assert!(timeout.interval().0 <= timeout.milliseconds && timeout.milliseconds <= timeout.interval().1);
     assert_eq!((udp.emulated, rc.emulated, ud.emulated), (Some(true), None, None));
-    for words in [
-        "held in 3 runs (0.6 s in all)",
-        "\nAdvice: ",
-        "Whether RDMA is worth it is open",
-        "This takes about",
-    ] {
+    for words in ["held in 3 runs (0.6 s in all)", "\nAdvice: ", "RDMA was not measured", "This takes about"]
+    {
         assert!(text.contains(words), "{text}");
     }
     for words in ["safe", "medians of", "ping-pong"] {

@@ -301,9 +301,9 @@ fn text_that_has_lost_its_line_breaks_or_its_heading_is_never_misread_silently()
         ),
         (format!("{latency}\n    latency = 2.1 us\n"), Exit::Success, "heading of their test is missing"),
         ("tcp_bw:\n bw = 1.17 GB/sec tcp_lat:\n latency = 31 us\n".to_owned(), Exit::Input, "bw is not a positive number"),
-        (format!("{latency}node2: rc_lat:\nnode2:     latency = 2.1 us\n"), Exit::Success, "is left out"),
+        (format!("{latency}node2: rc_lat:\nnode2:     latency = 2.1 us\n"), Exit::Success, "is ignored"),
         (format!("{run}{table}"), Exit::Input, "the lines that name the test"),
-        (format!("{run}{}", prefixed(&run, "node2: ")), Exit::Success, "is left out"),
+        (format!("{run}{}", prefixed(&run, "node2: ")), Exit::Success, "is ignored"),
     ] {
         fixture.write("in", &text);
         fixture.run("import in").assert_exit(code).assert_prints(words);

@@ -224,7 +224,8 @@ impl BenchPlan {
                 tokens.into_iter().find(|(is_used, _, token)| *is_used && *token < least)
             {
                 return Err(Error::Unfit(format!(
-                    "{kind} takes token timeouts of {least} ms and more: give a longer one than {token} ms for the {name}"
+                    "{kind} needs a token timeout of at least {least} ms, \
+                     but the {name} is set to {token} ms"
                 )));
             }
         }

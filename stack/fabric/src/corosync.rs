@@ -42,7 +42,8 @@ impl UnlinkedCorosync {
         // Outside the namespaces it would use the machine's configuration and sockets, which may belong to a
         // real cluster.
         if !Path::new(MARK).exists() {
-            let why = "corosync runs in namespaces of its own only: on one machine, without --node";
+            let why = "the corosync transports run only in their own namespaces on one \
+                machine, so they cannot be used with --node";
             return Err(Error::NoDevice(why.to_owned()));
         }
         daemon::program()?;
@@ -59,7 +60,7 @@ impl UnlinkedCorosync {
     /// An address is invalid.
     pub(crate) fn link(self, addresses: &[String]) -> Result<CorosyncNode, Error> {
         let parse = |address: &String| {
-            address.parse().map_err(|error| Error::Unfit(format!("`{address}` is no address: {error}")))
+            address.parse().map_err(|error| Error::Unfit(format!("`{address}` is not an address: {error}")))
         };
         let addresses = addresses.iter().map(parse).collect::<Result<Vec<IpAddr>, Error>>()?;
         Ok(CorosyncNode { totem: self.totem, waiting: self.waiting, addresses })

@@ -115,16 +115,20 @@ impl LaunchedNode {
             // The receiver is gone if the benchmark has ended.
             let _ = report_start.send(match version {
                 Some(version) if version == VERSION => Ok(()),
-                Some(version) => Err(format!("it has fencelab {version}, and this is {VERSION}; install the same")),
+                Some(version) => Err(format!(
+                    "the host has fencelab {version}, but this machine has \
+                    {VERSION}; install the same version on both"
+                )),
                 None => Err(format!(
-                    "{}; `{program}` must reach it without a question, and fencelab {VERSION} must be installed there (--remote-command)",
+                    "{}; `{program}` must reach the host without prompting, and fencelab \
+                     {VERSION} must be installed there (see --remote-command)",
                     errors.last()
                 )),
             });
             // The banner of the login does not explain a later failure.
             errors.forget();
             lines.for_each(&on_line);
-            let lost = NodeAnswer::Failed(format!("the connection to {name} has ended: {}", errors.last()));
+            let lost = NodeAnswer::Failed(format!("the connection to {name} was closed: {}", errors.last()));
             on_line(serde_json::to_string(&lost).unwrap_or_default());
         });
         Ok(Self { host: host.to_owned(), orders: Some(orders), started, launcher })

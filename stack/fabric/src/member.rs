@@ -87,9 +87,10 @@ impl RingMember {
         match self {
             Self::Ours(transport) => Ok(transport.as_mut()),
             #[cfg(feature = "corosync")]
-            Self::Corosync(_) => {
-                Err(Error::Unfit("corosync carries nothing between two nodes alone".to_owned()))
-            }
+            Self::Corosync(_) => Err(Error::Unfit(
+                "the corosync transports support only ring loads, and no loads between a pair of nodes"
+                    .to_owned(),
+            )),
         }
     }
 

@@ -57,7 +57,7 @@ impl NodeNamespaces {
     pub fn create(count: usize) -> Result<Self, Error> {
         if count > NODES_MAX {
             return Err(Error::Unfit(format!(
-                "{count} nodes: {NODES_MAX} at most have namespaces of their own"
+                "{count} nodes were requested, but at most {NODES_MAX} can have their own namespaces"
             )));
         }
         adopt_orphans().map_err(Error::system("adopting the processes of the nodes (prctl(2))"))?;
@@ -146,7 +146,8 @@ impl NamespaceHolder {
         let mut holder =
             Self::spawn(command).map_err(Error::system(format!("{what}: `{program}` of util-linux")))?;
         let line = holder.read_line(what)?;
-        holder.pid = line.parse().map_err(|_| Error::Unfit(format!("{what}: `{line}` is no process")))?;
+        holder.pid =
+            line.parse().map_err(|_| Error::Unfit(format!("{what}: `{line}` is not a process id")))?;
         Ok(holder)
     }
 
@@ -177,7 +178,7 @@ impl NamespaceHolder {
         // The hint below helps even without the reason.
         let _ = self.errors.read_to_string(&mut why);
         Err(Error::Unfit(format!(
-            "{what}: {}; run as root, or where users may have namespaces (unshare(1), ip(8))",
+            "{what}: {}; run as root, or on a machine that allows user namespaces (unshare(1), ip(8))",
             why.trim().replace('\n', "; ")
         )))
     }

@@ -94,7 +94,7 @@ impl NodeGroup {
             NodePlacement::There(addresses) => {
                 for (node, address) in addresses.iter().enumerate() {
                     let stream = connect(node, address, sender.clone()).map_err(Error::system(format!(
-                        "node {node} at {address} (`fencelab bench node` serves one there)"
+                        "node {node} at {address} (start it there with `fencelab bench node`)"
                     )))?;
                     handles.push(NodeHandle::There(stream));
                 }
@@ -217,7 +217,7 @@ impl NodeGroup {
                 serde_json::to_string(order).map(|line| launched.send(line)).map_err(Into::into)
             }
         };
-        sent.map_err(Error::system(format!("node {node} takes no orders")))
+        sent.map_err(Error::system(format!("node {node} does not accept commands")))
     }
 
     /// Waits for the next answer of any node, for at most `timeout`.
@@ -255,7 +255,9 @@ impl NodeGroup {
                 Err(error) => Err(Error::Unfit(format!("node {node} says `{line}`: {error}"))),
             },
             Err(RecvTimeoutError::Timeout) => Ok(None),
-            Err(RecvTimeoutError::Disconnected) => Err(Error::Unfit("every node is gone".to_owned())),
+            Err(RecvTimeoutError::Disconnected) => {
+                Err(Error::Unfit("all nodes have exited or disconnected".to_owned()))
+            }
         }
     }
 

@@ -88,7 +88,7 @@ pub fn serve(listener: &TcpListener, command: &[OsString]) -> std::io::Result<()
         let (stream, peer) = listener.accept()?;
         tracing::info!(%peer, "a bench begins");
         if let Err(error) = serve_connection(stream, command) {
-            tracing::warn!(%peer, %error, "a bench ended badly");
+            tracing::warn!(%peer, %error, "a bench ended with an error");
         }
     }
 }

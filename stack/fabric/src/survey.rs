@@ -115,7 +115,9 @@ impl HostSurvey {
             Ok(ports) if ports.iter().any(|port| device.is_none_or(|name| port.device == name)) => {
                 return None;
             }
-            Ok(_) => String::from("name one that `ibv_devinfo` shows on every host, or leave out --device"),
+            Ok(_) => {
+                String::from("name a device that `ibv_devinfo` shows on every host, or leave out --device")
+            }
         };
         let problem = match device {
             Some(name) => format!("the RDMA device {name} cannot be opened"),

@@ -215,5 +215,7 @@ fn check_length(message: &[u8], limit: usize) -> Result<(), Error> {
     if bytes <= limit {
         return Ok(());
     }
-    Err(Error::Unfit(format!("a message of {bytes} bytes: this transport carries {limit} at most")))
+    Err(Error::Unfit(format!(
+        "a message of {bytes} bytes is too long: this transport carries at most {limit}"
+    )))
 }

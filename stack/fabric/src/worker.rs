@@ -43,7 +43,7 @@ pub fn work(
                 Ok(NodeOrder::Cut(is_cut)) => control.cut(is_cut),
                 order => {
                     control = Arc::new(LoadControl::default());
-                    let order = order.map_err(|error| format!("an order that is none: {error}"));
+                    let order = order.map_err(|error| format!("invalid command: {error}"));
                     if sender.send((order, Arc::clone(&control))).is_err() {
                         break;
                     }
@@ -204,7 +204,7 @@ impl NodeWorker {
                 Ok(NodeAnswer::Replayed(Box::new(result)))
             }
             NodeOrder::Stop | NodeOrder::Cut(_) | NodeOrder::Kill | NodeOrder::Freeze | NodeOrder::Thaw => {
-                Err(unfit("this order is not for the node's process"))
+                Err(unfit("the node's worker process cannot handle this command"))
             }
         }
     }
@@ -225,14 +225,14 @@ impl NodeWorker {
                 // The connections carry bytes, and no messages.
                 TransportLimits { message: 0, piece: None, inline: 0 }
             }
-            (None, None) => return Err(unfit("nothing is open")),
+            (None, None) => return Err(unfit("no transport is open")),
         };
         let guarantees = DeliveryGuarantees { reliable: true, ordered: true, multicast: false };
         Ok(NodeAnswer::Linked { limits, guarantees, keeps_to_interface })
     }
 
     fn linked(&mut self) -> Result<&mut RingMember, Error> {
-        self.member.as_mut().ok_or_else(|| unfit("no transport is linked"))
+        self.member.as_mut().ok_or_else(|| unfit("no transport is connected"))
     }
 
     fn transport(&mut self) -> Result<&mut dyn Transport, Error> {

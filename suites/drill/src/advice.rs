@@ -11,7 +11,8 @@ use fencelab_check::{CheckFinding, ClusterTool, FindingKind as Kind, InputReader
 use crate::state::ClusterState;
 use crate::{DrillAnswer, DrillSetup, EventKind, ProblemKind, RunReport, ScenarioReport};
 
-const HEAD_START: &str = "Give one node a head start that is longer than a whole fencing takes, with pcmk_delay_base on a device of its own.";
+const HEAD_START: &str = "Give one node a head start that is longer than fencing takes: set \
+    pcmk_delay_base on a fence device that fences only that node.";
 
 /// Returns the problems that a kind of finding can cause in a drill.
 fn effects_of(kind: Kind) -> &'static [ProblemKind] {
@@ -86,11 +87,12 @@ pub(crate) fn explain_failure(setup: &DrillSetup, failed: &ScenarioReport, logs:
     let has_only_watchdog = setup.blueprint.devices.is_empty() && setup.disk_watchdog_seconds.is_none();
     match problem {
         ProblemKind::NobodySurvives if has_only_watchdog && setup.blueprint.nodes.len() == 2 => advise(
-            "Add a quorum device, a third node or a disk. Without disks, sbd resets each node that is alone.",
+            "Add a quorum device, a third node or a shared disk. Without a disk, sbd \
+             resets every node that loses contact with the other node.",
         ),
         ProblemKind::NobodySurvives if failed.scenario.is_race(setup) => advise(HEAD_START),
         ProblemKind::WrongNodeOff if !setup.blueprint.devices.is_empty() => {
-            advise("Compare the plugs in the configuration with the cables.")
+            advise("Check that the plugs in the configuration match the real cabling.")
         }
         _ if failed.scenario.leaves_no_route(setup) => advise("Add a second fencing level, such as a PDU."),
         _ => from_logs(&logs.join(&run.logs)).unwrap_or_default(),
@@ -135,7 +137,7 @@ fn from_requires(setup: &DrillSetup, run: &RunReport) -> Option<DrillAnswer> {
     let (id, requires) = (shell_quote(&service.id), service.requires.as_ref()?);
     Some(DrillAnswer {
         what: format!(
-            " The cause is requires={requires}, with which {id} starts before a lost node is fenced."
+            " The cause is requires={requires}, which lets {id} start before a lost node is fenced."
         ),
         advice: Some(match setup.tool {
             ClusterTool::Pcs => format!("pcs resource meta {id} requires=fencing"),
@@ -161,8 +163,11 @@ fn from_stop_policy(setup: &DrillSetup, failed: &ScenarioReport) -> Option<Drill
     let service = before.service_to_fail(&failed.scenario.node, &setup.services)?;
     let policy = service.stop_on_fail.as_ref().filter(|_| failed.scenario.event == EventKind::StopFails)?;
     Some(DrillAnswer {
-        what: format!(" The cause is on-fail={policy} for the stop of {}.", service.id),
-        advice: Some(format!("Set on-fail=fence for the stop of {}, and keep its timeout.", service.id)),
+        what: format!(" The cause is on-fail={policy} on the stop operation of {}.", service.id),
+        advice: Some(format!(
+            "Set on-fail=fence on the stop operation of {}, and keep its timeout.",
+            service.id
+        )),
     })
 }
 

@@ -17,8 +17,9 @@ use crate::{
 };
 
 /// What is left to do for a cluster with a device that cannot be emulated.
-const WITHOUT_DEVICE: &str = "Try the real devices with `fencelab check --probe`, and fence each node once by hand. To \
-    drill the rest, pass a copy of the CIB without that device, or with a fence_ipmilan for each node in its place.";
+const WITHOUT_DEVICE: &str = "Test the real devices with `fencelab check --probe`, and fence each node once \
+    by hand. To drill the rest, pass a copy of the CIB without that device, or \
+    with a fence_ipmilan for each node in its place.";
 
 impl DrillReport {
     /// Returns the report of a cluster of which no scenario was played. It has what the scheduler predicts.
@@ -115,8 +116,8 @@ fn all_differences(
 fn mention(differences: &[Difference]) -> Option<String> {
     match differences.len() {
         0 => None,
-        1 => Some("One thing was assumed or left out; see below.".to_owned()),
-        count => Some(format!("{count} things were assumed or left out; see below.")),
+        1 => Some("The drill assumed or left out one thing; see below.".to_owned()),
+        count => Some(format!("The drill assumed or left out {count} things; see below.")),
     }
 }
 
@@ -138,7 +139,11 @@ fn describe_prediction(given: &GivenCluster) -> Option<String> {
         return Some(format!("{start} {} if {node} is lost.{}", stranding.stays_down(), stranding.cause()));
     }
     let has_running = given.forecast.rows.iter().any(|row| !row.nodes.is_empty());
-    let scope = if given.differences.is_empty() { "" } else { " That ignores what was assumed or left out." };
+    let scope = if given.differences.is_empty() {
+        ""
+    } else {
+        " This prediction ignores what the drill assumed or left out."
+    };
     has_running.then(|| {
         format!(
             "If fencing works and quorum remains, {start} each running service survives the loss of any one node.{scope}"
@@ -165,7 +170,7 @@ fn describe_discarded(scenario: &ScenarioReport) -> Vec<String> {
             run.logs,
             run.spoilt.as_deref().unwrap_or_default(),
             run.outcome.summary,
-            if was_repeated { " The same case was run again, alone." } else { "" }
+            if was_repeated { " The same case was repeated with no other run in parallel." } else { "" }
         ));
     }
     sentences
@@ -181,7 +186,7 @@ fn guessed_cables(setup: &DrillSetup, scenarios: &[ScenarioReport]) -> Option<Di
 
     let first = used.next()?;
     let what = format!(
-        "The configuration does not say that {} switches {}; that is a guess.",
+        "The configuration does not say that {} switches {}, so the drill guessed it.",
         first.device, first.node
     );
     let options =
@@ -199,7 +204,8 @@ fn unbroken_nodes(setup: &DrillSetup, scenarios: &[ScenarioReport]) -> Vec<Strin
     for (node, stranding) in &setup.forecast.stranded {
         if !runs.iter().any(|run| run.outcome.went_off.contains(node)) {
             sentences.push(format!(
-                "No run has lost {node}. Pacemaker's scheduler says that would stop {}.{}",
+                "No run tested the loss of {node}. Pacemaker's scheduler \
+                 predicts that losing it would stop {}.{}",
                 stranding.names(),
                 stranding.cause()
             ));
@@ -255,21 +261,24 @@ fn describe_gap(missing: &ScenarioReport) -> DrillAnswer {
     match missing.discarded.iter().find(|run| !run.outcome.problems.is_empty()) {
         Some(run) => DrillAnswer {
             what: format!(
-                "If {}, {} in a run that the machine was too busy for.",
+                "If {}, {}. However, the machine was too busy during that run to trust the result.",
                 missing.title, run.outcome.summary
             ),
             advice: Some("Repeat the drill with --jobs 1, or on an idle machine.".to_owned()),
         },
-        None => {
-            DrillAnswer { what: format!("Nothing has failed, but not all was run: {reason}."), advice: None }
-        }
+        None => DrillAnswer {
+            what: format!("Nothing failed, but the drill is incomplete: {reason}."),
+            advice: None,
+        },
     }
 }
 
 /// Returns the answer for runs that have succeeded on a cluster that may differ from the user's.
 fn describe_conditions(differences: &[Difference]) -> DrillAnswer {
     let what = match differences.iter().find(|difference| difference.condition.is_none()) {
-        Some(difference) => format!("No run has failed, but that is no pass. {}", difference.what),
+        Some(difference) => {
+            format!("No run failed, but the drill does not count as passed. {}", difference.what)
+        }
         None => {
             let conditions = Vec::from_iter(differences.iter().filter_map(|it| it.condition.as_deref()));
             format!("The cluster survives if {}.", conditions.join(", and if "))
@@ -292,7 +301,7 @@ fn describe_survival(scenarios: &[ScenarioReport]) -> DrillAnswer {
     );
     if !blocked.is_empty() {
         let waits = format!(
-            "If {}, no device is left to fence it, and the cluster waits for you.",
+            "If {}, no device is left to fence it, and the cluster waits for an administrator.",
             blocked.join(" or ")
         );
         what = Some(what.map_or_else(|| waits.clone(), |what| format!("{what} {waits}")));
@@ -330,7 +339,7 @@ mod tests {
             describe_discarded(&scenario),
             [
                 "The run split-a-1 was discarded, because the machine paused. Its outcome was: both nodes are off. \
-              The same case was run again, alone."
+              The same case was repeated with no other run in parallel."
             ]
         );
     }
@@ -354,7 +363,7 @@ mod tests {
         );
         assert_eq!(
             describe_conditions(&[assumed, dropped]).what,
-            "No run has failed, but that is no pass. It was dropped."
+            "No run failed, but the drill does not count as passed. It was dropped."
         );
     }
 }

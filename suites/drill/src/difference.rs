@@ -18,8 +18,9 @@ impl Difference {
 
     /// Returns a difference that comes from an input which is incomplete, or of an unusual moment.
     pub(crate) fn in_input(what: impl Into<String>) -> Self {
-        Self::new(what)
-            .with_advice("Pass the whole CIB of the cluster in normal operation, with corosync.conf.")
+        Self::new(what).with_advice(
+            "Pass corosync.conf and the complete CIB, saved while the cluster is in normal operation.",
+        )
     }
 
     pub(crate) fn with_condition(self, condition: impl Into<String>) -> Self {

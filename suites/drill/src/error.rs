@@ -21,7 +21,7 @@ pub enum DrillError {
     #[error("{0}")]
     Machine(String),
     /// The cluster did not work before anything was broken.
-    #[error("the cluster did not start well: {0}")]
+    #[error("the cluster did not start properly: {0}")]
     Unhealthy(String),
     /// The user has stopped the drill.
     #[error("the drill was interrupted")]

@@ -70,7 +70,7 @@ impl RunOutcome {
         let stranded = self.went_off.first().and_then(|loser| forecast.stranded.get_key_value(loser));
         let Some((loser, stranding)) = stranded.filter(|_| self.problems.is_empty()) else { return self };
 
-        let text = format!("{}, as Pacemaker's scheduler says", stranding.stays_down());
+        let text = format!("{}, according to Pacemaker's scheduler", stranding.stays_down());
         self.summary = format!("{loser} is fenced, but {text}");
         self.problems.push(Problem { kind: ProblemKind::ServiceDown, text });
         self.recovered_seconds = None;
@@ -213,7 +213,7 @@ impl<'a> Judge<'a> {
         if let Some(report) = self.reported.filter(|_| self.outcome.fenced_seconds.is_none()) {
             self.add(
                 ProblemKind::FalseFencing,
-                format!("{} counts as fenced, but never goes off", report.subject),
+                format!("{} is reported as fenced, but never goes off", report.subject),
             );
         }
 
@@ -226,7 +226,7 @@ impl<'a> Judge<'a> {
                 });
                 let text = match (self.outcome.went_off.first(), &self.expectation.losers[..]) {
                     (Some(node), _) if was_ordered => {
-                        format!("{node} goes off, but its fencing counts as failed")
+                        format!("{node} goes off, but its fencing is reported as failed")
                     }
                     (_, [node]) => format!("{node} is not fenced"),
                     _ => "no node is fenced".to_owned(),
@@ -248,7 +248,7 @@ impl<'a> Judge<'a> {
             // This happens to a node that boots before its fencing has ended.
             if let Some(ended) = timeline.iter().find(|entry| entry.change == NodeChange::PacemakerEnded) {
                 self.outcome.summary +=
-                    &format!("; Pacemaker ends on {} after {:.0} s", ended.node, ended.seconds);
+                    &format!("; Pacemaker exits on {} after {:.0} s", ended.node, ended.seconds);
             }
         } else {
             self.outcome.recovered_seconds = None;

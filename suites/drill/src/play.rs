@@ -97,7 +97,7 @@ impl Run<'_> {
         for service in self.setup.services.iter().filter(|service| service.promoted_max.is_some()) {
             if self.planned.places(service).contains(&node) && !state.places(service).contains(&node) {
                 return Err(DrillError::Unhealthy(format!(
-                    "{} is not promoted on {node} this time",
+                    "{} is not promoted on {node} in this run",
                     service.id
                 )));
             }
@@ -143,7 +143,7 @@ impl Run<'_> {
         let state = ClusterState::after(cluster.timeline());
         let service = state.service_to_fail(name, &self.setup.services);
         let service =
-            service.ok_or_else(|| DrillError::Unhealthy(format!("no service runs on {name} this time")))?;
+            service.ok_or_else(|| DrillError::Unhealthy(format!("no service runs on {name} in this run")))?;
 
         cluster.record(node, NodeChange::StopFails)?;
         let id = shell_quote(&service.id);
@@ -154,7 +154,7 @@ impl Run<'_> {
         // The node may be fenced before the command ends, and then there is no output.
         if !output.is_success && !output.text.is_empty() {
             return Err(DrillError::Machine(format!(
-                "crm_resource cannot fail {id}: {}",
+                "crm_resource could not mark {id} as failed: {}",
                 output.text.trim()
             )));
         }
@@ -310,7 +310,7 @@ fn find_overload(
             && ![node, subject].contains(&&scenario.node)
             && !has_gone_off()
         {
-            return Some(format!("{node} lost {subject} without a reason"));
+            return Some(format!("{node} lost contact with {subject} for no known reason"));
         }
     }
     None

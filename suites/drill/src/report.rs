@@ -161,7 +161,7 @@ impl ScenarioReport {
                 1 => summary.clone(),
                 // Only one run lasts until the loser has booted.
                 _ if group[0].gravest_problem() == Some(ProblemKind::FenceLoop) && group.len() == 1 => {
-                    format!("{summary}, in the run that waited for the boot")
+                    format!("{summary}, in the run that waited for the fenced node to boot")
                 }
                 all => format!("{summary}, in {} of {all} runs", group.len()),
             });

@@ -217,7 +217,9 @@ impl<'a> Runner<'a> {
             .sort_by_key(|job| job.scenario.silent_devices(self.setup).is_empty() && !job.is_long());
         let no_scenario = || {
             DrillError::Unsupported(
-                "this event cannot happen to this node, which has no such service, device or disk".to_owned(),
+                "this event does not apply to this node, because the node lacks the \
+                 service, fence device or disk that the event needs"
+                    .to_owned(),
             )
         };
         let first_job = jobs.pop_front().ok_or_else(no_scenario)?;

@@ -298,14 +298,16 @@ impl DrillSetup {
 fn check_support(wiring: &ClusterWiring) -> Result<(), DrillError> {
     let refuse = |reason: String| Err(DrillError::Unsupported(reason));
     if wiring.sbd.is_some() && SBD_LIBRARY.is_empty() {
-        return refuse("it uses SBD, which is drilled only with glibc on x86-64 and AArch64".to_owned());
+        return refuse(
+            "the cluster uses SBD, which the drill supports only with glibc on x86-64 and AArch64".to_owned(),
+        );
     }
     if !NODES.contains(&wiring.members.len()) {
         let (count, least, most) = (wiring.members.len(), NODES.start(), NODES.end());
-        return refuse(format!("a drill runs {least} to {most} nodes, and the input lists {count}"));
+        return refuse(format!("a drill supports {least} to {most} nodes, but the input lists {count}"));
     }
     match wiring.members.iter().find(|name| !is_host_name(name) || name.len() > 64) {
-        Some(name) => refuse(format!("the node `{name}` cannot be a host name")),
+        Some(name) => refuse(format!("the node name `{name}` is not a valid host name")),
         None => Ok(()),
     }
 }
@@ -326,11 +328,12 @@ fn check_names(wiring: &ClusterWiring, options: &SetupOptions) -> Result<(), Dri
         let mut devices = wiring.devices.iter();
         match resource {
             Some(id) if !devices.any(|device| device.id == *id) => {
-                return Err(DrillError::Usage(format!("there is no fence device {id} for any node")));
+                return Err(DrillError::Usage(format!("no node has a fence device called {id}")));
             }
             None if !devices.any(|device| model.agents.contains(&device.agent)) => {
                 let reason = format!(
-                    "{} lists none of the cluster's agents; write --device RESOURCE=DEVICE",
+                    "{} supports none of the cluster's fence agents; name the \
+                     resource with --device RESOURCE=DEVICE",
                     model.id
                 );
                 return Err(DrillError::Usage(reason));
@@ -352,7 +355,8 @@ fn move_cables(wiring: &mut ClusterWiring, cables: &[Cable]) -> Result<(), Drill
         let unit = unit.ok_or_else(|| {
             let plug = cable.plug.as_ref().map(|plug| format!(":{plug}")).unwrap_or_default();
             DrillError::Usage(format!(
-                "the configuration switches no {}{plug}; `fencelab check` shows its plugs",
+                "the configuration does not use {}{plug} to fence any node; \
+                 `fencelab check` shows the configured plugs",
                 cable.device
             ))
         })?;
@@ -402,7 +406,7 @@ fn assumptions(wiring: &ClusterWiring, corosync: &CorosyncSetup) -> Vec<String> 
     let mut sentences = Vec::new();
     if !corosync.assumed.is_empty() {
         let assumed = join_with_and(&corosync.assumed);
-        sentences.push(format!("Without a whole corosync.conf, the drill assumes {assumed}."));
+        sentences.push(format!("Without a complete corosync.conf, the drill assumes {assumed}."));
     }
     if wiring.lacks_node_attributes {
         sentences.push(

@@ -127,10 +127,10 @@ fn play(
     if !output.is_success
         || !cluster.wait_until(STEP_SECONDS, |cluster| has_happened(cluster, NodeChange::FencingSucceeded))?
     {
-        return Ok(Err(format!("the cluster did not fence it. {}", output.text.trim())));
+        return Ok(Err(format!("the cluster did not fence the node. {}", output.text.trim())));
     }
     if !has_happened(cluster, NodeChange::PowerOff) {
-        return Ok(Err("the cluster calls it fenced, but it never lost power".to_owned()));
+        return Ok(Err("the cluster reports the node as fenced, but the node never lost power".to_owned()));
     }
 
     let seconds = cluster.now() - begun;
@@ -139,7 +139,11 @@ fn play(
             Ok(cluster.run(0, "crm_mon --one-shot")?.text.contains("Online: [ n1 n2 n3 ]"))
         })?
         && eventually(cluster, histories_agree)?;
-    Ok(if is_back { Ok(seconds) } else { Err("it has not come back, or the histories differ".to_owned()) })
+    Ok(if is_back {
+        Ok(seconds)
+    } else {
+        Err("the node did not come back, or the fencing histories differ".to_owned())
+    })
 }
 
 /// Asks each second until something holds, and returns whether it does in time.

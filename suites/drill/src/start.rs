@@ -131,7 +131,7 @@ fn check_accidents(cluster: &Cluster<'_>) -> Result<(), DrillError> {
     };
     Err(DrillError::Unhealthy(match change {
         NodeChange::PowerOff => format!("{node} was fenced or reset"),
-        _ => format!("corosync, sbd or Pacemaker has ended on {node}{}", first_error(cluster.logs(), node)),
+        _ => format!("corosync, sbd or Pacemaker exited on {node}{}", first_error(cluster.logs(), node)),
     }))
 }
 
@@ -171,7 +171,8 @@ fn action_failed(failure: &Element, logs: &Path) -> DrillError {
     let (node, task) = (failure.get("node"), failure.get("task"));
     let resource = failure.get("op_key").rsplitn(3, '_').last().unwrap_or_default();
     DrillError::Unhealthy(format!(
-        "the {task} of {resource} has failed on {node}{}; `fencelab check` rehearses its options, and --device chooses another model",
+        "the {task} of {resource} failed on {node}{}; `fencelab check` tests its \
+         options, and --device selects another emulated model",
         first_error(logs, node)
     ))
 }

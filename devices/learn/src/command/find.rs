@@ -213,7 +213,8 @@ pub(super) fn find(transcripts: &[NamedTranscript]) -> Result<CallFindings, Lear
     if !read_powers(&mut runs) {
         return Err(LearnError::NoStatus {
             plug,
-            why: "no call has one answer for on and another for off".to_owned(),
+            why: "no recorded call gives one answer when the plug is on and another when it is off"
+                .to_owned(),
         });
     }
     let orders = orders(&runs)?;

@@ -82,7 +82,8 @@ pub(super) fn tables(
             text += &format!("delay.{power} = \"{}\"\n", duration::format(timing::value(&delay)));
             notes.push(timing::note(timing::switching(power), &delay));
         } else {
-            let words = format!("no order for power {power} is known, so the draft cannot do it");
+            let words =
+                format!("no command for power {power} was found, so the draft cannot switch a plug {power}");
             notes.push(LearnNote::new(Certainty::Unknown, "orders", words));
         }
     }
@@ -107,7 +108,8 @@ pub(super) fn tables(
     notes.push(LearnNote::new(
         Certainty::Unknown,
         "errors",
-        "the words and exit codes of errors are not the program's own",
+        "the draft's error messages and their exit codes are made up, so \
+         they differ from those of the real program",
     ));
     Ok(text)
 }
@@ -142,15 +144,15 @@ fn plugs(
     match steps(found).filter(is_about_power).find(|step| !step.key.names_plug()) {
         Some(step) if plugs.len() > 1 => {
             let why =
-                format!("`{}` does not name its plug, so only one plug can be learnt", step.recorded.call);
+                format!("`{}` does not name its plug, so only one plug can be learned", step.recorded.call);
             let plug = plugs.keys().next_back().cloned().unwrap_or_default();
             return Err(LearnError::NoStatus { plug, why });
         }
         // The calls do not name the only plug, so the draft can have no others.
         Some(_) => {}
         None if given.is_empty() && lists.is_empty() => {
-            let words =
-                "whether there are more plugs is not known; record a list, or name them with `learn --plugs`";
+            let words = "the recordings do not show whether there are more plugs; record a command \
+                 that lists them, or name them with `learn --plugs`";
             notes.push(LearnNote::new(Certainty::Unknown, "plugs", words));
         }
         // The calls name their plug, so they also hold for the plugs in lists and for those of the user.
@@ -248,19 +250,28 @@ fn call(
     // Say whether the call is an order or a status.
     if let Some((order, rivals)) = found.orders.get(key) {
         text += &format!("orders = \"{order}\"\n");
-        let doubt = if rivals.is_empty() { "" } else { ", unless another call before the change is" };
+        let doubt = if rivals.is_empty() {
+            ""
+        } else {
+            ", but another call before the power changed could also be that command"
+        };
         let certainty = if rivals.is_empty() { Certainty::Certain } else { Certainty::Likely };
-        let note = LearnNote::new(certainty, "orders", format!("`{call}` is the order `{order}`{doubt}"));
+        let note =
+            LearnNote::new(certainty, "orders", format!("`{call}` is the power command `{order}`{doubt}"));
         notes.push(note.with_evidence([&typical_step.place].into_iter().chain(rivals)));
     }
     let [on, off] = states.map_or([typical_step; 2], |(on, off)| [on, off]);
     if states.is_some() {
-        let note =
-            LearnNote::new(Certainty::Likely, "status", format!("the answer to `{call}` follows the power"));
+        let note = LearnNote::new(
+            Certainty::Likely,
+            "status",
+            format!("the answer to `{call}` changes with the power state"),
+        );
         notes.push(note.with_evidence([&on.place, &off.place]));
     } else if steps.iter().map(|step| step.words()).collect::<BTreeSet<_>>().len() > 1 {
         let words = format!(
-            "what the answer to `{call}` depends on is not known, so the draft always gives the last one"
+            "the answer to `{call}` varies for an unknown reason, so the \
+             draft always gives the last recorded answer"
         );
         notes.push(LearnNote::new(Certainty::Unknown, "status", words).with_evidence([&typical_step.place]));
     }

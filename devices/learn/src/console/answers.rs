@@ -301,7 +301,8 @@ impl<'a> AnswerSet<'a> {
                 blocks.iter().flat_map(|(_, block)| block.odd_rows(step.text())).collect::<BTreeSet<_>>()
             {
                 let text = format!(
-                    "the row `{}` shows neither on nor off, so the draft has it as fixed text, and not as a plug",
+                    "the row `{}` shows neither on nor off, so the draft \
+                     treats it as fixed text and not as a plug",
                     line.trim()
                 );
                 notes.push(LearnNote::new(Certainty::Unknown, "plugs", text).with_evidence([&step.place]));
@@ -440,13 +441,15 @@ impl<'a> AnswerSet<'a> {
             let named = if is_listed { steps.listed_names() } else { Vec::new() };
             let given = if named.is_empty() { given } else { &named };
             if !steps.single && given.is_empty() {
-                let text = "whether there are more plugs is not known; record a list, or name them with `learn --plugs`";
+                let text = "the recordings do not show whether there are more plugs; record a command \
+                    that lists them, or name them with `learn --plugs`";
                 notes.push(LearnNote::new(Certainty::Unknown, "plugs", text));
             }
             let unread = named.iter().filter(|plug| start(plug).is_none()).count();
             if unread > 0 && !steps.single {
                 let text = format!(
-                    "the state of {unread} of the {} listed plugs was not read; they are on in the draft",
+                    "the state of {unread} of the {} listed plugs was not read; \
+                     the draft starts with those plugs on",
                     named.len()
                 );
                 notes.push(LearnNote::new(Certainty::Unknown, "plugs", text));

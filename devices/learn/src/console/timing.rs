@@ -105,7 +105,8 @@ pub(super) fn boot_state(
         place: last.step.place.clone(),
     };
     let text = format!(
-        "the status is `{}` when the plug has come on; the draft shows it until {} after the order",
+        "the status is `{}` just after the plug comes on; the draft shows \
+         this status until {} after the power command",
         escape_controls(&state.word),
         follow::format_seconds(state.until)
     );

@@ -92,7 +92,8 @@ impl ConsoleWriter<'_> {
 
         if !self.found.tables.is_empty() || !columns.is_empty() {
             text.push_str(
-                "\n# The rows of lists: what stands before and behind the power.\n[face.console.plug]\n",
+                "\n# The text before and after the power state in each \
+                 row of a list.\n[face.console.plug]\n",
             );
             for (name, texts) in columns {
                 let texts =
@@ -206,13 +207,15 @@ impl ConsoleWriter<'_> {
             command.go.and_then(|go| self.found.modes.get(go)).is_some_and(is_confirmation);
         if command.is_suspect {
             text.push_str(
-                "harmless = false  # It may switch. If it does, write `orders` in place of this line.\n",
+                "harmless = false  # This command may switch a plug. If it \
+                 does, write `orders` in place of this line.\n",
             );
         } else if command.orders.is_none() && !command.ends && !leads_to_confirmation {
             text.push_str(if command.is_read_only {
                 "harmless = true\n"
             } else {
-                "harmless = false  # It was not seen in a status query. Write true if it never changes power.\n"
+                "harmless = false  # No status query used this command. \
+                 Write true if it never changes power.\n"
             });
         }
         if let Some(go) = command.go {

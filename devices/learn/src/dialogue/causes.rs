@@ -80,13 +80,15 @@ impl FoundOrders {
                     self.orders.entry(order.key).and_modify(|(_, certainty)| *certainty = Certainty::Likely);
                     let order = escape_controls(&order.request);
                     format!(
-                        "it is not known whether `{order}` takes effect without `{request}`, which follows it; in the draft it \
-                         does. Record a status between the two"
+                        "the recordings do not show whether `{order}` takes effect without \
+                         the `{request}` that follows it; the draft assumes that it does. \
+                         Record a status query between the two"
                     )
                 }
                 None if step.is_query => {
                     format!(
-                        "`{request}` shows the power, but may also switch it; record a status with it if it does not"
+                        "`{request}` shows the power state, but may also switch the plug; if it \
+                         does not switch, record a status action that uses it"
                     )
                 }
                 None => continue,
@@ -111,14 +113,14 @@ impl FoundOrders {
             format!("whether {}", named.join(" or "))
         };
         let text = format!(
-            "it is not known {named} {}, and the draft has no such order: {why}",
+            "the recordings do not show {named} {}, so the draft lacks this power command: {why}",
             change.effect.describe()
         );
         let places = suspects.iter().map(|step| step.place).chain([place]);
         let difference = AnswerDifference {
             place: place.clone(),
             request: format!("the action on plug {}", change.run.plug),
-            recorded: format!("an order that {}", change.effect.describe()),
+            recorded: format!("a command that {}", change.effect.describe()),
             learnt: "without switching".to_owned(),
             power: true,
         };
@@ -362,7 +364,8 @@ fn explain(change: &PowerChange<'_, '_>, all_changes: &[PowerChange<'_, '_>], fo
     // A reset is too short for any status to show it, so its name has to agree with the mark instead.
     let is_restart = change.effect == OrderEffect::Cycle && suspects.iter().any(|step| names_restart(step));
     if change.proof == ChangeProof::Claimed && !is_restart {
-        let why = "no answer shows the change; record it again with a status right after the order";
+        let why = "no answer shows that the power changed; record the action again, \
+            with a status query right after the power command";
         return found.doubt(change, &suspects, why);
     }
     // Of several suspects, only those that look most like an order are considered.
@@ -397,13 +400,15 @@ fn explain(change: &PowerChange<'_, '_>, all_changes: &[PowerChange<'_, '_>], fo
             found.doubt(
                 change,
                 &suspects,
-                "each request before the change shows the power, or was also made without it; check the marks",
+                "every request before the power changed either reads the state or was also sent when \
+                 nothing changed; check the action and plug that each recording is marked with",
             );
         }
         _ => found.doubt(
             change,
             &suspects,
-            "all came before the change; add a status, and both an off and an on",
+            "all of these requests came before the power changed; record \
+             both an off and an on, with a status query",
         ),
     }
 }

@@ -13,8 +13,9 @@ use crate::story::ActionGoal;
 use fencelab_devices::Power;
 
 /// The reason why recordings have no sign.
-pub(crate) const NOT_FOUND: &str = "no word of an answer follows the power that the marks state; a status that exits with 0 states \
-    on, and with 2 off, so leave out one whose exit code is wrong";
+pub(crate) const NOT_FOUND: &str = "no word in the answers changes with the power state that the recordings are marked \
+    with; a status that exits with 0 means on and one that exits with 2 means off, so \
+    leave out any recording whose exit code is wrong";
 
 /// The word for a power that shows only in that something is missing, such as a machine that exists only while it runs.
 pub(crate) const ABSENT: &str = "(absent)";

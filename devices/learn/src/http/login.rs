@@ -252,12 +252,13 @@ impl LearntLogin {
         let (certainty, text) = if self.is_checked {
             (
                 Certainty::Likely,
-                "the draft checks the password; a hash in its place is accepted and not judged",
+                "the draft checks the password; if a client sends a hash \
+                 instead, the draft accepts it unchecked",
             )
         } else {
             (
                 Certainty::Unknown,
-                "the recordings do not show how to check the login, so it is accepted and not judged",
+                "the recordings do not show how to check the login, so the draft accepts any login",
             )
         };
         let refusal = refusals.wrong_login.iter().map(|exchange| &exchange.place);

@@ -111,23 +111,26 @@ impl<'f, 'a> HttpModel<'f, 'a> {
         let (certainty, text) = match (has_rule, has_list || !given.is_empty()) {
             (true, true) => (
                 Certainty::Likely,
-                format!("the requests of the recorded plugs hold for all {} plugs", plugs.len()),
+                format!("the draft assumes that the recorded requests work for all {} plugs", plugs.len()),
             ),
             (true, false) => (
                 Certainty::Unknown,
-                "whether there are more plugs is not known; record a list, or name them with `learn --plugs`"
+                "the recordings do not show whether there are more plugs; record a command \
+                 that lists them, or name them with `learn --plugs`"
                     .to_owned(),
             ),
             (false, _) => {
-                let text = "how requests name other plugs is not known, so the draft has only the recorded ones; record an off \
-                            and an on of each further plug";
+                let text = "the recordings do not show how requests name other plugs, so the draft has only the \
+                    recorded plugs; record an off and an on of each additional plug";
                 (Certainty::Unknown, text.to_owned())
             }
         };
         let omits_plugs = found.signs.first().is_some_and(PowerSign::is_absence)
             && found.statuses().iter().all(|(_, step)| !step.form.names_plug);
         let text = if omits_plugs {
-            "the draft has only the recorded plug, and cannot learn further ones from an answer that omits some".to_owned()
+            "the draft has only the recorded plug; other plugs cannot be \
+             learned, because the device's answer omits some plugs"
+                .to_owned()
         } else {
             text
         };
@@ -162,7 +165,8 @@ fn note_lost_plugs(
     let lost = Vec::from_iter(listed.iter().filter(|plug| !plugs.contains(plug)).map(String::as_str));
     if !lost.is_empty() {
         let text = format!(
-            "the device also lists {}, which the draft lacks; record an off and an on of each",
+            "the device also lists {}, which the draft lacks; record \
+             an off and an on of each missing plug",
             escape_controls(&lost.join(", "))
         );
         notes.push(LearnNote::new(Certainty::Unknown, "plugs", text));

@@ -167,8 +167,11 @@ pub(super) fn prove(
     }
     let page_parts: usize = recordings.iter().map(|marked| marked.page_parts).sum();
     for (count, what) in [
-        (left_out, "with a wrong login or without a whole answer"),
-        (recordings.iter().map(|marked| marked.refused).sum(), "around a refused login or a missing plug"),
+        (left_out, "with a wrong login or without a complete answer"),
+        (
+            recordings.iter().map(|marked| marked.refused).sum(),
+            "that belong to a refused login or a missing plug",
+        ),
         (page_parts, "for images, styles, large scripts and cached pages"),
     ] {
         if count > 0 {

@@ -165,8 +165,8 @@ fn login_errors(login: &LearntLogin, refusals: &Refusals) -> String {
 /// Adds the notes about the status and the orders.
 fn describe(found: &HttpFindings<'_>, model: &HttpModel<'_, '_>, notes: &mut Vec<LearnNote>) {
     if found.signs.is_empty() {
-        let text =
-            "no answer shows a state, so the power commands are known only by their marks and their words";
+        let text = "no answer shows the power state, so the power commands were \
+             identified only by their names and the marked actions";
         notes.push(LearnNote::new(Certainty::Unknown, "status", text));
     }
     for plug in &found.recorded {
@@ -194,7 +194,8 @@ fn describe(found: &HttpFindings<'_>, model: &HttpModel<'_, '_>, notes: &mut Vec
         };
         for plug in found.recorded.iter().filter(|plug| effect != OrderEffect::Cycle && !has_order(plug)) {
             let text = format!(
-                "no order for power {} of plug {plug} is known, so the draft cannot do it",
+                "no command for power {} of plug {plug} was found, so the \
+                 draft does not support that action",
                 effect.name()
             );
             notes.push(LearnNote::new(Certainty::Unknown, "orders", text));
@@ -208,11 +209,13 @@ fn harmless(found: &HttpFindings<'_>, step: &HttpStep<'_>) -> &'static str {
     let reads = same().any(|other| other.shows.is_some() || other.act.is_some_and(|act| act.is_reading));
     let only_logs_in = step.request.logs_in() && step.form.weight == 0;
     if found.orders.is_suspect(step.key) || found.effect(step).is_some() {
-        "harmless = false  # It may switch. If it does, write `orders` in place of this line.\n"
+        "harmless = false  # This request may switch a plug. If it \
+         does, write `orders` in place of this line.\n"
     } else if only_logs_in || reads && !found.orders.is_unproven(step.key) {
         ""
     } else {
-        "harmless = false  # It was not seen in a status query. Remove this line if it never changes power.\n"
+        "harmless = false  # No status query used this request. Remove \
+         this line if it never changes power.\n"
     }
 }
 

@@ -85,7 +85,11 @@ impl BmcAccess {
         access.cipher_suites(recordings, notes);
         access.suites_question(recordings, notes);
         if !access.answers_ping {
-            notes.push(LearnNote::new(Certainty::Likely, "sessions", "the presence ping is not answered"));
+            notes.push(LearnNote::new(
+                Certainty::Likely,
+                "sessions",
+                "the device does not answer the RMCP presence ping",
+            ));
         }
         access
     }
@@ -108,8 +112,8 @@ impl BmcAccess {
         let found = answers(recordings, DEVICE_ID)
             .find_map(|(_, data, place)| Some((DeviceId::parse(data).ok()?, place)));
         let Some((id, place)) = found else {
-            let text =
-                "nobody asked for the device's identity (Get Device ID); record `ipmitool … mc info` for it";
+            let text = "the device's identity was never queried (Get Device ID); \
+                 record `ipmitool … mc info` to learn it";
             notes.push(LearnNote::new(Certainty::Unknown, "identity", text));
             return;
         };
@@ -167,7 +171,7 @@ impl BmcAccess {
         };
         let certainty = if places.is_empty() { Certainty::Likely } else { Certainty::Certain };
         notes.push(
-            LearnNote::new(certainty, "sessions", format!("the device takes sessions of {versions}"))
+            LearnNote::new(certainty, "sessions", format!("the device accepts sessions of {versions}"))
                 .with_evidence(&places),
         );
     }
@@ -204,8 +208,8 @@ impl BmcAccess {
             );
         } else if !opened.is_empty() {
             let text = format!(
-                "sessions were opened with cipher suite {all}; whether the device takes others is not known, and the draft \
-                 does not. Record `ipmitool … channel getciphers ipmi` for the list"
+                "sessions were opened with cipher suite {all}; the device may accept other suites, but \
+                 the draft does not. Record `ipmitool … channel getciphers ipmi` for the list"
             );
             notes.push(
                 LearnNote::new(Certainty::Unknown, "sessions", text)
@@ -231,7 +235,8 @@ impl BmcAccess {
         }
         self.answers_suites = Some(is_answered);
         if !is_answered {
-            let text = "the device does not answer the question for its cipher suites, for which ipmitool waits 14 s";
+            let text =
+                "the device does not answer the query for its cipher suites, which makes ipmitool wait 14 s";
             notes.push(LearnNote::new(Certainty::Certain, "sessions", text).with_evidence(&places));
         }
     }

@@ -113,14 +113,18 @@ impl IpmiExclusions {
         if !self.varied.is_empty() {
             let names = self.varied.into_iter().collect::<Vec<_>>().join(", ");
             sentences.push(format!(
-                "answers that changed from one time to the next ({names}): only that they come"
+                "the content of answers that varied between requests \
+                 ({names}); the draft only has to answer them"
             ));
         }
         for (applies, what) in [
-            (self.suites, "the list of cipher suites: it has some that the emulation does not speak"),
+            (
+                self.suites,
+                "the list of cipher suites, because it includes suites that the emulator does not support",
+            ),
             (
                 self.capabilities,
-                "what the authentication capabilities say of empty passwords and of the BMC's key",
+                "the authentication capability flags for empty passwords and for the BMC key",
             ),
             (self.status, "bits of the chassis status that changed while the power stayed the same"),
         ] {
@@ -129,9 +133,12 @@ impl IpmiExclusions {
             }
         }
         for (number, what) in [
-            (self.unanswered, "without an answer in the recording, which may have been lost on its way"),
+            (self.unanswered, "that have no answer in the recording, perhaps because a packet was lost"),
             (self.unopened, "in sessions whose opening was not recorded"),
-            (self.unprivileged, "that the user had no privilege for: the draft has an administrator"),
+            (
+                self.unprivileged,
+                "that the recorded user had no privilege for, because the draft's user is an administrator",
+            ),
         ] {
             if number > 0 {
                 sentences.push(format!("{number} requests {what}"));

@@ -38,7 +38,7 @@ fn word(value: u8) -> String {
 
 /// Returns the name of an order in a sentence.
 fn describe_order(value: u8) -> String {
-    format!("the order {}", word(value).trim_matches('"'))
+    format!("the power command {}", word(value).trim_matches('"'))
 }
 
 /// Returns what an emulated BMC answers to an order without a rule.
@@ -70,7 +70,7 @@ pub(super) fn orders(history: &PowerHistory, notes: &mut Vec<LearnNote>) -> Vec<
             .collect();
         if !deviating.is_empty() {
             let text = format!(
-                "{} was not always answered in the same way; the first answer is described",
+                "{} was not always answered in the same way; the draft gives the first recorded answer",
                 describe_order(value)
             );
             notes.push(LearnNote::new(Certainty::Unknown, "orders", text).with_evidence(deviating));

@@ -83,11 +83,11 @@ pub(super) fn prove(spec: &Arc<DeviceSpec>, recordings: &[HttpRecording]) -> Evi
         let names = varied.into_iter().collect::<Vec<_>>().join(", ");
         proof
             .excluded
-            .push(format!("resources that changed from one time to the next ({names}): only their power"));
+            .push(format!("resources that varied between requests ({names}), except for their power state"));
     }
     for (count, what) in [
-        (logins, "about logins, users and sessions: the draft has its own"),
-        (pages, "outside of /redfish: the draft has no web pages"),
+        (logins, "about logins, users and sessions, because the draft manages these itself"),
+        (pages, "outside /redfish, because the draft has no web pages"),
         (missing, "whose content was masked, or whose answer is missing or cut off"),
     ] {
         if count > 0 {
@@ -171,7 +171,7 @@ fn surplus_order(exchange: &ParsedExchange, device: &Device, earlier: usize) -> 
     Some(AnswerDifference {
         place: exchange.place.clone(),
         request: format!("{} {}", exchange.request.method, exchange.request.target),
-        recorded: format!("status {} and no order for that plug", exchange.response.status),
+        recorded: format!("status {} and no power command for that plug", exchange.response.status),
         learnt: format!("with `{}` for plug {}", order.command.name(), order.plug),
         power: true,
     })

@@ -42,7 +42,8 @@ impl<'a> OrderKind<'a> {
                 early,
                 format!("after = \"power-{other}\", for = \"{time}\""),
                 format!(
-                    "for {time} after the system is {other}; a change before a recording counts from its start"
+                    "for {time} after the system has gone {other} (if it went {other} before a \
+                     recording began, the time is counted from the start of that recording)"
                 ),
             ),
         ];
@@ -50,7 +51,8 @@ impl<'a> OrderKind<'a> {
         for (refusal, condition, when) in conditions {
             let Some(ParsedExchange { place, response, .. }) = refusal else { continue };
             let (key, status) = (self.key, response.status);
-            let note = format!("power {key} is refused with status {status}, in the draft {when}");
+            let note =
+                format!("the device refused power {key} with status {status}; the draft refuses it {when}");
             notes.push(LearnNote::new(Certainty::Likely, "orders", note).with_evidence([place]));
             text += &format!(
                 "\n[[face.redfish.rule]]\non = {{ request = \"{key}\", {condition} }}\n\

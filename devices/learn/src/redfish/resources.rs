@@ -72,11 +72,18 @@ impl DraftResources {
         dangling.retain(|link| {
             !self.resources.contains_key(link) && !self.absent.contains(link) && !is_about_logins(link)
         });
-        let advice = "`fencelab record --link redfish --crawl` reads all resources";
+        let advice = "to read all resources, use `fencelab record --link redfish --crawl`";
         let lists = [
-            (&self.made_up, "these were not read, and are made up so that other clients find the machines"),
-            (&self.extended, "these took a reset that they were not seen to list, and list it in the draft"),
-            (&dangling, "these were not read, and the draft does not have them"),
+            (
+                &self.made_up,
+                "these resources were not recorded, so the draft makes them up \
+                to let other clients find the machines",
+            ),
+            (
+                &self.extended,
+                "these systems accepted a reset type that they did not advertise, so the draft adds it",
+            ),
+            (&dangling, "these resources were not recorded, so the draft does not have them"),
         ];
         let note = |(addresses, words): (&BTreeSet<String>, &str)| {
             let names: Vec<&str> = addresses.iter().take(NAMES_SHOWN).map(String::as_str).collect();

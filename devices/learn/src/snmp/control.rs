@@ -63,7 +63,7 @@ pub(crate) fn control(
 
     let mut doubts = fit.doubts.clone();
     if !fit.certain && doubts.is_empty() {
-        doubts.push("one plug was recorded".to_owned());
+        doubts.push("only one plug was recorded".to_owned());
     }
     let certainty = if doubts.is_empty() { Certainty::Certain } else { Certainty::Likely };
     let control = ControlObject {
@@ -116,9 +116,11 @@ fn place(
         {
             let certain = status.certainty == Certainty::Certain && status.location.template == template;
             let doubt = if exact {
-                "one plug was ordered; its place is that of the status"
+                "only one plug was switched, so the plug number is assumed to \
+                 have the same position as in the status OID"
             } else {
-                "one plug was ordered; at the place of the status stands another number, taken to count in step with it"
+                "only one plug was switched, and this OID has a different number where the status \
+                 OID has the plug number; both are assumed to increase together"
             };
             let doubts = if certain { vec![] } else { vec![doubt.to_owned()] };
             return Ok(TemplateFit { template, certain, doubts });
@@ -217,17 +219,18 @@ fn note(control: &ControlObject, others: &[&AcceptedOrder<SnmpField>], notes: &m
     }
     for effect in [OrderEffect::Off, OrderEffect::On] {
         if !control.orders.contains_key(&effect) {
-            let text = format!("no power {} was recorded, so the draft cannot do it", effect.name());
+            let text =
+                format!("no power {} was recorded, so the draft does not support that action", effect.name());
             notes.push(LearnNote::new(Certainty::Unknown, "orders", text));
         }
     }
     for (code, place) in &control.accepts {
-        let text = format!("{object} accepts {code}, but what that does is not known");
+        let text = format!("{object} accepts {code}, but the recordings do not show what that value does");
         notes.push(LearnNote::new(Certainty::Unknown, "orders", text).with_evidence([place]));
     }
     for order in others {
         let text = format!(
-            "the agent also wrote {} to {} to switch plug {} {}; why is not known",
+            "the agent also wrote {} to {} to switch plug {} {}, for an unknown reason",
             order.value,
             order.field.object,
             order.plug,
@@ -269,8 +272,10 @@ pub(crate) fn readback(
     let places = || seen.iter().map(|seen| &seen.place);
     match codes.iter().collect::<Vec<_>>().as_slice() {
         [] => {
-            let text =
-                format!("what {object} shows when it is read is not known; the draft shows the last order");
+            let text = format!(
+                "the recordings do not show what reading {object} returns; \
+                    the draft returns the last power command"
+            );
             control.value = Some(ControlReadback::Last);
             notes.push(LearnNote::new(Certainty::Unknown, "read-back", text));
         }
@@ -281,7 +286,10 @@ pub(crate) fn readback(
         }
         _ => {
             control.value = Some(ControlReadback::Last);
-            let text = format!("{object} does not follow the power; the draft shows what was written last");
+            let text = format!(
+                "{object} does not change with the power state; the draft \
+                returns the last value that was written"
+            );
             notes.push(LearnNote::new(Certainty::Likely, "read-back", text).with_evidence(places()));
         }
     }

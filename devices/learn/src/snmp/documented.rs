@@ -48,8 +48,8 @@ pub(super) fn add_states(read: &mut SnmpEvidence) -> Result<Option<LearnNote>, L
         return Ok(None);
     }
 
-    let text = "the agent never reads a state, so no recording shows that a plug was switched; the draft follows \
-                the vendor's MIB";
+    let text = "the agent never reads the power state, so no recording shows that a \
+        plug was switched; the draft follows the vendor's MIB";
     let note =
         LearnNote::new(Certainty::Unknown, "status", text).with_evidence(readings.iter().map(|it| &it.place));
     readings.sort_by_key(|reading| reading.power != Power::On);

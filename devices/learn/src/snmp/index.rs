@@ -178,11 +178,13 @@ pub(crate) fn fit(
     table: &ObservedObjects,
     last_arc_varies: bool,
 ) -> Result<TemplateFit, NoFit> {
-    let Some((numbers, arcs)) = pairs.first() else { return Err("no object is about a plug".to_owned()) };
+    let Some((numbers, arcs)) = pairs.first() else {
+        return Err("no recorded object belongs to a plug".to_owned());
+    };
     if pairs.iter().any(|(other_numbers, other_arcs)| {
         other_numbers.len() != numbers.len() || other_arcs.len() != arcs.len()
     }) {
-        return Err("the plugs' names or objects are not of one kind".to_owned());
+        return Err("the plugs' names or OIDs do not follow one pattern".to_owned());
     }
     let template = OidTemplate { arcs: arcs.iter().copied().map(TemplateArc::Fixed).collect() };
     let mut search = TemplateSearch {
@@ -207,7 +209,7 @@ pub(crate) fn fit(
         search.constant(number_index, number)?;
     }
     if search.fit.template.first_place().is_none() {
-        return Err("no number of the plug's name stands in it".to_owned());
+        return Err("the OID contains no number from the plug's name".to_owned());
     }
     Ok(search.fit)
 }
@@ -239,12 +241,19 @@ impl TemplateSearch<'_> {
                 (self.fit.template.places(*number_index), *offset != 0)
             });
             let Some((number_index, offset)) = fitting.first().copied() else {
-                return Err(format!("arc {} differs from plug to plug, but by no fixed arithmetic", at + 1));
+                return Err(format!(
+                    "arc {} of the OID differs from plug to plug, but not by \
+                    a fixed offset from the plug number",
+                    at + 1
+                ));
             };
             let plain = fitting.iter().filter(|(_, offset)| *offset == 0).count();
             if fitting.len() > 1 && plain != 1 {
                 self.fit.certain = false;
-                self.add_doubt(format!("arc {} could as well be another number of the plug's name", at + 1));
+                self.add_doubt(format!(
+                    "arc {} of the OID could also be a different number from the plug's name",
+                    at + 1
+                ));
             }
             self.set(at, number_index, offset);
         }
@@ -284,7 +293,8 @@ impl TemplateSearch<'_> {
                     self.fit.certain = false;
                 }
                 [] => self.add_doubt(format!(
-                    "the {} number of the plug's name is {number} in all that was recorded; where it stands is not known",
+                    "the {} number in the plug's name is {number} in every \
+                     recording, so its position in the OID is unknown",
                     nth(number_index)
                 )),
             }
@@ -295,19 +305,24 @@ impl TemplateSearch<'_> {
         let best = equal.iter().copied().find(|at| row_count(*at) > 1);
         let Some(at) = best.or_else(|| equal.iter().copied().find(|at| self.is_end(*at))) else {
             return Err(format!(
-                "no arc is the plug's number {number}, and one plug does not tell an arithmetic"
+                "no arc of the OID equals the plug number {number}, and one \
+                 plug is not enough to work out an offset"
             ));
         };
         // An arc further right that varies would be the table's index, with an offset. Then two arcs fit.
         if let Some(right) = places.iter().copied().find(|right| *right > at && row_count(*right) > 1) {
             return Err(format!(
-                "one plug was recorded, and two places fit: arc {} is its number, arc {} is the table's index",
+                "only one plug was recorded, and two arcs of the OID could identify it: arc {} \
+                 equals the plug number, and arc {} is the table's index",
                 at + 1,
                 right + 1
             ));
         }
         if equal.len() > 1 {
-            self.add_doubt(format!("{} arcs are the plug's number; the last of them was taken", equal.len()));
+            self.add_doubt(format!(
+                "{} arcs of the OID equal the plug number, so the draft uses the last of them",
+                equal.len()
+            ));
         }
         if row_count(at) < 2 {
             self.add_doubt("no other row of the table was recorded".to_owned());
@@ -437,7 +452,7 @@ mod tests {
         // Rows from 0: arc 8 is the plug's number, arc 9 the index.
         let rows = ["1.3.6.1.4.1.9.1.2", "1.3.6.1.4.1.9.3.0", "1.3.6.1.4.1.9.3.1", "1.3.6.1.4.1.9.3.2"];
         let error = fitted(&[("3", "1.3.6.1.4.1.9.3.2")], &table(&rows)).unwrap_err();
-        assert!(error.contains("two places fit"), "{error}");
+        assert!(error.contains("two arcs of the OID could identify it"), "{error}");
         // Nothing else was recorded, so the last arc is taken, with a doubt.
         let fit = fitted(&[("3", "1.3.6.1.4.1.9.2.3")], &table(&[])).unwrap();
         assert_eq!((fit.template.text(true), fit.doubts.len()), ("1.3.6.1.4.1.9.2.{plug}".to_owned(), 1));

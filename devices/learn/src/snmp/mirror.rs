@@ -182,7 +182,8 @@ fn mirror(
                 if on != off && on_rows >= ROWS_MIN && off_rows >= ROWS_MIN =>
             {
                 let doubt = format!(
-                    "never looked at after an order, but it agrees in {on_rows} rows that are on and {off_rows} that are off"
+                    "it was never read after a power command, but it matches the status in \
+                     {on_rows} rows that are on and {off_rows} that are off"
                 );
                 (on, off, Certainty::Likely, doubt)
             }

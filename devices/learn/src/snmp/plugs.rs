@@ -103,13 +103,15 @@ fn recorded_plug(
     let has_status =
         status.location.field(&numbers).is_some_and(|field| asked.is_empty() || asked.contains(&&field));
     if !is_complete_name || !has_status {
-        let text = format!("{plug:?} has objects of another kind, so it is no plug of the draft");
+        let text = format!(
+            "{plug:?} uses a different kind of object than the other plugs, so the draft leaves it out"
+        );
         notes.push(LearnNote::new(Certainty::Unknown, "plugs", text));
         return None;
     }
     let draft_name = shape.with(&numbers);
     if draft_name != name {
-        let text = format!("{plug:?} has the objects of plug {draft_name}, and is called so in the draft");
+        let text = format!("{plug:?} uses the objects of plug {draft_name}, so the draft gives it that name");
         notes.push(LearnNote::new(Certainty::Likely, "plugs", text));
     }
     Some((numbers, draft_name))
@@ -126,7 +128,8 @@ fn table_rows(
 ) -> BTreeSet<Vec<u32>> {
     let Some(mut rows) = best(read, naming, status, recorded) else {
         let text = format!(
-            "only {} recorded; for the others record a list, or a walk of the whole table",
+            "only {} recorded; to add the other plugs, record a list \
+             of plugs or a walk of the whole table",
             if recorded.len() == 1 { "one plug was" } else { "these plugs were" }
         );
         notes.push(LearnNote::new(Certainty::Unknown, "plugs", text));
@@ -134,7 +137,7 @@ fn table_rows(
     };
     let unlisted = rows.numbers.extract_if(.., |row| !is_listed(row)).count();
     let mut text =
-        format!("the draft has {} plugs, the recorded rows of {}", rows.numbers.len(), rows.column);
+        format!("the draft has {} plugs, one for each recorded row of {}", rows.numbers.len(), rows.column);
     if unlisted > 0 {
         text += " that the agent lists";
     }
@@ -166,7 +169,8 @@ fn separate_non_plugs(
     }
     for (value, (count, place)) in &other_values {
         let text = format!(
-            "{count} rows show {value}, which is neither on nor off, so they are no plugs of the draft"
+            "{count} rows show {value}, which is neither on nor off, so \
+             the draft does not treat them as plugs"
         );
         notes.push(LearnNote::new(Certainty::Unknown, "plugs", text).with_evidence([place]));
     }
@@ -325,7 +329,7 @@ pub(crate) fn powers(
         let examples: Vec<&str> = unreported.iter().take(PLUGS_SHOWN).map(String::as_str).collect();
         let more = if unreported.len() > examples.len() { " …" } else { "" };
         let text = format!(
-            "the power of {} plugs was not recorded, so they start on: {}{more}",
+            "the power state of {} plugs was not recorded, so the draft starts with them on: {}{more}",
             unreported.len(),
             examples.join(", ")
         );

@@ -95,11 +95,11 @@ impl SnmpExclusions {
         let mut sentences = Vec::new();
         if self.clocks > 0 {
             sentences
-                .push(format!("{} values of clocks and counters: only that they are there", self.clocks));
+                .push(format!("{} values of clocks and counters, which only have to exist", self.clocks));
         }
         for (objects, why) in [
-            (self.restless, "which changed without an order"),
-            (self.drifted, "which was another in a later recording"),
+            (self.restless, "which changed without a power command"),
+            (self.drifted, "which was different in a later recording"),
         ] {
             sentences.extend(objects.into_iter().map(|object| format!("the value of {object}, {why}")));
         }
@@ -107,7 +107,7 @@ impl SnmpExclusions {
             sentences.push(format!("{} requests without an answer in the recording", self.unanswered));
         }
         if self.readers > 0 {
-            sentences.push(format!("{} writes by clients that may only read", self.readers));
+            sentences.push(format!("{} writes by clients with read-only access", self.readers));
         }
         sentences
     }

@@ -51,8 +51,8 @@ pub(crate) fn primary(
             Ok(named) => named,
             Err(why) if pairs.len() == 1 => {
                 let text = format!(
-                    "only plug {} was recorded, and how {} depends on the plug is not known ({why}), so the draft has \
-                     this plug only; record the status of a second one",
+                    "only plug {} was recorded, which does not show how {} depends on the plug \
+                     ({why}), so the draft has only this plug; record the status of a second plug",
                     base.plug, base.field.object
                 );
                 notes.push(
@@ -212,20 +212,22 @@ fn describe(
     let mut doubts: Vec<String> = fit.doubts.clone();
     if !is_reported {
         doubts.push(
-            "one of the two was not confirmed; it is what the plug must have been before the order"
+            "one of the two values was not confirmed, but inferred from the state \
+             that the plug must have had before the power command"
                 .to_owned(),
         );
     }
     for (plug, field) in pairs {
         let Some(values) = shown.get(plug).and_then(|fields| fields.get(field)) else { continue };
         if values.on.contains_key(&off) || values.off.contains_key(&on) {
-            doubts.push(format!("plug {plug} was once reported the other way round"));
+            doubts.push(format!("plug {plug} was once reported with the opposite value"));
         }
         // A script that does not wait reads the old state after its order, but its mark means the new one.
         if let Some(place) = values.maybe_on.get(&off).or_else(|| values.maybe_off.get(&on)) {
             doubts.push(format!(
-                "plug {plug} showed the same before the order, at {place}: if the command did not wait until the plug had \
-                 switched, on and off are the wrong way round here; then record again with a command that waits"
+                "plug {plug} showed the same value before the power command, at {place}. If the \
+                 recorded program did not wait until the plug had switched, on and off are swapped \
+                 here; in that case, record again with a program that waits"
             ));
         }
     }
@@ -237,7 +239,7 @@ fn describe(
         also,
         certainty: if fit.certain && doubts.is_empty() { Certainty::Certain } else { Certainty::Likely },
         doubt: if doubts.is_empty() && !fit.certain {
-            "one plug was recorded".to_owned()
+            "only one plug was recorded".to_owned()
         } else {
             doubts.join("; ")
         },
@@ -255,14 +257,18 @@ fn note(status: &StatusObject, fit: &TemplateFit, naming: &PlugNumbering, notes:
     }
     notes.push(LearnNote::new(status.certainty, "status", text).with_evidence(&status.places));
     for (code, power, place) in &status.also {
-        let text = format!("it also showed {code} while the power was {power}; the difference is not known");
+        let text = format!(
+            "the status object also showed {code} while the power was {power}; the \
+            recordings do not show what sets this value apart"
+        );
         notes.push(LearnNote::new(Certainty::Unknown, "status", text).with_evidence([place]));
     }
     if let PlugNumbering::Index(map) = naming {
         let names: Vec<String> =
             map.keys().map(|plug| format!("{plug:?} is {}", naming.canonical(plug))).collect();
         let text = format!(
-            "the names of the plugs say nothing about their objects, so the draft calls them by their index: {}",
+            "the plugs' names do not match their OIDs, so the draft \
+             names the plugs by their table index: {}",
             names.join(", ")
         );
         notes.push(LearnNote::new(Certainty::Certain, "plugs", text));
@@ -279,15 +285,16 @@ fn no_status(read: &SnmpEvidence, shown: &ValuesByPlug) -> LearnError {
     let (off_count, plug_off) =
         seen.iter().map(|(plug, [_, off])| (*off, (*plug).clone())).max().unwrap_or_default();
     let why = match (on_count, off_count) {
-        (0, 0) => "nothing was read while its power was known".to_owned(),
-        (_, 0) => "nothing was read while it was off".to_owned(),
-        (0, _) => "nothing was read while it was on".to_owned(),
+        (0, 0) => "nothing was read while the plug's power state was known".to_owned(),
+        (_, 0) => "nothing was read while the plug was off".to_owned(),
+        (0, _) => "nothing was read while the plug was on".to_owned(),
         (on_count, off_count) if plug_on == plug_off => {
             format!(
-                "{on_count} objects were read while it was on and {off_count} while it was off, and none of them follows the power"
+                "{on_count} objects were read while the plug was on and {off_count} while it \
+                 was off, and none of them changes with the power state"
             )
         }
-        _ => "no plug was read both on and off".to_owned(),
+        _ => "no plug was read both while on and while off".to_owned(),
     };
     LearnError::NoStatus { plug: if on_count == 0 { plug_off } else { plug_on }, why }
 }

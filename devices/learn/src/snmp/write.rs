@@ -82,7 +82,7 @@ impl SnmpWriter<'_> {
     fn plant(&self, text: &mut String) {
         let plugs = &self.found.plugs;
         if plugs.iter().any(|plug| !plug.is_power_reported) {
-            text.push_str("# Plugs whose power was never asked for start on: unknown.\n");
+            text.push_str("# unknown: the state of some plugs was never queried, so they start on.\n");
         }
         match as_range(plugs, &self.found.name) {
             Some((name, power)) => {
@@ -206,11 +206,14 @@ impl SnmpWriter<'_> {
         let kind = self.head(text, "control", &control.location, &control.doubt, &places);
         match &control.value {
             Some(ControlReadback::Same(code)) => {
-                text.push_str("# What stands there was always this: likely.\n");
+                text.push_str("# likely: the object always had this value when it was read.\n");
                 let _ = writeln!(text, "value = {}", literal(kind, code));
             }
             Some(ControlReadback::Last) => {
-                text.push_str("# What is read from it is not known; the last order stands in.\n");
+                text.push_str(
+                    "# The recordings do not show what a read returns, so the \
+                    draft returns the last power command.\n",
+                );
             }
             None => {}
         }
@@ -322,7 +325,9 @@ pub(crate) fn access(access: &SnmpLogins) -> String {
     let has_reader = access.communities.len() > 1 && read_only_count > 0;
     if access.is_built_in && !access.communities.is_empty() {
         let public = if has_reader { "read" } else { "write" };
-        text.push_str("# The agent was given no community, so the draft also takes the two usual ones.\n");
+        text.push_str(
+            "# The agent was given no community, so the draft also accepts `public` and `private`.\n",
+        );
         let _ = writeln!(
             text,
             "communities = [{{ name = \"lab\" }}, {{ name = \"private\", access = \"write\" }}, \
@@ -330,7 +335,8 @@ pub(crate) fn access(access: &SnmpLogins) -> String {
         );
     } else if has_reader {
         text.push_str(
-            "# Of several communities one was only read with; it is taken for a reading one: likely.\n",
+            "# likely: one of the communities was only used for \
+             reading, so the draft makes it read-only.\n",
         );
         text.push_str("communities = [{ name = \"lab\", access = \"write\" }, { name = \"public\", access = \"read\" }]\n");
     }
@@ -401,7 +407,11 @@ fn orders(text: &mut String, kind: &str, control: &ControlObject) {
     if !control.accepts.is_empty() {
         let taken = control.accepts.iter().filter(|(code, _)| fits(kind, code));
         let codes: Vec<String> = taken.map(|(code, _)| literal(kind, code)).collect();
-        let _ = writeln!(text, "# Taken, but what they do is unknown.\naccepts = [{}]", codes.join(", "));
+        let _ = writeln!(
+            text,
+            "# The device accepted these values, but their effect is unknown.\naccepts = [{}]",
+            codes.join(", ")
+        );
     }
 }
 

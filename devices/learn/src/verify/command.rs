@@ -88,7 +88,7 @@ pub(crate) fn compare_calls(
     });
     if calls.len() < count {
         comparison.add_note(format!(
-            "{} calls without an answer, or that may have failed at the login",
+            "{} calls that have no answer, or whose login may have failed",
             count - calls.len()
         ));
     }

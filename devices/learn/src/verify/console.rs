@@ -33,7 +33,7 @@ pub(super) fn compare(
         comparison.add_difference(
             Lacking,
             None,
-            "the way to the console",
+            "the console's transport",
             carrier.name(),
             face.carrier.name(),
         );
@@ -59,7 +59,9 @@ pub(super) fn compare(
         if face.carrier.is_line() {
             let idle = client::play(spec, face.carrier, &[], PlayedPowers::Held(Power::On));
             if session.skip_way_back(prompt(&idle.welcome)) {
-                comparison.add_note("the way back from where an earlier client has left the line");
+                comparison.add_note(
+                    "the commands that leave the menu in which an earlier client left the serial line",
+                );
             }
         }
 

@@ -123,7 +123,7 @@ fn compare_entrances(
         let actual = link(emulated.pointer(pointer)).unwrap_or("no link");
         // Clients follow these links as they are, and append nothing.
         let is_slash = expected != actual && expected.trim_end_matches('/') == actual.trim_end_matches('/');
-        let subject = format!("the link {} of the root", &pointer[1..]);
+        let subject = format!("the link {} in the service root", &pointer[1..]);
         comparison.compare(if is_slash { Remark } else { Switching }, None, &subject, expected, actual);
     }
     let Credentials { user, password, .. } = Credentials::default();

@@ -264,8 +264,10 @@ impl DialogueVerifier<'_> {
             let [expected, actual] = [&step.answer, &played_step.answer]
                 .map(|text| self.wording.separator(text, played_step.reported.len()));
             if played_step.reported.len() > 1 && actual.is_some() && expected != actual {
-                comparison
-                    .add_gap(format!("the answer to `{}` separates its plugs in another way", step.request));
+                comparison.add_gap(format!(
+                    "the answer to `{}` uses a different separator between plugs",
+                    step.request
+                ));
             }
             return comparison.add_agreement(Switching);
         }
@@ -280,7 +282,7 @@ impl DialogueVerifier<'_> {
         let (weight, when) = if played_step.is_turning {
             (Remark, " while the device switches")
         } else if is_early {
-            (Detail, " soon after an order")
+            (Detail, " soon after a power command")
         } else {
             (Switching, "")
         };
@@ -405,11 +407,11 @@ pub(super) fn note_gaps(coverage: Coverage, comparison: &mut Comparison) {
     if !has_read && !has_ordered {
         // Forget the prompts that agreed, and keep only the differences.
         comparison.switching = comparison.count(Switching);
-        comparison.add_gap("no request of the recording reads a power or gives an order at this device");
+        comparison.add_gap("the recording contains no status query or power command that this device knows");
     } else if !has_ordered {
-        comparison.add_gap("the recording gives no order");
+        comparison.add_gap("the recording contains no power command");
     } else if !has_read {
-        comparison.add_gap("the recording reads no power");
+        comparison.add_gap("the recording never reads the power state");
     }
 }
 

@@ -31,8 +31,10 @@ pub(super) fn compare(
     comparison.is_standard = true;
     let script = IpmiScript::from_transcript(&named.transcript);
     if script.sessions.is_empty() {
-        comparison
-            .add_gap("no command is in the clear; give the BMC's password with --link and --credentials");
+        comparison.add_gap(
+            "the recording contains no decrypted command; give the BMC's \
+                password with --link and --credentials",
+        );
         return Ok(Some(comparison));
     }
     let exchanges = script.sessions.iter().flat_map(|session| &session.exchanges);
@@ -51,8 +53,8 @@ pub(super) fn compare(
     let readings = count(CommandId::CHASSIS_STATUS);
     let orders = count(CommandId::CHASSIS_CONTROL);
     match (readings, orders) {
-        (0, 0) => comparison.add_gap("the recording neither reads the power nor gives an order"),
-        (_, 0) => comparison.add_gap("the recording gives no order"),
+        (0, 0) => comparison.add_gap("the recording contains no status query and no power command"),
+        (_, 0) => comparison.add_gap("the recording contains no power command"),
         _ => {}
     }
     let timeline = recorded_timeline(&named.transcript);

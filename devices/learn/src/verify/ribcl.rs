@@ -155,11 +155,11 @@ fn compare_orders(client: &IloClient<'_>, recording: &IloRecording, comparison: 
         }
     }
     if words.is_empty() {
-        comparison.add_gap("the recording reads no power");
+        comparison.add_gap("the recording never reads the power state");
     } else if recording.orders.is_empty() {
-        comparison.add_gap("the recording gives no order");
+        comparison.add_gap("the recording contains no power command");
     } else if !has_change {
-        comparison.add_gap("the recording shows no change of power after an order");
+        comparison.add_gap("the recording shows no power change after a power command");
     }
 }
 

@@ -35,7 +35,7 @@ pub(super) fn compare(
     let Some((_, face)) = spec.endpoint::<SnmpFace>() else { return Ok(None) };
     let mut comparison = Comparison::default();
     let Some(login) = CommunityLogin::of(spec) else {
-        comparison.add_gap("the device has no community, and it is asked only with SNMP v1 or v2c");
+        comparison.add_gap("the device has no community, and the comparison uses only SNMP v1 or v2c");
         return Ok(Some(comparison));
     };
     let mut client = SnmpPlayer::new(Device::new(Arc::clone(spec), &Credentials::default(), 1), &login);
@@ -142,7 +142,7 @@ impl ObjectIdentities {
         if enterprise(&self.recorded).is_some_and(|number| !SHARED_ENTERPRISES.contains(&number)) {
             comparison.add_agreement(Identity);
         } else {
-            comparison.add_note("the vendor: the sysObjectID agrees, but devices of many vendors have it");
+            comparison.add_note("the vendor, because many vendors' devices share this sysObjectID");
         }
     }
 }
@@ -219,7 +219,7 @@ impl SnmpVerifier<'_> {
         let recorded = exchange.answer.error;
         let is_reader = exchange.community.is_some() && !self.writers.contains(&exchange.community);
         if is_reader || [ErrorStatus::NO_ACCESS, ErrorStatus::AUTHORIZATION_ERROR].contains(&recorded) {
-            return self.comparison.add_note("writes by clients that may only read");
+            return self.comparison.add_note("writes by clients with read-only access");
         }
         self.steps.push(PowerStep { is_command: true, read: None });
         self.has_written = true;
@@ -367,7 +367,7 @@ impl SnmpVerifier<'_> {
             self.comparison.add_difference(
                 weight,
                 Some(line),
-                &format!("{name} {when} an order"),
+                &format!("{name} {when} a power command"),
                 expected,
                 actual,
             );
@@ -378,7 +378,9 @@ impl SnmpVerifier<'_> {
         self.weigh_late();
         for (name, agreeing) in &self.agreeing {
             if self.opposite.iter().filter(|(other, _)| other == name).count() > *agreeing {
-                self.comparison.gaps.push(format!("{name} contradicts the other states of most outlets"));
+                self.comparison
+                    .gaps
+                    .push(format!("for most outlets, {name} contradicts the other status objects"));
             }
         }
         for (name, DifferingReading { line, expected, actual }) in std::mem::take(&mut self.opposite) {
@@ -396,13 +398,14 @@ impl SnmpVerifier<'_> {
             (true, true) => Some(
                 "the recording lacks the object that switches an outlet off, or the one that switches it on",
             ),
-            (true, false) => {
-                Some("the recording has states, but no object that takes orders; the unit may only meter")
-            }
+            (true, false) => Some(
+                "the recording has outlet states, but no object that accepts power \
+                    commands; the unit may be a metering-only model",
+            ),
             (false, true) => Some("the recording has no object that shows an outlet as on or off"),
             (false, false) => Some(
                 "the recording has none of the objects that show and switch the device's outlets; \
-                 it is a part of a walk, or the unit only meters",
+                 either the walk is incomplete, or the unit is a metering-only model",
             ),
         };
         if let Some(gap) = gap {

@@ -41,12 +41,6 @@ pub(super) fn compare_answers(spec: &DeviceSpec, named: &NamedTranscript, compar
     let recorded = answer_times::measure(std::slice::from_ref(named)).longest();
     if recorded > 2 * described {
         let [recorded, described] = [recorded, described].map(duration::format);
-        comparison.add_difference(
-            DifferenceWeight::Detail,
-            None,
-            "the time of an answer",
-            recorded,
-            described,
-        );
+        comparison.add_difference(DifferenceWeight::Detail, None, "the response time", recorded, described);
     }
 }

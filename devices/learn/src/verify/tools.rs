@@ -62,7 +62,7 @@ impl Translation {
 
     /// Notes a call that has read something, but cannot be translated.
     fn skip(&mut self, recorded: &RecordedCall) {
-        self.gaps.push(format!("the call in line {} shows no answer of the device", recorded.line));
+        self.gaps.push(format!("the call in line {} shows no answer from the device", recorded.line));
     }
 
     /// Notes a call that may have switched a plug, after which the true state is not known.

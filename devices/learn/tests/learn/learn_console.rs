@@ -90,7 +90,7 @@ fn of_two_lines_before_a_change_neither_is_an_order_until_one_is_cleared() {
     let off = card("off", Some(0), &["On", "down", "save", "Off"]);
     let doubtful = learned(std::slice::from_ref(&off));
     assert_eq!(orders(&doubtful), [""; 0]);
-    assert_eq!(doubtful.toml.matches("harmless = false  # It may switch").count(), 2);
+    assert_eq!(doubtful.toml.matches("harmless = false  # This command may switch").count(), 2);
     let says_so = |text: &str| text.contains("whether `down` or `save` switches a plug off");
     assert!(doubtful.notes.iter().any(|note| note.certainty == Certainty::Unknown && says_so(&note.text)));
     assert!(!doubtful.proof.serves());
@@ -242,7 +242,7 @@ fn a_number_in_two_places_is_not_the_plug_until_a_second_plug_shows_which() {
     };
     let one = learned(&of(1));
     assert_eq!(orders(&one), ["unit (?<plug>1) 1 off: off", "unit (?<plug>1) 1 on: on"]);
-    assert!(says(&one, Certainty::Unknown, "several places of `unit 1 1 off`") && one.proof.serves());
+    assert!(says(&one, Certainty::Unknown, "several parts of `unit 1 1 off`") && one.proof.serves());
     let two = learned(&[of(1), of(3)].concat());
     assert_eq!(orders(&two).len(), 2, "{}", two.toml);
     assert!(orders(&two).iter().all(|order| order.starts_with("unit 1 (?<plug>")), "{}", two.toml);

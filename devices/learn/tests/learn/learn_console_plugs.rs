@@ -183,7 +183,7 @@ fn a_status_that_always_ends_with_0_is_not_believed() {
     recordings
         .insert(1, session("status", Some("node1"), 0, &[("vms", MACHINES), ("state 7", "Powered off\n")]));
     let draft = learned(&recordings);
-    assert!(draft.proof.serves() && says(&draft, Certainty::Likely, "ends with 0 even"));
+    assert!(draft.proof.serves() && says(&draft, Certainty::Likely, "exits with 0 even"));
 }
 
 #[test]

@@ -110,10 +110,10 @@ source = "this test"
             learned.notes
         );
     };
-    has(Certainty::Certain, "the order off while the power is on is not answered");
+    has(Certainty::Certain, "the power command off while the power is on is not answered");
     has(
         Certainty::Certain,
-        "the order cycle while the power is on is refused: invalid data field in request (0xcc)",
+        "the power command cycle while the power is on is refused: invalid data field in request (0xcc)",
     );
     has(Certainty::Certain, "switching off takes between 1 s and 3 s");
     has(Certainty::Unknown, "cipher suite 3");

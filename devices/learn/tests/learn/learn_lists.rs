@@ -125,7 +125,7 @@ fn a_text_that_cannot_be_made_fails_the_proof() {
     let broken = toml.replace("match = \"sum\"\nsay = \"", "match = \"sum\"\nsay = \"{{ plug.no.such }}");
     let spec = DeviceSpec::parse(Path::new("device.toml"), &broken, Path::new(".")).unwrap();
     let proof = check(&spec, &with_summary()).unwrap();
-    assert!(!proof.serves() && proof.differences[0].learnt.contains("cannot be made"), "{proof:?}");
+    assert!(!proof.serves() && proof.differences[0].learnt.contains("cannot be rendered"), "{proof:?}");
 }
 
 #[test]

@@ -200,7 +200,7 @@ fn of_two_requests_before_a_change_neither_is_an_order() {
     let off = recording("off", &exchanges.map(|(line, answer)| (line.to_owned(), answer.to_owned())));
     let learned = learn(&[off], &LearnOptions::default()).unwrap();
     assert_eq!(orders(&learned), [""; 0]);
-    assert_eq!(learned.toml.matches("harmless = false  # It may switch").count(), 2);
+    assert_eq!(learned.toml.matches("harmless = false  # This request may switch").count(), 2);
     assert!(!learned.proof.serves());
 }
 

@@ -8,8 +8,8 @@ use maud::{Markup, html};
 use crate::terminal::{self, TermPainter, TextRole, harmless, wrap_untrusted};
 
 const TITLE: &str = "The pairs of hosts";
-const LEGEND: &str = "The host of a row sends to the host of a column. A cell has the bandwidth in Gbit/s, its share of the \
-                      wire's rate, and the latency one way. A ! marks what stands out.";
+const LEGEND: &str = "Each row is a sending host, and each column a receiving host. A cell shows the bandwidth in \
+    Gbit/s, its share of the link rate, and the one-way latency. A ! marks an outlier.";
 /// The characters that a column takes in the terminal, unless the name of its host is longer.
 const COLUMN_WIDTH: usize = 17;
 
@@ -83,7 +83,7 @@ pub(super) fn page(report: &FabricReport) -> Markup {
     let matrices = HostMatrix::all(report);
     html! { @if let Some(first) = matrices.first() {
         h2 { (TITLE) }
-        p.faint { (LEGEND) " A bar fills its cell at the rate of the wire, or else at that of the best pair. " (first.coverage().unwrap_or_default()) }
+        p.faint { (LEGEND) " A full bar means the link rate or, if that is unknown, the bandwidth of the best pair. " (first.coverage().unwrap_or_default()) }
         div.matrices { @for matrix in &matrices { (grid(matrix)) } }
     } }
 }

@@ -26,7 +26,7 @@ pub(crate) fn render(report: &FabricReport, comparison: Option<&BaselineComparis
         @for tested in &report.transports {
             @for why in &tested.troubles { p { span.pill.bad { "failed" } " " (name(tested)) ": " (why) } }
         }
-        @if let Some(why) = &report.broken_off { p { span.pill.bad { "ended before all was measured" } " " (why) } }
+        @if let Some(why) = &report.broken_off { p { span.pill.bad { "ended before everything was measured" } " " (why) } }
         (beside_tools(report))
         @for (emulated, group) in &groups {
             @if groups.len() > 1 { h1 { @if emulated.is_some() { "Emulated" } @else { "Hardware" } } }
@@ -47,7 +47,7 @@ pub(crate) fn render(report: &FabricReport, comparison: Option<&BaselineComparis
         h2 { "How it was measured" }
         p.faint { (report.started) " · " code { (report.command) } }
         ul.facts { @for line in super::environment(report) { li { (line) } } }
-        footer { "fencelab " (env!("CARGO_PKG_VERSION")) ". The same figures for programs: --json." }
+        footer { "fencelab " (env!("CARGO_PKG_VERSION")) ". For machine-readable figures, use --json." }
     };
     page::render("fencelab bench fabric", body)
 }
@@ -67,7 +67,7 @@ fn charts(transports: &[&TransportResults]) -> Markup {
         (by_size(transports, "RDMA read latency by size", LoadKind::ReadLatency, "read_p50_us", "us, median"))
         (by_size(transports, "RDMA write bandwidth by size", LoadKind::WriteStream, "gigabits_per_s", "Gbit/s"))
         (by_size(transports, "RDMA read bandwidth by size", LoadKind::ReadStream, "gigabits_per_s", "Gbit/s"))
-        (by_size(transports, "Processor time a message, receiver of a stream", LoadKind::Stream, "answers_cpu_us", "us"))
+        (by_size(transports, "Processor time per message at the receiver of a stream", LoadKind::Stream, "answers_cpu_us", "us"))
     }
 }
 
@@ -87,8 +87,9 @@ fn timeouts(transports: &[&TransportResults]) -> Markup {
         .collect();
     html! { @if !rows.is_empty() {
         h2 { "Token timeout at which the search ended, under load" }
-        p.faint { "These are measurements, not advice. A whisker shows the estimated noise of a result; its ends need not have been \
-             tried. Where two whiskers overlap, the difference is below the noise." }
+        p.faint { "These are measurements, not advice. A whisker shows the estimated noise of a \
+            result; the values at its ends were not necessarily tested. Where two \
+            whiskers overlap, the difference is below the noise." }
         div.plate { (chart::bars(&rows, "ms")) }
     } }
 }
@@ -104,10 +105,11 @@ fn detections(transports: &[&TransportResults]) -> Markup {
         }
     }
     html! { @if let Some((token, expected)) = expected {
-        h2 { "Until a failed node is out" }
+        h2 { "Time to remove a failed node" }
         p.faint {
-            "With a token timeout of " (format_number(token)) " ms. Token timeout, consensus (1.2 times as long) and the making of the ring: "
-            (format_number(expected)) " ms at most. A faster fabric does not shorten it; a lower timeout does. " (RUNS)
+            "With a token timeout of " (format_number(token)) " ms. The token timeout, consensus (1.2 times as long) and \
+                forming the new ring together take "
+            (format_number(expected)) " ms at most. A faster fabric does not shorten this time; a lower token timeout does. " (RUNS)
         }
         div.plate { (chart::bars(&rows, "ms")) }
     } }
@@ -122,8 +124,8 @@ fn locks(transports: &[&TransportResults]) -> Markup {
         }
     }
     html! { @if !rows.is_empty() {
-        h2 { "The wait for a lock" }
-        p.faint { "From the request to the grant, by a master on another node. " (RUNS) }
+        h2 { "Time to acquire a lock" }
+        p.faint { "The time from the request to the grant, with the lock master on another node. " (RUNS) }
         div.plate { (chart::bars(&rows, "us")) }
     } }
 }
@@ -133,7 +135,7 @@ fn rotations(transports: &[&TransportResults]) -> Markup {
     groups.retain(|group| !strips(transports, group).is_empty());
     html! { @if !groups.is_empty() {
         h2 { "Token rotation" }
-        p.faint { "p50 (large), p99, p99.9 and the longest, in the median run." }
+        p.faint { "The marks show p50 (the large mark), p99, p99.9 and the maximum of the median run." }
         @for group in &groups {
             h3 { (group) }
             div.plate { (chart::strips(&strips(transports, group), "us")) }
@@ -190,8 +192,9 @@ fn shares(transports: &[&TransportResults]) -> Markup {
         }
     }
     html! { @if rows.iter().any(|bar| bar.value > 0.0) {
-        h2 { "The wire's share of a rotation" }
-        p.faint { "The rest is the nodes' own: they hold the token while they order and send. Only the wire's share can a faster fabric shorten. " (RUNS) }
+        h2 { "Share of a token rotation spent on the wire" }
+        p.faint { "The rest is spent in the nodes, which hold the token while they order and send \
+            messages. A faster fabric can only shorten the time on the wire. " (RUNS) }
         div.plate { (chart::bars(&rows, "%")) }
     } }
 }
@@ -235,7 +238,7 @@ fn by_size(
             }
         }
     }
-    let note = offer.map_or(String::new(), |offer| format!("Each node offers: {offer}."));
+    let note = offer.map_or(String::new(), |offer| format!("Load offered by each node: {offer}."));
     html! { @if !series.is_empty() {
         h2 { (title) }
         p.faint { (note) }
@@ -246,8 +249,8 @@ fn by_size(
 fn beside_tools(report: &FabricReport) -> Markup {
     let rows = super::beside_tools(report);
     html! { @if !rows.is_empty() {
-        h2 { "Beside other tools" }
-        p.faint { "The ratio is ours divided by theirs." }
+        h2 { "Compared with other tools" }
+        p.faint { "The ratio is fencelab's figure divided by the other tool's." }
         @if let Some(note) = super::beside_tools_note(report) { p { (note) } }
         div.scroll { table {
             thead { tr { @for title in super::BESIDE_TOOLS { th { (title) } } } }
@@ -261,9 +264,9 @@ fn beside_tools(report: &FabricReport) -> Markup {
 
 fn compared(comparison: &[FigureComparison]) -> Markup {
     html! { details {
-        summary { "Every figure beside the baseline" }
-        p.faint { "Ratios of medians, now by baseline; the interval holds 95 % of a bootstrap over the runs. \
-            Some of these rows differ by chance, so only the key figures are judged." }
+        summary { "All figures compared with the baseline" }
+        p.faint { "Each ratio is this run's median divided by the baseline's, with a 95 % bootstrap interval \
+            over the runs. Some of these rows differ by chance, so only the key figures are judged." }
         div.scroll { table {
             thead { tr { th { "transport" } th { "load" } th { "figure" } th { "baseline" } th { "now" } th { "ratio" } th { "between" } } }
             tbody { @for change in comparison { tr {

@@ -37,7 +37,7 @@ pub(super) fn render(report: &FabricReport, comparison: Option<&BaselineComparis
         }
         @if !charts.0.is_empty() { div.plate {
             (charts)
-            p.faint { (chart::RUNS) @if comparison.is_some() { " For a loss, the bar is that of all runs." } }
+            p.faint { (chart::RUNS) @if comparison.is_some() { " For message loss, the bar covers all runs together." } }
         } }
         (matrix::page(report))
         @if let Some(comparison) = comparison.filter(|it| !it.figures.is_empty()) { (key_table(comparison)) }

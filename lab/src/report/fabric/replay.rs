@@ -23,7 +23,7 @@ const SHOWN: [(&str, &str); 12] = [
     ("runtime_s", "seconds"),
 ];
 
-pub(super) const TITLE: &str = "The replay beside the recording";
+pub(super) const TITLE: &str = "The replay compared with the recording";
 
 /// Returns the figures that one of these transports has, each with its short title.
 pub(super) fn figures(transports: &[&TransportResults]) -> Vec<(&'static FigureDefinition, &'static str)> {

@@ -27,18 +27,18 @@ pub(crate) fn render(
         let mut section = |title: &str, table: Option<NarrowableTable>| {
             text += &table.map_or(String::new(), |table| table.section(title, pen, width));
         };
-        section("Two nodes (microseconds, one way), by sends", pairs(&measured));
+        section("Sends between two nodes (microseconds, one way)", pairs(&measured));
         section(
-            "RDMA as perftest measures it (microseconds, one way but for reads; streams as with -l 16)",
+            "RDMA as perftest measures it (microseconds, one way except for reads; streams as with -l 16)",
             one_sided(&measured),
         );
         section("The ring (microseconds)", rings(&measured));
         section("A lock manager (microseconds from a request to its grant)", locks(&measured));
         section("corosync's CPG, in the columns of cpgbench and cpghum", cpg_table(&measured));
         section("The search for the lowest token timeout that holds (milliseconds)", timeouts(&measured));
-        section("Until a failed node is out (milliseconds)", detections(&measured));
+        section("Time to remove a failed node (milliseconds)", detections(&measured));
     }
-    let title = "Beside other tools (the ratio is ours divided by theirs)";
+    let title = "Compared with other tools (the ratio is fencelab's figure divided by the other tool's)";
     text += &beside_tools(report).map_or(String::new(), |table| table.section(title, pen, width));
     if let Some(note) = super::beside_tools_note(report) {
         text += &format!("{}\n", wrap_untrusted(note, 0, width));
@@ -135,7 +135,7 @@ fn header(report: &FabricReport, pen: TermPainter, width: Option<u16>) -> String
         }
     }
     if let Some(why) = report.broken_off.as_deref().map(harmless_lines) {
-        text += &format!("{}: {why}\n", pen.paint(TextRole::Bad, "ended before all was measured"));
+        text += &format!("{}: {why}\n", pen.paint(TextRole::Bad, "ended before everything was measured"));
     }
     text
 }
@@ -203,8 +203,10 @@ impl NarrowableTable {
             text += &(line + "\n");
         }
         if !left_out.is_empty() {
-            let words =
-                format!("Left out for want of width: {}. --html and --json have all.", left_out.join(", "));
+            let words = format!(
+                "These columns do not fit the terminal: {}. --html and --json include them.",
+                left_out.join(", ")
+            );
             text += &format!("{}\n", wrap_untrusted(&words, 0, width));
         }
         text
@@ -533,14 +535,14 @@ mod tests {
     fn tables_fit_the_terminal_and_a_pipe_gets_all_columns() {
         let pen = TermPainter::stdout(ColorChoice::Never);
         let whole = render(&report(), None, pen, None);
-        assert!(whole.contains("behind") && !whole.contains("Left out"), "{whole}");
+        assert!(whole.contains("behind") && !whole.contains("These columns do not fit"), "{whole}");
         for width in [80, 100, 120] {
             let text = render(&report(), None, pen, Some(width));
             let longest = text.lines().max_by_key(|line| line.chars().count()).unwrap();
             assert!(longest.chars().count() <= usize::from(width), "{width}: {longest}");
             assert!(text.contains("│ udp events  "), "{text}");
             assert!(
-                text.contains("rotation mean") && text.contains("Left out for want of width: "),
+                text.contains("rotation mean") && text.contains("These columns do not fit the terminal: "),
                 "{text}"
             );
         }
@@ -550,8 +552,7 @@ mod tests {
     fn the_report_ends_in_a_verdict() {
         let text = render(&report(), None, TermPainter::stdout(ColorChoice::Never), None);
         let (_, verdict) = text.split_once("Verdict").unwrap();
-        for words in ["16.1 ms held in 30 runs", "\nAdvice: ", "Whether RDMA is worth it is open", "--hosts"]
-        {
+        for words in ["16.1 ms held in 30 runs", "\nAdvice: ", "RDMA was not measured", "--hosts"] {
             assert!(verdict.contains(words), "{verdict}");
         }
     }

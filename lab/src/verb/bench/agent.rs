@@ -31,17 +31,17 @@ Examples:
 /// Options of `bench agent`.
 #[derive(Args, Debug)]
 pub(super) struct AgentBenchArgs {
-    /// An agent and emulated devices, in any order, as for `test`. Without an agent: builtin and external.
+    /// An agent and emulated devices, in any order, as for `test`. Default: all built-in and installed agents.
     ///
     /// The agent is a PATH, a NAME, builtin, builtin:NAME, or external.
     #[arg(value_name = "AGENT|DEVICE")]
     targets: Vec<String>,
-    /// Run this agent too. The exit code is 1 if AGENT is slower than it.
+    /// Also measure this agent as a reference, and exit with 1 if the agent under test is slower.
     #[arg(long, value_name = "OTHER", requires = "targets", conflicts_with = "baseline")]
     against: Option<AgentChoice>,
     #[command(flatten)]
     speed: SpeedArgs,
-    /// The emulated device. May be repeated. Without it: all devices that list the agent.
+    /// The emulated device. May be repeated. Default: all devices that list the agent.
     #[arg(long, value_name = "DEVICE")]
     device: Vec<String>,
     #[command(flatten)]
@@ -51,15 +51,15 @@ pub(super) struct AgentBenchArgs {
     action: Vec<Action>,
     #[command(flatten)]
     given: AgentArgs,
-    /// Measure on the virtual clock, which no load can move. Use it in CI.
+    /// Measure in virtual time, which the load on this machine cannot affect. Use this option in CI.
     ///
-    /// A baseline that was written with it implies it, and so does --room without a baseline.
+    /// This option is implied by a baseline that was measured in virtual time, and by --room without a baseline.
     #[arg(long, conflicts_with = "rounds")]
     virtual_time: bool,
-    /// The number of runs in real time. Without it: 15 if they are compared or saved, or else 1.
+    /// The number of runs in real time. The default is 15 if the results are compared or saved, and otherwise 1.
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u16).range(1..=1000))]
     rounds: Option<u16>,
-    /// The number of rows that are measured at the same time. The processor time of external agents needs 1.
+    /// The number of measurements to run in parallel. The processor time of external agents is measured only with 1.
     #[arg(long, value_name = "N", default_value_t = 8, value_parser = clap::value_parser!(u16).range(1..=256))]
     jobs: u16,
     /// Write the figures of each run to this file (docs/reference/reports.md).
@@ -115,9 +115,12 @@ pub(super) fn run(args: &AgentBenchArgs) -> Result<ExitKind, VerbError> {
         stop: &plan.stop,
     };
     if real_time {
-        eprintln!("Measuring in real time; --virtual-time needs no waiting. Ctrl-C shows what was measured.");
+        eprintln!(
+            "Measuring in real time; --virtual-time avoids the waiting. \
+            Ctrl-C stops and shows the results so far."
+        );
     } else if args.speed.room || tasks.len() > gate.jobs {
-        eprintln!("Measuring. Ctrl-C ends it and shows what was measured.");
+        eprintln!("Measuring. Ctrl-C stops and shows the results so far.");
     }
     let timings = gate.measure(&tasks, |task| task.load(&stopwatch));
 
@@ -149,7 +152,11 @@ fn check_actions(path: &Path, baseline: &TimingFile, actions: &[Action]) -> Resu
     if has_one || baseline.rows.is_empty() {
         return Ok(());
     }
-    let words = format!("{}: it is about another action; add --action {}", path.display(), baseline.action);
+    let words = format!(
+        "{}: this baseline measured a different action; add --action {}",
+        path.display(),
+        baseline.action
+    );
     Err(VerbError::new(ExitKind::Input, words))
 }
 
@@ -161,7 +168,9 @@ fn named_targets(args: &AgentBenchArgs) -> Result<(Option<AgentChoice>, Vec<Stri
     devices.extend_from_slice(&args.device);
 
     let words = match agents.as_slice() {
-        [] if args.against.is_some() => "--against needs an agent to compare with it".to_owned(),
+        [] if args.against.is_some() => {
+            "--against needs a second agent to compare with; name that agent as an argument".to_owned()
+        }
         [first, second, ..] => format!(
             "neither `{first}` nor `{second}` is a device (`fencelab list` shows them); to compare two agents, use --against"
         ),

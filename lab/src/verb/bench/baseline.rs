@@ -32,7 +32,8 @@ impl FabricBaseline {
                 let imported: ToolFigures = parse_json(path, &bytes)?;
                 if !imported.has_known_format() {
                     let words = format!(
-                        "{}: this version cannot read its format; import the output again",
+                        "{}: this version of fencelab cannot read the file's \
+                         format; import the tool's output again",
                         path.display()
                     );
                     return Err(VerbError::new(ExitKind::Input, words));
@@ -56,7 +57,8 @@ impl FabricBaseline {
 /// Reads the file of `--report`.
 pub(super) fn read_report(path: &Path) -> Result<FabricReport, VerbError> {
     let bytes = output::read(path, InputKind::Report)?;
-    input::json(path.display(), &bytes, "this is no JSON report of `bench fabric`").or_exit(ExitKind::Input)
+    input::json(path.display(), &bytes, "this is not a JSON report of `bench fabric`")
+        .or_exit(ExitKind::Input)
 }
 
 fn is_imported(bytes: &[u8]) -> bool {
@@ -65,7 +67,7 @@ fn is_imported(bytes: &[u8]) -> bool {
 }
 
 fn parse_json<T: DeserializeOwned>(path: &Path, bytes: &[u8]) -> Result<T, VerbError> {
-    let advice = "this is no JSON report of `bench fabric`, and no result of perftest or qperf";
+    let advice = "this is neither a JSON report of `bench fabric` nor a result of perftest or qperf";
     input::json(path.display(), bytes, advice).or_exit(ExitKind::Input)
 }
 

@@ -74,7 +74,8 @@ fn read_baseline(args: &FabricArgs) -> Result<FabricBaseline, VerbError> {
     if (args.junit.is_some() || args.strict) && baseline.report.is_none() {
         let option = if args.strict { "--strict" } else { "--junit" };
         let words = format!(
-            "{option} needs a report of `bench fabric` as --baseline: other tools' figures are not judged"
+            "{option} needs a report of `bench fabric` as --baseline, because the \
+             figures of other tools are only shown and not judged"
         );
         return Err(VerbError::new(ExitKind::Usage, words));
     }

@@ -20,13 +20,13 @@ const HOSTS_MAX: usize = 64;
 // These options of `bench fabric` say where and how it starts its nodes.
 #[derive(Args, Debug)]
 pub(super) struct HostArgs {
-    /// Start a node on each of these hosts, and measure every network that they share. Each needs this version of fencelab.
+    /// Start a node on each of these hosts, and measure every network that they share. Each host needs this version of fencelab.
     ///
-    /// A host is anything that ssh accepts, such as `node1` or `root@10.0.0.1`; ssh must not need to ask for a password. The nodes take
-    /// orders only from this run, and end with it.
+    /// A host is anything that ssh accepts, such as `node1` or `root@10.0.0.1`; ssh must not need to ask for a password. The nodes accept
+    /// commands only from this run, and exit when it ends.
     #[arg(long, value_name = "HOSTS", value_delimiter = ',', value_parser = parse_host, conflicts_with_all = ["node", "nodes", "ip", "namespaces", "cpgbench"])]
     hosts: Vec<String>,
-    /// Measure only this subnet, such as 10.1.0.0/16. Give it once for each. Routers may connect the hosts in it.
+    /// Measure only this subnet, such as 10.1.0.0/16. May be repeated. The hosts in the subnet may be connected through routers.
     #[arg(long, value_name = "SUBNET", requires = "hosts")]
     pub(super) network: Vec<Subnet>,
     /// The program that starts the nodes. The default is srun inside a Slurm allocation, and otherwise ssh.
@@ -64,7 +64,8 @@ fn parse_host(text: &str) -> Result<String, String> {
     let is_allowed = |c: char| c.is_ascii_alphanumeric() || "-_.@:%".contains(c);
     if text.is_empty() || text.starts_with('-') || !text.chars().all(is_allowed) {
         return Err(String::from(
-            "expected a name such as node1 or root@10.0.0.1; write out ranges like node[1-3]",
+            "expected a name such as node1 or root@10.0.0.1; ranges such as \
+             node[1-3] are not supported, so list each host",
         ));
     }
     Ok(text.to_owned())
@@ -81,7 +82,7 @@ impl HostArgs {
         if distinct != self.hosts.len() || !(2..=HOSTS_MAX).contains(&distinct) {
             return Err(VerbError::new(
                 ExitKind::Usage,
-                format!("--hosts needs 2 to {HOSTS_MAX} hosts, each of them once"),
+                format!("--hosts needs 2 to {HOSTS_MAX} hosts, without duplicates"),
             ));
         }
         let is_in_allocation = std::env::var_os("SLURM_JOB_ID").is_some();
@@ -116,7 +117,8 @@ fn lines(inspection: &HostInspection, plan: &BenchPlan) -> Vec<String> {
     lines.extend(describe_plan(&plan.comparisons(), &networks).into_iter().map(plain));
 
     for probe in &inspection.probes {
-        let outcome = if probe.is_answered { "every node has answered" } else { "it does not get through" };
+        let outcome =
+            if probe.is_answered { "every node has answered" } else { "the message does not get through" };
         lines.push(plain(format!("RC message on {}: {outcome}", probe.network)));
         lines.extend(probe.ends.iter().map(|(host, end)| format!("  {}", plain(format!("{host}: {end}")))));
     }
@@ -147,7 +149,7 @@ pub(super) fn print_check(
             "No RC message was sent, so RDMA was not checked. Add `--transport rdma` if the hosts should have it.",
         )?;
     }
-    output::line("Nothing was found that would spoil the result.")?;
+    output::line("No setting was found that would spoil the result.")?;
     Ok(ExitKind::Success)
 }
 

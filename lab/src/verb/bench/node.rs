@@ -14,9 +14,9 @@ use crate::output;
 pub(super) const EXAMPLES: &str = "\
 Examples:
   fencelab bench node --listen 10.0.0.1:7400
-      On each machine, with its address on the network to measure.
+      Run this on each machine, with that machine's address on the network to measure.
   fencelab bench fabric --node 10.0.0.1:7400 --node 10.0.0.2:7400 --node 10.0.0.3:7400
-      On any machine that reaches them. `bench fabric --hosts a,b,c` does all of this by itself.";
+      Then run this on any machine that can reach the nodes. `bench fabric --hosts a,b,c` does all of this for you.";
 
 /// Options of `bench node`.
 #[derive(Args, Debug)]
@@ -27,7 +27,7 @@ pub(crate) struct BenchNodeArgs {
     /// trust.
     #[arg(long, value_name = "IP:PORT", default_value = "127.0.0.1:0")]
     listen: SocketAddr,
-    /// Serve only the bench that has started this program, on standard input and output. `bench fabric --hosts` does that.
+    /// Take commands on standard input and answer on standard output, instead of listening. `bench fabric --hosts` uses this option.
     #[arg(long, conflicts_with = "listen")]
     stdio: bool,
 }
@@ -35,7 +35,7 @@ pub(crate) struct BenchNodeArgs {
 /// Options of the hidden `bench worker`.
 #[derive(Args, Debug)]
 pub(crate) struct WorkerArgs {
-    /// Where transports are opened unless the bench says otherwise.
+    /// The address on which transports are opened, unless the bench chooses another.
     #[arg(long)]
     ip: Option<IpAddr>,
 }
@@ -69,7 +69,7 @@ fn only_address(mut found: Vec<SocketAddr>) -> Result<SocketAddr, String> {
 /// Returns the command that starts the process of a node. `--ip` and an address may be appended.
 pub(super) fn worker_command() -> Result<Vec<OsString>, VerbError> {
     let this_program = std::env::current_exe()
-        .map_err(|error| anyhow!("cannot find this program: {error}"))
+        .map_err(|error| anyhow!("cannot find the path of the fencelab program: {error}"))
         .or_exit(ExitKind::System)?;
     Ok(vec![this_program.into(), "bench".into(), "worker".into()])
 }
@@ -89,7 +89,8 @@ pub(super) fn serve(args: &BenchNodeArgs) -> Result<ExitKind, VerbError> {
     let listener = TcpListener::bind(args.listen).map_err(cannot_listen).or_exit(ExitKind::Network)?;
     let address = listener.local_addr().map_err(cannot_listen).or_exit(ExitKind::Network)?;
     output::line(format_args!(
-        "a node at {address}; lead it with `fencelab bench fabric --node {address} ...`"
+        "Listening on {address}. On the controlling host, run \
+         `fencelab bench fabric --node {address} ...`"
     ))?;
     let mut worker = worker_command()?;
     worker.extend(["--ip".into(), address.ip().to_string().into()]);

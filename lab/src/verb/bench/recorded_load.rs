@@ -17,7 +17,7 @@ use crate::input;
 
 /// The most nodes of a benchmark.
 const NODES_MAX: usize = 64;
-const NO_MESSAGE: &str = "no message of a cluster is in it";
+const NO_MESSAGE: &str = "the recording contains no cluster messages";
 
 /// The messages that the nodes of a recorded cluster sent.
 pub(super) struct RecordedLoad {
@@ -36,7 +36,7 @@ impl RecordedLoad {
             return Err(failure(path, NO_MESSAGE));
         }
         if nodes > NODES_MAX {
-            let words = format!("{nodes} nodes speak in it, and a replay has at most {NODES_MAX}");
+            let words = format!("the recording has {nodes} nodes, but a replay supports at most {NODES_MAX}");
             return Err(failure(path, &format!("{words}; import only the cluster's traffic, with --port")));
         }
 
@@ -46,7 +46,7 @@ impl RecordedLoad {
         note_count(
             &mut figures,
             traffic.transfers.unread,
-            "Packets that cannot be read, and are not replayed",
+            "Packets that were not replayed because they cannot be read",
         );
         Ok(Self { path: path.to_owned(), nodes: figures.nodes, offer, figures })
     }
@@ -59,10 +59,10 @@ impl RecordedLoad {
     /// Returns the messages as the load for a benchmark with `count` nodes.
     pub(super) fn into_offer(self, count: usize) -> Result<OfferedLoad, VerbError> {
         if self.nodes > count {
-            let words = format!("{} nodes speak in it, and {count} are there", self.nodes);
+            let words = format!("the recording has {} nodes, but the bench has only {count}", self.nodes);
             return Err(failure(
                 &self.path,
-                &format!("{words}; give as many with --nodes, or --node for each"),
+                &format!("{words}; raise --nodes, or give one --node for each recorded node"),
             ));
         }
         Ok(self.offer)
@@ -94,8 +94,10 @@ impl RecordedTraffic {
         let multicasts = load_of_events(reader.map_while(|event| {
             let event = event.or_exit(ExitKind::Input).map_err(|error| read = Err(error)).ok()?;
             if !memory.admit_item() {
-                read =
-                    Err(failure(path, "its messages do not fit into the memory; replay a shorter capture"));
+                read = Err(failure(
+                    path,
+                    "the recorded messages do not fit into memory; replay a shorter capture",
+                ));
                 return None;
             }
             counter.take(&event);
@@ -151,7 +153,7 @@ impl RecordedTraffic {
         note_count(
             &mut figures,
             self.transfers.messages.len(),
-            "Packets that are encrypted, and are not replayed",
+            "Packets that were not replayed because they are encrypted",
         );
         (OfferedLoad::Schedule(schedule.collect()), figures)
     }
@@ -212,8 +214,8 @@ impl RecordedTraffic {
     fn add_notes_on_transfers(&self, figures: &mut RecordedFigures) {
         if self.is_corosync() {
             figures.notes.push(String::from(
-                "Without the cluster's key each packet is a message, tokens and pings too. To replay the ring, \
-                 record or import with --authkey.",
+                "Without the cluster's key, every packet is replayed as a message, including tokens \
+                 and pings. To replay the ring, record or import with --authkey.",
             ));
         }
         let messages = &self.transfers.messages;
@@ -222,7 +224,7 @@ impl RecordedTraffic {
         note_count(
             figures,
             one_sided,
-            "Writes and reads, which are replayed as sends and as requests with a reply",
+            "RDMA writes and reads, which are replayed as sends and as request-reply pairs",
         );
         note_count(
             figures,

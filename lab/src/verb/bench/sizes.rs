@@ -11,8 +11,8 @@ pub(super) struct SizeSweep(Vec<usize>);
 pub(super) fn parse_sweep(text: &str) -> Result<SizeSweep, String> {
     let (first, last) = text.split_once("..").unwrap_or((text, text));
     let bounds = parse_size(first).zip(parse_size(last)).filter(|(first, last)| first <= last);
-    let (first, last) =
-        bounds.ok_or("bytes of a message: 1 to 16777216, or a size such as 64K, or a range such as 2..8M")?;
+    let (first, last) = bounds
+        .ok_or("expected a message size from 1 to 16777216 bytes, such as 64K, or a range such as 2..8M")?;
     Ok(SizeSweep(
         std::iter::successors(Some(first), |size| Some(size * 2)).take_while(|size| *size <= last).collect(),
     ))

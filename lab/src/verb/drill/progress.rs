@@ -41,7 +41,7 @@ impl DrillProgressBar {
                 self.set_message(text);
             }
             DrillProgress::Postponed(text) => {
-                self.set_message(format!("{text}; it will be run again, alone"))
+                self.set_message(format!("{text}; this run will be repeated with no other run in parallel"))
             }
         }
     }

@@ -49,7 +49,8 @@ pub(super) fn report_proved(
     kind: &DraftKind,
     is_brief: bool,
 ) -> Result<ExitKind, VerbError> {
-    let draft = if *kind == DraftKind::Replay { "a replay of the recordings" } else { "the learnt template" };
+    let draft =
+        if *kind == DraftKind::Replay { "a replay of the recordings" } else { "the learned template" };
     let mut answer = format!("{} is ready: the agent works on {draft}", folder.display());
     let left_out = Vec::from_iter(learned.spec.provenance.left_out.iter().map(|part| part.describe()));
     if !left_out.is_empty() {
@@ -89,7 +90,8 @@ pub(super) fn report(folder: &Path, learned: &LearnedDevice, is_brief: bool) -> 
         return Ok(ExitKind::Success);
     }
     output::line(format_args!(
-        "{name} does not do all that was recorded: see the lines that begin with `wrong`, and correct {name}/device.toml"
+        "{name} does not reproduce everything that was recorded: see the lines \
+         that begin with `wrong`, and correct {name}/device.toml"
     ))?;
     Ok(ExitKind::Findings)
 }

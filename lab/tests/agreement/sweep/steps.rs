@@ -82,7 +82,7 @@ impl DeviceRound<'_> {
                 let files = dialogues.iter().map(|it| it.name.as_str()).collect::<Vec<_>>().join(" ");
                 match self.fencelab(&format!("learn {files} -o made"), &[]) {
                     Ok(_) => files,
-                    Err(said) if said.contains("all came before the change") => {
+                    Err(said) if said.contains("all of these requests came before the power changed") => {
                         return Ok(RoundOutcome::Ambiguous);
                     }
                     Err(said) => return Err(said),

@@ -64,7 +64,10 @@ impl RatioInterval {
 /// The reports are not comparable, or one has too few runs.
 pub fn compare(before: &FabricReport, now: &FabricReport) -> Result<Vec<FigureComparison>, String> {
     if before.fabric.split('.').next() != now.fabric.split('.').next() {
-        return Err(format!("the reports are of versions {} and {}", before.fabric, now.fabric));
+        return Err(format!(
+            "the reports have incompatible format versions, {} and {}",
+            before.fabric, now.fabric
+        ));
     }
     let mut comparisons = Vec::new();
     // The title of a transport that the baseline has measured only on other networks.
@@ -93,7 +96,8 @@ pub fn compare(before: &FabricReport, now: &FabricReport) -> Result<Vec<FigureCo
                 } else if before.settings.repeat.min(now.settings.repeat) < RUNS_MIN {
                     // Otherwise runs have failed, which must not keep the rest from being compared.
                     return Err(format!(
-                        "{runs} runs are too few to compare: --repeat {RUNS_MIN} or more in both"
+                        "{runs} runs are too few to compare; measure both the baseline \
+                         and this run with --repeat {RUNS_MIN} or more"
                     ));
                 }
             }
@@ -101,7 +105,7 @@ pub fn compare(before: &FabricReport, now: &FabricReport) -> Result<Vec<FigureCo
     }
     match moved_title {
         Some(title) if comparisons.is_empty() => Err(format!(
-            "{title}: the baseline has measured it on another interface, so nothing can be compared"
+            "{title}: the baseline was measured on another interface, so nothing can be compared"
         )),
         _ => Ok(comparisons),
     }
@@ -182,10 +186,12 @@ fn check_same_kind(kind: TransportKind, before: Option<String>, now: Option<Stri
     match (before, now) {
         (None, None) | (Some(_), Some(_)) => Ok(()),
         (Some(why), None) => Err(format!(
-            "{kind}: the baseline is emulated ({why}) and this run is of hardware: no table holds both"
+            "{kind}: the baseline is emulated ({why}), but this run used hardware. \
+             Emulated and hardware results cannot be compared"
         )),
         (None, Some(why)) => Err(format!(
-            "{kind}: this run is emulated ({why}) and the baseline is of hardware: no table holds both"
+            "{kind}: this run is emulated ({why}), but the baseline used hardware. \
+             Emulated and hardware results cannot be compared"
         )),
     }
 }

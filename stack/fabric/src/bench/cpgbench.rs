@@ -51,7 +51,7 @@ pub(super) fn measure(
     let CpgbenchOutput { runs, last_line } = output;
     if runs.is_empty() {
         return Err(Error::Unfit(format!(
-            "{}: told no figure of cpgbench's, but `{last_line}`",
+            "{} printed no cpgbench results; its last line was `{last_line}`",
             program.display()
         )));
     }
@@ -70,7 +70,10 @@ fn run(group: &NodeGroup, program: &Path, wanted: &[usize]) -> Result<CpgbenchOu
     let program_name = || program.display().to_string();
     let words = [Path::new("stdbuf"), Path::new("-oL"), program].map(Into::into);
     let Some(mut command) = group.command_on(0, &words) else {
-        return Err(Error::Unfit(format!("{}: runs on this machine only", program_name())));
+        return Err(Error::Unfit(format!(
+            "{} can run only if the nodes are on this machine",
+            program_name()
+        )));
     };
     let (output, stdout) = output_stream().map_err(Error::system(program_name()))?;
     command.stdin(Stdio::null()).stdout(stdout).stderr(Stdio::null());

@@ -115,7 +115,7 @@ pub(super) fn await_rings(
             Some(_) => {}
             None => {
                 return Err(Error::Unfit(format!(
-                    "nodes {nodes:?} have not made a ring in {DISCOVERY_LIMIT:?}"
+                    "nodes {nodes:?} did not form a ring within {DISCOVERY_LIMIT:?}"
                 )));
             }
         }

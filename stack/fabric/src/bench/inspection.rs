@@ -113,7 +113,8 @@ pub fn inspect(nodes: &NodePlacement, wanted: &[Subnet], stop: &BenchStop) -> Re
                 let warning = SetupWarning {
                     host: addresses.iter().map(ToString::to_string).collect::<Vec<_>>().join(", "),
                     problem: format!(
-                        "the settings of the hosts are not checked, and locks, write and read are not measured: {why}"
+                        "the hosts' settings are not checked, and locks, RDMA write \
+                         and RDMA read are not measured: {why}"
                     ),
                     fix: String::from("run this version of fencelab on every node"),
                 };

@@ -40,7 +40,8 @@ impl IpProber<'_> {
                 host: host_of(&network, node),
                 problem: format!("{subnet} is not measured: {why}"),
                 fix: format!(
-                    "try `ping` between the hosts in {subnet}; if that works, allow UDP and TCP from it in each firewall"
+                    "try `ping` between the hosts in {subnet}; if that works, allow \
+                     UDP and TCP from that subnet in each firewall"
                 ),
             };
             return Ok(IpProbe { network, is_blocked: true, warnings: vec![warning] });
@@ -100,9 +101,8 @@ impl IpProber<'_> {
         let request =
             LinkRequest { network: Some(network), ..LinkRequest::new(kind, WaitMode::Events, bytes) };
         match self.group.link(&request).and_then(|_| silent_node(&mut self.group, bytes)) {
-            Ok(silent) => {
-                Ok(silent.map(|node| (node, format!("it does not answer {}", kind.name().to_uppercase()))))
-            }
+            Ok(silent) => Ok(silent
+                .map(|node| (node, format!("the host does not answer over {}", kind.name().to_uppercase())))),
             // A firewall can make a send fail. The nodes are then in an unknown state, and are replaced.
             Err(Error::Unfit(why)) => {
                 self.group.shut_down();
@@ -124,7 +124,8 @@ pub(super) fn unbound_note(network: &SharedNetwork) -> Option<SetupWarning> {
     Some(SetupWarning {
         host: first.host.clone(),
         problem: format!(
-            "sockets that are bound to {} do not reach all hosts in {}, so IP follows the routes and is not compared with RDMA",
+            "sockets that are bound to {} do not reach all hosts in {}, so IP traffic \
+             follows the routing table and is not compared with RDMA",
             first.interface.name,
             network.name()
         ),
@@ -148,7 +149,8 @@ pub(super) fn firewall_warning(
             "a firewall seems to block {blocked} on {subnet}, because {open} gets through on the same link"
         ),
         fix: format!(
-            "allow all UDP and TCP from {subnet} on each host, as with `firewall-cmd --zone=trusted --add-source={subnet}`"
+            "allow all UDP and TCP from {subnet} on each host, for example with \
+             `firewall-cmd --zone=trusted --add-source={subnet}`"
         ),
     }
 }

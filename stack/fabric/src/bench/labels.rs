@@ -54,18 +54,18 @@ impl FabricReport {
     #[must_use]
     pub fn emulated(&self, transport: &TransportResults) -> Option<String> {
         if transport.kind.is_emulated() {
-            return Some("IPoIB of our own, in user space".to_owned());
+            return Some("fencelab's own IPoIB, in user space".to_owned());
         }
         let machines = || self.environments.iter().enumerate();
         if transport.kind.is_rdma()
             && let Some(device) = self.software_device(transport)
         {
-            return Some(format!("the RDMA device {} is software", device.name));
+            return Some(format!("the RDMA device {} is a software device", device.name));
         }
         // The interface only sets up the connections of RDMA, so it does not count where the ports are known.
         if !transport.endpoints.is_empty() {
             if self.has_shared_port(transport) {
-                return Some("nodes share an RDMA port: there is no wire".to_owned());
+                return Some("nodes share an RDMA port, so no traffic crosses a wire".to_owned());
             }
             return machines()
                 .find_map(|(node, machine)| machine.emulated_device(transport.devices.get(node)?));
@@ -253,8 +253,8 @@ mod tests {
             report.emulated(&TransportResults { endpoints: nodes.map(endpoint).into(), ..rc })
         };
         assert_eq!(reason("mlx5_core", [1, 2]), None);
-        assert!(reason("mlx5_core", [1, 1]).unwrap().contains("no wire"));
-        assert!(reason("vmw_pvrdma", [1, 2]).unwrap().contains("a virtual one"));
+        assert!(reason("mlx5_core", [1, 1]).unwrap().contains("no traffic crosses a wire"));
+        assert!(reason("vmw_pvrdma", [1, 2]).unwrap().contains("is virtual"));
     }
 
     #[test]
@@ -271,7 +271,7 @@ mod tests {
             }
             report.emulated(&rc)
         };
-        let shared = Some(String::from("nodes share an RDMA port: there is no wire"));
+        let shared = Some(String::from("nodes share an RDMA port, so no traffic crosses a wire"));
         assert_eq!(reason([("a", None, 1), ("a", None, 1)]), shared);
         assert_eq!(reason([("box1", Some("1"), 1), ("box2", Some("1"), 1)]), shared);
         assert_eq!(reason([("a", Some("1"), 1), ("a", Some("1"), 2)]), None);

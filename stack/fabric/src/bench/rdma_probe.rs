@@ -98,7 +98,7 @@ impl HostInspection {
         // Where no device is known or required, its absence is not worth a warning.
         let needs_device = scope == ProbeScope::Required || network.is_some_and(SharedNetwork::has_rdma);
         let failure = match group.link(&request).and_then(|_| silent_node(&mut group, PROBE_BYTES)) {
-            Ok(silent) => silent.map(|node| (node, String::from("it does not answer"))),
+            Ok(silent) => silent.map(|node| (node, String::from("the host does not answer"))),
             Err(Error::NoDevice(_)) if !needs_device => return Ok(None),
             Err(Error::Stopped) => return Err(Error::Stopped),
             // The nodes open their ports in turn, so the number of open ports is the node that has failed. If all
@@ -166,12 +166,13 @@ impl RdmaProbe {
                 "let UDP port 4791 pass between the hosts, and try the traffic class of the lossless queue with --tclass"
             }
             Some(_) => {
-                "see with `iblinkinfo` that the ports are in one fabric, and that they share the partition and the service \
-                 level; or choose an adapter with --device"
+                "check with `iblinkinfo` that the ports are in one fabric, and that they share the \
+                 partition and the service level; or choose an adapter with --device"
             }
             None if is_ethernet => "the bench needs RoCE version 2 on Ethernet, and cannot measure iWARP",
             None => {
-                "see that `ibv_devinfo` shows an active port and that the subnet manager has put it into the partition, or choose an adapter with --device"
+                "check that `ibv_devinfo` shows an active port and that the subnet manager has added \
+                 the port to the partition, or choose an adapter with --device"
             }
         };
         SetupWarning {
@@ -188,10 +189,13 @@ impl RdmaProbe {
         Some(SetupWarning {
             host: second.clone(),
             problem: format!(
-                "on {}, it and {first} are limited members of their partition, which cannot talk to each other",
+                "on {}, this host and {first} are both limited members of their \
+                 partition, so they cannot talk to each other",
                 self.network
             ),
-            fix: String::from("make their ports full members, as with `=full` in partitions.conf of opensm"),
+            fix: String::from(
+                "make their ports full members, for example with `=full` in partitions.conf of opensm",
+            ),
         })
     }
 }
@@ -212,6 +216,6 @@ mod tests {
         };
         assert_eq!(warning([0x8005, 0x8005, 0x0005]), None);
         let text = warning([0x8005, 0x0005, 0x0005]).unwrap().to_string();
-        assert!(text.starts_with("h3: on 10.0.0.0/8, it and h2 are limited members"), "{text}");
+        assert!(text.starts_with("h3: on 10.0.0.0/8, this host and h2 are both limited members"), "{text}");
     }
 }

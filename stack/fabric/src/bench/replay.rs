@@ -96,8 +96,8 @@ fn stop(group: &mut NodeGroup) -> Result<Vec<ReplayResult>, Error> {
     }
 
     if results.iter().all(|result| result.times.count() == 0) {
-        let words = "no message has arrived whole; check the MTU of each link and the firewalls, and use a \
-                     reliable transport for messages of megabytes";
+        let words = "no message arrived complete; check the MTU of each link and the firewalls, and \
+            use a reliable transport for messages in the megabyte range";
         return Err(Error::Unfit(words.to_owned()));
     }
     Ok(results)

@@ -327,7 +327,7 @@ impl FabricReport {
     /// Notes that the user has interrupted the benchmark.
     pub(super) fn interrupt(&mut self) {
         self.interrupted = true;
-        self.broken_off = Some("interrupted; what was measured by then is kept".to_owned());
+        self.broken_off = Some("interrupted; the results so far are kept".to_owned());
     }
 
     /// Returns whether anything was measured.

@@ -92,10 +92,11 @@ impl From<RingNotFormed> for Error {
     fn from(RingNotFormed { after, nodes }: RingNotFormed) -> Self {
         let mut statuses = String::new();
         for (node, status) in nodes.iter().enumerate() {
-            let status = status.as_ref().map_or_else(|| "does not tell".to_owned(), ToString::to_string);
+            let status =
+                status.as_ref().map_or_else(|| "did not report its status".to_owned(), ToString::to_string);
             statuses += &format!("; node {node} {status}");
         }
-        Self::Unfit(format!("the nodes have not made a ring in {after:?}{statuses}"))
+        Self::Unfit(format!("the nodes did not form a ring within {after:?}{statuses}"))
     }
 }
 
@@ -170,7 +171,7 @@ pub(super) fn stop(group: &mut NodeGroup) -> Result<Vec<Option<RingNodeStatus>>,
                 }
             }
             Some(_) => {}
-            None => return Err(Error::Unfit(format!("nodes {running:?} do not stop"))),
+            None => return Err(Error::Unfit(format!("nodes {running:?} did not stop"))),
         }
     }
     Ok(statuses)

@@ -152,14 +152,15 @@ impl TimeoutSearch<'_> {
         let mut longest_gap = Duration::ZERO;
         for _ in 0..self.effort.gap_runs {
             longest_gap =
-                longest_gap.max((self.run)(UNREACHABLE_TIMEOUT, "how long the token stays away")?.gap);
+                longest_gap.max((self.run)(UNREACHABLE_TIMEOUT, "the longest gap between tokens")?.gap);
         }
         let mut timeout = longest_gap.mul_f64(MARGIN).max(self.shortest);
         loop {
             let holds = self.failures(timeout, 1)? == 0;
             if !holds && timeout >= UNREACHABLE_TIMEOUT {
                 return Err(Error::Unfit(format!(
-                    "the ring does not hold even with a token timeout of {timeout:.1?}; check that all nodes reach each other"
+                    "the ring is unstable even with a token timeout of \
+                     {timeout:.1?}; check that all nodes reach each other"
                 )));
             }
             if !holds {

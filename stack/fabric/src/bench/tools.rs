@@ -119,9 +119,10 @@ impl ToolFigures {
                 "this is the output of ibstat, which has no measurements; `fencelab bench fabric --check` reads the ports itself",
             ),
             [] => String::from(
-                "it has no result of perftest or qperf; give the whole output of a run, without --output",
+                "the file contains no result of perftest or qperf; give the \
+                 complete output of a run, without --output",
             ),
-            skipped => format!("the bench has no counterpart of {}", skipped.join(", ")),
+            skipped => format!("the bench has no measurement that corresponds to {}", skipped.join(", ")),
         };
         Err(ToolOutputError::at(0, problem))
     }

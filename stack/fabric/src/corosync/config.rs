@@ -34,13 +34,14 @@ impl CorosyncConfig<'_> {
         let shortest = crate::transport::TransportKind::CorosyncKnet.least_token();
         if self.token < shortest {
             return Err(Error::Unfit(format!(
-                "corosync takes token timeouts of {} ms and more, and not {:.1} ms: see --token and --detection-token",
+                "corosync needs a token timeout of at least {} ms, but got \
+                 {:.1} ms; raise --token or --detection-token",
                 shortest.as_millis(),
                 self.token.as_secs_f64() * 1e3
             )));
         }
         if self.addresses.len() < 2 {
-            return Err(Error::Unfit("a ring of corosync has two nodes or more".to_owned()));
+            return Err(Error::Unfit("a corosync ring needs at least two nodes".to_owned()));
         }
         Ok(())
     }
@@ -132,7 +133,7 @@ mod tests {
         };
         assert!(of(127, &addresses).check().is_ok());
         let error = of(126, &addresses).check().unwrap_err().to_string();
-        assert!(error.contains("127 ms and more") && error.contains("--detection-token"), "{error}");
+        assert!(error.contains("at least 127 ms") && error.contains("--detection-token"), "{error}");
         assert!(of(1000, &addresses[..1]).check().is_err());
     }
 }

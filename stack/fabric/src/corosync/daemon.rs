@@ -32,7 +32,7 @@ pub(super) fn program() -> Result<PathBuf, Error> {
         .map(|folder| folder.join("corosync"))
         .find(|file| file.is_file())
         .ok_or_else(|| {
-            Error::NoDevice("there is no program corosync; install it (apt-get install corosync)".to_owned())
+            Error::NoDevice("corosync was not found; install it (apt-get install corosync)".to_owned())
         })
 }
 
@@ -70,7 +70,7 @@ impl CorosyncDaemon {
         let log = fs::read_to_string(LOG).unwrap_or_default();
         let lines: Vec<&str> = log.lines().filter(|line| !line.trim().is_empty()).collect();
         let last = lines.get(lines.len().saturating_sub(QUOTED_LOG_LINES)..).unwrap_or_default().join("; ");
-        Err(Error::Unfit(format!("corosync has ended, {status}: {last}")))
+        Err(Error::Unfit(format!("corosync exited ({status}): {last}")))
     }
 
     /// Returns the processor time that its threads have used so far.
@@ -110,7 +110,7 @@ impl CorosyncDaemon {
         let counter = |name: &str| match cmap::get(handle, &format!("stats.srp.{name}")).map_err(failed)? {
             Data::UInt64(value) => Ok(value),
             Data::UInt32(value) => Ok(value.into()),
-            _ => Err(Error::Unfit(format!("corosync's stats.srp.{name} is no number"))),
+            _ => Err(Error::Unfit(format!("corosync's stats.srp.{name} is not a number"))),
         };
         let losses =
             ["operational_token_lost", "gather_token_lost", "commit_token_lost", "recovery_token_lost"];

@@ -129,7 +129,7 @@ impl LoadSender {
         let queue = match std::mem::replace(&mut self.sending_thread, SendingThread::Ended) {
             SendingThread::MainLoop(queue) => queue,
             SendingThread::Dedicated(thread) => {
-                thread.join().map_err(|_| Error::Unfit("the thread that speaks has failed".to_owned()))??
+                thread.join().map_err(|_| Error::Unfit("the sending thread failed".to_owned()))??
             }
             SendingThread::Ended => return Ok(0),
         };

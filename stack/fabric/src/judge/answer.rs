@@ -55,7 +55,7 @@ impl FabricAnswer {
 fn cautions(report: &FabricReport) -> Vec<String> {
     let mut cautions = Vec::new();
     if report.is_incomplete() {
-        let how = if report.interrupted { "was interrupted" } else { "has not measured everything" };
+        let how = if report.interrupted { "was interrupted" } else { "did not measure everything" };
         cautions.push(format!("The results are incomplete: the bench {how}."));
     }
     if let Some(why) = leading_transports(report).first().and_then(|tested| report.emulated(tested)) {
@@ -176,7 +176,8 @@ fn ranges_of(report: &FabricReport, transports: &[&TransportResults], place: &st
     if let Some(range) = range(&times) {
         let token_ms = report.settings.detection_token_ms;
         sentences.push(format!(
-            "With a token timeout of {token_ms} ms, a failed node{place} is out after {range} ms."
+            "With a token timeout of {token_ms} ms, a failed node{place} is \
+             removed from the ring after {range} ms."
         ));
     }
     sentences

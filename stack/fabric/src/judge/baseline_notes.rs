@@ -8,7 +8,8 @@ pub(super) fn baseline_notes(before: &FabricReport, now: &FabricReport) -> Vec<S
     let mut notes = Vec::new();
     if matches!(before.fabric.as_str(), "1.4" | "1.5" | "1.6" | "1.7") {
         notes.push(format!(
-            "The baseline has format {}. Since 1.8 the bench can reach more bandwidth on the same link, so renew it.",
+            "The baseline has format {}. Since format 1.8, the bench can reach more \
+             bandwidth on the same link, so measure a new baseline.",
             before.fabric
         ));
     }
@@ -19,7 +20,8 @@ pub(super) fn baseline_notes(before: &FabricReport, now: &FabricReport) -> Vec<S
     let waits = |report: &FabricReport| report.recorded.as_ref().map(|it| it.waiting_messages > 0);
     if (waits(before), waits(now)) == (Some(false), Some(true)) {
         notes.push(String::from(
-            "The baseline's replay did not wait for replies. Its delays may include queues that this one avoids, so renew it.",
+            "The baseline's replay did not wait for replies. Its delays may include \
+             queueing that this replay avoids, so measure a new baseline.",
         ));
     }
     if busy_warning(before).is_some() {
@@ -37,21 +39,25 @@ fn changed_figures(before: &FabricReport) -> Option<String> {
     let changes = [
         (
             has(|kind, load| kind == TransportKind::Rc && load == LoadKind::Stream),
-            "the stream of RC no longer copies its messages",
+            "RC streams no longer copy their messages",
         ),
-        (has(|_, load| load == LoadKind::WriteLatency), "the latency of writes is without relaxed ordering"),
+        (has(|_, load| load == LoadKind::WriteLatency), "write latency is measured without relaxed ordering"),
         (
             is_remote && has(|_, load| load == LoadKind::Replay),
             "the delay of a replay uses clocks that are compared over the link",
         ),
         (
             is_remote && has(|_, load| matches!(load, LoadKind::Stream | LoadKind::Replay)),
-            "the processor time of streams and replays includes the kernel's receiving",
+            "the processor time of streams and replays includes the kernel's receive processing",
         ),
     ];
     let changes =
         Vec::from_iter(changes.into_iter().filter_map(|(applies, change)| applies.then_some(change)));
     (!changes.is_empty()).then(|| {
-        format!("The baseline has format {}, so renew it. Since then, {}.", before.fabric, changes.join("; "))
+        format!(
+            "The baseline has the older format {}, so measure a new baseline. Since that format, {}.",
+            before.fabric,
+            changes.join("; ")
+        )
     })
 }

@@ -96,7 +96,8 @@ impl BaselineComparison {
         }
         if let Some(pair) = &comparison.only_pair {
             comparison.notes.push(format!(
-                "The baseline has no matrix, so latency and bandwidth are compared only between {pair}. Renew it to cover every host."
+                "The baseline has no results for each pair of hosts, so latency and bandwidth are \
+                 compared only between {pair}. Measure a new baseline to cover every host."
             ));
         }
 
@@ -148,7 +149,7 @@ impl BaselineComparison {
         if is_asked && is_tried && now.broken_off.is_none() {
             self.dead.push(format!("{}: its network no longer connects the hosts", old.full_title()));
         } else {
-            self.leave_out(old, "this run has not measured it");
+            self.leave_out(old, "this run did not measure it");
         }
     }
 
@@ -160,13 +161,16 @@ impl BaselineComparison {
             && !old.may_leave_interface
             && before.transports.iter().any(|it| !it.pairs.is_empty())
         {
-            self.leave_out(old, "its packets now get through only if they may leave by another interface");
+            self.leave_out(
+                old,
+                "its packets now get through only if they are allowed to use another interface",
+            );
         }
         if !new.has_figures() {
             match new.unavailable.as_ref().or(new.troubles.first()) {
                 _ if self.dead.len() > known.1 => {}
                 Some(why) => self.dead.push(format!("{}: {why}", old.full_title())),
-                None => self.leave_out(old, "only the baseline could measure it"),
+                None => self.leave_out(old, "it could be measured only in the baseline"),
             }
             return;
         }
@@ -199,7 +203,7 @@ impl BaselineComparison {
         if !missing.is_empty() {
             self.leave_out(old, &format!("this run has no result on the same hosts for {}", list(&missing)));
         } else if self.figures.len() == known.0 {
-            self.leave_out(old, "the baseline has no key figure of it");
+            self.leave_out(old, "the baseline has no key figure for it");
         }
     }
 
@@ -270,19 +274,22 @@ impl BaselineComparison {
             self.only_pair.as_ref().map_or_else(String::new, |pair| format!(", for the pair of {pair}"));
         match self.verdict {
             FabricChange::Worse if !self.dead.is_empty() => {
-                String::from("WORSE than the baseline: a link that it has measured no longer works.")
+                String::from("WORSE than the baseline: a link that worked in the baseline no longer works.")
             }
             FabricChange::Worse => format!("WORSE than the baseline, in {share}."),
             FabricChange::Better => format!("BETTER than the baseline, in {share}{scope}."),
             FabricChange::Same => format!("THE SAME as the baseline, in {share}{scope}."),
             FabricChange::Undecided if self.is_complete() => {
-                format!("UNDECIDED: nothing is clearly worse than the baseline, but noise hides {share}.")
+                format!(
+                    "UNDECIDED: nothing is clearly worse than the baseline, \
+                    but {share} are too noisy to judge."
+                )
             }
             FabricChange::Undecided if self.figures.is_empty() => {
                 String::from("UNDECIDED: nothing could be compared with the baseline.")
             }
             FabricChange::Undecided => {
-                String::from("UNDECIDED: only a part could be compared with the baseline.")
+                String::from("UNDECIDED: only some of the results could be compared with the baseline.")
             }
         }
     }
@@ -306,7 +313,8 @@ impl BaselineComparison {
         }
         if self.verdict == FabricChange::Undecided && self.is_complete() {
             lines.push(String::from(
-                "To decide, measure both again on quiet machines, or with more --repeat, --seconds and --iterations.",
+                "To get a clear result, repeat both measurements on idle machines, or with \
+                 higher values of --repeat, --seconds and --iterations.",
             ));
         }
         lines

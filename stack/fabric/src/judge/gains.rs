@@ -72,7 +72,8 @@ impl RdmaGains {
         }
         let Some(planned) = report.comparisons().into_iter().next() else {
             let has_rdma = report.transports.iter().any(|row| row.kind.is_verbs() && row.has_figures());
-            let why = "RDMA is not compared with IP: its port is on none of the networks that were measured.";
+            let why = "RDMA is not compared with IP: the RDMA port is not on any \
+                of the networks that were measured.";
             return (has_rdma && has_both_sides(report)).then(|| why.to_owned());
         };
         if Self::main(report).is_some() {
@@ -105,18 +106,20 @@ impl RdmaGains {
         waiting: WaitMode,
     ) -> Result<Self, &'static str> {
         let [rdma, ip] = [&planned.rdma, &planned.ip].map(|kinds| side(report, planned, kinds, waiting));
-        let first_rdma = rdma.measured.first().ok_or("RDMA has no result there")?;
-        let first_ip = ip.measured.first().ok_or("no IP was measured on its port")?;
+        let first_rdma = rdma.measured.first().ok_or("RDMA has no result on that network")?;
+        let first_ip = ip.measured.first().ok_or("IP was not measured on the RDMA port")?;
         let emulated = report.emulated(first_rdma).is_some();
         if emulated != report.emulated(first_ip).is_some() {
-            return Err("only one side is emulated");
+            return Err("only one of RDMA and IP is emulated");
         }
         // The emulation of IPoIB opens the same port as RDMA.
         if !first_ip.kind.is_emulated() && first_rdma.endpoints.iter().any(|end| !end.carries_ip) {
-            return Err("IP has used another wire than the RDMA port");
+            return Err("IP used a different link than the RDMA port");
         }
         if ip.measured.iter().any(|row| row.may_leave_interface) {
-            return Err("IP could not be bound to the interface of its port, and may have used another wire");
+            return Err(
+                "IP could not be bound to the interface of the RDMA port, and may have used another link",
+            );
         }
 
         let (mut needs, mut not_judged) = (Vec::new(), Vec::new());
@@ -128,7 +131,7 @@ impl RdmaGains {
             }
         }
         if needs.is_empty() {
-            return Err("the two sides have no measurement in common");
+            return Err("RDMA and IP have no measurement in common");
         }
 
         let place = planned.network.zip(report.network(first_rdma).map(SharedNetwork::name));
@@ -222,7 +225,7 @@ impl RdmaGains {
     /// Returns a sentence for each need.
     pub fn lines(&self) -> impl Iterator<Item = String> {
         let missing = |need: &ClusterNeed| {
-            format!("{}: not judged, because one side has no result.", need.definition().title)
+            format!("{}: not judged, because either RDMA or IP has no result.", need.definition().title)
         };
         self.needs.iter().map(|need| need.text.clone()).chain(self.not_judged.iter().map(missing))
     }
@@ -296,7 +299,7 @@ pub fn describe_plan(comparisons: &[PlannedComparison], networks: &[&SharedNetwo
         let Some(network) = networks.get(network.unwrap_or_default()).filter(|it| it.has_rdma()) else {
             continue;
         };
-        let role = if lines.is_empty() { "Comparison for the answer" } else { "Further comparison" };
+        let role = if lines.is_empty() { "Main comparison" } else { "Further comparison" };
         lines.push(match &ip[..] {
             [] => format!("{role}: none is possible, because no IP is measured on {network}"),
             ip => format!("{role}: {} against {} on {network}", names(rdma), names(ip)),
@@ -305,9 +308,10 @@ pub fn describe_plan(comparisons: &[PlannedComparison], networks: &[&SharedNetwo
 
     if !lines.is_empty() && comparisons.iter().any(|planned| !planned.ip.is_empty()) {
         lines.push(format!(
-            "Both sides send messages, and TCP also gets {CONNECTIONS} connections. A gain must exceed {:.0} %, the \
-             scatter of the runs, and the errors: 10 ms in the duration of a stream, and in a replay those of the \
-             clocks and of processor time.",
+            "RDMA and IP both send messages, and TCP is also measured with {CONNECTIONS} \
+             connections. A gain counts only if it exceeds {:.0} %, the scatter between runs, and \
+             the measurement errors. These errors are 10 ms in the duration of a stream and, in a \
+             replay, the errors of the clocks and of processor time.",
             (WORTH_MENTIONING - 1.0) * 100.0
         ));
     }

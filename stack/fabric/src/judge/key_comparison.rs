@@ -176,7 +176,7 @@ impl KeyComparison {
     pub fn sentence(&self) -> String {
         let [baseline, now] = self.values();
         let place = self.place.as_ref().map_or_else(String::new, |place| format!(" It is worse {place}."));
-        format!("{}: {} was {baseline}, and is {now}.{place}", self.transport, self.title)
+        format!("{}: {} was {baseline}, and is now {now}.{place}", self.transport, self.title)
     }
 }
 

@@ -77,9 +77,9 @@ impl<'a> HostMatrix<'a> {
     pub fn title(&self) -> String {
         let rates = || self.transport.pairs.iter().filter_map(|pair| pair.wire_gigabits);
         let wire = match (rates().reduce(f64::min), rates().reduce(f64::max)) {
-            (Some(low), Some(high)) if low < high => format!("wires of {low} to {high} Gbit/s"),
-            (Some(rate), _) => format!("wire of {rate} Gbit/s"),
-            _ => String::from("rate of the wire unknown"),
+            (Some(low), Some(high)) if low < high => format!("links of {low} to {high} Gbit/s"),
+            (Some(rate), _) => format!("link of {rate} Gbit/s"),
+            _ => String::from("link rate unknown"),
         };
         format!(
             "{}; {wire}{}",
@@ -152,7 +152,7 @@ impl<'a> HostMatrix<'a> {
         let place =
             FaultPlace::find(&Vec::from_iter(self.transport.pairs.iter().map(|pair| (pair, is_bad(pair)))))?;
         let start = match &place.hosts[..] {
-            [host] => format!("Host {host} stands out with"),
+            [host] => format!("Host {host} is an outlier with"),
             _ => String::from("With"),
         };
         Some(format!("{start} {}: {problem} {}.", self.transport.title(), place.describe()))

@@ -157,10 +157,10 @@ impl ClusterNeed {
         let RunSource::CasesLike(model) = source else { return None };
         match self {
             Self::Latency if model.bytes > SHORT_BYTES => {
-                Some("these messages are too long to say whether RDMA gains (--sizes 64)")
+                Some("these messages are too long to say whether RDMA gains (use --sizes 64)")
             }
             Self::BulkData if model.bytes < BULK_BYTES => {
-                Some("these messages are too short to say whether RDMA gains (--sizes 64K)")
+                Some("these messages are too short to say whether RDMA gains (use --sizes 64K)")
             }
             _ => None,
         }

@@ -130,15 +130,18 @@ impl NeedGain {
     fn judge(&self) -> (GainOutcome, String) {
         let minimum = evidence::corosync_minimum_ms();
         if self.need == ClusterNeed::TokenTimeout && self.rdma.value.max(self.ip.value) <= minimum {
-            let text = format!("RDMA gains nothing, because corosync accepts nothing below {minimum} ms");
+            let text =
+                format!("RDMA gains nothing, because corosync accepts no token timeout below {minimum} ms");
             return (GainOutcome::Nothing, text);
         }
         let [numerator, denominator] = in_order(self.need, [&self.rdma, &self.ip]);
         let (Some(numerator_error), Some(denominator_error)) = (numerator.error, denominator.error) else {
-            return unknown("it is not compared, because the kernel's receiving was not measured");
+            return unknown(
+                "RDMA and IP are not compared, because the kernel's receive processing was not measured",
+            );
         };
         let Some((low, high)) = self.interval else {
-            return unknown("there are too few runs to say whether RDMA gains (--repeat 5)");
+            return unknown("there are too few runs to say whether RDMA gains (use --repeat 5)");
         };
 
         // Each side may be wrong by its whole error, in the direction that matters.
@@ -238,14 +241,11 @@ fn judge_factor(factor: f64, low: f64, high: f64) -> (GainOutcome, String) {
         (GainOutcome::Loses, format!("RDMA is worse by {}", times(1.0 / factor, 1.0 / high, 1.0 / low)))
     } else if high >= CLEAR_GAIN {
         unknown(&format!(
-            "the runs scatter too much to say whether RDMA gains, at {}",
+            "the runs scatter too much to say whether RDMA gains; they show {}",
             times(factor, low, high)
         ))
     } else {
-        (
-            GainOutcome::Nothing,
-            format!("RDMA gains nothing that this run shows, at {}", times(factor, low, high)),
-        )
+        (GainOutcome::Nothing, format!("this run shows no gain from RDMA, at {}", times(factor, low, high)))
     }
 }
 

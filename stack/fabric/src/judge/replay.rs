@@ -17,14 +17,15 @@ pub(super) fn notes(report: &FabricReport) -> Vec<String> {
     let mut notes = recorded.notes.clone();
     if recorded.waiting_messages > 0 {
         notes.push(format!(
-            "Messages that wait for a request or a reply, as the recorded times suggest: {}. So the duration \
-             and the rates are estimates, which leave out the time that every recorded reply took.",
+            "Judging by the recorded times, {} of the messages wait for a request or a \
+             reply. The duration and the rates are therefore estimates, which exclude \
+             the time that each recorded reply took.",
             recorded.waiting_messages
         ));
     }
     if recorded.nodes != report.settings.nodes {
         notes.push(format!(
-            "The recording has {} nodes, and the replay {}.",
+            "The recording has {} nodes, but the replay has {}.",
             recorded.nodes, report.settings.nodes
         ));
     }
@@ -32,17 +33,22 @@ pub(super) fn notes(report: &FabricReport) -> Vec<String> {
     for tested in &report.transports {
         let Some(case) = replayed_case(tested) else { continue };
         if case.values("lost").iter().any(|lost| *lost > 0.0) {
-            let stalls =
-                if recorded.waiting_messages > 0 { " The duration includes the waits for them." } else { "" };
+            let stalls = if recorded.waiting_messages > 0 {
+                " The duration includes the time spent waiting for the lost messages."
+            } else {
+                ""
+            };
             notes.push(format!(
-                "{}: messages were lost, and the delay counts only the others.{stalls}",
+                "{}: messages were lost, and the delay covers only the messages that arrived.{stalls}",
                 tested.full_title()
             ));
         }
         let clock_error = case.median("clock_error_us").unwrap_or(report.clock_error_us);
         if case.median("transfer_p50_us").is_some_and(|delay| delay < clock_error) {
-            notes
-                .push(format!("{}: the delay is below the error of the nodes' clocks.", tested.full_title()));
+            notes.push(format!(
+                "{}: the delay is smaller than the error between the nodes' clocks.",
+                tested.full_title()
+            ));
         }
     }
     notes

@@ -58,8 +58,8 @@ pub(super) fn busy_warning(report: &FabricReport) -> Option<String> {
         })
         .max_by(|(_, a), (_, b)| a.total_cmp(b))?;
     Some(format!(
-        "The machine was busy: other programs used {load:.1} of the {} processors of {}. An idle one gives \
-         better and steadier figures.",
+        "The machine was busy: other programs used {load:.1} of the {} processors of \
+         {}. An idle machine gives better and steadier figures.",
         machine.processors, machine.host
     ))
 }

@@ -157,7 +157,8 @@ fn describe_timeouts(evidence: &TimeoutEvidence) -> String {
 
 fn advice_text(advice: &TimeoutAdvice) -> String {
     let margin = format!(
-        "That is at least {} times the result of the search, any timeout that failed, and the longest gap seen.",
+        "That is at least {} times the largest of these values: the result of the search, \
+         any timeout that failed, and the longest gap between tokens.",
         advice.margin
     );
     let token = advice.token_ms;
@@ -168,14 +169,14 @@ fn advice_text(advice: &TimeoutAdvice) -> String {
             format!(" The figure is rough, because {}.", doubts(&advice.doubts))
         };
         return format!(
-            "use a token timeout of {token} ms or more. {margin} corosync's default is {COROSYNC_DEFAULT_MS} ms, and it accepts \
-             nothing below {} ms.{rough}",
+            "use a token timeout of {token} ms or more. {margin} corosync's default is \
+             {COROSYNC_DEFAULT_MS} ms, and its minimum is {} ms.{rough}",
             evidence::corosync_minimum_ms()
         );
     }
     format!(
-        "keep corosync's default token timeout of {COROSYNC_DEFAULT_MS} ms. {margin} This measurement does not justify a lower \
-         one, because {}. corosync accepts nothing below {} ms.",
+        "keep corosync's default token timeout of {COROSYNC_DEFAULT_MS} ms. {margin} This measurement \
+         does not justify a lower timeout, because {}. corosync's minimum is {} ms.",
         doubts(&advice.doubts),
         evidence::corosync_minimum_ms()
     )
@@ -237,8 +238,12 @@ fn overall(report: &FabricReport, best: &[&TransportResults], plain_ip: Option<&
     let rdma = on_same_wire.min_by(|a, b| result(a).total_cmp(&result(b)));
     if let Some(rdma) = rdma {
         let how = match difference(rdma, plain_ip) {
-            EstimateDifference::Less(_) => "RDMA held a lower one, by more than the noise",
-            EstimateDifference::More(_) => "RDMA needed a higher one, by more than the noise",
+            EstimateDifference::Less(_) => {
+                "RDMA was stable with a lower timeout, and the difference exceeds the noise"
+            }
+            EstimateDifference::More(_) => {
+                "RDMA needed a higher timeout, and the difference exceeds the noise"
+            }
             EstimateDifference::Noise => "the difference is below the noise",
         };
         return format!(
@@ -256,11 +261,11 @@ fn overall(report: &FabricReport, best: &[&TransportResults], plain_ip: Option<&
         .collect();
     let among = match &lower[..] {
         [] if best.len() == 1 => format!("only {ip} was measured, so there is nothing to compare"),
-        [] => format!("no measured transport held a lower token timeout than {ip} by more than the noise"),
-        lower => format!("{} held a lower token timeout than {ip}", lower.join(" and ")),
+        [] => format!("no measured transport was stable with a clearly lower token timeout than {ip}"),
+        lower => format!("{} stayed stable with a lower token timeout than {ip}", lower.join(" and ")),
     };
     if report.transports.iter().any(|tested| is_rdma(tested) && tested.unavailable.is_some()) {
-        format!("Overall: {among}. Whether RDMA is worth it is open: it was not measured.")
+        format!("Overall: {among}. RDMA was not measured, so this run cannot say whether it is worth using.")
     } else {
         format!("Overall: {among}.")
     }
@@ -271,7 +276,8 @@ fn notes(report: &FabricReport, is_emulated: bool) -> Vec<String> {
     let mut notes = Vec::new();
     if is_emulated {
         notes.push(String::from(
-            "To choose an interconnect, measure the real one: `fencelab bench fabric --hosts a,b,c` with the machines of the cluster.",
+            "To choose an interconnect, measure the real network: run `fencelab bench \
+             fabric --hosts a,b,c` with the cluster's machines.",
         ));
     }
     notes.extend(super::busy_warning(report));
@@ -333,9 +339,10 @@ mod tests {
         assert_eq!(
             verdict.advice,
             [
-                "Advice: keep corosync's default token timeout of 3000 ms. That is at least 3 times the result of the search, any \
-              timeout that failed, and the longest gap seen. This measurement does not justify a lower one, because the network \
-              is emulated and the runs are too short (the result must hold for 600 s in all). corosync accepts nothing below 127 ms."
+                "Advice: keep corosync's default token timeout of 3000 ms. That is at least 3 times the largest of these values: \
+              the result of the search, any timeout that failed, and the longest gap between tokens. This measurement does not \
+              justify a lower timeout, because the network is emulated and the runs are too short (the result must hold for \
+              600 s in all). corosync's minimum is 127 ms."
             ]
         );
     }
@@ -360,7 +367,7 @@ mod tests {
             low.starts_with("Advice for udp events; rc events: use a token timeout of 300 ms or more."),
             "{low}"
         );
-        assert!(low.ends_with("default is 3000 ms, and it accepts nothing below 127 ms."), "{low}");
+        assert!(low.ends_with("default is 3000 ms, and its minimum is 127 ms."), "{low}");
         assert!(high.starts_with("Advice for tcp events: use a token timeout of 6000 ms or more."), "{high}");
         assert!(high.contains("rough, because the runs are too short"), "{high}");
     }
@@ -371,10 +378,10 @@ mod tests {
             |rdma| verdict(&[(TransportKind::Udp, halved(40.0, 1.0)), (TransportKind::Rc, rdma)]).overall;
         assert_eq!(
             overall(halved(10.0, 1.0)),
-            "Overall: the search ended at a token timeout of 10.0 ms with RDMA (rc) and of 40.0 ms with plain IP (udp); RDMA held \
-             a lower one, by more than the noise."
+            "Overall: the search ended at a token timeout of 10.0 ms with RDMA (rc) and of 40.0 ms with plain IP (udp); RDMA was \
+             stable with a lower timeout, and the difference exceeds the noise."
         );
-        assert!(overall(halved(100.0, 1.0)).contains("RDMA needed a higher one"));
+        assert!(overall(halved(100.0, 1.0)).contains("RDMA needed a higher timeout"));
         assert!(overall(halved(30.0, 1.0)).ends_with("below the noise."));
         let lucky = search(10.0, 1.0, &[(25.0, 2, 1), (10.0, 20, 0), (5.0, 10, 4)]);
         assert!(overall(lucky).ends_with("below the noise."));

@@ -111,7 +111,7 @@ pub(crate) fn one_sided(
     result.usage = ResourceUsage::now().since(usage);
     result.counters = end.counters();
     if expects_data && !end.has_peers_data() {
-        return Err(Error::Unfit(String::from("the operations completed, but their data has not arrived")));
+        return Err(Error::Unfit(String::from("the operations completed, but their data did not arrive")));
     }
     Ok(result)
 }
@@ -160,7 +160,7 @@ fn wait_for(control: &LoadControl, mut wait: impl FnMut() -> Result<bool, Error>
             return Ok(());
         }
         if start.get_or_insert_with(Instant::now).elapsed() >= COMPLETION_LIMIT {
-            return Err(Error::Unfit(format!("nothing has completed for {COMPLETION_LIMIT:?}")));
+            return Err(Error::Unfit(format!("no operation completed within {COMPLETION_LIMIT:?}")));
         }
     }
     Err(Error::Stopped)

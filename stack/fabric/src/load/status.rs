@@ -32,23 +32,23 @@ impl fmt::Display for RingNodeStatus {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Self { doing, members, heard, sent, longest_pause, tally, counters } = self;
         let words = match doing {
-            RingPhase::Gather => "looked for others, last in a ring of",
-            RingPhase::Commit => "awaited a ring, last in one of",
-            RingPhase::Recover => "was entering a ring, last in one of",
+            RingPhase::Gather => "was looking for other nodes, and was last in a ring of",
+            RingPhase::Commit => "was waiting for a new ring, and was last in a ring of",
+            RingPhase::Recover => "was entering a new ring, and was last in a ring of",
             RingPhase::Operate => "was in a ring of",
         };
         write!(f, "{words} {members:?}; it sent {sent} packets and heard ")?;
         let mut separator = "";
         for (node, (count, ago)) in heard.iter().enumerate().filter(|(_, (count, _))| *count > 0) {
             let ago = Duration::try_from_secs_f64(*ago).unwrap_or_default();
-            write!(f, "{separator}{count} of node {node}, the last {ago:.1?} ago")?;
+            write!(f, "{separator}{count} from node {node}, the last {ago:.1?} ago")?;
             separator = ", ";
         }
         if separator.is_empty() {
             write!(f, "nothing")?;
         }
         let pause = Duration::try_from_secs_f64(*longest_pause).unwrap_or_default();
-        write!(f, "; it lost the token {} times, stood still for {pause:.1?} at most", tally.token_losses)?;
+        write!(f, "; it lost the token {} times, and paused for at most {pause:.1?}", tally.token_losses)?;
         let TransportCounters { dropped, refused, rnr, retransmits, reconnects, .. } = counters;
         for (count, words) in [
             (dropped, "dropped"),
@@ -82,8 +82,9 @@ mod tests {
         };
         assert_eq!(
             standing.to_string(),
-            "looked for others, last in a ring of {0, 2}; it sent 41 packets and heard 7 of node 0, the last 29.2s ago, \
-             3 of node 2, the last 12.0ms ago; it lost the token 2 times, stood still for 51.0ms at most, 9 refused by the device"
+            "was looking for other nodes, and was last in a ring of {0, 2}; it sent 41 packets and heard 7 from node 0, \
+             the last 29.2s ago, 3 from node 2, the last 12.0ms ago; it lost the token 2 times, and paused for at most \
+             51.0ms, 9 refused by the device"
         );
         standing.heard = vec![(0, 1.0)];
         assert!(standing.to_string().contains("heard nothing; it"), "{standing}");

@@ -43,7 +43,7 @@ impl MachineEnvironment {
     #[must_use]
     pub fn emulated(&self) -> Option<String> {
         match &self.interface {
-            None => Some("the address is at no interface of the machine".to_owned()),
+            None => Some("no interface of the machine has this address".to_owned()),
             Some(interface) => self.emulated_over(interface),
         }
     }
@@ -53,7 +53,7 @@ impl MachineEnvironment {
         if interface.is_loopback() {
             return Some("loopback: there is no wire".to_owned());
         }
-        self.is_virtual_card(interface).then(|| format!("the interface {} is a virtual one", interface.name))
+        self.is_virtual_card(interface).then(|| format!("the interface {} is virtual", interface.name))
     }
 
     /// Returns a reason if an RDMA device is played by the hypervisor, or if nothing is known of it.
@@ -63,7 +63,7 @@ impl MachineEnvironment {
         };
         let driver = device.driver.as_deref().unwrap_or_default();
         let is_virtual = PARAVIRTUAL.iter().any(|prefix| driver.starts_with(prefix));
-        is_virtual.then(|| format!("the RDMA device {name} is a virtual one"))
+        is_virtual.then(|| format!("the RDMA device {name} is virtual"))
     }
 
     /// Returns whether an interface has no physical card that this machine has to itself.

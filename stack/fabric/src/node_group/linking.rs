@@ -176,7 +176,7 @@ impl NodeGroup {
                 Some(_) => {}
                 None => {
                     return Err(Error::Unfit(format!(
-                        "{kind}: not all nodes were linked in {ORDER_LIMIT:?}"
+                        "{kind}: not all nodes were connected within {ORDER_LIMIT:?}"
                     )));
                 }
             }

@@ -181,7 +181,7 @@ impl RingNode {
             Ok(RingPacket::Commit(commit)) => self.on_commit(now, commit),
             Ok(RingPacket::Merge { ring, from }) => self.on_foreign(now, ring, from),
             Err(error) => {
-                tracing::debug!(%error, "a packet of something else");
+                tracing::debug!(%error, "a packet that does not belong to this ring");
                 self.tally.malformed += 1;
             }
         }

@@ -14,7 +14,7 @@ const NOBODY: u16 = u16::MAX;
 
 /// The error for a packet that cannot be parsed.
 #[derive(Clone, Copy, Debug, Eq, PartialEq, thiserror::Error)]
-#[error("no packet of the ring: it ends or goes wrong at byte {at} of {of}")]
+#[error("not a valid ring packet: it is cut off or malformed at byte {at} of {of}")]
 pub struct MalformedPacket {
     /// The offset of the error.
     pub at: usize,

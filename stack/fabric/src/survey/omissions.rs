@@ -38,9 +38,12 @@ pub(crate) fn omitted_ports(hosts: &[HostSurvey], networks: &[SharedNetwork]) ->
     for (node, host) in hosts.iter().enumerate() {
         for port in host.ports.iter().filter(|port| port.is_active() && !port.is_measured(node, networks)) {
             let (why, fix) = if port.is_infiniband {
-                ("another host has no active port for it", "connect one on each host")
+                ("another host has no matching active port", "connect a port on each host")
             } else {
-                ("it has no address in a subnet in which all hosts have RDMA", "give its interface one")
+                (
+                    "the port has no address in a subnet in which all hosts have RDMA",
+                    "give the port's interface such an address",
+                )
             };
             warnings.push(SetupWarning {
                 host: host.host.clone(),
@@ -74,8 +77,8 @@ fn host_outside(host: &HostSurvey, subnet: Subnet) -> Option<SetupWarning> {
             format!("`ip link set {} up`, and check its cable", interface.name),
         ),
         None => (
-            String::from("this host has no address in it"),
-            String::from("give it one with `ip address add`, or choose the networks with --network"),
+            String::from("this host has no address in that subnet"),
+            String::from("add an address with `ip address add`, or choose the networks with --network"),
         ),
     };
     Some(SetupWarning { host: host.host.clone(), problem: format!("{subnet} is not measured: {why}"), fix })
@@ -96,7 +99,8 @@ fn missing_ipoib(hosts: &[HostSurvey], shared: &[SharedNetwork]) -> Option<Setup
         host: host.host.clone(),
         problem: String::from("the hosts have InfiniBand but share no IPoIB, so real IPoIB is not measured"),
         fix: String::from(
-            "`modprobe ib_ipoib`; then set the interface that `ip link show type ipoib` names up, with an address of the same subnet on each host",
+            "run `modprobe ib_ipoib`; then, on each host, bring up the interface that `ip link \
+             show type ipoib` lists, and give it an address in a common subnet",
         ),
     })
 }

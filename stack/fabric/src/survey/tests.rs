@@ -158,7 +158,11 @@ fn each_spoiling_setting_gives_one_warning_with_its_fix() {
         (&[limit], "only 8192 KiB", "memlock unlimited"),
         (&[limit], "only 8192 KiB", "PropagateResourceLimitsExcept=MEMLOCK"),
         (&[("sys/devices/system/cpu/cpu5/cpufreq/scaling_governor", "powersave")], "powersave", "`cpupower"),
-        (&[("proc/self/status", "Cpus_allowed_list:\t4-7")], "only run on another", "without `numactl`"),
+        (
+            &[("proc/self/status", "Cpus_allowed_list:\t4-7")],
+            "restricted to another NUMA node",
+            "without `numactl`",
+        ),
         (&pcie("8"), "(8 GT/s x8) carries at most 63 of the port's 100 Gbit/s", "`lspci -vv`"),
         (&deep_state("0"), "idle state C6, which adds up to 133 us", "`cpupower idle-set"),
         (
@@ -263,7 +267,10 @@ fn a_host_on_which_rdma_cannot_run_is_named() {
         HostSurvey { devices: Vec::new(), ports: Vec::new(), verbs: Err("none".into()), ..host(2, &[]) };
     assert_eq!(bare.lacks_rdma(None).unwrap().problem, "no RDMA device can be opened");
     let missing = warnings_about(&[host(1, &[]), bare]);
-    assert!(matches!(&missing[..], [one] if one.starts_with("h2: it has no RDMA device")), "{missing:?}");
+    assert!(
+        matches!(&missing[..], [one] if one.starts_with("h2: this host has no RDMA device")),
+        "{missing:?}"
+    );
     assert_eq!(host(1, &[]).lacks_rdma(Some("mlx5_0")), None);
     assert!(host(1, &[]).lacks_rdma(Some("mlx5_9")).unwrap().problem.contains("mlx5_9"));
 }
@@ -308,7 +315,7 @@ fn a_network_that_is_left_out_is_named() {
     assert_eq!(
         omitted(without_ipoib),
         [
-            "h3: 10.1.0.0/16 is not measured: this host has no address in it",
+            "h3: 10.1.0.0/16 is not measured: this host has no address in that subnet",
             "h3: the hosts have InfiniBand but share no IPoIB, so real IPoIB is not measured"
         ]
     );
@@ -347,10 +354,12 @@ fn each_active_port_is_measured_or_named() {
     assert_eq!(outcome(&[SECOND_IS_ACTIVE], &third), ["mlx5_1 mlx5_2"]);
     assert_eq!(
         outcome(&both, &third),
-        ["mlx5_2 mlx5_2", "h1: port 1 of mlx5_1 is not measured: another host has no active port for it"]
+        ["mlx5_2 mlx5_2", "h1: port 1 of mlx5_1 is not measured: another host has no matching active port"]
     );
     let roce = [SECOND_IS_ACTIVE, ("sys/class/infiniband/mlx5_1/ports/1/link_layer", "Ethernet")];
-    assert!(outcome(&[], &roce)[0].starts_with("h2: port 1 of mlx5_1 is not measured: it has no address"));
+    assert!(
+        outcome(&[], &roce)[0].starts_with("h2: port 1 of mlx5_1 is not measured: the port has no address")
+    );
 }
 
 #[test]

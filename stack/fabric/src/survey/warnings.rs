@@ -105,8 +105,12 @@ fn inactive_ports<'a>(host: &'a HostSurvey, hosts: &'a [HostSurvey]) -> impl Ite
         // The link is trained, and waits to be configured.
         if port.is_infiniband && matches!(state.as_str(), "INIT" | "ARMED") {
             return Some((
-                format!("port {number} of {device} is in the state {state}: no subnet manager has configured it"),
-                String::from("`systemctl start opensm` on one host, or enable the subnet manager of the switch"),
+                format!(
+                    "port {number} of {device} is in the state {state}: no subnet manager has configured it"
+                ),
+                String::from(
+                    "`systemctl start opensm` on one host, or enable the subnet manager of the switch",
+                ),
             ));
         }
         if is_spare(port, host, hosts) {
@@ -114,9 +118,12 @@ fn inactive_ports<'a>(host: &'a HostSurvey, hosts: &'a [HostSurvey]) -> impl Ite
         }
         let fix = match (port.is_infiniband, physical_state.as_str()) {
             (true, "Disabled") => format!("`ibportstate -C {device} -P {number} -D 0 {number} enable`"),
-            (true, _) => format!("check its cable and the switch; `ibstat {device} {number}` must show LinkUp"),
+            (true, _) => {
+                format!("check its cable and the switch; `ibstat {device} {number}` must show LinkUp")
+            }
             (false, _) => format!(
-                "check its cable, and `ip link set NAME up` for the interface that `rdma link show {device}/{number}` names"
+                "check its cable, and run `ip link set NAME up` for the interface \
+                 that `rdma link show {device}/{number}` names"
             ),
         };
         Some((format!("port {number} of {device} is {state} ({physical_state})"), fix))
@@ -159,7 +166,7 @@ fn missing_adapter(host: &HostSurvey, hosts: &[HostSurvey]) -> Option<Finding> {
         .iter()
         .find(|other| host.devices.is_empty() && other.ports.iter().any(PortSurvey::is_active))?;
     Some((
-        format!("it has no RDMA device, but {} has one, so RDMA is not measured", other.host),
+        format!("this host has no RDMA device, but {} has one, so RDMA is not measured", other.host),
         String::from("load the driver of its adapter until `ibv_devinfo` shows it, or leave this host out"),
     ))
 }
@@ -192,9 +199,10 @@ fn locked_memory(host: &HostSurvey) -> Option<Finding> {
             limit >> 10
         ),
         String::from(
-            "`echo '* - memlock unlimited' > /etc/security/limits.d/rdma.conf`, and log in again; for Slurm, set \
-             PropagateResourceLimitsExcept=MEMLOCK in slurm.conf, or a step gets the limit of the shell that submits it, \
-             and LimitMEMLOCK=infinity in slurmd's unit",
+            "`echo '* - memlock unlimited' > /etc/security/limits.d/rdma.conf`, and log in \
+             again. With Slurm, set LimitMEMLOCK=infinity in slurmd's unit and \
+             PropagateResourceLimitsExcept=MEMLOCK in slurm.conf; otherwise a job step \
+             inherits the limit of the shell that submits it",
         ),
     ))
 }
@@ -214,9 +222,10 @@ fn distant_adapter(host: &HostSurvey, port: &PortSurvey) -> Option<Finding> {
         return None;
     }
     Some((
-        format!("{} is on NUMA node {node}, and the bench may only run on another one", port.device),
+        format!("{} is on NUMA node {node}, but the bench is restricted to another NUMA node", port.device),
         String::from(
-            "start it without `numactl` or `taskset`; with Slurm, allocate the whole host (`--exclusive`)",
+            "start the bench without `numactl` or `taskset`; with Slurm, \
+             allocate the whole host (`--exclusive`)",
         ),
     ))
 }
@@ -235,7 +244,8 @@ fn narrow_pcie(host: &HostSurvey, port: &PortSurvey) -> Option<Finding> {
             link.gigabits()
         ),
         String::from(
-            "move the adapter to a slot in which `lspci -vv` shows the same for LnkSta as for LnkCap",
+            "move the adapter to a slot in which `lspci -vv` shows the same \
+             speed and width for LnkSta as for LnkCap",
         ),
     ))
 }
@@ -268,7 +278,7 @@ fn second_interface(host: &HostSurvey, end: &NetworkEnd, network: &SharedNetwork
     let other = &inside.find(|address| address.interface != end.interface)?.interface.name;
     Some((
         format!("{name} and {other} are both in {subnet}, and IP is measured only on {name}"),
-        format!("to measure {other}, name a subnet with only its addresses in --network"),
+        format!("to measure {other}, give --network a subnet that contains only its addresses"),
     ))
 }
 
@@ -338,7 +348,7 @@ fn slower_port(node: usize, hosts: &[HostSurvey], network: &SharedNetwork) -> Op
             "port {number} of {device} runs at {rate}, but that of {} at {}",
             fast.host.host, fast.port.rate
         ),
-        format!("if the adapter can do more, look at its link with `{tool}`"),
+        format!("if the adapter supports a higher rate, check its link with `{tool}`"),
     ))
 }
 

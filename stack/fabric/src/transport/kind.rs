@@ -168,7 +168,7 @@ impl TransportKind {
             Self::IpoibUd => ipoib::udp::open(ipoib::stand_in::IpoibCarrier::Datagram, options),
             Self::IpoibRc => ipoib::udp::open(ipoib::stand_in::IpoibCarrier::Connected, options),
             Self::CorosyncKnet | Self::CorosyncUdpu => {
-                Err(Error::Unfit(format!("{self} is a ring of its own: it carries nothing else")))
+                Err(Error::Unfit(format!("{self} runs its own ring, and cannot carry other loads")))
             }
         }
     }

@@ -28,7 +28,10 @@ struct UnlinkedMulticast {
 
 pub(super) fn open(options: &EndpointOptions) -> Result<Box<dyn UnlinkedTransport>, Error> {
     let IpAddr::V4(ip) = options.ip else {
-        return Err(Error::Unfit(format!("multicast here is of IPv4, and {} is not", options.ip)));
+        return Err(Error::Unfit(format!(
+            "the multicast transport supports only IPv4, and {} is not an IPv4 address",
+            options.ip
+        )));
     };
     let unicast = udp::bind(SocketAddr::new(options.ip, 0), options.interface.as_deref())?;
     let address = unicast.local_addr().map_err(Error::system("an address"))?.to_string();

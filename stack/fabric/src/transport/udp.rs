@@ -83,7 +83,7 @@ impl UnlinkedTransport for UnlinkedUdp {
 pub(super) fn parse(addresses: &[String]) -> Result<Vec<SocketAddr>, Error> {
     let parse = |text: &String| {
         text.parse()
-            .map_err(|_| Error::Unfit(format!("`{text}` is no address of a socket, like 10.0.0.1:5405")))
+            .map_err(|_| Error::Unfit(format!("`{text}` is not a socket address such as 10.0.0.1:5405")))
     };
     addresses.iter().map(parse).collect()
 }

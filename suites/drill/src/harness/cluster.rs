@@ -178,7 +178,7 @@ impl<'a> Cluster<'a> {
         })?;
         if !has_ended {
             let program = script.split_whitespace().next().unwrap_or_default();
-            return Err(DrillError::Machine(format!("{program} has not ended after {COMMAND_TIMEOUT} s")));
+            return Err(DrillError::Machine(format!("{program} did not finish within {COMMAND_TIMEOUT} s")));
         }
         Ok(output.unwrap_or_default())
     }
@@ -187,7 +187,7 @@ impl<'a> Cluster<'a> {
     pub(crate) fn write(&mut self, node: usize, path: &str, text: String) -> io::Result<()> {
         match &mut self.nodes[node].state {
             NodeState::Running { process, .. } => process.request(&NodeRequest::Write(path.into(), text)),
-            _ => Err(io::Error::other("the node does not run")),
+            _ => Err(io::Error::other("the node is not running")),
         }
     }
 

@@ -84,7 +84,7 @@ impl Drop for Hub {
 /// Returns the error for a machine that refuses namespaces.
 pub(super) fn refusal(reason: &str) -> DrillError {
     DrillError::Machine(format!(
-        "this machine cannot make the nodes ({reason}); allow user namespaces until \
+        "this machine cannot create the nodes ({reason}); allow user namespaces until \
          `unshare -Urnmpf --mount-proc true` works (docs/reference/sandbox.md)"
     ))
 }

@@ -43,7 +43,7 @@ impl NodeProcess {
         let _ = self.send(request);
         let reply = self.replies.recv_timeout(REPLY_TIMEOUT);
         reply
-            .unwrap_or_else(|_| Err("the first process of a node does not answer".to_owned()))
+            .unwrap_or_else(|_| Err("the init process of a node does not answer".to_owned()))
             .map_err(io::Error::other)
     }
 

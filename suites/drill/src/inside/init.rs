@@ -32,7 +32,7 @@ enum Confinement {
 pub(super) fn run() -> io::Result<()> {
     // Any other process would send its signals to all processes of its user.
     if std::process::id() != 1 {
-        return Err(io::Error::other("this job is only for the first process of a node"));
+        return Err(io::Error::other("only the init process of a node may run this job"));
     }
 
     let mut confinement = Confinement::NoCapabilities;
@@ -91,7 +91,7 @@ fn prepare(layout: &NodeLayout) -> io::Result<Confinement> {
     if has_namespace {
         return Ok(Confinement::UserNamespace);
     }
-    step(format_args!("without user namespaces, it needs {SETPRIV}"), fs::metadata(SETPRIV))?;
+    step(format_args!("without user namespaces, the drill needs {SETPRIV}"), fs::metadata(SETPRIV))?;
     Ok(Confinement::NoCapabilities)
 }
 

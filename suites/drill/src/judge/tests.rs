@@ -28,7 +28,7 @@ fn a_service_on_a_node_that_hangs_still_runs() {
 fn a_report_without_a_loss_of_power_is_false() {
     assert_eq!(
         summary(&["b"], "0 b hangs, 12 a fencing-succeeded b"),
-        "b counts as fenced, but never goes off"
+        "b is reported as fenced, but never goes off"
     );
 }
 

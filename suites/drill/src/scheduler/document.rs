@@ -68,7 +68,7 @@ impl GivenCib {
             members.filter(|node| attribute(&self.0, node, "maintenance").is_some_and(is_true)),
         );
         let what = format!(
-            "Pacemaker manages nothing on {}, because of the attribute maintenance.",
+            "Pacemaker manages nothing on {}, because the node attribute `maintenance` is set.",
             join_with_and(&nodes)
         );
         (!nodes.is_empty()).then(|| Difference::in_input(what))

@@ -182,7 +182,7 @@ impl Obstacle {
             }
             Self::Ticket(name) => format!("Drill the site that holds the ticket {name}."),
             Self::MetaAttribute { name, resource } => {
-                format!("Find out why {resource} has this {name}, before you change it.")
+                format!("Find out why {name} is set on {resource} before you change it.")
             }
             Self::Location(id) if id.starts_with(DRBD_FENCE) => {
                 "Repair the replication. DRBD removes this constraint when the data is current.".to_owned()
@@ -193,14 +193,15 @@ impl Obstacle {
             ),
             Self::Relation(id) => {
                 format!(
-                    "If {id} is intended, the service needs another node that fits it. Otherwise correct it."
+                    "If {id} is intended, the service needs another node that satisfies \
+                     this constraint. Otherwise, correct the constraint."
                 )
             }
             Self::Property(name) => match name.as_str() {
                 "symmetric-cluster" => {
                     "Allow the service on a second node, with a location constraint.".to_owned()
                 }
-                "placement-strategy" => "Give another node the capacity for the service.".to_owned(),
+                "placement-strategy" => "Give another node enough capacity for the service.".to_owned(),
                 _ if is_pcs => format!("When the cluster is ready, run `pcs property unset {name}`."),
                 _ => format!("When the cluster is ready, run `crm configure property {name}=false`."),
             },

@@ -109,7 +109,7 @@ impl DrillCib {
             let added = Element::new("primitive").with("id", ADDED_SERVICE).with("class", "ocf");
             resources.extend(converter.convert_all(&[added]));
             remarks.push(format!(
-                "The cluster has no service that can be booted, so {ADDED_SERVICE} was added."
+                "The cluster has no service that the drill can run, so the drill added {ADDED_SERVICE}."
             ));
         }
         let ResourceConverter { services, simulated, mut ids, .. } = converter;
@@ -121,7 +121,7 @@ impl DrillCib {
             .into_iter()
             .partition(|constraint| constraint.name == "rsc_ticket");
         if !tickets.is_empty() {
-            remarks.push("A ticket counts as granted, unless the status shows its state.".to_owned());
+            remarks.push("The drill assumes that a ticket is granted, unless the CIB's status section shows its state.".to_owned());
         }
 
         let sections = [
@@ -147,13 +147,16 @@ fn describe_unjudged(converter: &ResourceConverter<'_>) -> (Vec<String>, Vec<Dif
     let (mut remarks, mut differences) = (Vec::new(), Vec::new());
     if !converter.unmanaged.is_empty() {
         let what = format!(
-            "Pacemaker would not recover what is unmanaged: {}.",
+            "Pacemaker would not recover these unmanaged resources: {}.",
             join_with_and(&converter.unmanaged)
         );
         differences.push(Difference::in_input(what));
     }
     if !converter.stopped.is_empty() {
-        let what = format!("Disabled, and so not judged: {}.", join_with_and(&converter.stopped));
+        let what = format!(
+            "These services are disabled, so the drill does not judge them: {}.",
+            join_with_and(&converter.stopped)
+        );
         if converter.services.is_empty() && converter.simulated.is_empty() {
             differences.push(Difference::in_input(format!("No service is enabled. {what}")));
         } else {

@@ -22,9 +22,9 @@ const OWNERS: [(&str, &str); 11] = [
     ("crm_config", "the cluster"),
     ("fencing-level", "the fencing level"),
     ("node", "the node"),
-    ("op_defaults", "the defaults of operations"),
+    ("op_defaults", "the operation defaults"),
     ("rsc_colocation", "the constraint"),
-    ("rsc_defaults", "the defaults of resources"),
+    ("rsc_defaults", "the resource defaults"),
     ("rsc_location", "the constraint"),
     ("rsc_order", "the constraint"),
     ("rsc_ticket", "the constraint"),
@@ -89,18 +89,17 @@ pub(super) fn is_access_option(name: &str) -> bool {
 
 /// Returns the difference of a device whose agent runs with other values of these options.
 pub(super) fn of_options(id: &str, names: &[String]) -> Difference {
-    let what = format!("The drill had to set or remove {} of {id}.", join_with_and(names));
+    let what = format!("The drill had to set or remove these options of {id}: {}.", join_with_and(names));
     Difference::new(what).with_advice(format!(
-        "Correct {id} if it lacks an option that your device needs. Otherwise name a model that fits it, with --device {id}=DEVICE."
+        "Correct {id} if it lacks an option that your device needs. Otherwise, choose an \
+         emulated model that matches your device with --device {id}=DEVICE."
     ))
 }
 
 /// Returns the difference of a device that lacks these parts of a login.
 pub(super) fn of_login(id: &str, names: &[String], tool: ClusterTool) -> Difference {
-    let what = format!(
-        "{id} lacks {}, so the drill has used the login of the emulated device.",
-        join_with_and(names)
-    );
+    let what =
+        format!("{id} lacks {}, so the drill used the login of the emulated device.", join_with_and(names));
     let command = |name: &String| match tool {
         ClusterTool::Pcs => format!("pcs stonith update {id} {name}={}", name.to_uppercase()),
         ClusterTool::Crmsh => format!("crm resource param {id} set {name} {}", name.to_uppercase()),
@@ -176,7 +175,7 @@ impl<'a> CibComparison<'a> {
     fn describe(&self, (kind, id): (&str, &str), names: &BTreeSet<&str>) -> Difference {
         if self.remote_nodes.contains(id) {
             return Difference::new(format!(
-                "The remote node {id} cannot be booted, so its fencing was not tried."
+                "The drill cannot boot the remote node {id}, so it did not test the fencing of that node."
             ));
         }
 

@@ -66,7 +66,7 @@ impl CorosyncSetup {
             sections.iter().flat_map(|path| options_of(&file, path)).find(|(name, _)| name.contains('.'))
         {
             return Err(DrillError::Unsupported(format!(
-                "corosync.conf has a dot in the option {name}; write it as a section"
+                "the option {name} in corosync.conf has a dot in its name; write it as a nested section"
             )));
         }
 
@@ -170,8 +170,10 @@ impl CorosyncSetup {
             ));
         }
         if !file.sections("quorum.device.heuristics").is_empty() {
-            self.remarks
-                .push("The heuristics of the quorum device are not run, and count as passed.".to_owned());
+            self.remarks.push(
+                "The drill does not run the heuristics of the quorum device, and assumes that they pass."
+                    .to_owned(),
+            );
         }
 
         let address = book.spare();
@@ -214,7 +216,7 @@ fn read_members(
         let entry = entries.iter().find(has_name).or_else(|| entries.iter().find(has_id));
         if entry.is_none() && !entries.is_empty() {
             return Err(DrillError::Unsupported(format!(
-                "the CIB has the node {name}, and corosync.conf has not; use the files of the same cluster"
+                "the node {name} is in the CIB but not in corosync.conf; use files from the same cluster"
             )));
         }
 

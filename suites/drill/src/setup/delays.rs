@@ -40,7 +40,10 @@ impl RandomDelays {
     pub(super) fn remark(&self) -> Option<String> {
         let ids = join_with_and(self.0.keys());
         (!ids.is_empty()).then(|| {
-            format!("The delay of {ids} is random (pcmk_delay_max). Except in a race, the drill has used its longest value.")
+            format!(
+                "The delay of {ids} is random (pcmk_delay_max). The drill used \
+                the longest delay, except in a fence race."
+            )
         })
     }
 
@@ -116,8 +119,8 @@ impl WorstRace {
             seconds => format!("{seconds} s apart"),
         };
         let mut text = format!(
-            "The split ran with the worst case of the random delay (pcmk_delay_max), in which the nodes send their \
-             commands {when}. The chance of that is 1 in {:.0}.",
+            "The split ran with the worst case of the random delay (pcmk_delay_max), in which the \
+             nodes send their power commands {when}. The chance of that is 1 in {:.0}.",
             1.0 / self.chance
         );
         if self.near_chance > self.chance {

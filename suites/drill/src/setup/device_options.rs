@@ -92,7 +92,9 @@ pub(super) fn complete(
 
     for (name, value) in given.iter().filter(|(name, _)| is_kept(name, device)) {
         if !is_harmless(name, value) {
-            return Err(format!("its {name} has more than plain words"));
+            return Err(format!(
+                "its option {name} contains text that an agent could mistake for an option or a command"
+            ));
         }
         options.insert(name.clone(), value.clone());
     }
@@ -103,7 +105,9 @@ pub(super) fn complete(
         && (given.contains_key("port_as_ip")
             || given.get("pcmk_host_argument").is_some_and(|name| ADDRESS.contains(&name.as_str())));
     if is_passed_by_pacemaker && !location.is_as_configured {
-        return Err("no emulated device can have the address in its plug".to_owned());
+        return Err(
+            "it passes an address as its plug, and no emulated device can have that address".to_owned()
+        );
     }
 
     // A resource without an address keeps that mistake.

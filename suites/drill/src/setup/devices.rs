@@ -58,11 +58,11 @@ impl<'a> DeviceUser<'a> {
         if [HardwareKind::Fabric, HardwareKind::Nothing].contains(&device.hardware) {
             let WiredDevice { id, agent, .. } = device;
             return Err(DrillError::NoDevice(format!(
-                "{id} cannot be drilled, because {agent} switches no power"
+                "{id} cannot be drilled, because {agent} does not switch power"
             )));
         }
         let given = device.options.as_ref().ok_or_else(|| {
-            refuse("an option is malformed, which `fencelab check` would show, or depends on a rule")
+            refuse("an option is malformed (`fencelab check` shows which) or depends on a rule")
         })?;
         let named = Element::parse(&device.metadata).unwrap_or_default().with("name", &device.agent);
         let mut metadata =
@@ -158,7 +158,9 @@ impl DeviceSetup {
             self.unknown_kinds.iter().filter(|device| switches.iter().any(|it| it.device == **device))
         {
             let ids = join_with_and(&self.plans[*device].resources);
-            let what = format!("{ids} is assumed to switch a whole node, and not one of its feeds.");
+            let what = format!(
+                "The drill assumes that {ids} switches off a whole node, and not just one of its power feeds."
+            );
             let advice =
                 "If it is a PDU, add fence_apc or the agent of a similar PDU to `agents` in its device.toml.";
             let condition = format!("{ids} switches a whole node");
@@ -192,7 +194,7 @@ impl DeviceSetup {
         let fitted = fitted.ok_or_else(|| {
             let id = &first.device.id;
             DrillError::Unsupported(format!(
-                "no emulated device can have the plugs of {id}; name one with --device {id}=DEVICE"
+                "no emulated device supports the plugs of {id}; choose a device with --device {id}=DEVICE"
             ))
         })?;
 
@@ -324,7 +326,7 @@ impl DeviceSetup {
     pub(super) fn remarks(&self) -> impl Iterator<Item = String> {
         self.changes.iter().map(|(names, ids)| {
             format!(
-                "For the emulated {}, the drill has set or removed {}.",
+                "To use an emulated device for {}, the drill set or removed these options: {}.",
                 join_with_and(ids),
                 join_with_and(names)
             )
@@ -351,14 +353,15 @@ fn models_for(users: &[&DeviceUser<'_>], options: &SetupOptions) -> Result<Vec<A
     };
     if models.is_empty() {
         return Err(DrillError::NoDevice(format!(
-            "there is no emulated device for {agent} of {id}; make one with `fencelab new`, and name it with --device {id}=FOLDER"
+            "there is no emulated device for {agent}, which {id} uses; make one with \
+             `fencelab new`, and pass it with --device {id}=FOLDER"
         )));
     }
 
     models.retain(|model| is_on_network(model));
     if models.is_empty() {
         return Err(DrillError::NoDevice(format!(
-            "{id} cannot be drilled, because {agent} needs a cloud, shared disks or a program of its vendor"
+            "{id} cannot be drilled, because {agent} needs a cloud, shared disks or a vendor's program"
         )));
     }
     models.sort_by_key(|model| !PREFERRED.contains(&model.id.as_str()));

@@ -17,7 +17,8 @@ impl DrillSetup {
         if !setup.simulated.is_empty() {
             let ids = Vec::from_iter(setup.simulated.iter().map(|service| service.id.as_str()));
             setup.remarks.push(format!(
-                "Bundles and guests are not booted, so only Pacemaker's scheduler has answered for {}.",
+                "The drill does not boot bundles or guest nodes, so the result for {} \
+                 is only a prediction by Pacemaker's scheduler.",
                 name_some(&ids)
             ));
         }

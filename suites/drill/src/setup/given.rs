@@ -96,7 +96,7 @@ impl GivenCluster {
             Ok(forecast) => self.forecast = forecast,
             Err(DrillError::Unsupported(reason)) => self.differences.push(
                 Difference::new(format!(
-                    "Pacemaker's scheduler has not said what the loss of a node does ({reason})."
+                    "Pacemaker's scheduler could not predict what happens when a node is lost ({reason})."
                 ))
                 .with_advice("Correct the errors that `crm_verify --verbose` finds in the CIB."),
             ),
@@ -118,7 +118,9 @@ impl GivenCluster {
             return Err(DrillError::Unsupported("the cluster is in maintenance mode".to_owned()));
         }
         if !rows.is_empty() && rows.iter().all(|row| row.nodes.is_empty()) {
-            return Err(DrillError::Unsupported("no service runs even while all nodes do".to_owned()));
+            return Err(DrillError::Unsupported(
+                "no service runs, even when all nodes are online".to_owned(),
+            ));
         }
         Ok(())
     }
@@ -127,25 +129,32 @@ impl GivenCluster {
         if let Some(stranding) = &self.forecast.never_started {
             let names = stranding.names();
             let what = format!("Pacemaker would not start or promote {names}.{}", stranding.cause());
-            let disable =
-                format!("If {names} need not run, disable that in the copy of the CIB that you drill.");
+            let disable = format!(
+                "If {names} need not run, disable each such service in \
+                    the copy of the CIB that you drill."
+            );
             let advice = stranding.advice(self.tool).unwrap_or(disable);
             self.differences.push(Difference::new(what).with_advice(advice));
         }
         if self.services.is_empty() && self.unjudged.is_empty() {
-            self.remarks.push("The configuration has no services, so there is no table.".to_owned());
+            self.remarks
+                .push("The configuration has no services, so there is no table of services.".to_owned());
         } else if !self.cib.shows_services() {
-            let remark =
-                "The input does not show where the services run now, so the scheduler has placed them.";
+            let remark = "The input does not show where the services run now, so \
+                 Pacemaker's scheduler chose their nodes.";
             self.remarks.push(remark.to_owned());
         }
         if !self.forecast.waiting.is_empty() {
             let ids = join_with_and(&self.forecast.waiting);
-            self.remarks.push(format!("Not judged, because of a dependency on a disabled service: {ids}."));
+            self.remarks.push(format!(
+                "These services depend on a disabled service, so the drill does not judge them: {ids}."
+            ));
         }
         if self.services.iter().any(|it| it.promoted_max.is_some() || it.attributes.are_of_replication) {
-            self.remarks
-                .push("Replication counts as healthy, unless a promotion score says otherwise.".to_owned());
+            self.remarks.push(
+                "The drill assumes that replication is healthy, unless a promotion score says otherwise."
+                    .to_owned(),
+            );
         }
     }
 }
@@ -164,14 +173,15 @@ fn input_differences(wiring: &ClusterWiring, check: &CheckReport) -> Vec<Differe
         differences.push(Difference::new(what).with_advice(advice));
     }
     if let Some(place) = cib::unknown_capacities(wiring) {
-        let what = format!("The input has utilization in {place}, but not the capacities of the nodes.");
+        let what =
+            format!("The input sets utilization in {place}, but does not give the capacities of the nodes.");
         let difference = Difference::new(what).with_condition("each node has the capacity for all services");
         differences.push(difference.with_advice("Add the output of `pcs node utilization`."));
     }
     let mut ids = BTreeSet::new();
     let primitives = wiring.cib.all("primitive").into_iter().map(|primitive| primitive.get("id"));
     for id in primitives.filter(|id| !ids.insert(*id)) {
-        let what = format!("The CIB defines {id} twice, so the drill has made up a name for the second one.");
+        let what = format!("The CIB defines {id} twice, so the drill made up a name for the second one.");
         differences.push(Difference::in_input(what));
     }
     for name in &wiring.unknown_properties {
@@ -185,14 +195,15 @@ fn status_differences(cib: &GivenCib, wiring: &ClusterWiring) -> Vec<Difference>
     let members = || wiring.members.iter().map(String::as_str);
     let mut differences = Vec::from_iter(cib.maintenance(members()));
     if cib.is_in_maintenance() {
-        differences
-            .push(Difference::in_input("With maintenance-mode, Pacemaker starts and recovers nothing."));
+        differences.push(Difference::in_input(
+            "maintenance-mode is set, so Pacemaker does not start or recover any service.",
+        ));
     }
 
     let offline = join_with_and(cib.offline_nodes(members()));
     if !offline.is_empty() {
         let what =
-            format!("The status shows {offline} as offline, and the drill assumes that all nodes run.");
+            format!("The CIB shows {offline} as offline, but the drill assumes that all nodes are online.");
         differences.push(Difference::in_input(what).with_condition("all nodes are online again"));
     }
     differences

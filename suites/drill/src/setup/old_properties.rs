@@ -43,16 +43,16 @@ impl UpgradedProperties {
         let old = format!("{name} is a property of Pacemaker 1.1");
         if let Some((_, section, new)) = MOVED.into_iter().find(|(known, ..)| *known == dashed) {
             self.defaults.push((section, new, value.to_owned()));
-            self.remarks.push(format!("{old}, so the drill has made it {new} in {section}."));
+            self.remarks.push(format!("{old}, so the drill converted it to {new} in {section}."));
         } else if dashed != name && RESPELLED.split_whitespace().any(|known| known == dashed) {
-            self.remarks.push(format!("{old}, so the drill has renamed it to {dashed}."));
+            self.remarks.push(format!("{old}, so the drill renamed it to {dashed}."));
             self.properties.entry(dashed).or_insert_with(|| value.to_owned());
         } else if WITHOUT_EFFECT.contains(&name) {
-            self.remarks.push(format!("{old} that does not matter here, so the drill has dropped it."));
+            self.remarks.push(format!("{old} that does not matter here, so the drill dropped it."));
         } else if WITH_EFFECT.contains(&dashed.as_str()) {
             let difference =
-                Difference::new(format!("{old} without a successor, so the drill has dropped it."));
-            let advice = format!("Replace {name} by migration-threshold in the defaults of resources.");
+                Difference::new(format!("{old} that has no replacement, so the drill dropped it."));
+            let advice = format!("Replace {name} with migration-threshold in the resource defaults.");
             self.differences.push(difference.with_advice(advice));
         } else {
             self.properties.insert(name.to_owned(), value.to_owned());

@@ -78,9 +78,13 @@ impl SbdPlan {
 
     fn add_assumptions(&mut self, sbd: &WiredSbd) {
         if !sbd.has_settings {
-            let advice = "Add /etc/sysconfig/sbd of a node, or /etc/default/sbd on Debian.";
-            let condition = "sbd has a watchdog and, where the input is silent, its default settings";
-            let difference = Difference::new("The settings of sbd are assumed.").with_condition(condition);
+            let advice =
+                "Add /etc/sysconfig/sbd from one of the nodes (/etc/default/sbd on Debian) to the input.";
+            let condition =
+                "sbd has a watchdog, and uses its defaults for all settings that the input does not give";
+            let difference =
+                Difference::new("The input lacks the settings of sbd, so the drill had to assume them.")
+                    .with_condition(condition);
             self.differences.push(difference.with_advice(advice));
         }
         if self.has_disks() && !sbd.has_headers {
@@ -95,7 +99,8 @@ impl SbdPlan {
             self.differences.push(difference.with_advice("Add the output of `sbd -d DISK dump`."));
         }
         if sbd.is_stopped {
-            let what = "The drill runs sbd, but have-watchdog=false says that the cluster does not.";
+            let what =
+                "The drill runs sbd, but have-watchdog=false says that the real cluster does not run it.";
             let advice = "Enable the service sbd on each node, restart the cluster, and save its CIB again.";
             self.differences
                 .push(Difference::new(what).with_condition("sbd runs on all nodes").with_advice(advice));
@@ -176,14 +181,15 @@ impl SbdPlan {
 
         if self.has_disks() {
             let what = format!(
-                "The disks of {} are assumed to be those in SBD_DEVICE, under other names.",
+                "The drill assumes that the disks of {} are the disks in \
+                 SBD_DEVICE, although their paths differ.",
                 device.id
             );
             let condition = format!("the disks of {} are those in SBD_DEVICE", device.id);
             self.differences.push(
                 Difference::new(what)
                     .with_condition(condition)
-                    .with_advice("Use the same paths in both places."),
+                    .with_advice("Use the same paths in the fence device and in SBD_DEVICE."),
             );
         }
         Vec::from_iter(0..named.len())

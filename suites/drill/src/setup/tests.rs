@@ -75,13 +75,13 @@ fn whatever_else_is_dropped_is_a_difference() {
         ),
         (
             service("") + r#"<primitive id="far" class="ocf" provider="pacemaker" type="remote"/>"#,
-            "The remote node far cannot be booted, so its fencing was not tried.",
+            "The drill cannot boot the remote node far, so it did not test the fencing of that node.",
         ),
         (
             service(
                 r#"<meta_attributes id="m"><nvpair id="m1" name="target-role" value="Stopped"/></meta_attributes>"#,
             ),
-            "No service is enabled. Disabled, and so not judged: db.",
+            "No service is enabled. These services are disabled, so the drill does not judge them: db.",
         ),
     ] {
         assert_eq!(cib_differences("", "", &resources, ""), [expected]);
@@ -124,11 +124,14 @@ fn sbd_passes_only_with_the_users_settings_and_headers() {
             format!("{WITH_DISK}{SETTINGS}{DUMP}pcs stonith update disk pcmk_host_argument=sbd_path\n"),
             "disk ran without pcmk_host_argument.",
         ),
-        (format!("{WITH_DISK}{DUMP}"), "The settings of sbd are assumed."),
+        (
+            format!("{WITH_DISK}{DUMP}"),
+            "The input lacks the settings of sbd, so the drill had to assume them.",
+        ),
         (format!("{WITH_DISK}{SETTINGS}"), "a watchdog timeout of 5 s and a msgwait of 10 s."),
         (format!("{WITH_DISK}{SETTINGS}{DUMP}SBD_OPTS=\"-T -v\"\n"), "sbd ran without -T."),
         (format!("{WITH_DISK}{SETTINGS}{DUMP}SBD_STARTMODE='$(reboot)'\n"), "sbd ran without SBD_STARTMODE."),
-        (format!("{}{SETTINGS}{DUMP}", WITH_DISK.replace("sdb", "sdc")), "under other names."),
+        (format!("{}{SETTINGS}{DUMP}", WITH_DISK.replace("sdb", "sdc")), "although their paths differ."),
     ] {
         let differences = sbd_differences(&input);
         assert!(matches!(&differences[..], [only] if only.ends_with(expected)), "{differences:?}");

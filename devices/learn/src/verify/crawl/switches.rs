@@ -205,7 +205,7 @@ fn try_action(
 ) -> Option<usize> {
     let is_allowed = |value: &str| action.allowed.as_ref().is_none_or(|allowed| allowed.contains(value));
     let Some(off) = kind.offs.iter().find(|off| is_allowed(off)) else {
-        comparison.add_gap(format!("the action of {address} allows no known order for off"));
+        comparison.add_gap(format!("the action of {address} allows no known value for switching off"));
         return None;
     };
     let Some(target) = action.target else {
@@ -214,7 +214,7 @@ fn try_action(
     };
     client.set_powers(|_| Power::On);
     if client.get(address).is_some_and(|current| power(&current) == Some(Power::Off)) {
-        comparison.add_note(format!("the orders to {address}, which is no plug of the device"));
+        comparison.add_note(format!("the power commands to {address}, which is not a plug of the device"));
         return None;
     }
     let status = client.post(target, &json!({ kind.parameter: off }));
@@ -231,7 +231,7 @@ fn try_action(
             comparison.add_difference(
                 Switching,
                 None,
-                &format!("the order {off}"),
+                &format!("the power command {off}"),
                 format!("at {target}"),
                 emulated,
             );

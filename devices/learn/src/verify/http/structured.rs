@@ -173,7 +173,8 @@ impl<'a> StructureVerifier<'a> {
                 comparison.add_gap("the recording ends before the effect of a power command");
             }
             if machine.is_awaited && machine.last_reading == LastReading::Nothing && self.has_read {
-                comparison.add_gap("the effect of a power command, after which no power could be read");
+                comparison
+                    .add_gap("the effect of a power command after which the power state could not be read");
             }
             // The recording may end before a slow machine has followed its last order.
             self.give_up_waiting(machine, self.has_followed);
@@ -292,14 +293,16 @@ impl<'a> StructureVerifier<'a> {
         if depends_on_site(step.exchange.response.status) {
             comparison.add_note("power commands that got 403, 404, 429 or 5xx, which may depend on the site");
         } else if !step.is_accepted() && is_state_unknown {
-            let sentence = "an order that was refused while its machine was not seen to be on or off";
+            let sentence = "a power command that was refused while the machine's power state was unknown";
             if step.probed.on.is_accepted() && step.probed.off.is_accepted() {
                 comparison.add_gap(sentence);
             } else {
                 comparison.add_note(sentence);
             }
         } else if self.is_explained_by_speed(index, &mut machine) {
-            comparison.add_gap("whether an order is accepted that comes before the effect of the one before");
+            comparison.add_gap(
+                "whether the device accepts a power command before the previous one has taken effect",
+            );
             match (machine.power(now), step.is_accepted()) {
                 // The device is still switching, but the real machine took the order, so it must have been
                 // done.
@@ -405,7 +408,8 @@ impl<'a> StructureVerifier<'a> {
         let states = step.states();
         if states.is_empty() && first.shows_absence() {
             return comparison.add_gap(format!(
-                "the power in `{}`, where the recording has other members than the device",
+                "the power state in `{}`, where the recorded answer has \
+                 different fields than the device's answer",
                 first.path
             ));
         }
@@ -456,7 +460,7 @@ impl<'a> StructureVerifier<'a> {
     fn note_contradiction(&mut self, name: Option<&str>, comparison: &mut Comparison) {
         match name.filter(|name| self.machines.get(name).is_some_and(|machine| machine.is_awaited)) {
             Some(name) => self.note_reading(name, LastReading::OtherState, comparison),
-            None => comparison.add_gap("the power in an answer whose members show both on and off"),
+            None => comparison.add_gap("the power state in an answer whose fields show both on and off"),
         }
     }
 
@@ -551,7 +555,7 @@ impl<'a> StructureVerifier<'a> {
             // The powers agree. If an earlier reading did not, the real machine was only slower.
             (Some(power), _) if emulated_power == Some(power) => {
                 if let Some(late) = &machine.late {
-                    self.add_power_difference(late, Detail, " soon after an order", comparison);
+                    self.add_power_difference(late, Detail, " soon after a power command", comparison);
                     self.has_followed_late = true;
                 }
                 self.has_followed |= machine.is_awaited;
@@ -562,7 +566,7 @@ impl<'a> StructureVerifier<'a> {
             (Some(power), _) if !unexplained.is_empty() && !machine.is_awaited => {
                 self.unknown_orders
                     .extend(unexplained.iter().rfind(|at| self.steps[**at].looks_like_order()));
-                comparison.add_note("changes of power after requests that the device does not know");
+                comparison.add_note("power changes after requests that the device does not know");
                 machine.assume(index, now, power);
             }
             // An unknown request may have undone the order or replaced the machine, so start again.
@@ -598,8 +602,8 @@ impl<'a> StructureVerifier<'a> {
     /// Counts an order without an effect as a difference, unless something says that the effect was still to come.
     fn weigh_missing_effect(&self, missing: &MissingEffect, comparison: &mut Comparison) {
         if missing.is_cut_short && (missing.may_take_time || self.has_followed_late) {
-            self.add_power_difference(&missing.reading, Detail, " soon after an order", comparison);
-            comparison.add_gap("the recording does not wait for the effect of an order");
+            self.add_power_difference(&missing.reading, Detail, " soon after a power command", comparison);
+            comparison.add_gap("the recording does not wait for a power command to take effect");
         } else {
             self.add_power_difference(&missing.reading, Switching, "", comparison);
         }

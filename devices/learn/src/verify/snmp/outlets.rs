@@ -204,7 +204,9 @@ impl<'a> OutletObjects<'a> {
                 let [recorded, emulated] = [&recorded, &emulated].map(|indexes| span(indexes));
                 comparison.add_difference(DifferenceWeight::Switching, line, &subject, recorded, emulated);
             } else if recorded.iter().any(|index| emulated.binary_search(index).is_err()) {
-                comparison.add_gap("the recorded unit has outlets that the device cannot have in any shape");
+                comparison.add_gap(
+                    "the recorded unit has outlets that no configuration of the emulated device has",
+                );
             }
         }
         walked

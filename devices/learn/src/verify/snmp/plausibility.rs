@@ -67,13 +67,13 @@ pub(super) fn doubts(columns: &[&OutletColumn], exchanges: &[SnmpExchange]) -> V
     let doubts = [
         (
             !facts.switchable.is_empty() && !facts.switchable.contains(&true),
-            "the recorded unit says that none of its outlets can be switched; it only meters",
+            "the recorded unit says that none of its outlets can be switched; it is a metering-only model",
         ),
         (
             facts.has_load_only_when_off(),
-            "all outlets that draw power read as off; the unit may have other codes for on and off",
+            "all outlets that draw power read as off; the unit may use different codes for on and off",
         ),
-        (facts.has_shifted_names(), "the names of the outlets have other indexes than their states"),
+        (facts.has_shifted_names(), "the outlets' names and states use different indexes"),
     ];
     doubts.into_iter().filter(|(holds, _)| *holds).map(|(_, doubt)| doubt).collect()
 }

@@ -44,7 +44,7 @@ pub(in crate::verify) fn compare(
 
     let mut compared = snmp::compare(spec, &translation.named)?;
     if let Some(comparison) = &mut compared {
-        comparison.add_note("the types of numbers, which agents do not let net-snmp print");
+        comparison.add_note("the types of numbers, because agents run net-snmp with options that hide them");
     }
     Ok(translation.finish(compared))
 }

@@ -50,7 +50,7 @@ fn values_that_were_taken_or_refused_are_reported() {
     pdu.recording.refused(&format!("{STATUS}.3"), 2);
     let learned = learn(&[pdu.recording.cut("odd.jsonl")], &LearnOptions::default()).unwrap();
     assert_note(&learned, Certainty::Unknown, "orders", "accepts 4");
-    assert_note(&learned, Certainty::Unknown, "orders", "was refused (bad-value)");
+    assert_note(&learned, Certainty::Unknown, "orders", "(bad-value), for an unknown reason");
     // The emulation gives another error than the recorded one, and the check reports that.
     assert_eq!(learned.proof.differences.len(), 1);
     assert!(learned.proof.differences[0].to_string().starts_with("odd.jsonl:"));
@@ -91,7 +91,7 @@ fn a_command_that_does_not_wait_is_doubted() {
         recording.cut(&format!("{action}.jsonl"))
     });
     let learned = learn_exactly(&recordings);
-    assert_note(&learned, Certainty::Likely, "status", "record again with a command that waits");
+    assert_note(&learned, Certainty::Likely, "status", "record again with a program that waits");
 }
 
 #[test]

@@ -82,7 +82,7 @@ fn an_index_that_begins_at_zero() {
     let one = recording.cut("three.jsonl");
     // With plug 3 alone, both its number and its index fit. The draft has only this plug, and says so.
     let alone = learn_exactly(std::slice::from_ref(&one));
-    assert_note(&alone, Certainty::Unknown, "plugs", "two places fit");
+    assert_note(&alone, Certainty::Unknown, "plugs", "two arcs of the OID could identify it");
     assert_eq!(alone.spec.plant.plugs.len(), 1);
     switch(&mut recording, "off", 2, 0);
     switch(&mut recording, "on", 2, 1);

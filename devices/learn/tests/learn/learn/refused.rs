@@ -34,7 +34,7 @@ fn refusals_say_what_to_record() {
     pdu.status(3);
     pdu.status(7);
     let error = learn_error(&[pdu.recording.cut("look.jsonl")]).to_string();
-    assert!(error.contains("no plug was read both on and off"), "{error}");
+    assert!(error.contains("no plug was read both while on and while off"), "{error}");
 
     let mut pdu = RecordedPdu::new();
     pdu.status(3);

@@ -17,7 +17,7 @@ use crate::verb::bench::transports::{TransportGroup, parse_transports};
 pub(crate) const EXAMPLES: &str = "\
 Examples:
   fencelab bench fabric --quick
-      Shows only which token timeouts hold in a few short runs, with all nodes on this machine.
+      Only finds the lowest stable token timeout, in a few short runs, with all nodes on this machine.
   fencelab bench fabric --hosts a,b,c --html now.html
       Starts a node on each host over ssh, and measures UDP, TCP and RDMA on every network that the hosts share.
   fencelab bench fabric --hosts a,b,c --transport rdma,ipoib
@@ -29,9 +29,14 @@ Examples:
   fencelab bench fabric --parts pairs,rings --baseline before.json
       Says whether latency, throughput and loss are worse than in an earlier run.
 
-Exit codes: 0 every transport named in --transport was measured (without that option, those that the machine lacks are skipped); \
-1 the fabric is worse than the baseline, a link of the baseline is dead, or --check has found something; 4 the baseline cannot be compared; 5 a transport or a node failed, or none of the default transports could be measured; 8 a transport \
-named in --transport or a network named in --network was not measured, a firewall blocks IPoIB, RDMA and ipoib are named but cannot be compared, this run lacks a network, a host or a figure of the baseline, the comparison is undecided with --strict, or SIGINT or SIGTERM interrupted the bench. Beside the network that gives the answer, others are optional, unless the baseline has them. What was measured is always reported and written.";
+Exit codes:
+  0  Every transport named in --transport was measured. Without that option, transports that the machine lacks are skipped.
+  1  The fabric is worse than the baseline, a link in the baseline no longer works, or --check found a problem.
+  4  The baseline cannot be compared with this run.
+  5  A transport or a node failed, or none of the default transports could be measured.
+  8  The result is incomplete: a transport named in --transport or a network named in --network was not measured, a firewall blocks IPoIB, RDMA and ipoib are named but cannot be compared, this run lacks a network, a host or a figure of the baseline, the comparison is undecided with --strict, or SIGINT or SIGTERM interrupted the bench.
+
+Only the network that the answer is based on must be measured. Other networks are optional, unless the baseline includes them. Whatever was measured is always reported and saved.";
 
 /// Options of `bench fabric`.
 #[derive(Args, Debug)]
@@ -40,20 +45,20 @@ pub(crate) struct FabricArgs {
     /// (together: corosync).
     ///
     /// ipoib is UDP and TCP over the real IPoIB interfaces, if the nodes have them. Otherwise it stands for ipoib-ud and ipoib-rc, which
-    /// are an emulation of IPoIB in user space. The transports of corosync are rings of real corosync; they imply --namespaces.
+    /// are an emulation of IPoIB in user space. The corosync transports run real corosync daemons, and imply --namespaces.
     ///
-    /// If a transport that is named here cannot be measured, the exit code is 8, or 5 if none can. Without this option, the bench
-    /// tries udp, tcp and rdma with --hosts, and otherwise ip, rdma and ipoib. It skips those that the machines lack.
+    /// If a transport that is named here cannot be measured, the exit code is 8, or 5 if none can. The default is udp,
+    /// tcp and rdma with --hosts, and otherwise ip, rdma and ipoib. Default transports that the machines lack are skipped.
     #[arg(long, value_name = "NAMES", value_delimiter = ',', value_parser = parse_transports)]
     pub(super) transport: Vec<TransportGroup>,
     #[command(flatten)]
     pub(super) hosts: HostArgs,
     /// Measure nothing: only list the networks, the comparisons of RDMA with IP, and the settings of the hosts that would spoil the result.
     ///
-    /// It also sends one RC message over each network with RDMA, and shows the device, port, partition and GID of each host.
+    /// The check also sends one RC message over each network with RDMA, and shows the device, port, partition and GID of each host.
     #[arg(long, conflicts_with_all = ["namespaces", "json", "html", "baseline", "history"])]
     pub(super) check: bool,
-    /// Only search for the lowest token timeout that holds in three runs, in the first way of --waiting.
+    /// Only search for the lowest token timeout that is stable in three runs, using the first mode in --waiting.
     ///
     /// No other part runs. The option has no effect if --parts leaves out `timeout`.
     #[arg(long)]
@@ -64,7 +69,7 @@ pub(crate) struct FabricArgs {
     /// Also run corosync's own benchmark cpgbench, built from corosync's source, and show its results.
     #[arg(long, value_name = "FILE")]
     pub(super) cpgbench: Option<PathBuf>,
-    /// How a node waits for messages: it sleeps until one comes (events), or looks for one all the time (polled).
+    /// How a node waits for messages: it sleeps until one comes (events), or polls continuously (polled).
     #[arg(long, value_delimiter = ',', value_enum, default_values_t = [WaitingName::Events, WaitingName::Polled])]
     pub(super) waiting: Vec<WaitingName>,
     /// The number of nodes, all on this machine.
@@ -73,10 +78,10 @@ pub(crate) struct FabricArgs {
     /// The address of a node on another machine, where `fencelab bench node` runs. Give it once for each node.
     #[arg(long, value_name = "HOST:PORT", value_parser = parse_address, conflicts_with_all = ["nodes", "ip"])]
     pub(super) node: Vec<SocketAddr>,
-    /// The address of this machine that its nodes use.
+    /// The IP address that the nodes on this machine use.
     #[arg(long, default_value_t = IpAddr::V4(Ipv4Addr::LOCALHOST))]
     pub(super) ip: IpAddr,
-    /// The name of the RDMA adapter, such as mlx5_0. Without it, the one with the address is used.
+    /// The name of the RDMA adapter, such as mlx5_0. The default is the adapter that has the node's IP address.
     #[arg(long, visible_alias = "adapter", value_name = "NAME")]
     pub(super) device: Option<String>,
     /// The traffic class of RDMA packets, as in perftest. On RoCE it is 4 times the DSCP of the lossless queue, such as 104 for 26.
@@ -88,21 +93,21 @@ pub(crate) struct FabricArgs {
     /// The sizes of messages, in bytes or with K or M. A range such as 2..8M doubles the size at each step, as perftest -a does.
     #[arg(long, value_delimiter = ',', default_values = ["64", "1024", "65536"], value_parser = parse_sweep)]
     pub(super) sizes: Vec<SizeSweep>,
-    /// The numbers of queue pairs with which the part one-sided measures bandwidth.
+    /// The numbers of queue pairs to use when the `one-sided` part measures bandwidth.
     #[arg(long, value_name = "COUNTS", value_delimiter = ',', default_values_t = [1], value_parser = clap::value_parser!(u8).range(1..=64))]
     pub(super) queue_pairs: Vec<u8>,
     /// What each node of the ring sends: nothing (idle), a number of messages per second, as many as possible (flood), or as many as
     /// possible from the first node only (flood-one), as cpgbench does.
     #[arg(long, value_delimiter = ',', default_values_t = [String::from("idle"), String::from("100"), String::from("flood")], value_parser = check_offer)]
     pub(super) offer: Vec<String>,
-    /// Send what the nodes of a recorded cluster sent, instead of --offer: a transcript of corosync, RoCE, InfiniBand or IP
+    /// Replay the traffic of a recorded cluster instead of --offer. Give a transcript of corosync, RoCE, InfiniBand or IP traffic
     /// (docs/fabric/captures.md).
     #[arg(long, value_name = "FILE")]
     pub(super) load: Option<PathBuf>,
-    /// The parts of the bench to run. With --hosts, a matrix of the pairs of hosts always comes first.
+    /// The parts of the bench to run. With --hosts, the bench always measures the pairs of hosts first.
     #[arg(long, value_delimiter = ',', value_enum, default_values_t = [BenchPart::Pairs, BenchPart::OneSided, BenchPart::Rings, BenchPart::Locks, BenchPart::Timeout, BenchPart::Detection])]
     pub(super) parts: Vec<BenchPart>,
-    /// How often everything is measured. A comparison with a baseline needs five runs.
+    /// How many times to repeat each measurement. A comparison with a baseline needs five runs.
     #[arg(long, default_value_t = 5, value_parser = clap::value_parser!(u16).range(1..))]
     pub(super) repeat: u16,
     /// The duration of each run, in seconds.
@@ -111,23 +116,23 @@ pub(crate) struct FabricArgs {
     /// The number of round trips in a ping-pong.
     #[arg(long, default_value_t = 2000, value_parser = clap::value_parser!(u64).range(1..))]
     pub(super) iterations: u64,
-    /// The number of round trips before the measured ones, which do not count.
+    /// The number of warm-up round trips, which are not measured.
     #[arg(long, default_value_t = 200)]
     pub(super) warm_up: u64,
     /// The token timeout while the ring is measured, in milliseconds. corosync 3.1.7 uses 3000 unless it is configured otherwise.
     #[arg(long, default_value_t = 1000.0, value_parser = parse_milliseconds)]
     pub(super) token: f64,
-    /// The token timeout for the detection of failures, in milliseconds.
+    /// The token timeout while failure detection is measured, in milliseconds.
     #[arg(long, default_value_t = 250.0, value_parser = parse_milliseconds)]
     pub(super) detection_token: f64,
-    /// The longest packet of the ring, in bytes. Longer messages are split.
+    /// The maximum packet size in the ring, in bytes. Longer messages are split.
     #[arg(long, default_value_t = 1408, value_parser = parse_packet_size)]
     pub(super) packet: usize,
     /// Compare with the JSON report of an earlier run, and fail if the fabric is worse. The output of perftest
-    /// or qperf is only shown beside ours. Give it once for each file.
+    /// or qperf is shown next to the results, but not judged. Repeat the option for each file.
     #[arg(long, value_name = "FILE")]
     pub(super) baseline: Vec<PathBuf>,
-    /// End with 8 if noise leaves the comparison with the baseline undecided. Without it, that ends with 0.
+    /// Exit with 8 instead of 0 if the results are too noisy to compare with the baseline.
     #[arg(long, requires = "baseline")]
     pub(super) strict: bool,
     /// Measure nothing: show this JSON report, or compare it with --baseline.
@@ -153,11 +158,11 @@ pub(crate) struct FabricArgs {
 /// Over what the load of a recorded cluster goes.
 #[derive(Args, Debug)]
 pub(crate) struct ReplayLoadArgs {
-    /// Send what the nodes of a recorded cluster sent over these transports. Streams keep their pace, and requests wait for their
+    /// Replay the traffic of a recorded cluster over these transports. Streams keep their pace, and requests wait for their
     /// replies. `bench fabric --load` does the same with all options of the bench.
     #[arg(long, value_name = "NAMES", value_delimiter = ',', value_parser = parse_transports, help_heading = "A cluster's load")]
     pub(crate) transport: Vec<TransportGroup>,
-    /// The address of a node on another machine, where `fencelab bench node` runs. Give it once for each node; without it, all nodes are
+    /// The address of a node on another machine, where `fencelab bench node` runs. Give it once for each node. By default, all nodes run
     /// on this machine.
     #[arg(long, value_name = "HOST:PORT", value_parser = parse_address, requires = "transport", help_heading = "A cluster's load")]
     pub(super) node: Vec<SocketAddr>,
@@ -202,9 +207,9 @@ pub(super) enum BenchPart {
     Rings,
     /// Small requests and replies among all nodes, as a lock manager makes them, with and without contention.
     Locks,
-    /// The lowest token timeout at which no healthy node is taken for failed.
+    /// The lowest token timeout at which no healthy node is declared failed.
     Timeout,
-    /// How long it takes until a killed, frozen or disconnected node is out of the ring.
+    /// How long it takes until a killed, frozen or disconnected node is removed from the ring.
     Detection,
 }
 
@@ -225,7 +230,7 @@ fn parse_packet_size(text: &str) -> Result<usize, String> {
     match text.parse() {
         // A commit token of 64 nodes has to go through.
         Ok(bytes @ 1024..=65_507) => Ok(bytes),
-        _ => Err(String::from("bytes of a packet: 1024 to 65507")),
+        _ => Err(String::from("expected a packet size from 1024 to 65507 bytes")),
     }
 }
 
@@ -252,7 +257,8 @@ pub(super) fn parse_offer(text: &str) -> Result<OfferedLoad, String> {
         rate => match rate.parse() {
             Ok(rate) if (0.01..=1e7).contains(&rate) => Ok(OfferedLoad::Rate(rate)),
             _ => Err(String::from(
-                "an offer is `idle`, `flood`, `flood-one`, or messages a second: 0.01 to 10000000",
+                "expected `idle`, `flood`, `flood-one`, or a number of \
+                 messages per second from 0.01 to 10000000",
             )),
         },
     }

@@ -27,11 +27,11 @@ pub(super) struct FabricProgress<'a> {
 impl<'a> FabricProgress<'a> {
     /// Prints how long the benchmark will take, and starts the display.
     pub(super) fn begin(plan: &BenchPlan, files: &'a ReportFiles, pen: TermPainter) -> Self {
-        let first = plan.expected_first().map_or(String::new(), |first| {
-            format!(" The first answer comes after about {}.", duration(first))
-        });
+        let first = plan
+            .expected_first()
+            .map_or(String::new(), |first| format!(" A first answer comes after about {}.", duration(first)));
         eprintln!(
-            "This takes about {}.{first} Ctrl-C ends it and keeps what was measured.",
+            "This takes about {}.{first} Ctrl-C stops the bench and keeps the results so far.",
             duration(plan.expected())
         );
         let bar = std::io::stderr().is_terminal().then(|| {
@@ -49,7 +49,7 @@ impl<'a> FabricProgress<'a> {
         // The files are marked as unfinished, in case the program ends before it writes them again.
         let mut unfinished = report.clone();
         unfinished.broken_off =
-            Some(String::from("this is the first answer; the rest was still being measured"));
+            Some(String::from("these are preliminary results; the bench was still measuring"));
         let written = self.files.write(&mut unfinished, None, ExitKind::Untested);
         let show = || {
             eprintln!("\n{text}");
@@ -97,7 +97,7 @@ impl BenchObserver for FabricProgress<'_> {
         let verdict = render::verdict(report, self.pen, terminal::width());
         self.show_early(
             report,
-            &format!("First answer, from a few short runs. Longer ones follow.{verdict}"),
+            &format!("First answer, from a few short runs. Longer runs follow.{verdict}"),
         );
     }
 }

@@ -107,8 +107,9 @@ fn judge(
         _ if report.interrupted => Ok(ExitKind::Untested),
         Some(BaselineComparison { refused: Some(why), .. }) => Err(VerbError::new(ExitKind::Refused, why)),
         _ if has_tools && report.beside_tools().iter().all(|row| row.ours.is_none()) => {
-            let words = "this run has measured nothing that the other tools have: the transport, the size, the queue \
-                         pairs and the way of waiting must be the same, and either both or neither must be emulated";
+            let words = "this run has no measurement that matches the other tools' results: the \
+                transport, message size, number of queue pairs and --waiting mode must be the \
+                same, and either both or neither must be emulated";
             Err(VerbError::new(ExitKind::Refused, words))
         }
         Some(comparison) if comparison.lacks_answer() => Ok(ExitKind::Untested),

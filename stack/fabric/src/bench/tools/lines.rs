@@ -4,10 +4,9 @@
 use fencelab_base::text::{Continuation, LineFormat, LineKind, PrintedText, TextNotes};
 
 /// The note about a line that is not understood.
-const UNKNOWN: &str = "this is no result or setting of perftest or qperf, and is left out";
+const UNKNOWN: &str = "this line is not a result or setting of perftest or qperf, so it is ignored";
 /// The note about figures whose heading is missing or damaged.
-pub(super) const NO_HEADING: &str =
-    "these figures are left out, because the heading of their test is missing";
+pub(super) const NO_HEADING: &str = "these figures are ignored, because the heading of their test is missing";
 
 /// The beginnings of rules, headings, banners and JSON.
 const STARTS: [&str; 8] = ["---", "#bytes", "#, ", "*", "{", "}", "\"", "Test with events"];

@@ -172,7 +172,9 @@ fn read_json(text: &str, found: &mut ToolFigures) -> Result<(), ToolOutputError>
             match (name, &mut numbers) {
                 // An item without a colon has an empty name. Among the results, it may only be punctuation.
                 ("", Some(_)) if !trimmed(item).is_empty() => {
-                    return Err(error("this is a part of a result; the line before it may be wrapped"));
+                    return Err(error(
+                        "this line is only part of a result; the previous line may have been wrapped",
+                    ));
                 }
                 ("", _) => {}
                 (_, Some(numbers)) => {
@@ -258,7 +260,7 @@ impl PerftestRun {
                 self.unit = Some(match unit {
                     "MB/sec" | "MiB/sec" => MEBIBYTES,
                     "Gb/sec" => GIGABITS,
-                    _ => return Err("the unit of the bandwidth is none of MB/sec, MiB/sec and Gb/sec"),
+                    _ => return Err("the bandwidth unit must be MB/sec, MiB/sec or Gb/sec"),
                 });
                 rest = after;
             }
@@ -269,7 +271,7 @@ impl PerftestRun {
         let hides_known_title =
             titles.iter().any(|(title, _)| title.starts_with(rest) || rest.contains(title));
         if self.has_further_columns && hides_known_title {
-            return Err("a title in this line is unknown, wrapped or cut");
+            return Err("a column title in this line is unknown, wrapped or cut off");
         }
         Ok(())
     }
@@ -358,7 +360,8 @@ impl PerftestRun {
         // The last digit of the bandwidth is worth `unit / 100`, and that of the rate is worth `size`.
         let fits =
             |unit: &f64| (bandwidth * unit - by_rate).abs() <= by_rate * DISAGREEMENT + unit / 1e2 + size;
-        let unit = units.into_iter().find(fits).ok_or("the bandwidth does not fit the message rate")?;
+        let unit =
+            units.into_iter().find(fits).ok_or("the bandwidth is inconsistent with the message rate")?;
         let rate_has_more_digits = million_messages_per_s * 1e6 >= bandwidth * 1e2;
         Ok(if rate_has_more_digits { by_rate } else { bandwidth * unit })
     }

@@ -94,7 +94,7 @@ fn the_unit_of_a_bandwidth_in_json_follows_from_the_rate() {
     };
     assert_eq!(gigabits("96.99").unwrap(), "96.99");
     assert_eq!(gigabits("11562.11").unwrap(), "96.99");
-    assert!(gigabits("1000.00").unwrap_err().problem.contains("does not fit"));
+    assert!(gigabits("1000.00").unwrap_err().problem.contains("is inconsistent"));
 }
 
 #[test]
@@ -188,9 +188,9 @@ fn what_is_not_understood_is_refused() {
     let cases = [
         (output("failed.txt"), "no result"),
         (output("write-bw-bare.txt"), "without --output"),
-        (output("write-bw-both-ways.txt"), "no counterpart of RDMA Write Bidirectional"),
+        (output("write-bw-both-ways.txt"), "no measurement that corresponds to RDMA Write Bidirectional"),
         (text[text.find(" #bytes").unwrap()..].to_owned(), "give the whole output"),
-        (text.replace("MB/sec", "kB/sec"), "the unit"),
+        (text.replace("MB/sec", "kB/sec"), "the bandwidth unit"),
         (text.replace("17.71", ""), "a number for each column"),
         (output("read-lat-histogram.txt").replace("#, usec", "#, cycles"), "in cycles"),
         (output("read-bw.json").replace("},\n}", ""), "cut off"),
@@ -198,7 +198,7 @@ fn what_is_not_understood_is_refused() {
         (output("qperf-bits.txt").replace("4.74", "4,74"), "2:1: bw is not"),
         (output("qperf-bits.txt") + "rc_bw:\n", "6:1: rc_bw has neither"),
         (output("qperf-rdma-polled.txt").replace("poll_mode", "loc_poll_mode"), "polling on one side"),
-        (text.replace("17.71", "7.71"), "does not fit the message rate"),
+        (text.replace("17.71", "7.71"), "is inconsistent with the message rate"),
         (text.replacen("OFF", "ON", 1), "on two ports"),
         (output("read-bw.json").replacen("OFF", "ON", 1), "on two ports"),
     ];

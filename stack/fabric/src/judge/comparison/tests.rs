@@ -61,7 +61,7 @@ fn a_slow_third_host_is_worse_and_named() {
     assert_eq!(
         answer(&report(), &changed(&[1, 2], |run| run.gigabits_per_s[1] /= 2.0)),
         "WORSE than the baseline, in 1 of 6 key figures.\n\
-         udp events: bandwidth of the worst pair (from c to a) was 1\u{202f}000 MB/s, and is 500 MB/s. It is worse on every link of c."
+         udp events: bandwidth of the worst pair (from c to a) was 1\u{202f}000 MB/s, and is now 500 MB/s. It is worse on every link of c."
     );
 }
 
@@ -110,7 +110,7 @@ fn one_bad_link_blames_no_host() {
 fn a_host_stands_out_without_a_baseline() {
     assert_eq!(
         FabricAnswer::new(&changed(&[0, 1], |run| run.gigabits_per_s = [2.0; 2]), None).headline,
-        "Host a stands out with udp: the bandwidth falls from 8.00 to 2.00 Gbit/s on every link of a."
+        "Host a is an outlier with udp: the bandwidth falls from 8.00 to 2.00 Gbit/s on every link of a."
     );
 }
 
@@ -124,7 +124,7 @@ fn a_dead_host_is_worse_even_on_an_optional_network() {
 
     assert_eq!(
         answer(&before, &now),
-        "WORSE than the baseline: a link that it has measured no longer works.\n\
+        "WORSE than the baseline: a link that worked in the baseline no longer works.\n\
          udp events: nothing gets through on every link of c."
     );
 }
@@ -157,7 +157,7 @@ fn what_this_run_has_left_out_does_not_pass() {
     for (now, missing) in [
         (without_host, "host c, which is not in this run"),
         (without_case, "for bandwidth (stream 1 KiB)"),
-        (without_transport, "udp events: this run has not measured it"),
+        (without_transport, "udp events: this run did not measure it"),
     ] {
         assert!(BaselineComparison::new(&report(), &now, false).lacks_answer(), "{missing}");
         assert!(answer(&report(), &now).contains(missing), "{}", answer(&report(), &now));

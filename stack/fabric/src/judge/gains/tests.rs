@@ -83,11 +83,11 @@ fn each_need_says_whether_rdma_gains_over_ipoib() {
              1.00 us with RC; 10.0 us with IPoIB.",
             "Bulk data, a stream of sends (64 KiB): RDMA is worse by a factor of 2.00 (1.90 to 2.10). 15.0 ± 0.150 Gbit/s with RC; \
              30.0 ± 0.300 Gbit/s with IPoIB.",
-            "Failure detection, lowest token timeout: RDMA gains nothing, because corosync accepts nothing below 127 ms. \
+            "Failure detection, lowest token timeout: RDMA gains nothing, because corosync accepts no token timeout below 127 ms. \
              10.0 ms with RC; 80.0 ms with IPoIB.",
             "Locks without contention, wait (128 B): RDMA is better by a factor of 10.00 (9.71 to 10.30). 4.00 us with RC; \
              40.0 us with IPoIB.",
-            "Locks with contention, rate (128 B): RDMA gains nothing that this run shows, at a factor of 1.01 (0.98 to 1.04). \
+            "Locks with contention, rate (128 B): this run shows no gain from RDMA, at a factor of 1.01 (0.98 to 1.04). \
              1\u{202f}010 locks/s with RC; 1\u{202f}000 locks/s with IPoIB.",
         ]
     );
@@ -121,7 +121,7 @@ fn ipoib_gives_the_answer_and_each_further_network_has_its_own_comparison() {
     report.transports.remove(1);
     assert_eq!(
         headline(&report),
-        "It is unknown what RDMA gains on 10.0.0.0/8: no IP was measured on its port."
+        "It is unknown what RDMA gains on 10.0.0.0/8: IP was not measured on the RDMA port."
     );
 }
 
@@ -138,7 +138,7 @@ fn rdma_is_not_compared_with_ip_on_another_wire() {
         report.transports[2].endpoints = vec![serde_json::from_value(end).unwrap()];
         RdmaGains::why_none(&report)
     };
-    assert!(why_none(false).unwrap().contains("another wire"));
+    assert!(why_none(false).unwrap().contains("a different link"));
     assert_eq!(why_none(true), None);
 }
 
@@ -238,10 +238,10 @@ fn what_cannot_be_judged_is_named() {
     report.transports[1].cases.pop();
     assert_eq!(
         line(&report, "Bulk"),
-        "Bulk data, a stream of sends: not judged, because one side has no result."
+        "Bulk data, a stream of sends: not judged, because either RDMA or IP has no result."
     );
     assert_eq!(RdmaGains::why_none(&report), None);
 
     report.transports[1].kind = TransportKind::IpoibUd;
-    assert!(RdmaGains::why_none(&report).unwrap().contains("only one side is emulated"));
+    assert!(RdmaGains::why_none(&report).unwrap().contains("only one of RDMA and IP is emulated"));
 }

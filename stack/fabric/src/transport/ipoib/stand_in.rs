@@ -58,7 +58,10 @@ pub fn prepare(carrier: IpoibCarrier, options: &EndpointOptions) -> Result<Unlin
         IpoibCarrier::Connected => (QueuePairService::Connected, MTU_CONNECTED),
     };
     if !(1..255).contains(&options.nodes) {
-        return Err(Error::Unfit(format!("{} nodes: the emulated IPoIB has 254 addresses", options.nodes)));
+        return Err(Error::Unfit(format!(
+            "{} nodes are too many: the emulated IPoIB has only 254 addresses",
+            options.nodes
+        )));
     }
     // The forwarder never polls, because that would take a processor away from the measurement.
     let options = EndpointOptions { message: mtu + LENGTH, waiting: WaitMode::Events, ..options.clone() };
@@ -80,7 +83,7 @@ impl UnlinkedStandIn {
     pub fn start(self, own: NodeId, addresses: &[String]) -> Result<EmulatedIpoib, Error> {
         let verbs = self.opened.into_transport(own, addresses)?;
         let mtu = self.mtu.min(verbs.limits().message.saturating_sub(LENGTH));
-        let ip = node_ip(own).ok_or_else(|| Error::Unfit(format!("node {own} has no address of IPoIB")))?;
+        let ip = node_ip(own).ok_or_else(|| Error::Unfit(format!("node {own} has no IPoIB address")))?;
         let tun = TunInterface::open(ip, MASK, mtu)?;
         let name = tun.name.clone();
         let (stopped, stop) = rustix::pipe::pipe_with(PipeFlags::CLOEXEC | PipeFlags::NONBLOCK)

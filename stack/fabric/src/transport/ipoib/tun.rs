@@ -26,7 +26,7 @@ impl TunInterface {
     /// Creates an interface and brings it up.
     pub(super) fn open(ip: Ipv4Addr, mask: Ipv4Addr, mtu: usize) -> Result<Self, Error> {
         Self::create(ip, mask, mtu).map_err(Error::system(
-            "a TUN interface for the emulated IPoIB, which takes CAP_NET_ADMIN and /dev/net/tun",
+            "a TUN interface for the emulated IPoIB, which needs CAP_NET_ADMIN and /dev/net/tun",
         ))
     }
 

@@ -38,12 +38,13 @@ impl TcpBundle {
     }
 
     pub(crate) fn connect(&mut self, own: NodeId, peer: &str) -> Result<(), Error> {
-        let peer: SocketAddr = peer.parse().map_err(|_| Error::Unfit(format!("`{peer}` is no address")))?;
+        let peer: SocketAddr =
+            peer.parse().map_err(|_| Error::Unfit(format!("`{peer}` is not an address")))?;
         let start = Instant::now();
         while self.connections.len() < self.count {
             let left = LINK_LIMIT.saturating_sub(start.elapsed());
             if left.is_zero() {
-                return Err(Error::Unfit(format!("{peer} has not made {} connections in time", self.count)));
+                return Err(Error::Unfit(format!("{peer} did not open {} connections in time", self.count)));
             }
 
             if own == 0 {

@@ -174,7 +174,7 @@ impl TcpConnector {
                         error.kind(),
                         std::io::ErrorKind::ConnectionAborted | std::io::ErrorKind::Interrupted
                     ) => {}
-                Err(error) => return Err(Error::system("taking the other nodes' calls")(error)),
+                Err(error) => return Err(Error::system("accepting connections from the other nodes")(error)),
             }
         }
         let mut connected = 0;
@@ -193,7 +193,7 @@ impl TcpConnector {
             let is_peer_address =
                 |address: &SocketAddr| stream.peer_addr().is_ok_and(|peer| peer.ip() == address.ip());
             if from <= self.own || !self.nodes.get(from).is_some_and(is_peer_address) {
-                tracing::warn!(from, own = self.own, "a call that is not expected");
+                tracing::warn!(from, own = self.own, "an unexpected incoming connection");
                 continue;
             }
             let link = into_link(stream).map_err(Error::system("a connection"))?;

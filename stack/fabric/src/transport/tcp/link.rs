@@ -292,7 +292,7 @@ fn parse_length(prefix: [u8; PREFIX_LENGTH]) -> Result<usize, Error> {
     match usize::try_from(u32::from_le_bytes(prefix)) {
         Ok(length @ ..=MESSAGE_MAX) => Ok(length),
         length => Err(Error::Unfit(format!(
-            "a message of {} bytes came: the connection is out of step",
+            "received a message length of {} bytes, so the connection is out of sync",
             length.unwrap_or(usize::MAX)
         ))),
     }

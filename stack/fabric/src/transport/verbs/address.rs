@@ -130,19 +130,22 @@ impl FromStr for VerbsAddress {
     type Err = Error;
 
     fn from_str(text: &str) -> Result<Self, Error> {
-        let unfit = |why: &str| Error::Unfit(format!("`{text}` is no address of a verbs transport: {why}"));
+        let unfit =
+            |why: &str| Error::Unfit(format!("`{text}` is not an address of a verbs transport: {why}"));
         let address: Self = serde_json::from_str(text).map_err(|error| unfit(&error.to_string()))?;
         match &address {
             Self { mtu, .. } if !matches!(mtu, 256 | 512 | 1024 | 2048 | 4096) => {
-                Err(unfit("the MTU is none of InfiniBand's"))
+                Err(unfit("the MTU is not a valid InfiniBand MTU"))
             }
             Self { queues, packet, .. } if queues.iter().chain([packet]).any(|number| *number > BITS_24) => {
                 Err(unfit("a number has more than 24 bits"))
             }
             // With the highest bit set it would be a controlled key, which the device replaces with the queue
             // pair's own (section 10.2.5).
-            Self { key, .. } if *key > i32::MAX.unsigned_abs() => Err(unfit("the key is a controlled one")),
-            Self { message: 0, .. } => Err(unfit("it takes no message")),
+            Self { key, .. } if *key > i32::MAX.unsigned_abs() => {
+                Err(unfit("the Q_Key is a controlled (privileged) key"))
+            }
+            Self { message: 0, .. } => Err(unfit("its maximum message size is 0")),
             _ => Ok(address),
         }
     }

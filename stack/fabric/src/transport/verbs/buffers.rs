@@ -78,7 +78,7 @@ impl RegisteredMemory {
         let layout = slot_bytes
             .checked_mul(slots.max(1))
             .and_then(|bytes| Layout::from_size_align(bytes, PAGE).ok())
-            .ok_or_else(|| Error::Unfit(format!("{slots} buffers of {bytes} bytes: too many")))?;
+            .ok_or_else(|| Error::Unfit(format!("{slots} buffers of {bytes} bytes are too many")))?;
         // SAFETY: the layout is not empty.
         let base = NonNull::new(unsafe { std::alloc::alloc_zeroed(layout) })
             .ok_or_else(|| Error::system("buffers")(std::io::Error::from(std::io::ErrorKind::OutOfMemory)))?;
@@ -86,7 +86,7 @@ impl RegisteredMemory {
         let region = unsafe { ffi::ibv_reg_mr(domain.as_ptr(), base.as_ptr().cast(), layout.size(), access) };
         let Some(region) = NonNull::new(region) else {
             let failed = super::failed(format!(
-                "registering {} bytes (where memory is short, see `ulimit -l`)",
+                "registering {} bytes (if locked memory is short, see `ulimit -l`)",
                 layout.size()
             ));
             // SAFETY: allocated above with this layout.
@@ -147,7 +147,7 @@ impl RegisteredMemory {
         let offset = slot * self.slot_bytes;
         assert!(
             bytes <= self.slot_bytes && offset + self.slot_bytes <= self.layout.size(),
-            "piece {slot} has no {bytes} bytes"
+            "buffer {slot} cannot hold {bytes} bytes"
         );
         // SAFETY: the offset is within the memory, as was just checked.
         unsafe { self.base.as_ptr().add(offset) }

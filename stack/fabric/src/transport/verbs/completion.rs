@@ -69,7 +69,7 @@ impl CompletionChannel {
         let dead = PollFlags::ERR | PollFlags::HUP | PollFlags::NVAL;
         // The first two descriptors belong to the device: its channel, and its asynchronous events.
         if awaited.iter().take(2).any(|descriptor| descriptor.revents().intersects(dead)) {
-            return Err(Error::NoDevice(format!("{} was taken away", self.context.name)));
+            return Err(Error::NoDevice(format!("{} was removed", self.context.name)));
         }
         if awaited.get(1).is_some_and(|device| device.revents().contains(PollFlags::IN)) {
             self.check_device()?;
@@ -80,7 +80,7 @@ impl CompletionChannel {
     /// Reads the asynchronous events of the device.
     pub(super) fn check_device(&self) -> Result<(), Error> {
         while let Some(event) = self.context.take_event() {
-            tracing::warn!(device = self.context.name, event, "the device tells of an event");
+            tracing::warn!(device = self.context.name, event, "the device reported an event");
             if event == ffi::IBV_EVENT_DEVICE_FATAL {
                 return Err(Error::NoDevice(format!("{} has failed", self.context.name)));
             }
@@ -234,12 +234,12 @@ impl Drop for CompletionQueue {
 pub(super) fn describe_status(status: u32) -> &'static str {
     match status {
         ffi::IBV_WC_RETRY_EXC_ERR => "it does not answer",
-        ffi::IBV_WC_RNR_RETRY_EXC_ERR => "it has no buffers",
+        ffi::IBV_WC_RNR_RETRY_EXC_ERR => "it has no receive buffers",
         ffi::IBV_WC_WR_FLUSH_ERR => "its queue pair is in error",
         ffi::IBV_WC_LOC_LEN_ERR => "a message was too long",
-        ffi::IBV_WC_REM_INV_REQ_ERR => "it took a request for invalid",
+        ffi::IBV_WC_REM_INV_REQ_ERR => "it rejected a request as invalid",
         ffi::IBV_WC_REM_OP_ERR | ffi::IBV_WC_REM_ACCESS_ERR => "it failed",
-        ffi::IBV_WC_LOC_PROT_ERR | ffi::IBV_WC_LOC_QP_OP_ERR => "an order was wrong",
+        ffi::IBV_WC_LOC_PROT_ERR | ffi::IBV_WC_LOC_QP_OP_ERR => "a work request was invalid",
         _ => "the device refused",
     }
 }

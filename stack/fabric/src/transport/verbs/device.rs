@@ -243,7 +243,7 @@ impl DeviceContext {
                 self.entry(number, 0).map(|entry| (0, Gid(entry.gid.raw)))
             };
             let Some((gid_index, gid)) = found else {
-                why = format!("no GID of port {number} is {ip} with RoCE version 2");
+                why = format!("port {number} has no RoCE version 2 GID for {ip}");
                 continue;
             };
             let mtu = mtu_bytes(attributes.active_mtu);

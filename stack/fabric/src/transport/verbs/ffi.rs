@@ -411,7 +411,7 @@ pub(super) enum LibraryError {
         "libibverbs is not installed ({0}); install the package ibverbs-providers (Debian, Ubuntu) or libibverbs (Fedora, RHEL, SUSE)"
     )]
     Missing(String),
-    #[error("libibverbs is too old ({0}); install that of rdma-core 32 or later")]
+    #[error("libibverbs is too old ({0}); install the version from rdma-core 32 or later")]
     TooOld(String),
 }
 
@@ -434,7 +434,7 @@ fn load(name: &str) -> Result<VerbsFunctions, LibraryError> {
 fn functions() -> &'static VerbsFunctions {
     match OPENED.get() {
         Some(Ok(functions)) => functions,
-        _ => unreachable!("nothing can be asked of a device before the library was opened"),
+        _ => unreachable!("libibverbs must be loaded before a device can be queried"),
     }
 }
 

@@ -222,7 +222,7 @@ impl UnlinkedVerbs {
     fn check(&self, own: NodeId, nodes: &[VerbsAddress]) -> Result<(), Error> {
         if nodes.get(own) != Some(&self.own) {
             return Err(Error::Unfit(format!(
-                "the address of node {own} is not the one that was given out here"
+                "the address given for node {own} is not the address that this node announced"
             )));
         }
         for (number, node) in nodes.iter().enumerate() {
@@ -233,11 +233,16 @@ impl UnlinkedVerbs {
             };
             let lacks_side_channel = self.service == QueuePairService::Connected && node.calls.is_none();
             if node.service != self.service || node.queues.len() < queues || lacks_side_channel {
-                return Err(Error::Unfit(format!("node {number} was opened for something else: {node}")));
+                return Err(Error::Unfit(format!(
+                    "node {number} was opened with different settings: {node}"
+                )));
             }
         }
         if self.service == QueuePairService::Connected && self.pairs.len() + 1 < nodes.len() {
-            return Err(Error::Unfit(format!("{} nodes: this one was opened for fewer", nodes.len())));
+            return Err(Error::Unfit(format!(
+                "{} nodes are more than this node was opened for",
+                nodes.len()
+            )));
         }
         Ok(())
     }

@@ -150,11 +150,13 @@ impl OneSidedEnd {
     /// Connects each queue pair with that of the peer.
     pub(crate) fn connect(&mut self, address: &str) -> Result<TransportLimits, Error> {
         let peer: OneSidedAddress = serde_json::from_str(address).map_err(|error| {
-            Error::Unfit(format!("the peer's address is not one for write and read: {error}"))
+            Error::Unfit(format!("the peer's address is not valid for RDMA write and read: {error}"))
         })?;
         let theirs: VerbsAddress = peer.pairs.parse()?;
         if (theirs.queues.len(), theirs.message) != (self.pairs.len(), self.bytes()) {
-            return Err(Error::Unfit(String::from("the peer has other queue pairs or buffers")));
+            return Err(Error::Unfit(String::from(
+                "the peer's queue pairs or buffers do not match this node's",
+            )));
         }
         self.own.check_reaches(&theirs)?;
         let reads = self.reads.min(peer.reads);

@@ -57,7 +57,7 @@ impl SideChannel {
                     if let (Some(node), Some(message)) = (node, message) {
                         return Some((node, message));
                     }
-                    tracing::debug!(%from, "this is no call of a node");
+                    tracing::debug!(%from, "the incoming connection is not from a bench node");
                 }
                 // One of our messages has reached a closed port.
                 Err(error) if error.kind() == std::io::ErrorKind::ConnectionRefused => {}

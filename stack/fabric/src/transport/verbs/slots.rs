@@ -32,7 +32,7 @@ impl SlotPool {
     /// Drops a reference to a slot, which is free when none is left.
     pub(super) fn release(&mut self, slot: usize) {
         let Some(uses @ 1..) = self.uses.get_mut(slot) else {
-            debug_assert!(false, "piece {slot} was not held");
+            debug_assert!(false, "buffer {slot} was not in use");
             return;
         };
         *uses -= 1;

@@ -160,7 +160,7 @@ impl VerbsTransport {
         // The queue pair has failed since it was last checked. For a connection, a completion will report that.
         // One for datagrams is marked as failed here, so that `restart_datagrams` resets it after a pause.
         if let Err(error) = result {
-            tracing::warn!(untaken, %error, "messages were not taken");
+            tracing::warn!(untaken, %error, "the device did not accept the messages");
             if let Some(end) = self.resources.ends.get_mut(index)
                 && self.resources.service == QueuePairService::Datagram
             {
