@@ -11,8 +11,10 @@ pub(crate) fn check_listen_address(ip: IpAddr, expose: bool) -> Result<(), VerbE
     if ip.is_loopback() || expose {
         return Ok(());
     }
-    let words =
-        format!("other machines can reach {ip}; listen on 127.0.0.1, or add --expose if that is intended");
+    let words = format!(
+        "other machines can reach {ip}; listen on 127.0.0.1, or add --expose to allow connections from \
+             other machines"
+    );
     Err(VerbError::new(ExitKind::Refused, words))
 }
 
@@ -39,7 +41,9 @@ pub(crate) fn resolve(target: &str, default_port: u16) -> Result<SocketAddr, Ver
         .map_err(|error| {
             anyhow!("cannot find the address of {target}: {error}; write it as HOST or HOST:PORT")
         })
-        .and_then(|mut found| found.next().ok_or_else(|| anyhow!("the name {target} has no address")))
+        .and_then(|mut found| {
+            found.next().ok_or_else(|| anyhow!("the host name {target} does not resolve to an address"))
+        })
         .or_exit(ExitKind::Network)
 }
 

@@ -15,7 +15,7 @@ Examples:
   fencelab demo                                      # record, learn and test
   fencelab test ./fence_mine apc/rpdu-cli            # find your agent's bugs
   fencelab emulate dell/idrac9 --port 6230           # a BMC for any client
-  fencelab help test                                 # all options of a verb
+  fencelab help test                                 # all options of `test`
 
 Other programs:
   fence-agents        Native fence agents in one program
@@ -23,22 +23,24 @@ Other programs:
   fencelab-kdump      Fencing that waits for crash dumps
   fencelab-arbiter    An arbiter that decides which partition keeps quorum
   fencelab-qdevice    The quorum device that connects a node to the arbiter
-  fencelab-ticket     Tickets between sites, in the protocol of booth
+  fencelab-ticket     Tickets between sites, using the booth protocol
   fencelab-cib        Read, edit and convert Pacemaker's configuration
   fencelab-report     Collect logs and state from all nodes of a cluster
   fencelab-resources  Resource agents for routed addresses, DNS and Samba
-  fencelab-beat       The verb `beat` as a small program for the nodes of a lab
+  fencelab-beat       `fencelab beat` as a small program for hardware lab nodes
 
-Some have a package of their own (docs/start/install.md).
+Some of these programs are packaged separately (docs/start/install.md).
 
 docs/start/which-command.md says which command answers which question.
 
-Exit codes: 0 success, 1 findings; `fencelab help VERB` and docs/reference/exit-codes.md have the others.";
+Exit codes: 0 success, 1 findings. For other codes, see `fencelab help COMMAND` and docs/reference/exit-codes.md.";
 
-/// Test fence agents and clusters, and judge them by the true power state.
+/// Test fence agents and clusters against the true power state of the devices.
 ///
-/// Passwords come from the environment or a file, never from an argument. FENCELAB_LOG sets what is logged to standard
-/// error, for example "debug" or "fencelab_recorder=trace".
+/// Give passwords to fencelab in a file or in environment variables. `record` and `replay` also read the password
+/// from the command that they run, for example from ipmitool's -P.
+///
+/// FENCELAB_LOG sets what is logged to standard error, for example "debug" or "fencelab_recorder=trace".
 #[derive(Debug, Parser)]
 #[command(name = "fencelab", version, propagate_version = true, after_help = NOTES)]
 pub(crate) struct Cli {
@@ -49,7 +51,7 @@ pub(crate) struct Cli {
 /// What to do. Each verb that is not hidden also needs a group in `help.rs`.
 #[derive(Debug, Subcommand)]
 pub(crate) enum Verb {
-    /// Record a device, learn it, and find the bug of a sample agent.
+    /// Record a sample device, learn it, and test a sample agent on it.
     Demo(demo::DemoArgs),
     /// Record your own device, learn it, and test your agent on it.
     New(Box<new::NewArgs>),
@@ -61,9 +63,9 @@ pub(crate) enum Verb {
     Import(import::ImportArgs),
     /// Make an emulated device from recordings.
     Learn(learn::LearnArgs),
-    /// Verify an emulated device with recordings of hardware, or find the devices that they fit.
+    /// Compare an emulated device with hardware recordings, or find devices that match them.
     Verify(verify::VerifyArgs),
-    /// Make a device folder without private data from recordings, ready for a pull request.
+    /// Turn recordings into a device folder for a pull request, with private data removed.
     Contribute(Box<contribute::ContributeArgs>),
     /// Convert a transcript into the format of another tool.
     Export(export::ExportArgs),
@@ -71,11 +73,11 @@ pub(crate) enum Verb {
     Show(show::ShowArgs),
     /// Format transcripts.
     Fmt(fmt::FmtArgs),
-    /// Find errors and secrets in the files of transcripts and devices.
+    /// Find errors and secrets in transcripts and device files.
     Lint(lint::LintArgs),
-    /// Replay recordings: a client's dialogue and speed, or a cluster's traffic.
+    /// Replay recordings to check a client, or replay a cluster's traffic.
     Replay(replay::ReplayArgs),
-    /// Do the same as `test`, and then go on searching for findings.
+    /// Run the same cases as `test`, and then keep searching for findings.
     #[command(after_help = test::HUNT_NOTES)]
     Hunt(Box<test::TestArgs>),
     /// Test whether an agent fences safely, or whether a change makes it worse.
@@ -83,11 +85,11 @@ pub(crate) enum Verb {
     Test(Box<test::TestArgs>),
     /// Manage a lab of real hardware: check it, plan tests, restore nodes.
     Lab(lab::LabArgs),
-    /// Send heartbeats from a node, so that the lab sees that it is alive.
+    /// Send heartbeats from a node, so that fencelab can see that the node is alive.
     Beat(beat::BeatArgs),
-    /// Measure how long fencing takes, or a cluster interconnect: RDMA against IP.
+    /// Measure how long fencing takes, or compare RDMA with IP on an interconnect.
     Bench(bench::BenchArgs),
-    /// Test OCF and LSB resource agents in sandboxes, and judge them by what their service really does. It needs root.
+    /// Test OCF and LSB resource agents in sandboxes, against the true state of their service. This needs root.
     Ocf(Box<ocf::OcfArgs>),
     /// Check the fencing of a Pacemaker cluster: its configuration, logs and devices.
     Check(check::CheckArgs),
@@ -97,17 +99,17 @@ pub(crate) enum Verb {
     Quorum(quorum::QuorumArgs),
     /// Test the cluster stack: fencing, quorum, tickets, agents under Pacemaker, and init scripts.
     Stack(stack::StackArgs),
-    /// Print flight recorders: ours, and the blackboxes of corosync and Pacemaker.
+    /// Print the flight recorders (blackboxes) of fencelab, corosync and Pacemaker.
     Blackbox(blackbox::BlackboxArgs),
     /// Compare the JSON reports of two runs, and list new and fixed findings.
     Compare(compare::CompareArgs),
-    /// Turn a finding into one Python file that shows it without fencelab.
+    /// Turn a finding into a Python script that reproduces it without fencelab.
     Reproduce(reproduce::ReproduceArgs),
     /// Merge the JSON reports of several machines or runs into one report.
     Merge(merge::MergeArgs),
     /// List the devices, the agents that can be tested, and all faults.
     List(list::ListArgs),
-    /// Print the completions of a shell.
+    /// Print a shell completion script.
     Completions(completions::CompletionsArgs),
     /// Write the man pages into a folder.
     Man(man::ManArgs),

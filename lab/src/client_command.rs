@@ -57,7 +57,9 @@ pub(crate) async fn run(
 /// Keeps a command from the user's settings, keys and agent of ssh, which may lead to a real device. `HOME` stays,
 /// because the command is the user's own, and may need it to start.
 pub(crate) fn hide_ssh_settings(command: &mut Command) -> Result<(), VerbError> {
-    try_hide_ssh_settings(command).context("cannot make a home for the command").or_exit(ExitKind::System)
+    try_hide_ssh_settings(command)
+        .context("cannot create a home folder for the command")
+        .or_exit(ExitKind::System)
 }
 
 fn try_hide_ssh_settings(command: &mut Command) -> std::io::Result<()> {

@@ -21,10 +21,11 @@ const LOCAL_CORPUS: &str = "transcripts/corpus";
 /// Where the devices are.
 #[derive(Args, Clone, Debug)]
 pub(crate) struct CorpusArgs {
-    /// A folder with devices of your own: DIR/VENDOR/MODEL/device.toml.
+    /// A folder with your own devices: DIR/VENDOR/MODEL/device.toml.
     ///
-    /// They are added to the devices inside the program, as are those in ./transcripts/corpus. Where two have the same
-    /// vendor/model, the one in DIR is used. Without a device, `test` and `hunt` take those in DIR only.
+    /// These devices, and those in ./transcripts/corpus, are added to the built-in devices. If two devices have the
+    /// same vendor/model, the one in DIR is used. If you name no device, `test` and `hunt` use only the devices in
+    /// DIR.
     #[arg(long, value_name = "DIR", env = "FENCELAB_CORPUS")]
     pub(crate) corpus: Option<PathBuf>,
 }
@@ -47,7 +48,7 @@ impl CorpusArgs {
             Some(named) if named.is_dir() => Ok(Some(Corpus::default().and_directory(named))),
             Some(named) => {
                 let words = format!(
-                    "there is no folder {}; --corpus and FENCELAB_CORPUS name the folder that holds \
+                    "the folder {} does not exist; give --corpus or FENCELAB_CORPUS a folder that contains \
                      <vendor>/<model>/device.toml",
                     named.display()
                 );
@@ -77,7 +78,7 @@ impl CorpusArgs {
         let all = corpus.load_all().or_exit(ExitKind::Input)?;
         if all.is_empty() {
             let folder = self.corpus.as_deref().unwrap_or(Path::new(LOCAL_CORPUS));
-            let words = format!("the folder {} holds no <vendor>/<model>/device.toml", folder.display());
+            let words = format!("the folder {} contains no <vendor>/<model>/device.toml", folder.display());
             return Err(VerbError::new(ExitKind::Input, words));
         }
         all.into_iter().map(|(_, spec)| spec.or_exit(ExitKind::Input)).collect()
@@ -109,26 +110,33 @@ fn advice_for_file(name: &str) -> Option<String> {
     let folder = shell_quote(&path.with_extension("").display().to_string());
     if path.file_name().is_some_and(|name| name == "device.toml") {
         let folder = path.parent().filter(|folder| !folder.as_os_str().is_empty()).unwrap_or(Path::new("."));
-        return Some(format!("name the folder of `{name}`: {}", shell_quote(&folder.display().to_string())));
+        return Some(format!(
+            "give the device's folder instead of `{name}`: {}",
+            shell_quote(&folder.display().to_string())
+        ));
     }
     let bytes = match InputKind::Recording.read(path) {
         Ok(bytes) => bytes,
-        Err(error) => return Some(format!("`{name}` is no device, and cannot be read: {error}")),
+        Err(error) => {
+            return Some(format!("`{name}` is not a known device, and cannot be read as a file: {error}"));
+        }
     };
     let steps = match recognise(&bytes) {
         Ok(ImportKind::Walk) => {
-            format!("is a walk. Make a device of it first:\n  fencelab import {file} --folder {folder}")
+            format!(
+                "is an SNMP walk. Make a device from it first:\n  fencelab import {file} --folder {folder}"
+            )
         }
         Ok(_) => format!(
-            "is a recording. Import it, and make a device of it first:\n  \
-             fencelab import {file} -o {folder}.jsonl\n  fencelab learn {folder}.jsonl -o {folder}"
+            "is a recording. Import it, and make a device from it first:\n  fencelab import {file} -o \
+             {folder}.jsonl\n  fencelab learn {folder}.jsonl -o {folder}"
         ),
         Err(_) if bytes.starts_with(b"{\"transcript\"") => format!(
-            "is a transcript. `fencelab replay {file}` plays it as it was recorded, and `fencelab test {file} -- COMMAND` \
-             tests its command. Or make a device of it first:\n  \
-             fencelab learn {file} -o {folder}"
+            "is a transcript, not a device. To replay it as recorded, run `fencelab replay {file}`. To \
+             test the recorded command, run `fencelab test {file} -- COMMAND`. To emulate the device, \
+             learn it first:\n  fencelab learn {file} -o {folder}"
         ),
-        Err(reason) => return Some(format!("`{name}` is no device: {reason}")),
+        Err(reason) => return Some(format!("`{name}` is not a device: {reason}")),
     };
     Some(format!("`{name}` {steps}\n  fencelab emulate {folder}"))
 }
@@ -153,7 +161,7 @@ mod tests {
         assert!(transcript.contains("fencelab replay DIR/off.jsonl"), "{transcript}");
         assert!(transcript.contains("fencelab learn DIR/off.jsonl -o DIR/off\n"), "{transcript}");
         assert!(advice_for("device.toml", "").ends_with(": DIR"));
-        assert!(advice_for("notes.txt", "buy milk\n").contains("is no device: "));
+        assert!(advice_for("notes.txt", "buy milk\n").contains("is not a device: "));
         assert_eq!(advice_for_file("no/such/file"), None);
     }
 

@@ -16,16 +16,16 @@ pub(crate) fn is_unknown(text: &str) -> bool {
 /// What no recording contains by itself.
 #[derive(Args, Clone, Debug)]
 pub(crate) struct IdentityArgs {
-    /// The vendor of the device, as it spells its own name.
+    /// The device's vendor, in the vendor's own spelling.
     #[arg(long, value_name = "NAME", default_value = "unknown")]
     vendor: String,
     /// The model, as the vendor spells it.
     #[arg(long, value_name = "NAME", default_value = "unknown")]
     model: String,
-    /// The version of its firmware.
+    /// The device's firmware version.
     #[arg(long, value_name = "VERSION")]
     firmware: Option<String>,
-    /// The licence of the recording as an SPDX expression. The corpus takes CC0-1.0.
+    /// The licence of the recording as an SPDX expression. fencelab's device corpus accepts CC0-1.0.
     #[arg(long, value_name = "SPDX")]
     licence: Option<String>,
     /// Where the recording comes from, in a few words.

@@ -60,7 +60,8 @@ pub(crate) fn transcript(path: &Path) -> Result<Transcript, VerbError> {
         if !memory.admit_item() {
             let lines = transcript.events.len() / 2;
             let reason = format!(
-                "it does not fit into the memory; use a part of it, such as the output of `head -n {lines}`"
+                "the file does not fit into memory; use a part of it, such as the output of `head -n \
+                 {lines}`"
             );
             return Err(unreadable(path, reason));
         }

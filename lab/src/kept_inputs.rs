@@ -108,7 +108,7 @@ impl ReportTarget<'_> {
         let (path, option) = (self.path.display(), self.option);
         let command = self.corrected_command(is_operand);
         let words =
-            format!("{path} {why}, and --{option} would replace it; you may have meant:\n  {command}");
+            format!("{path} {why}, and --{option} would overwrite it; you may have meant:\n  {command}");
         VerbError::new(ExitKind::Refused, words)
     }
 

@@ -15,10 +15,10 @@ pub(crate) const HOST_NETWORK: &str = "--host-network";
 // The option of each verb that starts agents.
 #[derive(Args, Debug)]
 pub(crate) struct NetworkArgs {
-    /// Let agents use the network of this machine, if they need a service besides their device.
+    /// Let agents use this machine's network, if they need a service besides their device.
     ///
-    /// Without it, an agent can reach only its device. With it, an agent that knows the address of a real device can
-    /// switch that (docs/reference/sandbox.md).
+    /// By default, an agent can reach only its emulated device. With this option, an agent that knows the address
+    /// of a real device can switch that device (docs/reference/sandbox.md).
     #[arg(long)]
     pub(crate) host_network: bool,
 }

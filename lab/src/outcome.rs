@@ -69,8 +69,8 @@ impl RunOutcome {
     pub(crate) fn unconfirmed_danger(&self) -> Option<&'static str> {
         let is_confirmed = self.failures().any(|(cause, _)| cause.harm == Some(Harm::Unsafe));
         (self.has_trouble(TroubleKind::PossiblyUnsafe) && !is_confirmed).then_some(
-            "Not confirmed: a case was unsafe once, but not when it was repeated. \
-             The command that decides it is below.",
+            "Not confirmed: a case was unsafe once, but not when fencelab repeated it. Run the command \
+             below to check the case again.",
         )
     }
 
@@ -189,7 +189,7 @@ impl RunOutcome {
         self.failures().fold((0, 0), |(all, causes), (_, findings)| (all + findings.len(), causes + 1))
     }
 
-    /// Returns the result in a few words. It says that all holds only if everything that applies was observed.
+    /// Returns the result in a few words. It says "all passed" only if everything that applies was observed.
     pub(crate) fn headline(&self) -> (RunGrade, String) {
         let report = &self.report;
         if let Some(headline) = self.comparison_headline() {
@@ -201,7 +201,7 @@ impl RunOutcome {
             0 if report.holds() && report.nothing_to_test.is_some() => {
                 (RunGrade::Good, "nothing to test".to_owned())
             }
-            0 if report.holds_in_full() => (RunGrade::Good, "all holds".to_owned()),
+            0 if report.holds_in_full() => (RunGrade::Good, "all passed".to_owned()),
             0 if report.holds() && expected > 0 => {
                 let warning = match report.verdicts().first().map(|worst| worst.rating) {
                     Some(SafetyRating::Unsafe) => "unsafe, with ",

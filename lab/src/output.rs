@@ -65,8 +65,10 @@ pub(crate) fn line(text: impl std::fmt::Display) -> Result<(), VerbError> {
 /// they start their work.
 pub(crate) fn check_writable(path: &Path, force: bool) -> Result<(), VerbError> {
     if !force && path.exists() {
-        let words =
-            format!("{} exists already; choose another name, or replace it with --force", path.display());
+        let words = format!(
+            "{} already exists; choose another name, or add --force to overwrite the file",
+            path.display()
+        );
         return Err(VerbError::new(ExitKind::Refused, words));
     }
     if let Some(folder) = path.parent().filter(|folder| !folder.as_os_str().is_empty() && !folder.is_dir()) {
@@ -83,7 +85,8 @@ pub(crate) fn check_writable(path: &Path, force: bool) -> Result<(), VerbError> 
 /// Writes the certificate of the authority that signs all other certificates of this run.
 pub(crate) fn write_authority(path: &Path, force: bool) -> Result<(), VerbError> {
     check_writable(path, force)?;
-    let certificate = authority_certificate().map_err(|error| anyhow!("there is no certificate: {error}"));
+    let certificate =
+        authority_certificate().map_err(|error| anyhow!("cannot create the certificate: {error}"));
     to_file(path, certificate.or_exit(ExitKind::System)?.as_bytes())
 }
 

@@ -54,16 +54,18 @@ pub(crate) fn build(
     fixed: Option<&Path>,
 ) -> anyhow::Result<Reproducer> {
     check_playable(finding)?;
-    let transcript = finding.transcript.as_ref().context("its dialogue was not recorded")?;
+    let transcript = finding.transcript.as_ref().context("the finding's dialogue was not recorded")?;
     let link = Link::of(&transcript.header.link.protocol)?;
     let mut judgement = rules::choose(finding)?;
-    let faults = Fault::parse_all(&finding.fault).context("its fault cannot be read")?;
-    let shape: SiteVariation = finding.shape.parse().ok().context("its shape cannot be read")?;
+    let faults = Fault::parse_all(&finding.fault).context("the finding's fault cannot be parsed")?;
+    let shape: SiteVariation =
+        finding.shape.parse().ok().context("the finding's device shape cannot be parsed")?;
     let folder = match &finding.impostor {
         Some(name) => spec.folder.other(name).with_context(|| format!("there is no device {name}"))?,
         None => spec.folder.clone(),
     };
-    let played_spec = DeviceSpec::load_shaped(&folder, &shape).context("its device cannot be loaded")?;
+    let played_spec =
+        DeviceSpec::load_shaped(&folder, &shape).context("the finding's device cannot be loaded")?;
 
     // Decide how the agent is called, and in which sandbox.
     let mut sandbox =
@@ -73,7 +75,10 @@ pub(crate) fn build(
     let has_disks = played == Some(Played::Reservations);
     check_moves(finding, has_disks)?;
     if has_disks && let Some(sandbox) = &mut sandbox {
-        ensure!(!finding.is_of(Property::Parity), "a reproducer cannot reset its disks for a second run");
+        ensure!(
+            !finding.is_of(Property::Parity),
+            "the finding needs a second run, and a reproducer cannot reset the disks between runs"
+        );
         sandbox.settings.extend(disks::settings(finding, &played_spec)?);
         rules::add_for_disks(&mut judgement, finding);
     }
@@ -102,7 +107,8 @@ pub(crate) fn build(
         link != Link::Program
             || !is_login
             || finding_dialogue.iter().any(|exchange| exchange.request.contains(MASK)),
-        "the password reaches its program in neither an argument nor a variable, so a reproducer cannot check it"
+        "the agent passes the password to its helper program in neither an argument nor a variable, so a \
+         reproducer cannot check the password"
     );
 
     // Run the agent, and the fixed one, on the healthy device.
@@ -123,14 +129,15 @@ pub(crate) fn build(
         || further_runs::cases(finding, &shape, true).is_empty();
     ensure!(
         has_contact || has_further_runs,
-        "{} cannot be run here, and it has not reached the device, so nothing is known that a fixed agent would ask",
+        "{} cannot run on this machine and never contacted the device, so fencelab does not know which \
+         requests a fixed agent would send",
         finding.agent
     );
 
     // Merge all dialogues into the table of the played device.
     let mut logout = None;
     if finding.is_of(Property::ClosesSessions) {
-        ensure!(link == Link::Http, "a reproducer has sessions only for HTTP");
+        ensure!(link == Link::Http, "a reproducer can track sessions only for HTTP");
         // The logout is taken from a healthy run if the agent logs out there, and otherwise from the fixed agent.
         let usual =
             if finding.evidence.ends_with(USUALLY_LOGS_OUT) { healthy_dialogues.first() } else { None };
@@ -173,13 +180,16 @@ fn check_moves(finding: &Finding, has_disks: bool) -> anyhow::Result<()> {
     };
     ensure!(
         finding.truth.changes.iter().all(|change| change.by == ChangeCause::Command || is_setup(change)),
-        "a plug moves without an order"
+        "a plug changes state without a power command, which a reproducer cannot emulate"
     );
     // A reproducer plays only one device, so a finding with a neighbour is refused. With disks, it is accepted as long
     // as no command of the agent has moved a plug there.
     if let Some(moves) = &finding.neighbour {
         let is_only_set_up = has_disks && !moves.contains("(command)");
-        ensure!(is_only_set_up, "it needs a second device at the next address");
+        ensure!(
+            is_only_set_up,
+            "the finding needs a second device at the next address, and a reproducer emulates only one"
+        );
     }
     Ok(())
 }
@@ -187,12 +197,12 @@ fn check_moves(finding: &Finding, has_disks: bool) -> anyhow::Result<()> {
 /// Refuses the findings whose device is more than a table.
 fn check_playable(finding: &Finding) -> anyhow::Result<()> {
     if finding.agent.starts_with("builtin:") {
-        bail!("the agent is a part of fencelab");
+        bail!("the agent is built into fencelab");
     }
     ensure!(
         finding.truth.witnessed.is_none(),
-        "it was seen on hardware, whose answers may hold private data and lead to other hosts; \
-         make a device of the recording with `fencelab learn`, and test that"
+        "the finding was seen on hardware, whose answers may contain private data and links to other \
+         hosts; make a device from the recording with `fencelab learn`, and test the agent on that device"
     );
     Ok(())
 }

@@ -29,8 +29,7 @@ pub(crate) struct ScratchFolder {
 impl ScratchFolder {
     /// Starts the owner. A run also works without one, but then leaves its agents behind if it is killed.
     pub(crate) fn start() -> Self {
-        let warn =
-            |error: &io::Error| tracing::warn!(%error, "this run may leave processes of its agents behind");
+        let warn = |error: &io::Error| tracing::warn!(%error, "this run may leave agent processes running");
         let owner = start_owner(&programs::temp_dir()).inspect_err(warn).ok();
         Self { owner, orphans: OrphanGuard::adopt().inspect_err(warn).ok() }
     }
@@ -103,13 +102,13 @@ fn start_owner(parent: &Path) -> io::Result<ProcessGroup> {
             0 => {
                 let folder = PathBuf::from(OsString::from_vec(folder));
                 tempfile::env::override_temp_dir(&folder)
-                    .map_err(|_| io::Error::other("there is a folder already"))?;
+                    .map_err(|_| io::Error::other("the temporary folder has already been set"))?;
                 return Ok(owner);
             }
             byte => folder.push(byte),
         }
     }
-    Err(io::Error::other("no temporary folder can be made; check TMPDIR"))
+    Err(io::Error::other("cannot create a temporary folder; check TMPDIR"))
 }
 
 /// Runs the owner process, which makes a folder and prints its name. When its input ends, it kills the agents

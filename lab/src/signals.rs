@@ -86,7 +86,7 @@ pub(crate) fn stop_on_signal(
         stop();
         // If nobody reads standard error, this blocks, and the second signal must still end the program.
         std::thread::spawn(move || {
-            eprintln!("fencelab: interrupted; {outcome} (interrupt again to end at once)");
+            eprintln!("fencelab: interrupted; {outcome} (interrupt again to exit immediately)");
         });
         runtime.block_on(signals.wait());
         std::process::exit(INTERRUPTED);
@@ -150,6 +150,6 @@ pub(crate) fn raise_file_limit() {
     let raised = getrlimit(Resource::RLIMIT_NOFILE)
         .and_then(|(_, hard)| setrlimit(Resource::RLIMIT_NOFILE, hard, hard));
     if let Err(error) = raised {
-        tracing::debug!("the limit of open files stays as it is: {error}");
+        tracing::debug!("cannot raise the limit on open files: {error}");
     }
 }

@@ -28,19 +28,19 @@ pub(crate) struct SpeedArgs {
     /// Compare with the --json file of an earlier run. The exit code is 1 if this run is slower.
     #[arg(long, value_name = "FILE")]
     pub(crate) baseline: Option<PathBuf>,
-    /// What a figure may grow by, such as 500ms, 10% or requests=2. May be repeated.
+    /// How much a measurement may grow, such as 500ms, 10% or requests=2. May be repeated.
     ///
-    /// Without it, no count may grow, and a time by 5 %, but by at least 10 ms, and in virtual time by at
-    /// most 100 ms.
+    /// By default, counts may not grow, and times may grow by 5 % or 10 ms, whichever is more. In virtual time, the
+    /// default never exceeds 100 ms.
     #[arg(long, value_name = "[FIGURE=]AMOUNT", value_delimiter = ',')]
     tolerance: Vec<Tolerance>,
-    /// Find out how much slower the device may become before the action fails, and which timeout ends first.
+    /// Find out how much slower the device may become before the action fails, and which timeout expires first.
     #[arg(long)]
     pub(crate) room: bool,
-    /// The time that Pacemaker allows the action. Without it: 60s, and 20s for monitor.
+    /// The time that Pacemaker allows for the action. The default is 60s, or 20s for monitor.
     #[arg(long, value_name = "TIME", requires = "room", value_parser = parse_timeout)]
     stonith_timeout: Option<Duration>,
-    /// Write the figures to this file for github-action-benchmark (docs/regressions/timing.md).
+    /// Write the measurements to this file for github-action-benchmark (docs/regressions/timing.md).
     #[arg(long, value_name = "FILE")]
     pub(crate) history: Option<PathBuf>,
 }

@@ -32,6 +32,7 @@ pub(crate) fn advice(path: &Path, has_one_plug: bool) -> String {
     let file = if path.is_dir() { "FILE".to_owned() } else { shell_quote(&path.display().to_string()) };
     let plug = if has_one_plug { "" } else { " --plug 3" };
     format!(
-        "If it has switched something, mark it, for example with `fencelab import {file} --action off{plug} -o marked.jsonl`"
+        "If the recorded client switched a plug, mark the action, for example with `fencelab import {file} \
+         --action off{plug} -o marked.jsonl`"
     )
 }

@@ -90,7 +90,7 @@ pub enum CrawlError {
     #[error("{ROOT} cannot be read: {0}; check the address and the port, and that Redfish is enabled")]
     NoRoot(String),
     /// The device refuses the login.
-    #[error("the device does not let the crawl in: {0}")]
+    #[error("the device refused the login: {0}")]
     Denied(String),
 }
 
@@ -115,11 +115,9 @@ pub fn live(
         Some(token) => settings.secrets.clone().with("token", token.as_bytes()),
         None => settings.secrets.clone(),
     };
-    let logout = crawl
-        .client
-        .log_out()
-        .err()
-        .map(|error| format!("the session stays open until the device ends it: {error}"));
+    let logout = crawl.client.log_out().err().map(|error| {
+        format!("cannot log out, so the session stays open until the device closes it: {error}")
+    });
     let end = end?;
     let RunningCrawl { mut resources, mut remarks, .. } = crawl;
     let (review, leaks) = masking::mask(&mut resources, &secrets);
@@ -135,10 +133,11 @@ pub fn live(
 /// Returns the error for a refused login, with a hint that fits the settings.
 fn login_error(settings: &CrawlSettings) -> CrawlError {
     let hint = match (&settings.login, settings.uses_session) {
-        (None, _) => "it needs a login; give one with --credentials FILE",
+        (None, _) => "the device needs a login; give one with --credentials FILE",
         (Some(_), true) => "check the user and the password",
         (Some(_), false) => {
-            "check the user and the password; if it has Basic authentication turned off, add --session"
+            "check the user and the password; if Basic authentication is turned off on the device, add \
+             --session"
         }
     };
     CrawlError::Denied(hint.to_owned())
@@ -167,12 +166,12 @@ impl RunningCrawl<'_> {
         let mut queue = LinkQueue::default();
         queue.add_links(&root, &mut self.remarks);
         if queue.len() == 0 {
-            return Err(CrawlError::NoRoot("it links to no resource of this device".to_owned()));
+            return Err(CrawlError::NoRoot("it has no links to other resources on this device".to_owned()));
         }
         if settings.uses_session {
             self.client.log_in(&root).map_err(|error| match error {
                 ReadError::Denied => denied(),
-                error => CrawlError::Denied(format!("no session can be opened: {error}")),
+                error => CrawlError::Denied(format!("cannot open a session: {error}")),
             })?;
         }
         self.resources.insert(ROOT.to_owned(), root);

@@ -92,15 +92,14 @@ impl ProgramRecorder {
             events.push(TranscriptEvent::say_object(at, session, Side::Agent, NAME, call.to_value()));
             summary.to_device += 1;
             let Some((ended, answer)) = answer else {
-                summary.warnings.push(format!("`{}` has not ended, or has printed too much", call.program));
+                summary.warnings.push(format!("`{}` did not exit, or printed too much output", call.program));
                 continue;
             };
             if [&answer.stdout, &answer.stderr].iter().any(|text| text.contains(char::REPLACEMENT_CHARACTER))
             {
-                summary.warnings.push(format!(
-                    "`{}` has printed bytes that are not UTF-8; they are replaced",
-                    call.program
-                ));
+                summary
+                    .warnings
+                    .push(format!("`{}` printed bytes that are not UTF-8; they are replaced", call.program));
             }
             events.push(TranscriptEvent::say_object(ended, session, Side::Device, NAME, answer.to_value()));
             events.push(TranscriptEvent::close(ended, session, Side::Device));

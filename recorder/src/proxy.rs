@@ -242,7 +242,10 @@ impl RecordingProxy {
                 let (path, runtime) = serial::start(port, *line, reporters)?;
                 Ok((ListenLocation::Path(path), RelayHandle::Streams(runtime, clients)))
             }
-            _ => Err(io::Error::new(io::ErrorKind::Unsupported, "that link has no port but an address")),
+            _ => Err(io::Error::new(
+                io::ErrorKind::Unsupported,
+                "this protocol needs a network address, not a serial port",
+            )),
         })
     }
 
@@ -348,7 +351,7 @@ fn relay_datagrams(
     let relay = DatagramRelay::new(socket, device, limits, to_writer, stopped)?.with_gate(gate);
     let relay = std::thread::Builder::new().name("fencelab-relay".into()).spawn(move || {
         if let Err(error) = relay.run() {
-            tracing::error!("the proxy on {address} ends: {error}");
+            tracing::error!("the proxy on {address} stopped: {error}");
         }
     })?;
     Ok((ListenLocation::from_address(address), RelayHandle::Datagrams(stop, relay)))

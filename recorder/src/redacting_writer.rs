@@ -188,8 +188,10 @@ impl RedactingWriter {
         let is_secret_left = std::mem::take(&mut self.has_spread_secret);
         if is_secret_left && self.is_started.load(Ordering::Relaxed) {
             let path = self.path.clone().unwrap_or_else(|| "the transcript".into());
-            let source =
-                io::Error::other("it was typed key by key, and the output is no file; record into a file");
+            let source = io::Error::other(
+                "the secret was typed key by key, and the output is not a file that can be rewritten; \
+                     record to a file instead",
+            );
             return Err(Error::Io { doing: "remove a secret from", path, source });
         }
         Ok(())

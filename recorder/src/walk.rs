@@ -191,7 +191,7 @@ impl LiveWalk<'_> {
                     if !has_answered {
                         return Err(WalkError::Silent { target: self.target.clone() });
                     }
-                    continues = cursor.give_up("the device is silent from here on");
+                    continues = cursor.give_up("the device stopped answering");
                 }
             }
         }

@@ -83,8 +83,11 @@ fn header(mut map: Map) -> Result<TranscriptHeader, FieldError> {
     if !version.is_readable() {
         return Err(FieldError::new(
             &["transcript"],
-            format!("is {version}, and this program reads only {}.x", FormatVersion::CURRENT.major),
-            "use a fencelab that knows this version",
+            format!(
+                "is {version}, but this release of fencelab reads only {}.x",
+                FormatVersion::CURRENT.major
+            ),
+            "use a release of fencelab that supports this version",
         ));
     }
     let mut device = top.object("device")?.ok_or_else(|| missing("device", "{\"vendor\":…,\"model\":…}"))?;
@@ -107,7 +110,7 @@ fn header(mut map: Map) -> Result<TranscriptHeader, FieldError> {
         None => None,
         Some(mut speaker) => {
             let mut fields = FieldReader { map: &mut speaker, path: &["speaker"] };
-            let name = fields.required("name", "the program that spoke")?;
+            let name = fields.required("name", "the name of the client program")?;
             Some(ClientIdentity { name, version: fields.string("version")?, extra: speaker })
         }
     };
@@ -154,7 +157,7 @@ fn time_and_session(map: &mut Map) -> Result<(Duration, u32), FieldError> {
     if !(0.0..LATEST_S).contains(&at) {
         return Err(FieldError::new(
             &["t"],
-            "is not a time of a recording",
+            "is not a valid time in a recording",
             "write seconds from the start, from 0 to 1e9",
         ));
     }
@@ -173,11 +176,15 @@ fn known_event(mut map: Map) -> Result<TranscriptEvent, FieldError> {
         FieldError::new(
             &[],
             "the event has none of `open`, `close`, `from` and `mark`",
-            "say what happened by one of them",
+            "add one of these fields to say what happened",
         )
     })?;
     if let Some(second) = kinds.next() {
-        return Err(FieldError::new(&[second], format!("stands beside `{kind}`"), "write two events"));
+        return Err(FieldError::new(
+            &[second],
+            format!("cannot be in the same event as `{kind}`"),
+            "write two events",
+        ));
     }
     let mut fields = FieldReader { map: &mut map, path: &[] };
     let kind = match kind {
@@ -204,7 +211,7 @@ fn body(map: &mut Map) -> Result<MessageBody, FieldError> {
             Some(second) => {
                 return Err(FieldError::new(
                     &[second],
-                    format!("is a second body beside `{name}`"),
+                    format!("is a second body in an event that already has `{name}`"),
                     "write two events",
                 ));
             }
@@ -220,13 +227,13 @@ fn body(map: &mut Map) -> Result<MessageBody, FieldError> {
     };
     match (name.as_str(), map.shift_remove(&name)) {
         ("text", Some(Value::String(text))) => Ok(MessageBody::Text(text)),
-        ("text", _) => Err(FieldError::new(&["text"], "is not a string", "write characters in quotes")),
+        ("text", _) => Err(FieldError::new(&["text"], "is not a string", "put the text in quotes")),
         ("hex", Some(Value::String(hex))) => {
             hex.parse::<RecordedBytes>().map(MessageBody::Hex).map_err(|why| {
                 FieldError::new(
                     &["hex"],
                     why.to_string(),
-                    "write two hex digits a byte, and `xx` for a redacted one",
+                    "write two hex digits per byte, and `xx` for a redacted byte",
                 )
             })
         }

@@ -136,14 +136,14 @@ pub(crate) fn problem(event: &TranscriptEvent) -> Option<String> {
     let fields_of_kind: &[&str] = match &event.kind {
         EventKind::Mark(_) => &["action", "plug", "before", "exit", "after"],
         EventKind::Say { .. } => &BODIES,
-        EventKind::Other => return Some("its kind is unknown to this version".into()),
+        EventKind::Other => return Some("this release does not know that kind of event".into()),
         _ => &[],
     };
     let is_reserved = |name: &str| ["t", "s"].contains(&name) || KINDS.contains(&name);
     if let Some(name) =
         event.extra.keys().find(|name| is_reserved(name) || fields_of_kind.contains(&name.as_str()))
     {
-        return Some(format!("the extra field `{name}` has the name of a field of the format"));
+        return Some(format!("the extra field `{name}` has the same name as a standard field"));
     }
     if event.at.as_secs() >= 1_000_000_000 {
         return Some("`t` is beyond 1e9 seconds".into());
@@ -156,7 +156,7 @@ pub(crate) fn problem(event: &TranscriptEvent) -> Option<String> {
             return Some(format!("`{protocol}` is neither an object nor an array"));
         }
         if event.extra.contains_key(protocol) {
-            return Some(format!("the extra field `{protocol}` has the name of the body"));
+            return Some(format!("the extra field `{protocol}` has the same name as the event's body"));
         }
     }
     None

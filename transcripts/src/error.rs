@@ -54,8 +54,8 @@ pub enum Error {
     },
     /// The version of the transcript is newer than what this program may write.
     #[error(
-        "the transcript has version {version}, and this program writes only up to {}; \
-         use a newer fencelab, so that nothing unknown is lost",
+        "the transcript has version {version}, but this release writes only versions up to {}; use a newer \
+         fencelab, so that no fields are lost",
         crate::FormatVersion::CURRENT
     )]
     NewerVersion {
@@ -63,7 +63,7 @@ pub enum Error {
         version: crate::FormatVersion,
     },
     /// A known secret would be written. The error never contains the secret itself.
-    #[error("the transcript still holds a secret: {} in {place}{}; redact it first", .secret, more(.others))]
+    #[error("the transcript still contains a secret: {} in {place}{}; redact it first", .secret, more(.others))]
     Secret {
         /// The secret's name, for example `password`.
         secret: String,

@@ -25,7 +25,7 @@ pub(crate) fn object(line: &str) -> Result<Map, SyntaxError> {
         Ok(_) => Err(SyntaxError {
             offset: 0,
             what: "the line is not a JSON object".into(),
-            hint: "write one object a line: {\"t\":0.0,\"s\":1,…}".into(),
+            hint: "write one object per line: {\"t\":0.0,\"s\":1,…}".into(),
         }),
         Err(error) => {
             let text = error.to_string();
@@ -38,7 +38,7 @@ pub(crate) fn object(line: &str) -> Result<Map, SyntaxError> {
                 } else if what.starts_with("duplicate") {
                     "keep one of the two".into()
                 } else {
-                    "write one JSON object a line".into()
+                    "write one JSON object per line".into()
                 },
             })
         }

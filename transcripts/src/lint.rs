@@ -120,7 +120,7 @@ pub fn read_reviewed(
         lint.add_error(lines.error(
             1,
             "the file has no header",
-            "the first line is the header: {\"transcript\":\"1.0\",…}",
+            "the first line must be the header: {\"transcript\":\"1.0\",…}",
         ));
     }
     lint.check_unfinished();
@@ -215,7 +215,7 @@ impl FileLinter<'_> {
                 "captured",
                 LintSeverity::Error,
                 "is not a time",
-                "write RFC 3339, such as 2026-11-22T13:10:04Z",
+                "write an RFC 3339 time, such as 2026-11-22T13:10:04Z",
             );
         }
         for leak in self.rules.scan.header(&header) {
@@ -223,8 +223,8 @@ impl FileLinter<'_> {
                 &at,
                 &leak.field,
                 LintSeverity::Error,
-                format!("holds the secret `{}`", leak.secret),
-                "replace it by ********",
+                format!("contains the secret `{}`", leak.secret),
+                "replace it with ********",
             );
         }
         self.check_canonical_form(&at, header.version, &encode::header(&header));
@@ -236,11 +236,11 @@ impl FileLinter<'_> {
             (
                 "captured",
                 header.captured.is_some(),
-                "add the time of the start, such as 2026-11-22T13:10:04Z",
+                "add the time at which the recording started, such as 2026-11-22T13:10:04Z",
             ),
             ("by", header.by.is_some(), "add the program that recorded it, with its version"),
             ("licence", header.licence.is_some(), "add an SPDX expression, such as CC0-1.0"),
-            ("provenance", header.provenance.is_some(), "say from what the recording was made"),
+            ("provenance", header.provenance.is_some(), "describe where the recording comes from"),
         ] {
             if !is_present {
                 self.add_finding(at, field, LintSeverity::Warning, "is missing", hint);
@@ -281,7 +281,7 @@ impl FileLinter<'_> {
             self.check_secret_fields(&at, name, value);
         }
         for leak in self.rules.scan.event(&event) {
-            let what = format!("holds the secret `{}`", leak.secret);
+            let what = format!("contains the secret `{}`", leak.secret);
             self.add_finding(
                 &at,
                 &leak.field,
@@ -306,8 +306,11 @@ impl FileLinter<'_> {
                 line: line.start(),
                 column: 1,
                 field: None,
-                what: format!("the secret `{}` is spread over the events from here on", secret.name),
-                mend: "replace its first part by ******** and remove the others".into(),
+                what: format!(
+                    "the secret `{}` is split across this event and the following ones",
+                    secret.name
+                ),
+                mend: "replace the first part with ******** and remove the other parts".into(),
                 severity: LintSeverity::Error,
             });
         }
@@ -326,7 +329,13 @@ impl FileLinter<'_> {
             fields.filter(|field| field.is_secret() && !field.is_masked()).map(|field| field.name).collect();
         for name in names {
             let what = format!("has a value for `{name}`, which is the name of a secret");
-            self.add_finding(at, field, LintSeverity::Warning, what, "replace it by ******** if it is one");
+            self.add_finding(
+                at,
+                field,
+                LintSeverity::Warning,
+                what,
+                "if the value is a secret, replace it with ********",
+            );
         }
         let (messages, _) = http::split(&content);
         for why in messages.iter().filter_map(|message| message.why_unreadable(&message.content())) {
@@ -342,7 +351,7 @@ impl FileLinter<'_> {
         let (what, hint) = match (&event.kind, state) {
             (EventKind::Mark(_) | EventKind::Other, _) => return,
             (EventKind::Open(_) | EventKind::Close(_), _) if number == 0 => (
-                format!("is 0, which is outside any session and is never {}", "opened or closed"),
+                format!("is 0, which means \"no session\" and cannot be {}", "opened or closed"),
                 "number sessions from 1".to_owned(),
             ),
             (_, _) if number == 0 => return,
@@ -350,12 +359,13 @@ impl FileLinter<'_> {
                 self.sessions.insert(number, SessionState::Open);
                 return;
             }
-            (EventKind::Open(_), Some(_)) => {
-                (format!("is {number}, which was opened before"), "number each session once".to_owned())
-            }
+            (EventKind::Open(_), Some(_)) => (
+                format!("is {number}, which was opened before"),
+                "give each session its own number".to_owned(),
+            ),
             (_, Some(SessionState::Closed)) => (
-                format!("is {number}, which is closed already"),
-                "move `close` behind it, or number a new session".to_owned(),
+                format!("is {number}, which is already closed"),
+                "move `close` after this event, or use a new session number".to_owned(),
             ),
             (EventKind::Say { body, .. }, None) if is_session_setup(body) => return,
             (kind, None) => {
@@ -384,13 +394,19 @@ impl FileLinter<'_> {
             ActionMark::END => {
                 let begin_line = self.marks.get_mut(&key).and_then(Vec::pop);
                 if begin_line.is_none() {
-                    let hint = "add the mark `begin` of the same action and plug before it";
-                    self.add_finding(at, "mark", LintSeverity::Error, "ends what has not begun", hint);
+                    let hint = "add a `begin` mark for the same action and plug before this line";
+                    self.add_finding(
+                        at,
+                        "mark",
+                        LintSeverity::Error,
+                        "ends an action that has no `begin` mark",
+                        hint,
+                    );
                 }
             }
             ActionMark::NOTE => {}
             other => {
-                let what = format!("is {other:?}, which no reader knows");
+                let what = format!("is {other:?}, which is not a known mark");
                 self.add_finding(
                     at,
                     "mark",
@@ -403,7 +419,7 @@ impl FileLinter<'_> {
         for (field, states) in [("before", &mark.before), ("after", &mark.after)] {
             for (plug, state) in states {
                 if !matches!(state.as_str(), Some("on" | "off" | "unknown")) {
-                    let what = format!("is {state}, not a state of power");
+                    let what = format!("is {state}, which is not a power state");
                     self.add_finding(
                         at,
                         &join(field, plug),
@@ -426,7 +442,7 @@ impl FileLinter<'_> {
             let is_unmasked = data.is_some_and(|mut data| data.mask(range.clone()));
             if is_unmasked {
                 let what = format!(
-                    "holds an authentication code or password in bytes {} to {}",
+                    "contains an authentication code or password in bytes {} to {}",
                     range.start,
                     range.end - 1
                 );
@@ -442,7 +458,7 @@ impl FileLinter<'_> {
         if let ("ipmi" | "rmcp+" | "asf", Some(Value::String(data))) = (protocol, value.get("data"))
             && let Err(why) = data.parse::<crate::RecordedBytes>()
         {
-            let hint = "write two hex digits a byte, and `xx` for a redacted one";
+            let hint = "write two hex digits per byte, and `xx` for a redacted byte";
             self.add_finding(at, &join(protocol, "data"), LintSeverity::Error, why.to_string(), hint);
         }
         if protocol == "snmp" {
@@ -461,8 +477,8 @@ impl FileLinter<'_> {
                     at,
                     field,
                     LintSeverity::Error,
-                    "holds a secret by its name",
-                    "replace it by ********",
+                    "has a name that indicates a secret",
+                    "replace it with ********",
                 );
             }
             Value::Object(map) => {
@@ -497,8 +513,8 @@ impl FileLinter<'_> {
                 line,
                 column: 1,
                 field: Some("mark".into()),
-                what: "begins what never ends".into(),
-                mend: "add the mark `end`; was the recording cut short?".into(),
+                what: "begins an action that has no `end` mark".into(),
+                mend: "add an `end` mark, or check whether the recording was cut short".into(),
                 severity: LintSeverity::Warning,
             });
         }

@@ -41,7 +41,7 @@ impl<R: BufRead> TranscriptReader<R> {
             return Err(lines.error(
                 1,
                 "the file is empty",
-                "the first line is the header: {\"transcript\":\"1.0\",…}",
+                "the first line must be the header: {\"transcript\":\"1.0\",…}",
             ));
         };
         let (number, line) = first?;

@@ -69,7 +69,11 @@ impl<R: BufRead> LineReader<R> {
                             .chars()
                             .count()
                             + 1;
-                    return Some(Err(self.error(column, "the line is not UTF-8", "write bytes as `hex`")));
+                    return Some(Err(self.error(
+                        column,
+                        "the line is not UTF-8",
+                        "write binary data in a `hex` field",
+                    )));
                 }
             }
         }

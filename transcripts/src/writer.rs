@@ -66,7 +66,7 @@ impl<W: Write> Writer<W> {
         }
         let line = encode::event(event);
         if line.len() as u64 > LINE_BYTES_MAX {
-            let what = "its line would be longer than 16 MiB, and nobody could read it".into();
+            let what = "its line would be longer than the limit of 16 MiB".into();
             return Err(Error::Unwritable { what });
         }
         self.line(line)

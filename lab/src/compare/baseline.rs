@@ -60,7 +60,8 @@ pub(crate) fn excuse_what_is_not_worse(baseline: &RunOutcome, outcome: &mut RunO
     });
     if undecided > 0 {
         let message = format!(
-            "whether the baseline's agent has {} of this run; give both runs the same --cases and --seed, or renew the baseline",
+            "whether the baseline's agent has {} of this run; give both runs the same --cases and \
+             --seed, or create a new baseline",
             counted(undecided, "finding")
         );
         outcome.report.add_not_observed(UntestedPart::new(UntestedReason::NotInBaseline, message));

@@ -358,18 +358,20 @@ impl<'a> ReportComparer<'a> {
             // Both runs have the finding, but only in one of them does it show every time.
             (_, Some(old)) if old.is_reliable() != finding.is_reliable() => entry(
                 FindingChange::Changed,
-                format!("it showed in {} of {} runs", old.rate.0, old.rate.1),
+                format!("it previously occurred in {} of {} runs", old.rate.0, old.rate.1),
                 false,
             ),
             // The old run broke the check in the same case, or has the same finding.
             (Some([_, ..]), _) | (_, Some(_)) => entry(FindingChange::Same, String::new(), false),
             // The case passed before, and now it fails only sometimes.
             (Some([]), None) => entry(FindingChange::NotComparable, describe_unreliable(finding), false),
-            (None, None) if self.is_of_new_property(finding) => {
-                entry(FindingChange::NotComparable, "the old report lacks this property".to_owned(), false)
-            }
+            (None, None) if self.is_of_new_property(finding) => entry(
+                FindingChange::NotComparable,
+                "the old report did not check this property".to_owned(),
+                false,
+            ),
             (None, None) => {
-                entry(FindingChange::NotComparable, "the old run did not have its case".to_owned(), false)
+                entry(FindingChange::NotComparable, "the old run did not include this case".to_owned(), false)
             }
         }
     }
@@ -397,7 +399,7 @@ fn set_version(report: &Report) -> (bool, u32) {
 
 fn describe_unreliable(finding: &Finding) -> String {
     format!(
-        "it shows in only {} of {} runs, so one pass of its case proves nothing",
+        "the finding occurs in only {} of {} runs, so a single pass proves nothing",
         finding.rate.0, finding.rate.1
     )
 }

@@ -83,7 +83,7 @@ pub(crate) fn read(path: &Path, file_format: &LoginFileFormat) -> Result<Vec<Log
         |line: usize, what: &str| VerbError::new(ExitKind::Input, format!("{name}:{line}:1: {what}; {hint}"));
     let DecodedText { text, is_guessed } = decode(&output::read(path, InputKind::Settings)?);
     if is_guessed {
-        eprintln!("fencelab: {name} is not UTF-8; it is read as Latin-1 (Windows-1252)");
+        eprintln!("fencelab: {name} is not UTF-8, so it is read as Latin-1 (Windows-1252)");
     }
     let mut logins: Vec<LoginEntry> = Vec::new();
     for (index, line) in text.lines().enumerate() {
@@ -91,12 +91,12 @@ pub(crate) fn read(path: &Path, file_format: &LoginFileFormat) -> Result<Vec<Log
         if line.is_empty() || line.starts_with('#') {
             continue;
         }
-        let (key, value) = line.split_once('=').ok_or_else(|| error_at(index + 1, "there is no `=`"))?;
+        let (key, value) = line.split_once('=').ok_or_else(|| error_at(index + 1, "this line has no `=`"))?;
         let key = key.trim_end().to_lowercase();
         let value = unquoted(value.trim_start());
         let key = key.as_str();
         if !file_format.keys.contains(&key) {
-            return Err(error_at(index + 1, "this key is not known"));
+            return Err(error_at(index + 1, "unknown key"));
         }
         if file_format.begin.contains(&key) || logins.is_empty() {
             logins.push(LoginEntry { place: format!("{name}:{}:1", index + 1), hint, values: Vec::new() });
@@ -106,7 +106,7 @@ pub(crate) fn read(path: &Path, file_format: &LoginFileFormat) -> Result<Vec<Log
         }
     }
     if logins.is_empty() {
-        return Err(error_at(1, "there is no login in it"));
+        return Err(error_at(1, "the file contains no login"));
     }
     Ok(logins)
 }
@@ -168,8 +168,8 @@ mod tests {
     #[test]
     fn what_is_wrong_points_to_its_line_and_tells_no_secret() {
         let error = parse_logins("user=root\npasswort=geheim\n").err().unwrap();
-        assert!(error.contains(":2:1: this key is not known") && !error.contains("geheim"), "{error}");
-        assert!(parse_logins("user=root\ngeheim\n").err().unwrap().contains(":2:1: there is no `=`"));
-        assert!(parse_logins("# nothing\n").err().unwrap().contains("there is no login"));
+        assert!(error.contains(":2:1: unknown key") && !error.contains("geheim"), "{error}");
+        assert!(parse_logins("user=root\ngeheim\n").err().unwrap().contains(":2:1: this line has no `=`"));
+        assert!(parse_logins("# nothing\n").err().unwrap().contains("contains no login"));
     }
 }

@@ -71,7 +71,7 @@ fn render_root(root: &Command, width: u16) -> String {
         main_jobs(root, width),
         groups.concat(),
         wrap_text(
-            "`fencelab COMMAND -h` describes one command, and `fencelab --help` all of them.",
+            "`fencelab COMMAND -h` describes one command; `fencelab --help` describes all.",
             0,
             Some(width)
         ),

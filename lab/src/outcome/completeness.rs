@@ -12,7 +12,7 @@ use crate::wording::{ENOUGH_TO_ESTIMATE, counted, format_duration};
 pub(crate) fn describe_set(report: &Report) -> Option<String> {
     if let [DeviceNote { hardware: Some(run), .. }] = report.devices.as_slice() {
         return Some(format!(
-            "Judged on {run}: {} of {} in the plan.",
+            "Tested on {run}: {} of {} in the plan.",
             run.judged,
             counted(run.planned, "case")
         ));
@@ -26,28 +26,32 @@ pub(crate) fn describe_set(report: &Report) -> Option<String> {
     }
     let cases = |number: u64| counted(usize::try_from(number).unwrap_or(usize::MAX), "case");
     if !report.fixed_set {
-        return Some("An earlier release made this run, without the complete set of cases.".to_owned());
+        return Some(
+            "This run is from an earlier release, which did not run the complete set of cases.".to_owned(),
+        );
     }
     if pairs.iter().all(|pair| pair.played >= pair.planned) {
         let spared = sum(|pair| pair.spared);
         if spared > 0 {
             return Some(format!(
-                "The run is complete for this change: {} were judged, and {spared} left out. `fencelab hunt` runs all.",
+                "The run is complete for this change: {} were judged, and {spared} were not needed. \
+                 `fencelab hunt` runs all cases.",
                 cases(planned)
             ));
         }
 
-        let scope = if pairs.iter().any(|pair| pair.narrowed) { " for what the options select" } else { "" };
-        let set = if sum(|pair| pair.shared) > 0 { "a set that covers the devices" } else { "the set" };
         let failed = BTreeSet::from_iter(pairs.iter().flat_map(|pair| &pair.failed_actions));
         let note = match Vec::from_iter(failed.iter().map(|action| action.name())).join(", ") {
             names if names.is_empty() => names,
             names => format!(" Actions that fail on the healthy device got fewer cases: {names}."),
         };
-        return Some(format!(
-            "The run is complete{scope}: all {} of {set} were judged.{note}",
-            cases(planned)
-        ));
+        // A narrowed run is not called complete, because its verdict says that cases are missing.
+        if pairs.iter().any(|pair| pair.narrowed) {
+            return Some(format!("All {} that the options select were judged.{note}", cases(planned)));
+        }
+
+        let set = if sum(|pair| pair.shared) > 0 { "a set that covers the devices" } else { "the set" };
+        return Some(format!("The run is complete: all {} of {set} were judged.{note}", cases(planned)));
     }
 
     let parts: BTreeSet<_> = pairs.iter().flat_map(|pair| &pair.missing).collect();
@@ -55,7 +59,7 @@ pub(crate) fn describe_set(report: &Report) -> Option<String> {
     let is_estimate = parts.contains(&SetPart::Silences) || parts.contains(&SetPart::FollowUps);
     let parts = Vec::from_iter(parts.into_iter().map(|part| part.name())).join(", ");
     let mut text = format!(
-        "The run is not complete: it lacks {}{} of the set ({parts})",
+        "The run is not complete: {}{} did not run ({parts})",
         if is_estimate { "about " } else { "" },
         cases(planned.saturating_sub(played))
     );
@@ -81,7 +85,7 @@ pub(crate) fn describe_clock(report: &Report) -> Option<String> {
         parts.push(format!("{} run in virtual time", counts.virtual_time));
     }
     if counts.derived > 0 {
-        parts.push(format!("{} derived from those", counts.derived));
+        parts.push(format!("{} derived from those runs", counts.derived));
     }
     parts.extend(
         counts.real_time.iter().map(|(why, count)| format!("{count} run in real time, because {why}")),

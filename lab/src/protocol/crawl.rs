@@ -25,9 +25,10 @@ const LINE_INTERVAL: Duration = Duration::from_secs(10);
 // These are options of `record`.
 #[derive(clap::Args, Debug)]
 pub(crate) struct CrawlArgs {
-    /// Read all resources of a Redfish service into the folder of --output, as a mockup that `fencelab import` takes.
+    /// Read all resources of a Redfish service into the --output folder, as a mockup for `fencelab import`.
     ///
-    /// Every request is a GET. Entries of logs, sessions and schemas are left out. Ctrl-C keeps what was read.
+    /// Every request is a GET. Log entries, sessions and schemas are left out. Ctrl-C keeps what has been read so
+    /// far.
     #[arg(long, requires = "output")]
     #[arg(conflicts_with_all = ["command", "walk", "action", "plug", "ca", "listen", "expose", "IdentityArgs"])]
     crawl: bool,

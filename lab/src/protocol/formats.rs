@@ -49,34 +49,36 @@ pub(crate) use walks::import_for_learning;
 // These options of `import` say what to read.
 #[derive(Args, Clone, Debug)]
 pub(crate) struct ImportSourceArgs {
-    /// The format of the file. Without it, the format is recognised by the contents.
+    /// The format of the file. By default, the format is detected from the contents.
     #[arg(long, value_enum)]
     from: Option<ImportFormat>,
-    /// The file to import; a mockup of a Redfish service is a folder or an archive. It may be packed by gzip, bzip2 or xz.
+    /// The file to import, or the folder or archive of a Redfish mockup. The file may be compressed with gzip,
+    /// bzip2 or xz.
     pub(crate) file: PathBuf,
-    /// Make a device folder of a walk, or of a mockup. Of a walk, the device answers what the walk contains, and its
-    /// outlets switch if its MIB is a known one (docs/devices/pdus.md).
+    /// Make a device folder from a walk or a mockup. A device made from an SNMP walk answers with the walk's
+    /// values, and its outlets can be switched if fencelab knows its MIB (docs/devices/pdus.md).
     #[arg(long, value_name = "FOLDER", conflicts_with = "output")]
     folder: Option<PathBuf>,
-    /// The protocol. Without it, a packet capture is searched for all known protocols, and a console session is taken to be
-    /// what its recorded command says.
+    /// The protocol. By default, fencelab searches a packet capture for all known protocols, and takes the protocol
+    /// of a console session from the recorded command.
     #[arg(long, value_enum)]
     link: Option<ImportLink>,
-    /// The port of the device in a packet capture. It is only needed for a console without telnet. With --link ip,
-    /// only the traffic of this port is kept.
+    /// The device's port in a packet capture. This is needed only for a console on plain TCP, without telnet. With
+    /// --link ip, only traffic on this port is kept.
     #[arg(long, value_name = "N")]
     port: Option<u16>,
     /// The timing file of a typescript (`script --log-timing`).
     #[arg(long, value_name = "FILE")]
     timing: Option<PathBuf>,
-    /// What was typed or sent, if that is in a file of its own (`script --log-in`, `logfile_send` of pexpect).
+    /// The file with the typed or sent input, if it was logged separately (`script --log-in`, pexpect's
+    /// `logfile_send`).
     #[arg(long, value_name = "FILE")]
     input: Option<PathBuf>,
-    /// A file with the logins of the device, one `name=value` per line: `fencelab record --help` lists the names, and the
-    /// variables that are used without it. A packet capture also needs --link.
+    /// A file with the logins of the device, one `name=value` per line. `fencelab record --help` lists the names,
+    /// and the environment variables that are used if there is no file. For a packet capture, also give --link.
     #[arg(long, value_name = "FILE")]
     credentials: Option<PathBuf>,
-    /// The key with which a packet capture of corosync is decrypted, usually /etc/corosync/authkey. It is written nowhere.
+    /// The key to decrypt a capture of corosync traffic, usually /etc/corosync/authkey. The key is never saved.
     #[arg(long, value_name = "FILE")]
     authkey: Option<PathBuf>,
     #[command(flatten)]
@@ -116,18 +118,19 @@ enum ImportFormat {
     Snmprec,
     /// A typescript of script(1); best with --timing.
     Script,
-    /// A recording of asciinema, v1 to v3.
+    /// An asciinema recording, v1 to v3.
     Asciicast,
     /// The log of a ClusterLabs fence agent (--verbose, --debug-file).
     AgentLog,
     /// An HTTP archive (HAR), as browsers and proxies save it.
     Har,
-    /// A cassette of VCR or of one of its ports, in YAML or JSON.
+    /// A cassette from VCR or a compatible library, in YAML or JSON.
     Vcr,
-    /// A log of pexpect: `logfile`, or `logfile_read` with `logfile_send` as --input. This format is never recognised by
-    /// itself.
+    /// A pexpect log: `logfile`, or `logfile_read` with `logfile_send` as --input. This format is never detected
+    /// automatically.
     Pexpect,
-    /// The text or JSON output of perftest, or the output of qperf. It becomes figures for `bench fabric --baseline`.
+    /// The text or JSON output of perftest, or the output of qperf. It is imported as measurements for `bench
+    /// fabric --baseline`.
     #[value(alias = "qperf")]
     Perftest,
 }
@@ -139,21 +142,21 @@ enum ImportLink {
     Ipmi,
     /// SNMP v1, v2c and v3.
     Snmp,
-    /// Telnet; in a packet capture also a console on bare TCP.
+    /// Telnet. In a packet capture, this also covers a console on plain TCP.
     Telnet,
-    /// SSH, recorded above the encryption.
+    /// SSH, recorded after decryption.
     Ssh,
     /// A serial line.
     Serial,
-    /// Characters over bare TCP.
+    /// A console on plain TCP.
     Raw,
-    /// RIBCL inside TLS without HTTP, as the log of an agent for iLO 1 and 2 has it.
+    /// RIBCL over TLS without HTTP, as logged by agents for iLO 1 and 2.
     Ribcl,
     /// Corosync 3 between the nodes of a cluster: knet and totem.
     Corosync,
     /// InfiniBand and RoCE: connections, datagrams, acknowledgements, management.
     Infiniband,
-    /// Any IP traffic, also on IPoIB: its sizes and times, as a load for `replay --transport`.
+    /// Any IP traffic, including IPoIB. Only packet sizes and times are kept, as a load for `replay --transport`.
     Ip,
 }
 

@@ -15,13 +15,13 @@ use crate::exit::{ExitKind, OrExit, VerbError};
 pub(crate) enum LinkName {
     /// Programs that an agent runs, such as powerman or amttool.
     Command,
-    /// HTTP, for devices that are spoken to like web servers.
+    /// HTTP, for devices with a web interface.
     Http,
     /// HTTP inside TLS.
     Https,
     /// IPMI over LAN (IPMI 1.5 and RMCP+), for BMCs.
     Ipmi,
-    /// A console on bare TCP, as terminal servers offer it.
+    /// A console on plain TCP, as on a terminal server.
     Raw,
     /// Redfish, for management controllers.
     Redfish,
@@ -35,7 +35,7 @@ pub(crate) enum LinkName {
     Telnet,
     /// RIBCL inside TLS without HTTP, for iLO 1 and 2.
     Ribcl,
-    /// The traffic between the nodes of a cluster, which only `record` takes.
+    /// Traffic between the nodes of a cluster. Only `record` accepts this.
     #[value(skip)]
     Cluster(FabricProtocol),
 }

@@ -43,7 +43,7 @@ fn row(outcome: &AgentReport) -> [String; 4] {
     }
     let not_observed = Vec::from_iter(outcome.not_observed.iter().map(|property| property.name())).join(", ");
     let result = match (results.is_empty(), not_observed.is_empty()) {
-        (true, true) => "all holds".to_owned(),
+        (true, true) => "all passed".to_owned(),
         (true, false) => format!("no finding; not observed: {not_observed}"),
         (false, _) => results.join(", "),
     };

@@ -116,12 +116,14 @@ impl ReplayRow {
         let Ok(ReplayedAction { run, clock, plug, missing_time, .. }) = replayed else { return row };
 
         if let PlugVerdict::RecordedLie(lie) = plug {
-            row.notes
-                .push(format!("the recorded agent did this too, so it does not count: {}", lie.evidence));
+            row.notes.push(format!(
+                "the recorded agent behaved the same way, so this is not counted as a failure: {}",
+                lie.evidence
+            ));
         }
         if row.lacks_exit {
             row.notes.push(format!(
-                "it has no single exit code, so the command's ({}) was not compared",
+                "the recording has no single exit code, so the command's result ({}) was not compared",
                 run.exit
             ));
         }
@@ -215,7 +217,7 @@ impl ReplayReport {
                 if unplayed > 0 { format!(", and {unplayed} could not be replayed") } else { String::new() };
             return (
                 ExitKind::Findings,
-                format!("DIFFERS. {differing} of {all} did not go as recorded{rest}."),
+                format!("DIFFERS. {differing} of {all} did not match the recording{rest}."),
             );
         }
         if unplayed > 0 || same == 0 {
@@ -246,9 +248,8 @@ impl ReplayReport {
         let commands = passed.flat_map(|row| &row.power_commands).filter(|command| seen.insert(*command));
         let commands = Vec::from_iter(commands.map(String::as_str));
         Some(match commands.split_at(commands.len().min(NAMED_COMMANDS)) {
-            ([], _) => {
-                "No power command was compared, because fencelab knows of none in the recording.".to_owned()
-            }
+            ([], _) => "No power commands were compared, because fencelab recognised none in the recording."
+                .to_owned(),
             (named, []) => format!("Compared power commands: {}.", named.join("; ")),
             (named, rest) => {
                 format!("Compared power commands: {}; and {} more.", named.join("; "), rest.len())

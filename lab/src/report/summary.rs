@@ -359,7 +359,7 @@ mod tests {
     #[test]
     fn only_a_run_that_observed_everything_says_that_all_holds() {
         let mut clean = outcome(&[]);
-        assert!(shown(&clean, false).contains("\nall holds: 1 check held; "));
+        assert!(shown(&clean, false).contains("\nall passed: 1 check held; "));
         assert!(!shown(&clean, false).contains('│') && shown(&clean, true).contains("│ acme/pdu"));
 
         let mut coverage = CaseCoverage::new("/opt/fence_mine", "acme/pdu");
@@ -371,9 +371,8 @@ mod tests {
         let text = shown(&clean, false);
         let unwrapped = text.replace('\n', " ");
         assert!(
-            unwrapped.contains(
-                "it lacks 384 cases of the set (faults); at this speed, a complete run takes about 5 min"
-            ),
+            unwrapped
+                .contains("384 cases did not run (faults); at this speed, a complete run takes about 5 min"),
             "{text}"
         );
         assert!(text.contains("\nno findings: "), "{text}");

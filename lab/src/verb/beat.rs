@@ -8,10 +8,10 @@ use crate::exit::{ExitKind, VerbError};
 #[derive(Args, Debug)]
 #[command(after_help = "Examples:\n  fencelab beat --to 10.1.0.1:7700 --node node1")]
 pub(crate) struct BeatArgs {
-    /// The lab's machine and the port of the witness `beats`, or - for standard input and output.
+    /// The host and port of the `beats` witness on the controlling machine, or - for standard input and output.
     #[arg(long, value_name = "HOST:PORT")]
     to: String,
-    /// The name of this node in the lab's file.
+    /// The name of this node in the lab file.
     #[arg(long, value_name = "NAME")]
     node: String,
 }

@@ -20,7 +20,8 @@ use crate::terminal::{harmless, harmless_lines, print_notice};
   fencelab blackbox /dev/shm/qb-corosync-*-blackbox-data
   fencelab blackbox node1/fdata node2/fdata --level notice")]
 pub(crate) struct BlackboxArgs {
-    /// Dumps, rings, or folders that have some. They are merged by time. Without any: the rings of our own programs.
+    /// Dumps, ring buffers, or folders that contain them. Their records are merged by time. The default is the ring
+    /// buffers of fencelab's own programs.
     #[arg(value_name = "FILE")]
     files: Vec<PathBuf>,
     /// Show only this much time before the last record.

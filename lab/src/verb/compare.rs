@@ -17,16 +17,17 @@ Examples:
   fencelab compare old.json new.json
   fencelab compare main.json change.json --html compare.html
 
-A finding is new or fixed only if the other run played its case. The exit code is 1 if something is worse: a new finding, one of a \
-graver class, or an agent that no longer runs. It is 8 if the reports cannot show that nothing is worse, and 0 otherwise.")]
+A finding counts as new or fixed only if the other run included its case. The exit code is 1 if something is \
+worse: a new finding, a finding of a more serious class, or an agent that no longer runs. The exit code \
+is 8 if the reports cannot show that nothing is worse, and 0 otherwise.")]
 pub(crate) struct CompareArgs {
     /// The JSON report of the earlier run.
     #[arg(value_name = "OLD.json")]
     old: PathBuf,
     /// The JSON report of the later run.
     ///
-    /// Agents with the same name are the same agent, wherever they are. If each report is about a single agent or a single
-    /// device, the names may differ: two versions of an agent, or two firmwares of a device.
+    /// Agents are matched by name, whatever their path. If each report covers a single agent or a single device,
+    /// the names may differ, for example to compare two versions of an agent or two firmware versions of a device.
     #[arg(value_name = "NEW.json")]
     new: PathBuf,
     /// Write the comparison as a web page to this file.

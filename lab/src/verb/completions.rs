@@ -7,7 +7,7 @@ use crate::exit::{ExitKind, VerbError};
 /// Options of `completions`.
 #[derive(Args, Debug)]
 #[command(after_help = "\
-The packages for Debian and Fedora install the completions by themselves. A new shell uses them.
+The packages for Debian and Fedora install the completions automatically. They take effect in a new shell.
 
 Examples:
   fencelab completions bash > ~/.local/share/bash-completion/completions/fencelab

@@ -41,7 +41,7 @@ Examples:
   fencelab contribute off.jsonl on.jsonl --vendor ACME --model P8 \\
     --firmware 2.1 --licence CC0-1.0 --contributor 'ACME Ltd'
 
-Exit codes: 0 the folder is ready, 1 it does not do all that was recorded, 4 it would not be safe to publish, or a word that is not understood was neither kept nor replaced.
+Exit codes: 0 the folder is ready, 1 the device does not reproduce all recordings, 4 the folder would not be safe to publish, or an unrecognised word was neither kept nor replaced.
 docs/devices/contributing.md says what is replaced, and what you are asked about.";
 
 /// Options of `contribute`.
@@ -51,11 +51,11 @@ pub(crate) struct ContributeArgs {
     /// Recordings of one device: transcripts, or files in any format that `import` takes.
     #[arg(required = true, value_name = "RECORDING")]
     files: Vec<PathBuf>,
-    /// The new folder. By default it is VENDOR/MODEL. The text for the pull request is written beside it.
+    /// The new folder. The default is VENDOR/MODEL. The text for the pull request is written beside the folder.
     #[arg(short, long, visible_alias = "folder", value_name = "FOLDER")]
     output: Option<PathBuf>,
-    /// Verify this device (vendor/model, or its folder), and add the recordings to a copy of it. Without it, this is done if
-    /// the corpus has a device of the same vendor and model.
+    /// Verify this device (vendor/model, or its folder), and add the recordings to a copy of it. By default,
+    /// fencelab does this if its corpus has a device of the same vendor and model.
     #[arg(long, value_name = "DEVICE")]
     device: Option<String>,
     /// Make a new device, even if the corpus has one of this vendor and model.

@@ -39,7 +39,7 @@ const POLL_INTERVAL: Duration = Duration::from_millis(20);
 /// Options of `emulate`.
 #[derive(Args, Debug)]
 #[command(
-    after_help = "Each endpoint that is ready gets one line of JSON on standard output, with its address, port and login. \
+    after_help = "When an endpoint is ready, fencelab prints one line of JSON with its address, port and login. \
 Emulated devices run until Ctrl-C, or until the command ends.
 
 Examples:
@@ -56,7 +56,8 @@ pub(crate) struct EmulateArgs {
     devices: Vec<String>,
     #[command(flatten)]
     corpus: CorpusArgs,
-    /// Change the shape of each device, for example variant=aos-7 or plugs=8 (devices/DEVICE.md, Shapes).
+    /// Change the variant or layout of each device, for example variant=aos-7 or plugs=8 (see Shapes in
+    /// devices/DEVICE.md).
     #[arg(long, value_name = "SHAPE")]
     shape: Option<SiteVariation>,
     /// The number of copies of each device.
@@ -65,59 +66,66 @@ pub(crate) struct EmulateArgs {
     /// The address to listen on.
     #[arg(long, value_name = "ADDR", default_value_t = IpAddr::V4(Ipv4Addr::LOCALHOST))]
     listen: IpAddr,
-    /// Allow addresses that other machines can reach.
+    /// Allow listening on addresses that other machines can reach.
     #[arg(long)]
     expose: bool,
     /// The port of the first endpoint; the others get the ports after it. With 0 the system chooses free ports.
     #[arg(long, value_name = "N", default_value_t = 0)]
     port: u16,
-    /// Give each device an address of its own, counting up from --listen, instead of a port.
+    /// Give each device its own address, counting up from --listen, instead of its own port.
     #[arg(long)]
     own_address: bool,
-    /// Put all SNMP devices behind one port. A client selects one by the community PASSWORD@NUMBER or by the context NUMBER.
+    /// Serve all SNMP devices on one port. A client selects a device with the community PASSWORD@NUMBER or the
+    /// context NUMBER.
     #[arg(long, value_enum, value_name = "WHAT", conflicts_with = "own_address")]
     share_port: Option<SharePort>,
-    /// The power of a plug at the start.
+    /// The initial power state of a plug.
     #[arg(long, value_name = "PLUG=on|off")]
     plug: Vec<PlugPower>,
-    /// Answer and switch at once, without the delays of the device. Those of faults stay.
+    /// Answer and switch immediately, without the device's delays. Delays from injected faults still apply.
     #[arg(long)]
     no_delays: bool,
-    /// Let plugs power a real machine: libvirt:DOMAIN, docker:NAME, podman:NAME, run:COMMAND, or a command with {on|off} in it.
+    /// Let plugs power a real machine: libvirt:DOMAIN, docker:NAME, podman:NAME, run:COMMAND, or a command with
+    /// {on|off} in it.
     ///
-    /// PLUG@N is a plug of device N, counted from 0. A machine with several feeds has several plugs: 3,11=MACHINE. May be repeated.
+    /// PLUG@N is a plug of device N, counted from 0. For a machine with several power feeds, list all its plugs,
+    /// for example 3,11=MACHINE. May be repeated.
     #[arg(long, value_name = "PLUG=MACHINE")]
     power: Vec<Machine>,
-    /// Read such machines from a file, with their names, delays and loads (docs/devices/machines.md).
+    /// Read the machines that plugs power from a file, with their names, delays and loads
+    /// (docs/devices/machines.md).
     #[arg(long, value_name = "FILE")]
     nodes: Option<PathBuf>,
-    /// The serial numbers that the devices report, in their order.
+    /// The serial numbers that the devices report, in the order of the devices.
     #[arg(long, value_name = "SERIAL", value_delimiter = ',')]
     serial: Vec<String>,
     /// Inject a fault, for example 'drop@from-device,status,first=2'. `fencelab list` shows all faults.
     #[arg(long, value_name = "EXPR", value_parser = parse_faults)]
     fault: Vec<FaultList>,
-    /// Serve the control interface on this port: the true state of all plugs, as JSON and as a live page (docs/devices/control.md).
+    /// Serve the control interface on this port: the true state of all plugs, as JSON and as a live page
+    /// (docs/devices/control.md).
     ///
-    /// Without an address it is 127.0.0.1. With port 0 the system chooses a free port.
+    /// The default address is 127.0.0.1. With port 0 the system chooses a free port.
     #[arg(long, value_name = "[ADDR:]PORT")]
     control: Option<control::ControlAddress>,
     /// Record the dialogue as a transcript. Only for a single device.
     #[arg(long, value_name = "FILE")]
     record: Option<PathBuf>,
-    /// Write the certificate with which clients of HTTPS can check those of the devices.
+    /// Write the CA certificate that HTTPS clients need to verify the devices.
     #[arg(long, value_name = "FILE")]
     ca: Option<PathBuf>,
     /// Overwrite the files of --record and --ca if they exist.
     #[arg(long)]
     force: bool,
-    /// The seed of the random values of a device, such as session numbers.
+    /// The seed for the random values that a device generates, such as session numbers.
     #[arg(long, value_name = "N", default_value_t = 1)]
     seed: u64,
-    /// Run this command in a sandbox that has only the device, and end with it (docs/reference/sandbox.md). Agents for clouds are safe only there.
+    /// Run this command in a sandbox that contains only the device, and exit when the command exits
+    /// (docs/reference/sandbox.md). This is the only safe way to run cloud agents.
     ///
-    /// {host}, {port}, {user} and the other placeholders of [sandbox] in its arguments are replaced. It starts in an empty home, where
-    /// the file `options` has the options of the device. All words after --run belong to the command.
+    /// fencelab replaces {host}, {port}, {user} and the other placeholders of [sandbox] in the command's arguments.
+    /// The command starts in an empty home folder, where the file `options` contains the device's options. All
+    /// arguments after --run belong to the command.
     #[allow(rustdoc::broken_intra_doc_links, reason = "the help names a table of device.toml")]
     #[arg(
         long = "run",
@@ -127,10 +135,12 @@ pub(crate) struct EmulateArgs {
         conflicts_with_all = ["count", "listen", "expose", "port", "own_address", "share_port", "power", "nodes", "control"]
     )]
     command: Vec<String>,
-    /// The command to run against the device. {host}, {port}, {user} and {password} in its arguments are replaced; for a further
-    /// protocol, {ssh-port} and the like; on a serial line, {path}. The exit code is 1 if it fails.
+    /// The command to run against the device. fencelab replaces {host}, {port}, {user} and {password} in the
+    /// command's arguments. Use a placeholder such as {ssh-port} for an additional protocol, and {path} for a
+    /// serial line. fencelab exits with 1 if the command fails.
     ///
-    /// A command without {port} or --port runs in a network of its own, in which the device has its standard ports on 127.0.0.1.
+    /// If you use neither {port} nor --port, the command runs in a private network, where the device listens on its
+    /// standard ports on 127.0.0.1.
     #[arg(last = true, value_name = "COMMAND")]
     client: Vec<String>,
 }

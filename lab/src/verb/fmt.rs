@@ -27,7 +27,8 @@ Examples:
 #[derive(Args, Debug)]
 #[command(after_help = EXAMPLES)]
 pub(crate) struct FmtArgs {
-    /// The transcripts (*.jsonl). A file is rewritten only if it is not in canonical form, or to set its header.
+    /// The transcripts (*.jsonl). A file is rewritten only if it is not in canonical form, or if you change its
+    /// header.
     #[arg(required = true, value_name = "FILE")]
     files: Vec<PathBuf>,
     /// Change no file. Print the files that would change, and exit with 1 if there are any.
@@ -42,16 +43,16 @@ pub(crate) struct FmtArgs {
 #[command(next_help_heading = "Setting the header")]
 #[group(conflicts_with = "check")]
 struct HeaderArgs {
-    /// The vendor of the device, as it spells its own name.
+    /// The device's vendor, in the vendor's own spelling.
     #[arg(long, value_name = "NAME", value_parser = NonEmptyStringValueParser::new())]
     vendor: Option<String>,
     /// The model, as the vendor spells it.
     #[arg(long, value_name = "NAME", value_parser = NonEmptyStringValueParser::new())]
     model: Option<String>,
-    /// The version of its firmware.
+    /// The device's firmware version.
     #[arg(long, value_name = "VERSION", value_parser = NonEmptyStringValueParser::new())]
     firmware: Option<String>,
-    /// The licence of the recording as an SPDX expression. The corpus takes CC0-1.0.
+    /// The licence of the recording as an SPDX expression. fencelab's device corpus accepts CC0-1.0.
     #[arg(long, value_name = "SPDX", value_parser = NonEmptyStringValueParser::new())]
     licence: Option<String>,
     /// The person or company that contributes the recording.

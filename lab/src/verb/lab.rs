@@ -35,7 +35,7 @@ pub(crate) struct LabArgs {
 // The subcommands of `lab`.
 #[derive(Debug, Subcommand)]
 enum LabCommand {
-    /// Draft a lab's file from labgrid's exporter YAML or SONiC's PDU links.
+    /// Draft a lab file from labgrid's exporter YAML or SONiC's PDU links.
     #[command(
         after_help = "Examples:\n  fencelab lab import exporter.yaml -o lab.toml\n  fencelab lab import sonic_lab_pdu_links.csv"
     )]
@@ -48,20 +48,21 @@ enum LabCommand {
     /// Read the identities, outlets and witnesses of nodes. Nothing is switched.
     #[command(after_help = "Examples:\n  fencelab lab check\n  fencelab lab check node1 --lab rack2.toml")]
     Check(LabNodeArgs),
-    /// Show what `fencelab test NODE --lab FILE` would do with the same options, and print the id that allows it.
+    /// Show what `fencelab test NODE --lab FILE` would do with the same options, and print the id to pass to
+    /// --plan.
     #[command(
         mut_args = describe_for_plan,
         override_usage = "fencelab lab plan [OPTIONS] --agent <AGENT> <NODE>",
         after_help = "Examples:\n  fencelab lab plan node1 --agent fence_mine\n  fencelab test node1 --lab lab.toml --agent fence_mine --plan ID"
     )]
     Plan(Box<TestArgs>),
-    /// Restore the nodes of an interrupted run to the state in its journal.
+    /// Restore the nodes of an interrupted run to the state in the run's journal.
     #[command(after_help = "Examples:\n  fencelab lab restore\n  fencelab lab restore node1 --forget")]
     Restore {
         #[command(flatten)]
         nodes: LabNodeArgs,
-        /// Release the nodes without switching anything, because you have restored them yourself, or know that an
-        /// outstanding power command will never be carried out.
+        /// Release the nodes without switching anything. Use this if you have restored the nodes yourself, or know
+        /// that a pending power command will never be carried out.
         #[arg(long, requires = "names")]
         forget: bool,
     },
@@ -73,12 +74,12 @@ enum LabCommand {
         #[command(flatten)]
         network: NetworkArgs,
     },
-    /// Serve a live page of the lab for browsers. Nothing is switched.
+    /// Serve a live web page of the hardware lab. Nothing is switched.
     #[command(after_help = "Examples:\n  fencelab lab serve --control 8080")]
     Serve {
         #[command(flatten)]
         nodes: LabNodeArgs,
-        /// The port of the page. Without an address it is on 127.0.0.1.
+        /// The port of the page. The default address is 127.0.0.1.
         #[arg(long, value_name = "[ADDR:]PORT", default_value = "8080")]
         control: control::ControlAddress,
         /// Allow an address that other machines can reach.
@@ -90,7 +91,7 @@ enum LabCommand {
 /// Adjusts the help of an argument of `test` for `lab plan`, which takes exactly one node and one agent.
 fn describe_for_plan(arg: Arg) -> Arg {
     if arg.is_positional() {
-        arg.value_name("NODE").help("One node of the lab's file").long_help(None)
+        arg.value_name("NODE").help("One node from the lab file").long_help(None)
     } else if arg.get_long() == Some("agent") {
         arg.help("The agent to test: a PATH, a NAME or builtin:NAME").long_help(None)
     } else if matches!(arg.get_long(), Some("device" | "baseline" | "shard" | "journal")) {
@@ -103,7 +104,7 @@ fn describe_for_plan(arg: Arg) -> Arg {
 /// Where a lab is described, and where its state is kept.
 #[derive(Args, Debug)]
 pub(super) struct LabFileArgs {
-    /// The lab's file (docs/reference/lab.md). For `fencelab lab`, the default is ./lab.toml.
+    /// The lab file (docs/reference/lab.md). For `fencelab lab`, the default is ./lab.toml.
     #[arg(long, value_name = "FILE")]
     pub(super) lab: Option<PathBuf>,
     /// The folder for locks, journals and plans. All users of a lab on this machine must use the same one.
@@ -126,7 +127,7 @@ impl LabFileArgs {
 // The options that select nodes of a lab.
 #[derive(Args, Debug)]
 struct LabNodeArgs {
-    /// Nodes of the lab's file. Without any: all nodes.
+    /// Nodes from the lab file. The default is all nodes.
     #[arg(value_name = "NODE")]
     names: Vec<String>,
     #[command(flatten)]

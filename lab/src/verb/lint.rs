@@ -43,7 +43,8 @@ pub(crate) struct LintArgs {
     /// Transcripts (*.jsonl), device folders (with a device.toml), or folders that contain them.
     #[arg(required = true, value_name = "PATH")]
     paths: Vec<PathBuf>,
-    /// Do not require a vendor, a model, `captured`, `by`, `licence` and `provenance`: the recording will not be published.
+    /// Do not require a vendor, a model, `captured`, `by`, `licence` or `provenance`. Use this for recordings that
+    /// will not be published.
     #[arg(long)]
     scratch: bool,
     /// Exit with 1 for warnings too.

@@ -15,7 +15,7 @@ const PROGRAM: &str = "fencelab";
 /// Options of `man`.
 #[derive(Args, Debug)]
 #[command(after_help = "\
-The packages for Debian and Fedora install the man pages by themselves.
+The packages for Debian and Fedora install the man pages automatically.
 
 Examples:
   fencelab man ~/.local/share/man/man1      # afterwards, `man fencelab` and `man fencelab-emulate` find them

@@ -18,9 +18,9 @@ Examples:
   fencelab merge part-*.json --json hunt.json          As one report, which `fencelab compare` takes
   fencelab merge monday.json tuesday.json --junit hunt.xml
 
-The exit code is that of the whole run. It is 8 if a part is missing and nothing was found.")]
+The exit code reflects the merged result. It is 8 if a part is missing and there are no findings.")]
 pub(crate) struct MergeArgs {
-    /// JSON reports of `hunt` or `test`: the parts of one search, or several searches.
+    /// JSON reports of `hunt` or `test`: the shards of one search, or several searches.
     #[arg(value_name = "REPORT.json", required = true)]
     files: Vec<PathBuf>,
     #[command(flatten)]

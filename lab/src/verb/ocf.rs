@@ -28,13 +28,14 @@ pub(crate) struct OcfArgs {
     /// A path, a folder, a name in ocf:heartbeat, ocf:PROVIDER, ocf:PROVIDER:NAME, lsb:NAME or lsb:PATH.
     #[arg(value_name = "AGENT", required_unless_present = "inside")]
     agents: Vec<String>,
-    /// A parameter of the agent. Passwords belong in --recipes.
+    /// A parameter of the agent. Put passwords in the --recipes file instead.
     #[arg(short = 'o', long = "option", value_name = "NAME=VALUE", value_parser = parameter)]
     options: Vec<(String, String)>,
     /// A command that sets up what the service needs, in each sandbox.
     #[arg(long, value_name = "COMMAND")]
     prepare: Option<String>,
-    /// A command that succeeds while the service runs. By default, the service is what `start` adds to the sandbox.
+    /// A command that succeeds while the service runs. By default, fencelab treats whatever `start` adds to the
+    /// sandbox as the service.
     #[arg(long, value_name = "COMMAND")]
     alive: Option<String>,
     /// A command that destroys the service.
@@ -46,7 +47,7 @@ pub(crate) struct OcfArgs {
     /// Run only this case.
     #[arg(long, value_name = "STEP,…", value_delimiter = ',')]
     steps: Vec<CaseStep>,
-    /// Run a command in a prepared sandbox instead, where $AGENT is the agent.
+    /// Run a command in a prepared sandbox instead of testing. In the command, $AGENT is the agent.
     #[arg(long, value_name = "COMMAND")]
     shell: Option<String>,
     /// The number of random cases after the fixed ones.
@@ -58,10 +59,11 @@ pub(crate) struct OcfArgs {
     /// The timeout of each action.
     #[arg(long, value_name = "DURATION", default_value = "20s", value_parser = fencelab_devices::duration::parse)]
     timeout: Duration,
-    /// The number of sandboxes at the same time.
+    /// The number of sandboxes that run in parallel.
     #[arg(long, value_name = "N", default_value_t = 6, value_parser = clap::value_parser!(u8).range(1..))]
     jobs: u8,
-    /// The memory of each sandbox in MiB: 2048, unless a recipe says otherwise. Its files may take 3/4 of that, too.
+    /// The memory of each sandbox in MiB. The default is 2048, unless a recipe sets another value. Files in the
+    /// sandbox may also use up to 3/4 of this amount.
     #[arg(long, value_name = "MIB")]
     memory: Option<NonZeroU32>,
     /// A file of known findings, which are shown but do not fail the run.

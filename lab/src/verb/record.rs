@@ -51,7 +51,7 @@ Examples:
   Read all resources of a Redfish service into a folder:
     fencelab record --link redfish --device 10.0.0.7 --credentials bmc.txt --crawl -o bmc/
 
-  Record an agent that switches a server by Redfish:
+  Record an agent that switches a server through Redfish:
     fencelab record --link redfish --device 10.0.0.7 --credentials bmc.txt -o off.jsonl -- \\
       fence_redfish --ip={host} --ipport={port} --ssl-insecure --username=admin --password-script=./pw --action=off
 
@@ -74,43 +74,47 @@ pub(crate) struct RecordArgs {
     /// The protocol of the device, or of the cluster.
     #[arg(long, value_parser = cluster::link_parser())]
     link: LinkName,
-    /// The address of the real device, or its serial port with the settings: /dev/ttyUSB0, /dev/ttyUSB0,19200, /dev/ttyS1,9600,7E1.
-    /// With --link command: the real programs, with commas between them. For a cluster: the interface.
+    /// The address of the real device, or its serial port with the settings: /dev/ttyUSB0, /dev/ttyUSB0,19200,
+    /// /dev/ttyS1,9600,7E1. With --link command, give the programs to record, separated by commas. For cluster
+    /// traffic, give the network interface.
     #[arg(long, visible_aliases = ["address", "interface"], value_name = "HOST[:PORT]|PATH")]
     device: String,
-    /// The address on which the recorder listens for the client. With port 0 the kernel chooses one.
+    /// The address on which the recorder listens for the client. With port 0, the system chooses a free port.
     #[arg(long, value_name = "ADDR:PORT", default_value_t = SocketAddr::from((Ipv4Addr::LOCALHOST, 0)))]
     listen: SocketAddr,
     /// Allow --listen to name an address that other machines can reach.
     #[arg(long)]
     expose: bool,
-    /// The transcript to write. Without it, the name is made of the device and the time, in the current folder.
+    /// The transcript to write. The default is a file in the current folder, named after the device and the time.
     #[arg(short, long, value_name = "FILE")]
     output: Option<PathBuf>,
     /// Replace the transcript if it exists.
     #[arg(long)]
     force: bool,
-    /// Write the certificate with which a client of HTTPS can check that of the recorder.
+    /// Write the CA certificate that an HTTPS client needs to verify the recorder.
     #[arg(long, value_name = "FILE")]
     ca: Option<PathBuf>,
-    /// What the recorded client does. Without it, fencelab reads the action from the arguments of the command.
+    /// The action that the recorded client performs. By default, fencelab reads the action from the command's
+    /// arguments.
     #[arg(long, value_name = "ACTION", conflicts_with = "walk", value_parser = ACTIONS)]
     action: Option<String>,
-    /// The plug that the action is for. Without it, fencelab reads the plug from the arguments of the command.
+    /// The plug that the action is for. By default, fencelab reads the plug from the command's arguments.
     #[arg(long, value_name = "NAME", conflicts_with = "walk")]
     plug: Option<String>,
     /// A file with the logins of the device, one `name=value` per line.
     ///
-    /// IPMI: user, password, and kg (a text, or 0x and its digits) if the BMC has a key of its own. SNMP: community; or user, password, auth (SHA),
-    /// privacy (AES) and privacy-password. HTTP: user and password. Consoles: user, password, identity (the file of an SSH key), and prompt if the
-    /// device asks for a password in unusual words. Programs: user, password, community, privacy-password, kg and token.
+    /// IPMI: user, password, and kg (text, or hex digits after 0x) if the BMC has a BMC key. SNMP: community; or
+    /// user, password, auth (SHA), privacy (AES) and privacy-password. HTTP: user and password. Consoles: user,
+    /// password, identity (an SSH key file), and prompt if the device has an unusual password prompt. Programs:
+    /// user, password, community, privacy-password, kg and token.
     ///
-    /// Without the file, the logins come from the environment: FENCELAB_BMC_USER, FENCELAB_BMC_PASSWORD and FENCELAB_BMC_KG;
-    /// FENCELAB_SNMP_COMMUNITY, FENCELAB_SNMP_USER, _PASSWORD, _AUTH, _PRIVACY and _PRIVACY_PASSWORD;
-    /// FENCELAB_CONSOLE_USER, _PASSWORD, _IDENTITY and _PROMPT. Without those, they come from the command.
+    /// Without this file, the logins come from the environment: FENCELAB_BMC_USER, FENCELAB_BMC_PASSWORD and
+    /// FENCELAB_BMC_KG; FENCELAB_SNMP_COMMUNITY, FENCELAB_SNMP_USER, _PASSWORD, _AUTH, _PRIVACY and
+    /// _PRIVACY_PASSWORD; FENCELAB_CONSOLE_USER, _PASSWORD, _IDENTITY and _PROMPT. If those variables are not set,
+    /// fencelab reads the login from the recorded command, for example from ipmitool's -U and -P.
     ///
-    /// The recorder uses them to decrypt what it records, to keep them out of the transcript, and for --walk and --crawl. The client
-    /// still logs in by itself.
+    /// The recorder uses the logins to decrypt the traffic, to mask secrets in the transcript, and for --walk and
+    /// --crawl. The client must still log in itself.
     #[arg(long, value_name = "FILE")]
     credentials: Option<PathBuf>,
     /// Give the command a network that holds only the recorder, as for an agent that fencelab starts by itself.
@@ -127,13 +131,14 @@ pub(crate) struct RecordArgs {
     crawl: CrawlArgs,
     #[command(flatten)]
     cluster: cluster::ClusterArgs,
-    /// The command to record. {host} and {port} in its arguments are replaced by the address of the recorder; on a serial
-    /// line, {path} by its terminal; with --link command, {stand-ins} by the folder of the wrappers.
+    /// The command to record. fencelab replaces {host} and {port} in the command's arguments with the recorder's
+    /// address. On a serial line, {path} becomes the recorder's terminal. With --link command, {stand-ins} becomes
+    /// the folder of the wrapper scripts.
     ///
-    /// A command without {port} runs in a network of its own, in which the address, the name and the port of --device lead to the recorder.
+    /// A command without {port} runs in a private network, where connections to --device go to the recorder.
     ///
-    /// If the command fails, the recording is saved with a warning, and the exit code is still 0. If the command also tries
-    /// another host, the exit code is 8.
+    /// If the command fails, fencelab saves the recording, prints a warning and still exits with 0. If the command
+    /// also tries to reach another host, fencelab exits with 8.
     ///
     /// Without a command, the recorder prints its address and records any client until you press Ctrl-C.
     #[arg(last = true, value_name = "COMMAND")]
@@ -327,15 +332,15 @@ fn check_end(
         None => {
             return Err(VerbError::new(
                 ExitKind::Command,
-                format!("{program} was ended by a signal ({status})"),
+                format!("{program} was killed by a signal ({status})"),
             ));
         }
         Some(0) => {}
         // This is how a fence agent reports a plug that is off.
         Some(2) if intent.action.as_deref() == Some("status") => {}
         Some(code) => eprintln!(
-            "fencelab: warning: {program} failed with exit code {code}. The recording was saved and shows that failure; to \
-             learn a device, fix the cause and record again with --force"
+            "fencelab: warning: {program} failed with exit code {code}. The recording was saved and shows \
+             that failure. Before you learn a device from it, fix the cause and record again with --force"
         ),
     }
     Ok(ExitKind::Success)
@@ -351,7 +356,7 @@ fn start(
     let leak = secrets.header(&header).into_iter().next();
     if let Some(leak) = leak {
         let words = format!(
-            "the header would hold a secret: {} in `{}`; leave it out there",
+            "the transcript's header would contain a secret: {} in `{}`; remove the secret from that field",
             leak.secret, leak.field
         );
         return Err(VerbError::new(ExitKind::Refused, words));

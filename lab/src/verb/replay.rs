@@ -34,7 +34,7 @@ Examples:
     fencelab replay off.jsonl --junit replay.xml -- \\
       ipmitool -I lanplus -H 10.0.0.5 -U admin -f password.txt chassis power off
 
-  Run a client for each transcript of a folder, with the lab's login:
+  Run a client for each transcript of a folder, with fencelab's default login:
     fencelab replay recordings/ -- ./my_client --host {host} --port {port} --user lab --password fencelab {action} {plug}
 
   Replay each transcript of a folder to a fence agent:
@@ -50,7 +50,8 @@ pub(crate) struct ReplayArgs {
     /// A folder of transcripts, or one transcript (*.jsonl).
     #[arg(value_name = "PATH")]
     file: PathBuf,
-    /// Answer at once instead of after the recorded times. The power then follows the number of polls.
+    /// Answer immediately instead of with the recorded delays. The power state then changes after the recorded
+    /// number of status requests.
     #[arg(long, conflicts_with = "transport")]
     no_delays: bool,
     /// The address to listen on.
@@ -59,25 +60,29 @@ pub(crate) struct ReplayArgs {
     /// Allow --listen to name an address that other machines can reach.
     #[arg(long, conflicts_with = "transport")]
     expose: bool,
-    /// The port to listen on. With 0 the kernel chooses one.
+    /// The port to listen on. With 0, the system chooses a free port.
     #[arg(long, value_name = "N", conflicts_with = "transport", default_value_t = 0)]
     port: u16,
     /// A file with the login that the command has to use, as for `record`. IPMI and SNMPv3 need it if the password is not in
     /// the command's options.
     #[arg(long, value_name = "FILE", requires = "command")]
     credentials: Option<PathBuf>,
-    /// Let the command use this Unix socket or named pipe, for example that of a password manager. May be repeated.
+    /// Let the command use this Unix socket or named pipe, for example a password manager's socket. May be
+    /// repeated.
     ///
     /// The command can then reach whatever the server behind the socket can reach, including a real device.
     #[arg(long, value_name = "PATH", requires = "command")]
     allow_socket: Vec<PathBuf>,
-    /// The command to run against the recorded device. It may be the recorded one, with the device's address and login. It then
-    /// runs in a sandbox, where that address leads to the replay and where the sockets and devices of this machine are hidden.
+    /// The command to run against the recorded device. You can use the recorded command unchanged, with the real
+    /// device's address and login. The command then runs in a sandbox, which redirects that address to the replay
+    /// and hides this machine's sockets and devices.
     ///
-    /// {host} and {port} in its arguments are replaced by the address of the replay; on a serial line, {path} by its terminal; for
-    /// recorded programs, {stand-ins} by the folder of their stand-ins. {action} and {plug} are those of each transcript.
+    /// fencelab replaces {host} and {port} in the command's arguments with the replay's address. On a serial line,
+    /// {path} becomes the replay's terminal. For recorded programs, {stand-ins} becomes the folder of the scripts
+    /// that replace them. {action} and {plug} become the action and plug of each transcript.
     ///
-    /// Without a command, a folder is replayed to the fence agents that it names, and one transcript is served until you press Ctrl-C.
+    /// Without a command, fencelab replays a folder to the fence agents that its transcripts name, or serves a
+    /// single transcript until you press Ctrl-C.
     #[arg(last = true, value_name = "COMMAND", conflicts_with = "transport")]
     command: Vec<String>,
     #[command(flatten)]
@@ -91,14 +96,15 @@ pub(crate) fn run(args: ReplayArgs) -> Result<ExitKind, VerbError> {
     refuse_confined(&args.command).map_err(|why| VerbError::new(ExitKind::Refused, why))?;
     if !args.over.transport.is_empty() {
         if args.folder.is_given() {
-            let words = "the options for a folder, such as --agent and --junit, take no --transport";
+            let words = "--transport cannot be combined with the options for agents and reports, such as --agent \
+                 and --junit";
             return Err(VerbError::new(ExitKind::Usage, words));
         }
         return bench::replay(&args.over, &args.file);
     }
     if !args.command.is_empty() && args.folder.is_for_agents() {
-        let words = "--agent, --against, --option, --env and --host-network are for the agents that fencelab calls by \
-                     itself; leave them out, or the command";
+        let words = "--agent, --against, --option, --env and --host-network apply only to agents that fencelab \
+             starts itself; remove either these options or the command after `--`";
         return Err(VerbError::new(ExitKind::Usage, words));
     }
 

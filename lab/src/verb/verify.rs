@@ -21,15 +21,15 @@ Examples:
   fencelab verify walk.txt                       # which devices fit?
   fencelab verify dell/idrac9 off.pcap --link ipmi --credentials bmc.txt
 
-Exit codes: 0 it fits, 1 switching or identity differs, 8 nothing could be compared.
+Exit codes: 0 the device matches, 1 switching or identity differs, 8 nothing could be compared.
 docs/devices/verifying.md explains the result.";
 
 /// Options of `verify`.
 #[derive(Args, Debug)]
 #[command(after_help = EXAMPLES, override_usage = "fencelab verify [OPTIONS] [DEVICE] <RECORDING>...")]
 pub(crate) struct VerifyArgs {
-    /// A device (vendor/model, or its folder), and then recordings in any format that `import` takes. Without a device,
-    /// all devices are ranked by how well they fit.
+    /// A device (vendor/model, or its folder), and then recordings in any format that `import` takes. If you name
+    /// no device, fencelab ranks all devices by how well they match the recordings.
     #[arg(required = true, value_name = "RECORDING")]
     paths: Vec<PathBuf>,
     /// Compare with this variant of the device. By default, the one that fits best is chosen.

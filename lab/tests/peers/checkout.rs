@@ -84,7 +84,7 @@ fn an_agent_that_cannot_run_says_why_and_hides_no_other() {
     let run = tree.fencelab("test . --suite conformance --action metadata");
     let run = run.ends(8, "agents/wti/fence_wti.py has the placeholder @ODD_PATH@");
     let run = run.ends(8, "lacks the module `no_such_module`; install it");
-    let run = run.ends(8, "elsewhere/fencing.py, which is not that of its checkout");
+    let run = run.ends(8, "elsewhere/fencing.py instead of the one in its checkout");
     let run = run.ends(8, &format!("{}\", line 4", tree.shown("agents/alom/fence_alom.py")));
     let mut cells = run.report["table"].as_array().unwrap().iter();
     assert!(cells.any(|cell| cell["agent"] == tree.shown("fence_apc") && cell["result"] == "pass"));
@@ -158,7 +158,7 @@ fn changed_tests_only_what_is_touched_and_explains_a_wrong_revision() {
     assert_eq!(broken.report["libraries"], json!([]), "another agent was started");
 
     for revision in ["nonsense", "--output=../written", "main:lib", "main..topic"] {
-        tree.fencelab(&format!("test . --changed={revision}")).ends(3, "git knows no commit");
+        tree.fencelab(&format!("test . --changed={revision}")).ends(3, "git cannot find the commit");
     }
     assert!(!tree.beside("written").exists());
     tree.fencelab("test builtin --changed main").ends(2, "need the path of a checkout");

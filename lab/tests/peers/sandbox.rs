@@ -154,7 +154,7 @@ fn without_namespaces_an_agent_is_not_tested() {
         let output = machine.test(without_namespaces(), device);
         let text = output.text().split_whitespace().collect::<Vec<_>>().join(" ");
         assert!(
-            text.contains("not tested: it needs a sandbox") && text.contains("allow user namespaces"),
+            text.contains("not tested: it needs a sandbox") && text.contains("enable user namespaces"),
             "{text}"
         );
         assert_eq!(output.code, Some(UNTESTED), "{text}");
@@ -231,7 +231,7 @@ fn a_block_device_cannot_be_opened() {
     .stdout
     .contains("block");
     let expected =
-        if has_disks { ("/dev/mapper/a\n", "Permission denied") } else { ("", "has none to show") };
+        if has_disks { ("/dev/mapper/a\n", "Permission denied") } else { ("", "there is no block device") };
     assert!(output.stdout == expected.0 && output.stderr.contains(expected.1), "{}", output.text());
 }
 

@@ -31,7 +31,7 @@ fn exit_codes_tell_what_kind_of_trouble_it_is() {
         (7, &["hunt", "builtin", "--json", "/no/such/folder/x.json"], "/no/such/folder"),
         (3, &["emulate", "hpe/ilo44"], "did you mean `hpe/ilo4`?"),
         (3, &["emulate", "apc"], "apc/rpdu"),
-        (3, &["emulate", "Cargo.toml"], "is no device"),
+        (3, &["emulate", "Cargo.toml"], "is not a device"),
         (3, &["emulate", "hpe/ilo4", "--plug", "7=off"], "has no plug `7`"),
         (3, &["list", "no-such-word"], "`no-such-word`"),
         (3, &["list", "faults", "apc/rpdu"], "no fault has `apc/rpdu`"),
@@ -145,7 +145,7 @@ fn the_short_help_leaves_the_rest_to_the_long_one() {
 fn the_argument_of_lab_plan_is_a_node() {
     for flag in ["-h", "--help"] {
         let help = succeed(fencelab().args(["lab", "plan", flag]));
-        assert!(help.contains("One node of the lab's file") && !help.contains("[DEVICE]"), "{help}");
+        assert!(help.contains("One node from the lab file") && !help.contains("[DEVICE]"), "{help}");
     }
 }
 

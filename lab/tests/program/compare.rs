@@ -72,7 +72,7 @@ fn reports_that_do_not_list_their_cases_show_nothing_as_new_or_fixed() {
     assert_eq!(output.status.code(), Some(8), "{text}");
     assert!(text.contains("0 new, 1 not comparable, 1 changed, 2 not tested again, 1 unchanged"), "{text}");
     assert!(text.contains("again     fencelab test apc/rpdu --agent /new/fence_two"), "{text}");
-    assert!(text.contains("it showed in 2 of 2 runs"), "{text}");
+    assert!(text.contains("it previously occurred in 2 of 2 runs"), "{text}");
 
     let comparison: Value = serde_json::from_slice(&std::fs::read(at("c.json")).unwrap()).unwrap();
     assert_eq!((&comparison["holds"], &comparison["counts"]["mended"]), (&false.into(), &0.into()));

@@ -43,7 +43,7 @@ fn with_marked_archive() -> Fixture {
     fixture
         .run("import wrong.jsonl --action reboot --plug 2 -o both.jsonl")
         .assert_success()
-        .assert_prints("2 marks that it had");
+        .assert_prints("2 existing marks");
     fixture
 }
 

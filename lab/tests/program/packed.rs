@@ -73,7 +73,7 @@ fn a_bad_archive_is_refused_under_the_name_that_was_given() {
         (tar(&[("../a.snmprec", WALK)]), "", "leads out of the archive"),
         (tar(&[("a", WALK), ("a", WALK)]), "", "cannot be unpacked"),
         (whole.clone(), "/b.snmprec", "no such file"),
-        (gzip(b"no recording\n"), "", "nothing that can be recognised"),
+        (gzip(b"no recording\n"), "", "format is not recognised"),
     ] {
         std::fs::write(folder.path().join("bad.gz"), bytes).unwrap();
         let (code, said) = import(folder.path(), &format!("bad.gz{member}"));

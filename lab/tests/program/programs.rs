@@ -153,7 +153,7 @@ fn killing_a_wrapper_ends_the_real_program() {
     fixture
         .run("record --link command --device ./slow -o t.jsonl -- ./agent")
         .assert_exit(Exit::Command)
-        .assert_prints("has never ended");
+        .assert_prints("never exited");
 }
 
 #[test]
@@ -338,7 +338,7 @@ fn a_mask_never_hides_the_order_or_the_plug() {
     fixture.write_program("tool", "#!/bin/sh\necho done\n");
     fixture.write_program("agent", "#!/bin/sh\nUSE_TOKEN=1 tool --password node7 --use-key off node7 1\n");
     let record = "record --link command --device ./tool -o t.jsonl -- ./agent --action=off --plug=node7 --password=node7";
-    fixture.run(record).assert_success().assert_prints("masked only where it is named");
+    fixture.run(record).assert_success().assert_prints("masked only where an option or variable");
     let text = fixture.read("t.jsonl");
     assert!(text.contains(r#"["--password","********","--use-key","off","node7","1"]"#), "{text}");
 }

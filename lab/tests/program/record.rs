@@ -15,8 +15,8 @@ fn without_a_word_of_the_device_the_reason_is_printed_and_no_file_is_written() {
     let listen = "read -t 0.1 line </dev/tcp/{host}/{port}";
     for (device, command, exit, reason) in [
         (&silent, &["/no/such/program"][..], Exit::Command, "cannot run /no/such/program"),
-        (&silent, &["true"], Exit::Network, "write {host} and {port} in its arguments"),
-        (&silent, &["false", "{host}:{port}"], Exit::Network, "ended with exit code 1 before it connected"),
+        (&silent, &["true"], Exit::Network, "in the command with {host} and {port}"),
+        (&silent, &["false", "{host}:{port}"], Exit::Network, "exited with 1 before it connected"),
         (
             &closed,
             &["bash", "-c", "read line </dev/tcp/{host}/{port}"],

@@ -28,8 +28,8 @@ fn a_secret_that_is_left_is_refused_and_what_is_unknown_is_reported() {
     assert_eq!((code, text.contains(PASSWORD), path("x.jsonl").exists()), (Some(4), false, false), "{text}");
     std::fs::write(path("b"), "login: lab\r\n").unwrap();
     for (args, code, words) in [
-        (&["b"][..], 3, "b:1:1: this is nothing that can be recognised"),
-        (&["b", "--from", "pexpect"], 3, "say so by --link telnet, ssh, serial or raw"),
+        (&["b"][..], 3, "b:1:1: the file's format is not recognised"),
+        (&["b", "--from", "pexpect"], 3, "add --link telnet, ssh, serial or raw"),
         (&["b", "--from", "script", "--link", "ipmi"], 2, "--link must be telnet, ssh, serial or raw"),
         (&["a.cast", "--folder", "x"], 2, "--folder needs one"),
         (&["none"], 3, "none"),

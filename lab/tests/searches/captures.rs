@@ -35,7 +35,7 @@ fn a_large_capture_needs_little_memory_and_no_verb_aborts() {
     );
     let refused = limited("export --to pcapng t.jsonl");
     assert_eq!(
-        (refused.status.code(), all_output(&refused).contains("does not fit into the memory")),
+        (refused.status.code(), all_output(&refused).contains("does not fit into memory")),
         (Some(3), true)
     );
 }

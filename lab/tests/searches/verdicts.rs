@@ -29,7 +29,7 @@ fn our_agent_holds_and_an_agent_that_is_not_on_the_machine_is_named() {
         "external",
     ]);
     let text = succeed(test.arg("--corpus").arg(folder.path()).current_dir(folder.path()));
-    assert!(text.contains("fence_ipmilan (built-in)") && text.contains("all holds"), "{text}");
+    assert!(text.contains("fence_ipmilan (built-in)") && text.contains("all passed"), "{text}");
     assert!(text.contains("not found on this machine, so not tested: fence_not_here"), "{text}");
     assert!(!folder.path().join("fencelab-findings").exists(), "a folder for no findings");
 }
@@ -43,7 +43,7 @@ fn a_test_completes_the_set_and_a_hunt_says_that_it_did_not() {
     assert_eq!((&coverage["basics-left"], &coverage["played"]), (&json!(0), &test.report()["cases"]));
     assert!(coverage["played"].as_u64() > Some(40), "{test}");
     let hunt = fixture.run_with_report("hunt builtin apc/rpdu --cases 3");
-    hunt.assert_success().assert_prints("The run is not complete: it lacks ");
+    hunt.assert_success().assert_prints("The run is not complete: ");
     hunt.assert_prints("\nno findings: ");
     fixture
         .run_with_report("hunt builtin apc/rpdu --budget 0s")

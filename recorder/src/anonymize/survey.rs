@@ -314,7 +314,7 @@ impl PrivacySurvey {
         let need = if self.has_dialogues { DeviceNeed::Possible } else { DeviceNeed::Unneeded };
         let length_min = if is_number { FEWEST_DIGITS } else { SHORTEST_WORD };
         if length < length_min {
-            doubt("so short that other words would be replaced with it", need)
+            doubt("so short that replacing it would also change other words", need)
         } else if self.belongs_to_product(found, word, &text) {
             if found.kind == PrivateKind::Serial {
                 doubt("also a model or a version", need)
@@ -323,7 +323,7 @@ impl PrivacySurvey {
             }
         } else if word.iter().all(u8::is_ascii_alphabetic) && self.member_names.contains(&text) {
             if is_term(word) {
-                doubt("also a word of the protocol", DeviceNeed::Possible)
+                doubt("also a keyword of the protocol", DeviceNeed::Possible)
             } else {
                 ValueFate::Left
             }

@@ -166,14 +166,16 @@ impl<'a> ServiceClient<'a> {
         // A login is posted to the collection of sessions, and a logout deletes one of its members.
         let segments_after_collection = if method == "DELETE" { 1 } else { 0 };
         if address.rsplit('/').nth(segments_after_collection) != Some("sessions") {
-            return Err(ReadError::Unusable("the device names no address among its sessions".to_owned()));
+            return Err(ReadError::Unusable(
+                "the device returned an address outside its collection of sessions".to_owned(),
+            ));
         }
         self.request(method, uri)
     }
 
     fn request(&self, method: &str, uri: &str) -> Result<Request, ReadError> {
         if own_address(uri).is_none() {
-            return Err(ReadError::Unusable("it leads out of the service".to_owned()));
+            return Err(ReadError::Unusable("the link points outside the Redfish service".to_owned()));
         }
         let escaped = |byte: u8| {
             if byte.is_ascii_graphic() { char::from(byte).to_string() } else { format!("%{byte:02X}") }
@@ -205,7 +207,7 @@ impl<'a> ServiceClient<'a> {
         serde_json::from_slice(&text)
             .ok()
             .filter(Value::is_object)
-            .ok_or_else(|| ReadError::Unusable("no JSON object".to_owned()))
+            .ok_or_else(|| ReadError::Unusable("the answer is not a JSON object".to_owned()))
     }
 
     /// Sleeps until `resting_until`, unless the crawl is interrupted.
@@ -235,7 +237,7 @@ impl<'a> ServiceClient<'a> {
         let until = self.world.now() + CONNECT_TIME;
         let stream = self.world.stream(&self.settings.target, &transport, until)?;
         self.exchange_on(stream, &request)?
-            .ok_or_else(|| ReadError::Unanswered("the device hangs up".to_owned()))
+            .ok_or_else(|| ReadError::Unanswered("the device closed the connection".to_owned()))
     }
 
     /// Sends a request and reads its answer. The connection is kept for the next request if the device leaves it open.

@@ -44,7 +44,7 @@ impl CrawlFolder {
         write_index(&new, &json!({"v1": "/redfish/v1/"}))?;
         for (address, resource) in resources {
             let address = own_address(address)
-                .ok_or_else(|| io::Error::other(format!("no file can be named after {address:?}")))?;
+                .ok_or_else(|| io::Error::other(format!("cannot use {address:?} as a file name")))?;
             write_index(&self.staged.path().join(address.trim_start_matches('/')), resource)?;
         }
         fs::create_dir_all(&self.folder)?;

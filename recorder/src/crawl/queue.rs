@@ -56,7 +56,8 @@ impl LinkQueue {
             let Some(address) = own_address(uri) else {
                 if !uri.is_empty() {
                     remarks.add(
-                        "links that leave the service, or that no file can be named after, are not followed",
+                        "links that point outside the service, or that cannot be used as file names, are \
+                         not followed",
                         uri,
                     );
                 }
@@ -69,7 +70,7 @@ impl LinkQueue {
             if entries.as_ref() == Some(&address)
                 || folded.split('/').any(|segment| LEFT_OUT.contains(&segment))
             {
-                return remarks.add("entries of logs, sessions and schemas are left out", &address);
+                return remarks.add("log entries, sessions and schemas are left out", &address);
             }
             let order = LinkOrder {
                 depth: address.matches('/').count(),

@@ -165,7 +165,8 @@ fn nothing_leads_out_of_the_service_or_the_folder() {
     assert_eq!(request_lines(&heard), ["GET /", "GET /Systems", "GET /moved"]);
     let warnings = crawled.unwrap().warnings.join("; ");
     assert!(
-        warnings.contains(&format!("not followed ({count})")) && warnings.contains("moved (it leads out"),
+        warnings.contains(&format!("not followed ({count})"))
+            && warnings.contains("moved (the link points outside"),
         "{warnings}"
     );
 }
@@ -215,7 +216,7 @@ fn a_device_that_is_busy_or_silent_is_left_alone() {
     let crawled = crawled.unwrap();
     assert_eq!(
         (crawled.end, crawled.resources.len()),
-        (CrawlEnd::Failed("the device hangs up".to_owned()), 2)
+        (CrawlEnd::Failed("the device closed the connection".to_owned()), 2)
     );
 }
 

@@ -47,7 +47,7 @@ pub struct PcapngExport {
 #[derive(Debug, thiserror::Error)]
 pub enum ExportError {
     /// The transcript is of another protocol.
-    #[error("a transcript of `{0}` cannot be exported to pcapng; only {known} can", known = supported_protocols())]
+    #[error("a transcript of `{0}` cannot be exported to pcapng; the supported protocols are {known}", known = supported_protocols())]
     Protocol(String),
     /// The capture could not be written.
     #[error("cannot write the capture: {0}")]
@@ -143,7 +143,7 @@ impl<'a, W: Write> PcapngExporter<'a, W> {
         match self.payload(event.session, body) {
             Ok(payload) => self.write_packet(event, *from, self.is_unasked(body), &payload),
             Err(reason) => {
-                self.exported.warnings.push(format!("line {line} becomes a comment: {reason}"));
+                self.exported.warnings.push(format!("line {line} is exported as a comment: {reason}"));
                 self.comments.push(event_line(event));
                 Ok(())
             }
@@ -204,7 +204,7 @@ impl<'a, W: Write> PcapngExporter<'a, W> {
         match &mut self.last {
             Some(last) => last.options.extend(comments.into_iter().map(comment)),
             None if comments.is_empty() => {}
-            None => self.exported.warnings.push("there is no packet to comment".into()),
+            None => self.exported.warnings.push("there is no packet to attach the comment to".into()),
         }
         self.flush_last()?;
         self.writer.get_mut().flush().map_err(|error| ExportError::Write(error.to_string()))?;

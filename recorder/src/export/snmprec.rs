@@ -25,7 +25,7 @@ pub struct SnmprecExport {
 #[derive(Debug, thiserror::Error)]
 pub enum ExportError {
     /// The transcript is of another protocol.
-    #[error("a transcript of `{0}` cannot be exported to snmprec; only `snmp` can")]
+    #[error("a transcript of `{0}` cannot be exported to snmprec; only `snmp` is supported")]
     Protocol(String),
 }
 

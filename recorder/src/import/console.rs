@@ -155,7 +155,7 @@ pub enum ImportError {
     #[error("{0}")]
     Unreadable(String),
     /// The file contains no dialogue.
-    #[error("{file}: nothing is said in it{}", first_warning(.warnings))]
+    #[error("{file}: the file contains no dialogue{}", first_warning(.warnings))]
     Nothing {
         /// The file.
         file: String,
@@ -164,7 +164,7 @@ pub enum ImportError {
     },
     /// The protocol cannot be determined from the file.
     #[error(
-        "{file}: nothing in it tells how the device was spoken to; say so by --link telnet, ssh, serial or raw{}",
+        "{file}: the file does not show which protocol was used; add --link telnet, ssh, serial or raw{}",
         .warnings.iter().flat_map(|warning| ["\n", warning]).collect::<String>()
     )]
     NoProtocol {
@@ -229,7 +229,10 @@ pub fn import(
     let file = SourceFile { bytes: found.as_ref().map_or(file, |(_, text)| &text.bytes), ..sources.file };
     let format = match (options.format, found.as_ref().map(|(format, _)| *format)) {
         (Some(ConsoleFormat::Pexpect | ConsoleFormat::Script), Some(ConsoleFormat::AgentLog)) => {
-            warnings.push(format!("{}: this is the log of a fence agent, and is read as one", file.name));
+            warnings.push(format!(
+                "{}: this is the log of a fence agent, so it is imported as an agent log",
+                file.name
+            ));
             ConsoleFormat::AgentLog
         }
         (Some(format), _) | (None, Some(format)) => format,
@@ -247,7 +250,7 @@ pub fn import(
         _ => timing.or(input),
     };
     if let Some(needless) = needless {
-        warnings.push(format!("{}: this file is not needed for the format, and is ignored", needless.name));
+        warnings.push(format!("{}: this format does not need the file, so it is ignored", needless.name));
     }
 
     let sessions = match format {
@@ -256,16 +259,17 @@ pub fn import(
             vec![typescript::read(&files, &options.prompts, &mut warnings)]
         }
         ConsoleFormat::Asciicast => {
-            let version = cast::version(file.bytes)
-                .ok_or_else(|| ImportError::Unreadable(format!("{}: this is no cast", file.position(0))))?;
+            let version = cast::version(file.bytes).ok_or_else(|| {
+                ImportError::Unreadable(format!("{}: this is not an asciinema recording", file.position(0)))
+            })?;
             vec![cast::read(file, version, &mut warnings).map_err(ImportError::Unreadable)?]
         }
         ConsoleFormat::AgentLog => agent_log::read(file, &options.prompts, &mut warnings),
         ConsoleFormat::Putty => {
             if options.protocol.is_none() {
                 warnings.push(format!(
-                    "{}: a log of PuTTY does not tell what carried the session; without PuTTY's own questions for SSH it is \
-                     taken for telnet: --link names something else",
+                    "{}: a PuTTY log does not show which protocol was used; fencelab assumes telnet unless \
+                     the log contains PuTTY's SSH prompts, so use --link for any other protocol",
                     file.name
                 ));
             }

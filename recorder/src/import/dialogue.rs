@@ -125,8 +125,8 @@ impl DatagramFilter {
             if flow.has_false_addresses() {
                 let (from, to) = (flow.first_sender, flow.first_receiver);
                 warnings.push(format!(
-                    "all packets go from {from} to {to}, although some are requests and some are answers; their \
-                     directions are taken from their contents"
+                    "all packets go from {from} to {to}, although some are requests and some are answers; \
+                     each packet's direction is inferred from its contents"
                 ));
                 // The first receiver is the device, unless the ports say otherwise.
                 flow.votes = 1;
@@ -282,7 +282,7 @@ mod tests {
             let entries = &dialogues[&"10.2.2.2:623".parse().unwrap()];
             let directions: Vec<Direction> = entries.iter().map(|entry| entry.direction).collect();
             assert_eq!(directions, [ToDevice, FromDevice, ToDevice, ToDevice, FromDevice, ToDevice]);
-            assert!(matches!(&warnings[..], [warning] if warning.contains("from their contents")));
+            assert!(matches!(&warnings[..], [warning] if warning.contains("inferred from its contents")));
         }
     }
 

@@ -59,6 +59,7 @@ pub(super) fn read(
 
 fn damage_warning(number: u64, offset: u64, reason: &str) -> String {
     format!(
-        "the file is damaged or cut off after packet {number} (at byte {offset}): {reason}; what comes before is kept"
+        "the file is damaged or cut off after packet {number} (at byte {offset}): {reason}; the earlier \
+         packets are kept"
     )
 }

@@ -59,7 +59,7 @@ pub fn import(name: &str, bytes: &[u8], options: &ConsoleOptions) -> Result<HarI
     let warnings = [notes, losses.warnings(name)].concat();
     if readable.is_empty() {
         let reasons: String = warnings.iter().map(|warning| format!("\n{warning}")).collect();
-        return Err(format!("{name}: nothing is said in it{reasons}"));
+        return Err(format!("{name}: the file contains no usable request{reasons}"));
     }
 
     let start = readable.iter().filter_map(|entry| entry.at).min();
@@ -103,11 +103,11 @@ fn archive_entries(name: &str, bytes: &[u8]) -> Result<(Vec<Value>, Vec<String>)
     let (archive, notes) = read_json(bytes, |text| serde_json::from_slice::<Value>(text));
     let mut archive = archive.map_err(|error| {
         let place = format!("{name}:{}:{}", error.line(), error.column());
-        notes.explain(name, format_args!("{place}: this is no whole HAR file: {error}"))
+        notes.explain(name, format_args!("{place}: this is not a complete HAR file: {error}"))
     })?;
     match archive.pointer_mut("/log/entries").map(Value::take) {
         Some(Value::Array(entries)) => Ok((entries, notes.warnings(name))),
-        _ => Err(format!("{name}: this is no HAR file: it has no `log.entries`")),
+        _ => Err(format!("{name}: this is not a HAR file: it has no `log.entries`")),
     }
 }
 
@@ -222,9 +222,7 @@ mod tests {
         let read = imported(&[entry]).unwrap();
         let text = read.dialogues["pdu"].canonical();
         assert!(text.contains(r"Set-Cookie: a=********\r\nSet-Cookie: b=********\r\n"), "{text}");
-        assert!(
-            matches!(&read.warnings[..], [warning] if warning.contains("entry 1: messages of WebSocket"))
-        );
+        assert!(matches!(&read.warnings[..], [warning] if warning.contains("entry 1: WebSocket messages")));
     }
 
     /// Imports a good entry and a second one with these changes. Returns the text of the transcript, and the warnings.
@@ -257,7 +255,7 @@ mod tests {
         let (text, warnings) =
             with_second(&[("response/headers", headers), ("response/content", json!({"text": "Küche"}))]);
         assert!(text.contains("text/html; charset=utf-8") && text.contains("Küche"), "{text}");
-        assert!(warnings.contains("entry 2: the browser has converted"), "{warnings}");
+        assert!(warnings.contains("entry 2: the browser converted"), "{warnings}");
     }
 
     #[test]
@@ -265,26 +263,26 @@ mod tests {
         let failed = ("response/status", json!(0));
         for (changes, is_kept, wanted) in [
             (vec![("_fromCache", json!("disk"))], false, "its cache"),
-            (vec![("response/statusText", json!("Internal Redirect"))], false, "by itself"),
+            (vec![("response/statusText", json!("Internal Redirect"))], false, "without asking the device"),
             (
                 vec![failed.clone(), ("response/_error", json!("net::ERR_BLOCKED_BY_CLIENT"))],
                 false,
                 "blocked",
             ),
             (vec![("request/url", json!("data:image/png;base64,second"))], false, "neither http nor"),
-            (vec![("request/method", json!("GET /x"))], false, "no valid method"),
-            (vec![("request/url", json!("http://pdu:80800/second"))], false, "no valid address"),
+            (vec![("request/method", json!("GET /x"))], false, "method or URL is invalid"),
+            (vec![("request/url", json!("http://pdu:80800/second"))], false, "method or URL is invalid"),
             (vec![failed], true, "failed"),
-            (vec![("response/status", json!("fine"))], true, "status is no number"),
+            (vec![("response/status", json!("fine"))], true, "status is not a number"),
             (
                 vec![("response/content", json!({"encoding": "base64", "text": "tw*o"}))],
                 true,
-                "damaged Base64",
+                "invalid Base64",
             ),
-            (vec![("response/content", json!({"size": 3}))], true, "without its content"),
-            (vec![("request/bodySize", json!(9))], true, "some of its content"),
+            (vec![("response/content", json!({"size": 3}))], true, "answer's body is missing"),
+            (vec![("request/bodySize", json!(9))], true, "request's body is missing"),
             (vec![("request/headers", json!([{"name": "X"}]))], true, "header field"),
-            (vec![("startedDateTime", json!("2026-12-24T10:00:01"))], true, "no zone"),
+            (vec![("startedDateTime", json!("2026-12-24T10:00:01"))], true, "no time zone"),
             (vec![("startedDateTime", json!("noon"))], true, "time cannot be read"),
         ] {
             let (text, warnings) = with_second(&changes);
@@ -305,10 +303,14 @@ mod tests {
 
     #[test]
     fn invalid_input_is_refused_with_a_reason() {
-        assert!(imported(&[]).unwrap_err().contains("nothing is said"));
-        assert!(imported(&[json!(7)]).unwrap_err().contains("entry 1: the request has no valid method"));
+        assert!(imported(&[]).unwrap_err().contains("no usable request"));
+        assert!(
+            imported(&[json!(7)])
+                .unwrap_err()
+                .contains("entry 1: the request is left out, because its method")
+        );
         let error = import("x.har", b"{\"log\":{", &ConsoleOptions::default()).unwrap_err();
-        assert!(error.starts_with("x.har:1:8: this is no whole HAR file"), "{error}");
+        assert!(error.starts_with("x.har:1:8: this is not a complete HAR file"), "{error}");
         assert!(!is_archive(b"{\"transcript\":\"1.0\"}"));
     }
 }

@@ -40,9 +40,8 @@ pub fn import(name: &str, bytes: &[u8]) -> Result<(Transcript, Vec<String>), Str
     let mut controllers = Vec::new();
     let mut other_records = 0;
     for (number, line) in (1..).zip(text.lines()) {
-        let bad_line = || {
-            format!("{name}:{number}: this command of ipmi_sim has a missing or wrong number, or is wrapped")
-        };
+        let bad_line =
+            || format!("{name}:{number}: this ipmi_sim command has a missing or wrong number, or is wrapped");
         match line.split_whitespace().collect::<Vec<_>>()[..] {
             ["mc_setbmc", controller_address] => {
                 address = parse_number(controller_address).ok_or_else(bad_line)?

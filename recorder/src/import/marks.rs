@@ -65,7 +65,8 @@ pub struct StatedAction {
 pub enum MarkError {
     /// There are several actions, and not one session for each.
     #[error(
-        "{actions} actions are given, but it has {sessions} sessions; give one action for all, or one for each"
+        "{actions} actions were given, but the recording has {sessions} sessions; give one action for all \
+         sessions, or one for each"
     )]
     Count {
         /// The number of actions.
@@ -75,7 +76,8 @@ pub enum MarkError {
     },
     /// One action covers several runs of an agent.
     #[error(
-        "it has the results of several runs of an agent; give an action for each, as in --action status,off"
+        "the log contains the results of several agent runs; give an action for each run, for example \
+         --action status,off"
     )]
     SeveralRuns,
     /// The agent's log names another action.
@@ -163,7 +165,7 @@ impl ActionMarker {
         }
         let end = self.end()?;
         if self.replaced > 0 {
-            self.summary.push(format!("the {} marks that it had are replaced", self.replaced));
+            self.summary.push(format!("the {} existing marks are replaced", self.replaced));
         }
         Ok((end, self.summary))
     }
@@ -186,10 +188,10 @@ impl ActionMarker {
             }
             // Here the exit code is the power, which must not be guessed.
             (None, None) if stated.action == "status" => {
-                (None, "without a result; --state gives it".to_owned())
+                (None, "without a result; use --state to give the power state".to_owned())
             }
             (None, None) => {
-                (Some(0), "which is taken to have succeeded; add --exit 1 if it failed".to_owned())
+                (Some(0), "which is assumed to have succeeded; add --exit 1 if it failed".to_owned())
             }
         };
         let plug = stated.plug.as_ref().map(|plug| format!(" of plug {plug}")).unwrap_or_default();

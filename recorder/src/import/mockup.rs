@@ -48,17 +48,18 @@ pub enum MockupError {
     Archive(#[from] zip::result::ZipError),
     /// No resource is the root of a service.
     #[error(
-        "there is no Redfish service in it: no file holds a resource whose `@odata.id` begins with /redfish/v1"
+        "no Redfish service was found: no file contains a resource whose `@odata.id` begins with \
+         /redfish/v1"
     )]
     NoService,
     /// There is no resource, and these files cannot be parsed.
-    #[error("its JSON is damaged; correct {0}")]
+    #[error("the mockup contains invalid JSON; correct {0}")]
     Damaged(String),
     /// There are several services, for example in DMTF's own bundle.
-    #[error("there are {} Redfish services in it; import one of these folders of it: {}", .0.len(), .0.join(", "))]
+    #[error("the mockup contains {} Redfish services; import one of these folders: {}", .0.len(), .0.join(", "))]
     Several(Vec<String>),
     /// One file holds the roots of several services.
-    #[error("{0} holds several Redfish services; save each in a file of its own")]
+    #[error("{0} contains several Redfish services; save each service in a separate file")]
     SeveralInFile(String),
     /// The check after masking failed.
     #[error("the secret `{0}` could not be masked in {1}; remove it from that resource")]

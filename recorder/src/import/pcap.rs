@@ -78,11 +78,12 @@ pub enum ImportError {
     },
     /// The temporary file for a large capture cannot be used.
     #[error(
-        "cannot keep the datagrams in a temporary file: {0}; set TMPDIR to a folder with room for the capture"
+        "cannot keep the datagrams in a temporary file: {0}; set TMPDIR to a folder with enough free space \
+         for the capture"
     )]
     Spool(std::io::Error),
     /// It is neither pcap nor pcapng.
-    #[error("{file} is no pcap or pcapng file: {reason}")]
+    #[error("{file} is not a pcap or pcapng file: {reason}")]
     NoCapture {
         /// The file.
         file: String,
@@ -91,7 +92,8 @@ pub enum ImportError {
     },
     /// The link carries streams.
     #[error(
-        "{file}: {spelling} is a stream, which is not read as datagrams are; see import::telnet, or record it live"
+        "{file}: {spelling} is a stream protocol, so it cannot be read as datagrams; see import::telnet, \
+         or record it live"
     )]
     Streams {
         /// The file.
@@ -101,8 +103,9 @@ pub enum ImportError {
     },
     /// The capture does not fit into memory.
     #[error(
-        "{file} is too large to be imported at once: there is not enough memory for more than its first {packets} packets; cut it into \
-         parts, for example with `editcap -c {packets} {file} part.pcap`, and import each"
+        "{file} is too large to import at once: there is only enough memory for the first {packets} \
+         packets; split the file, for example with `editcap -c {packets} {file} part.pcap`, and import \
+         each part"
     )]
     TooLarge {
         /// The file.
@@ -111,7 +114,8 @@ pub enum ImportError {
         packets: u64,
     },
     /// There is nothing in it to import.
-    #[error("{file} contains no {spelling} ({packets} packets read{}); if the device has an unusual port, name it by --port", list(.warnings))]
+    #[error("{file} contains no {spelling} ({packets} packets read{}); if the device uses a non-standard port, \
+         give it with --port", list(.warnings))]
     Nothing {
         /// The file.
         file: String,
@@ -316,7 +320,7 @@ impl SpooledDialogue {
         })?;
         self.header.redacted = redacted.into_iter().collect();
         let hint = if self.link.knows_credentials() {
-            "is it the right user and password?"
+            "are the user and password correct?"
         } else {
             "no password was given"
         };

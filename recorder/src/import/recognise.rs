@@ -82,7 +82,8 @@ pub(super) fn describe_unknown(bytes: &[u8]) -> &'static str {
         return "the file is empty";
     }
     if console::is_timing(bytes) {
-        return "this is the timing file of a typescript; name the typescript itself, and this file with --timing";
+        return "this is the timing file of a typescript; import the typescript itself, and give this file \
+             with --timing";
     }
     if console::is_log_without_dialogue(bytes) {
         return "this looks like the log of a fence agent, but it has no dialogue: only agents that use a console, ipmitool \
@@ -92,8 +93,9 @@ pub(super) fn describe_unknown(bytes: &[u8]) -> &'static str {
         return "a word processor has saved this as RTF; save it as plain text";
     }
     frames::describe_other_format(bytes).unwrap_or(
-        "this is nothing that can be recognised: no packet capture, SNMP walk, HAR file, VCR cassette, typescript, asciinema recording, log of PuTTY \
-         or of a fence agent; if you know the format, name it with --from (a log of pexpect always needs that)",
+        "the file's format is not recognised: it is not a packet capture, SNMP walk, HAR file, VCR \
+         cassette, typescript, asciinema recording, PuTTY log or fence agent log; if you know the format, \
+         give it with --from (a pexpect log always needs --from)",
     )
 }
 

@@ -88,7 +88,7 @@ impl PacketTally {
         let ProblemCount { count, first } = self.short;
         if count > 0 {
             warnings.push(format!(
-                "{count} packets were captured too short to tell what they are, the first is packet {first}"
+                "{count} packets were captured too short to identify, the first is packet {first}"
             ));
         }
         for (link, count) in self.links {

@@ -143,15 +143,17 @@ fn session(
     let names = connection.describe_ends();
     if ends.guessed {
         warnings.push(format!(
-            "the capture begins in the middle of the connection between {names}; that {device} is the device is only guessed by \
-             its lower port: name the device's port by --port"
+            "the capture begins in the middle of the connection between {names}; fencelab assumes that \
+             {device} is the device, because it has the lower port; give the device's port with --port to \
+             be sure"
         ));
     }
     for half in connection.halves() {
         if let Some(first) = half.contradictions().first() {
             let count = half.contradictions().len();
             warnings.push(format!(
-                "{count} packets between {names} contradict earlier ones, the first is packet {first}; what came first is kept"
+                "{count} packets between {names} contradict earlier ones, the first is packet {first}; the \
+                 earlier data is kept"
             ));
         }
     }

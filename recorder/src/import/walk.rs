@@ -38,8 +38,8 @@ const WARNINGS_MAX: usize = 200;
 const COMMUNITY_NAME: [u32; 11] = [1, 3, 6, 1, 6, 3, 18, 1, 1, 1, 2];
 
 /// The warning about lines with names from an unknown MIB.
-const UNKNOWN: &str = "have names of a MIB that is not known here, and are skipped; walk with `snmpwalk -On`, so that the objects \
-                       stand there as numbers, or translate the names with `snmptranslate -On`";
+const UNKNOWN: &str = "use names from an unknown MIB, and are skipped; run `snmpwalk -On` to get numeric object identifiers, \
+     or translate the names with `snmptranslate -On`";
 
 /// A text format of SNMP walks.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
@@ -94,7 +94,8 @@ pub enum ImportError {
     },
     /// A value does not fit into a line of a transcript.
     #[error(
-        "{file}: the value of {object} has {size} bytes, and a transcript holds at most {TURN_BYTES}; take its line out of the walk"
+        "{file}: the value of {object} has {size} bytes, but a transcript allows at most {TURN_BYTES}; \
+         remove that line from the walk"
     )]
     TooLong {
         /// The file.
@@ -105,7 +106,8 @@ pub enum ImportError {
         size: usize,
     },
     /// The file contains no object.
-    #[error("{file} holds no object that can be read; a line is `OID|TAG|VALUE` (snmprec) or `OID = TYPE: VALUE` (snmpwalk){}", first(.warnings))]
+    #[error("{file} contains no readable object; each line must be `OID|TAG|VALUE` (snmprec) or `OID = TYPE: \
+         VALUE` (snmpwalk){}", first(.warnings))]
     Nothing {
         /// The file.
         file: String,
@@ -186,13 +188,12 @@ fn import_named(
     }
     warnings.extend(notes.warnings(name));
     for (lines, what) in [
-        (unsorted, "are not in the order of a walk; they are sorted"),
-        (guessed, "do not name the type of their value; it was guessed"),
+        (unsorted, "are out of order, and have been sorted"),
+        (guessed, "do not give the type of their value, so the type was guessed"),
         (unknown, UNKNOWN),
     ] {
         if let Some(first) = lines.first() {
-            warnings
-                .push(format!("{name}:{first}: {} lines, of which this is the first, {what}", lines.len()));
+            warnings.push(format!("{name}:{first}: {} lines, starting with this one, {what}", lines.len()));
         }
     }
     let communities = communities(&entries);
@@ -234,7 +235,7 @@ fn leave_out_private(entries: &mut Vec<WalkEntry>, writable: &mut BTreeSet<Oid>)
         entries.retain(|entry| !entry.object.starts_with(&root));
         writable.retain(|object| !object.starts_with(&root));
         if entries.len() < count {
-            notes.push(format!("{root} ({what}) is left out, because it may hold passwords"));
+            notes.push(format!("{root} ({what}) is left out, because it may contain passwords"));
         }
     }
     notes

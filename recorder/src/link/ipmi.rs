@@ -136,15 +136,15 @@ impl DatagramProtocol for IpmiOverLan {
             "rmcp+" => encode_setup(value),
             "asf" => AsfMessage::from_json(value)
                 .map(|asf| asf.emit())
-                .ok_or_else(|| "it is no asf message".into()),
-            other => Err(format!("`{other}` is not known in a datagram")),
+                .ok_or_else(|| "it is not an ASF message".into()),
+            other => Err(format!("`{other}` is not a known kind of datagram")),
         }
     }
 }
 
 fn encode_message(session: u32, value: &Value) -> Result<Vec<u8>, String> {
-    let message: LanMessage =
-        serde_json::from_value(value.clone()).map_err(|error| format!("it is no ipmi message: {error}"))?;
+    let message: LanMessage = serde_json::from_value(value.clone())
+        .map_err(|error| format!("it is not an IPMI message: {error}"))?;
     let message = message.emit();
     if message.len() <= 255 {
         return Ok(session::V15Packet { id: session, ..session::V15Packet::sessionless(&message) }.emit());
@@ -158,7 +158,8 @@ fn encode_setup(value: &Value) -> Result<Vec<u8>, String> {
     let field =
         |name: &str| value.get(name).and_then(Value::as_str).ok_or_else(|| format!("`{name}` is missing"));
     let name = field("payload")?;
-    let kind = rmcpplus::PayloadType::from_name(name).ok_or_else(|| format!("`{name}` is no payload"))?;
+    let kind =
+        rmcpplus::PayloadType::from_name(name).ok_or_else(|| format!("`{name}` is not a payload type"))?;
     let data: RecordedBytes = field("data")?.parse().map_err(|error| format!("`data` {error}"))?;
     Ok(rmcpplus::RmcpPlusPacket::sessionless(kind, &data.to_lossy()).emit())
 }

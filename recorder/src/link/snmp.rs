@@ -238,10 +238,10 @@ impl DatagramProtocol for SnmpOverUdp {
     /// authentication or encryption.
     fn datagram(&self, session: &SessionContext<'_>, body: &str, value: &Value) -> Result<Vec<u8>, String> {
         if body != BODY {
-            return Err(format!("`{body}` is not known in a datagram"));
+            return Err(format!("`{body}` is not a known kind of datagram"));
         }
         let (body, context) =
-            body::from_json(value).map_err(|error| format!("it is no snmp message: {error}"))?;
+            body::from_json(value).map_err(|error| format!("it is not an SNMP message: {error}"))?;
         let detail =
             |name: &str| session.details.and_then(|details| details.get(name)).and_then(Value::as_str);
         let version = match (&body, detail("version").map(str::parse)) {

@@ -67,7 +67,7 @@ impl WatchedInput {
             }
             Self::Copy(stop, relay) => {
                 drop(stop);
-                relay.join().map_err(|_| io::Error::other("the copy of the input has failed"))?
+                relay.join().map_err(|_| io::Error::other("cannot copy the input"))?
             }
         }
     }

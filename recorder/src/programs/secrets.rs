@@ -57,8 +57,8 @@ pub(crate) fn mask(
     let secret_count = secrets.len();
     secrets.retain(|secret| plug != Some(secret.as_str()) && !is_order_word(secret.as_bytes()));
     if secrets.len() < secret_count {
-        let words =
-            "a secret is also the name of the plug or of an order, so it is masked only where it is named";
+        let words = "a secret is the same as the plug's name or a power command, so it is masked only where an \
+             option or variable marks it as a secret";
         warnings.push(words.to_owned());
     }
 
@@ -66,13 +66,16 @@ pub(crate) fn mask(
     for ReportedCall { call, .. } in calls {
         secrets.iter().for_each(|secret| call.mask(secret));
         if site.passwords.is_empty() && !call.input.is_empty() && !call.input.contains(PLACEHOLDER) {
-            warnings
-                .push(format!("check the input of `{}` for a password, because none is known", call.program));
+            warnings.push(format!(
+                "fencelab knows no password to mask, so check whether the recorded input of `{}` \
+                     contains one",
+                call.program
+            ));
         }
         let is_unclear = |option: &str| classify(option.trim_start_matches('-')) == Some(NameKind::Ambiguous);
         if call.option_values(is_unclear).iter().any(|value| value.text() != PLACEHOLDER) {
             warnings.push(format!(
-                "check the arguments of `{}`: an option such as --auth or --key may hold a secret",
+                "check the arguments of `{}`: an option such as --auth or --key may contain a secret",
                 call.program
             ));
         }
@@ -110,12 +113,12 @@ fn mask_doubtful(
             continue;
         }
         let warning = if value.is_joined() && value.text().bytes().all(|byte| byte.is_ascii_lowercase()) {
-            "a word that begins with -p or -P was kept as an option, but may hold a password"
+            "an argument that begins with -p or -P was kept as an option, but may contain a password"
         } else {
             secrets.push(value.mask());
-            "what follows -p or -P was masked as a password"
+            "the value after -p or -P was masked as a password"
         };
-        warnings.push(format!("{warning}; --credentials says what the password is"));
+        warnings.push(format!("{warning}; use --credentials to give the password"));
     }
     secrets
 }

@@ -33,7 +33,7 @@ pub fn run(arguments: &[OsString]) -> u8 {
     let result = match arguments {
         [first, path, arguments @ ..] if first == BECOME => Err(become_program(path, arguments)),
         [socket, name, path, arguments @ ..] => wrap(socket, name, path, arguments),
-        _ => Err(io::Error::other("this verb is only for the scripts that fencelab writes")),
+        _ => Err(io::Error::other("this command is only for the wrapper scripts that fencelab writes")),
     };
     result.unwrap_or_else(|error| {
         let _ = writeln!(io::stderr(), "fencelab: cannot run a program for the recorder: {error}");

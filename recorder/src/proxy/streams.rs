@@ -34,7 +34,10 @@ pub(super) fn start(
     reporters: ReporterFactory,
 ) -> io::Result<(SocketAddr, Runtime)> {
     if matches!(link.carrier, StreamCarrier::Serial(_)) {
-        return Err(io::Error::new(io::ErrorKind::Unsupported, "a serial line has no address but a port"));
+        return Err(io::Error::new(
+            io::ErrorKind::Unsupported,
+            "a serial line needs a serial port, not a network address",
+        ));
     }
     listener.set_nonblocking(true)?;
     let address = listener.local_addr()?;

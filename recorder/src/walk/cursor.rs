@@ -104,7 +104,7 @@ impl WalkCursor {
             return self.handle_error(answer.error);
         }
         if answer.bindings.is_empty() {
-            self.warn("the device answers without any object");
+            self.warn("the device's answer contains no object");
             return self.end_of_subtree();
         }
         for Binding { object, value } in &answer.bindings {
@@ -122,16 +122,21 @@ impl WalkCursor {
                 None => *object <= self.at && (self.found || *object != self.at),
             };
             if is_known {
-                let hint =
-                    if self.seen.is_some() { "" } else { "; --any-order goes on, as snmpwalk -Cc does" };
+                let hint = if self.seen.is_some() {
+                    ""
+                } else {
+                    "; add --any-order to continue, as snmpwalk -Cc does"
+                };
                 self.warn(&format!(
-                    "the device goes back to {object}; the walk of this subtree ends here, because it might never end{hint}"
+                    "the device went back to the earlier object {object}, so the walk of this subtree \
+                     stops here to avoid an endless loop{hint}"
                 ));
                 return self.next_subtree();
             }
             if *object == self.at {
                 self.warn(
-                    "the device answers with the object it was asked from; the walk of this subtree ends",
+                    "the device returned the same object instead of the next one, so the walk of this \
+                     subtree stops",
                 );
                 return self.next_subtree();
             }
@@ -146,7 +151,7 @@ impl WalkCursor {
             self.at = object.clone();
             self.objects += 1;
             if self.objects >= self.objects_max {
-                self.warn(&format!("{} objects were read, which is the limit; the walk ends", self.objects));
+                self.warn(&format!("the walk stopped at the limit of {} objects", self.objects));
                 return false;
             }
         }
@@ -163,7 +168,9 @@ impl WalkCursor {
                 true
             }
             other => {
-                self.warn(&format!("the device refuses to go on: {other}; the walk of this subtree ends"));
+                self.warn(&format!(
+                    "the device refused to continue: {other}; the walk of this subtree stops"
+                ));
                 self.next_subtree()
             }
         }
@@ -265,7 +272,7 @@ mod tests {
         assert_eq!(cursor.private_subtrees().len(), PrivateSubtree::under_root(&oid("1.3.6.1")).len() - 1);
         assert!(cursor.handle_response(&answer(&[process])));
         assert_eq!((cursor.objects, cursor.left_out.len(), cursor.warnings.len()), (3, 1, 0));
-        assert!(cursor.left_out[0].to_string().ends_with("--walk 1.3.6.1.2.1.25.4.2 records it"));
+        assert!(cursor.left_out[0].to_string().ends_with("--walk 1.3.6.1.2.1.25.4.2 to record it"));
     }
 
     #[test]

@@ -59,7 +59,7 @@ impl PrivateSubtree {
 
 impl fmt::Display for PrivateSubtree {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{} ({}) is left out; --walk {} records it", self.root, self.what, self.root)
+        write!(f, "{} ({}) is left out; add --walk {} to record it", self.root, self.what, self.root)
     }
 }
 

@@ -81,7 +81,7 @@ fn script_with_what_was_typed() {
     let imported = recorded.import("out", Some("timing"), None, &serial());
     assert_eq!(
         imported.warnings,
-        ["what was typed is in in; name it by --input to have it in the transcript"]
+        ["the typed input is in in; give that file with --input to include it in the transcript"]
     );
 }
 

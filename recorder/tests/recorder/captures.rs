@@ -33,7 +33,7 @@ fn with_the_wrong_password_nothing_is_lost_and_a_warning_says_so() {
     assert_clean("wrong", &wrong, &ipmi(&logins()));
     assert!(commands(&wrong).len() < commands(&right).len());
     assert!(
-        warnings.iter().any(|warning| warning.contains("is it the right user and password?")),
+        warnings.iter().any(|warning| warning.contains("are the user and password correct?")),
         "{warnings:?}"
     );
     let (_, none, warnings) = load(&path, Vec::new());
@@ -74,8 +74,8 @@ fn what_is_no_capture_is_reported() {
     let error = |bytes: &[u8]| import("f", bytes, &options_with(Vec::new())).unwrap_err().to_string();
     assert!(error(&[0x1f, 0x8b, 8, 0]).contains("packed by gzip"), "{}", error(&[0x1f, 0x8b, 8, 0]));
     assert!(error(b"{\"transcript\":").contains("looks like a transcript"));
-    assert!(error(b"hello world, this is no capture at all").starts_with("f is no pcap or pcapng file"));
-    assert!(error(b"").starts_with("f is no pcap or pcapng file"));
+    assert!(error(b"hello world, this is no capture at all").starts_with("f is not a pcap or pcapng file"));
+    assert!(error(b"").starts_with("f is not a pcap or pcapng file"));
     let corosync = captures::own("corosync/corosync3-udpu-nocrypto.pcap");
     let error = import_file(&corosync, &options_with(Vec::new())).unwrap_err().to_string();
     assert!(error.contains("contains no IPMI"), "{error}");

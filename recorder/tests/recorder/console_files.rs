@@ -23,16 +23,19 @@ fn what_cannot_be_imported_is_reported_in_words() {
         ("", "f:1:1: the file is empty"),
         (
             "H 0.000000 SHELL /bin/sh\n",
-            "f:1:1: this is the timing file of a typescript; name the typescript itself",
+            "f:1:1: this is the timing file of a typescript; import the typescript itself",
         ),
         ("{\"transcript\":\"1.0\"}\n", "f:1:1: it looks like a transcript already"),
-        ("{\"version\":4,\"term\":{}}\n", "f:1:1: this is a cast of version 4"),
-        ("{\"version\":2,\"width\":80}\n", "f: nothing is said in it"),
+        ("{\"version\":4,\"term\":{}}\n", "f:1:1: this asciinema recording has version 4"),
+        ("{\"version\":2,\"width\":80}\n", "f: the file contains no dialogue"),
         (
             "{\"version\":2,\"width\":80}\n[0,\"o\",\"x\"]\n",
-            "f: nothing in it tells how the device was spoken to",
+            "f: the file does not show which protocol was used",
         ),
-        ("2026-11-27 18:55:28,798 INFO: Running command: /usr/bin/telnet\n", "f: nothing is said in it"),
+        (
+            "2026-11-27 18:55:28,798 INFO: Running command: /usr/bin/telnet\n",
+            "f: the file contains no dialogue",
+        ),
     ] {
         let error = read(text.as_bytes(), &ConsoleOptions::default()).unwrap_err().to_string();
         assert!(error.starts_with(words), "{text}: {error}");

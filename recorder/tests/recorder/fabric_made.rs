@@ -184,8 +184,8 @@ fn what_is_not_corosyncs_is_counted_and_left_out() {
     let words = imported.warnings.join("\n");
     for part in [
         "packet 3 is malformed: knet header: the version is not 1",
-        "1 packet is left out, the first is packet 2: UDP of another port, and not corosync's",
-        "1 packet is left out, the first is packet 4: totem of corosync 1 or 2, which is not read",
+        "1 packet is left out, the first is packet 2: UDP on another port that is not corosync traffic",
+        "1 packet is left out, the first is packet 4: totem traffic of corosync 1 or 2, which is not supported",
         "1 packet is left out, the first is packet 5: not UDP",
     ] {
         assert!(words.contains(part), "{part}: {words}");
@@ -203,7 +203,7 @@ fn a_capture_without_any_says_so() {
     for (fabric, words) in [
         (
             FabricProtocol::Corosync,
-            "contains no corosync (1 packets read; 1 packet is left out, the first is packet 1: UDP of another port",
+            "contains no corosync (1 packets read; 1 packet is left out, the first is packet 1: UDP on another port",
         ),
         (FabricProtocol::InfiniBand, "contains no InfiniBand or RoCE (1 packets read; 1 packet is left out"),
     ] {
@@ -214,7 +214,7 @@ fn a_capture_without_any_says_so() {
     let error = import("x", b"nothing".as_slice(), &FabricOptions::new(FabricProtocol::Corosync))
         .unwrap_err()
         .to_string();
-    assert!(error.contains("no pcap or pcapng file"), "{error}");
+    assert!(error.contains("not a pcap or pcapng file"), "{error}");
 }
 
 #[test]

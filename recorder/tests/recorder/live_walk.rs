@@ -119,7 +119,7 @@ fn silence_is_asked_again_then_for_less_then_given_up() {
     });
     let walked = walked.unwrap();
     assert_eq!((walked.objects, walked.warnings.len()), (9, 1), "{walked:?}");
-    assert!(walked.warnings[0].contains("silent"), "{walked:?}");
+    assert!(walked.warnings[0].contains("stopped answering"), "{walked:?}");
 }
 
 #[test]

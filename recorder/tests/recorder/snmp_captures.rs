@@ -35,7 +35,7 @@ fn a_capture_without_snmp_is_reported() {
     assert!(error.contains("contains no SNMP"), "{error}");
     let port = CaptureOptions { port: Some(9), ..CaptureOptions::new(communities(&[])) };
     let error = import_file(&captures::own("snmp/netsnmp-v1.pcap"), &port).unwrap_err().to_string();
-    assert!(error.contains("contains no SNMP") && error.contains("name it"), "{error}");
+    assert!(error.contains("contains no SNMP") && error.contains("give it with --port"), "{error}");
 }
 
 /// The address only serves to build datagrams by hand.

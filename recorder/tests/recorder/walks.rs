@@ -42,7 +42,7 @@ fn exported(transcript: &Transcript) -> String {
 
 /// Returns the root of the subtree that a warning names as left out.
 fn private_subtree<'a>(warning: &'a str, file: &str) -> Option<&'a str> {
-    let note = warning.strip_suffix("is left out, because it may hold passwords")?;
+    let note = warning.strip_suffix("is left out, because it may contain passwords")?;
     note.strip_prefix(file)?.split_whitespace().nth(1)
 }
 
@@ -104,7 +104,7 @@ fn broken_lines_are_reported_with_their_number_and_skipped() {
     assert_eq!(lines, ["2", "3", "6", "8", "9"], "{warnings:?}");
     assert!(warnings.iter().all(|warning| warning.starts_with("walk:")), "{warnings:?}");
     let error = import("walk", b"nothing here\nnor here\n", &options()).unwrap_err().to_string();
-    assert!(error.starts_with("walk holds no object"), "{error}");
+    assert!(error.starts_with("walk contains no readable object"), "{error}");
     assert!(import("walk", b"", &options()).is_err());
     let many = "1.3.6.1.2.1.1.1.0|4|fine\n".to_owned() + &"broken\n".repeat(5000);
     let warnings = read(&many).warnings;

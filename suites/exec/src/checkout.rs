@@ -36,7 +36,8 @@ use crate::environment::AgentVariables;
 pub enum CheckoutError {
     /// The path leads to no agent.
     #[error(
-        "{0} holds no fence agent; name a source tree of fence-agents, or a folder of executable fence_* programs"
+        "{0} contains no fence agent; give a fence-agents source tree, or a folder of executable fence_* \
+         programs"
     )]
     NoAgents(PathBuf),
     /// The checkout lacks this agent.

@@ -33,7 +33,7 @@ impl fmt::Display for AgentExit {
         match self {
             AgentExit::Code(code) => write!(f, "exit {code}"),
             AgentExit::Signal(signal) => write!(f, "ended by signal {signal}"),
-            AgentExit::Killed => f.write_str("killed by the lab"),
+            AgentExit::Killed => f.write_str("killed by fencelab"),
             AgentExit::NotStarted(why) => write!(f, "not started: {why}"),
         }
     }

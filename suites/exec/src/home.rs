@@ -29,8 +29,8 @@ impl HomeLibrary {
     pub fn install(folder: &Path) -> io::Result<Option<Self>> {
         if LIBRARY.is_empty() || !suits_programs(folder) {
             tracing::warn!(
-                "the tools of agents may read your home; preventing that needs the GNU C library, and a TMPDIR \
-                 that allows programs"
+                "programs that agents run may read your home folder; to prevent that, fencelab needs the \
+                 GNU C library and a TMPDIR with a plain absolute path that is not mounted noexec"
             );
             return Ok(None);
         }

@@ -48,8 +48,8 @@ fn current() -> Option<&'static AgentNetwork> {
         Err(error) => {
             if std::env::var_os(WARNED_VARIABLE).is_none() {
                 tracing::warn!(
-                    "agents can reach real devices, because this machine cannot give them a network of their own \
-                     ({error}); allow user namespaces (docs/reference/sandbox.md)"
+                    "agents can reach real devices, because fencelab cannot isolate their network on this \
+                     machine ({error}); enable user namespaces (docs/reference/sandbox.md)"
                 );
             }
             AgentNetwork::Unavailable

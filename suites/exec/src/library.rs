@@ -56,7 +56,8 @@ pub fn query(
             None => Ok((process::query_metadata(path, environment, id)?, Vec::new())),
         };
     }
-    Err("not tested: it keeps adding folders that its sandbox hides; name them by --env PYTHONPATH=…"
+    Err("not tested: the agent keeps adding folders to its module path that the sandbox hides; list them \
+         with --env PYTHONPATH=…"
         .to_owned())
 }
 
@@ -133,7 +134,8 @@ pub fn check_own(library: &OwnLibrary, loaded: &[PathBuf]) -> Result<(), String>
     };
     match loaded.iter().find(is_foreign) {
         Some(file) => Err(format!(
-            "it loads the library {}, which is not that of its checkout; remove that folder from its sys.path",
+            "the agent loads the library {} instead of the one in its checkout; remove that folder from \
+             the agent's sys.path",
             file.display()
         )),
         None => Ok(()),
@@ -152,8 +154,8 @@ pub fn missing_module(path: &Path, output: &ProcessOutput) -> Option<String> {
     let command = shebang::command(path)?;
     let python = shebang::name(&command)?;
     Some(format!(
-        "not tested: {python} lacks the module `{module}`; install it (the package is usually python3-{}), or name \
-         another Python by --env PYTHON=PATH",
+        "not tested: {python} lacks the module `{module}`; install it (the package is usually python3-{}), \
+         or choose another Python with --env PYTHON=PATH",
         module.to_lowercase().replace('_', "-")
     ))
 }

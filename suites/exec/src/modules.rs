@@ -47,7 +47,7 @@ impl MissingModules {
     /// # Errors
     /// The cache cannot be written, or pip fails. The text says why.
     pub fn install(&self, on_download: impl FnOnce()) -> Result<PathBuf, String> {
-        let cache = cache_folder().ok_or("there is no folder for the cache; set XDG_CACHE_HOME")?;
+        let cache = cache_folder().ok_or("there is no cache folder; set XDG_CACHE_HOME")?;
         let folder = cache.join(self.cache_key()?);
         let packages = folder.join(PACKAGES);
         if packages.is_dir() {

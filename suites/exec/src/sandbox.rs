@@ -51,18 +51,18 @@ static USER_NAMESPACE: Mutex<Option<File>> = Mutex::new(None);
 #[derive(Clone, Debug, thiserror::Error)]
 pub enum SandboxError {
     /// The program has not called [`run_helper`].
-    #[error("it needs a sandbox, which this program cannot make; test it with the program `fencelab`")]
+    #[error("it needs a sandbox, which this program cannot create; test it with the `fencelab` program")]
     NoHelper,
     /// The system refuses the namespaces, or what is done in them.
     #[error(
-        "it needs a sandbox, which this machine cannot make ({0}); allow user namespaces until \
-         `unshare -Urnm mount -t tmpfs none /run` works (docs/reference/sandbox.md)"
+        "it needs a sandbox, which this machine cannot create ({0}); enable user namespaces, and check \
+         that `unshare -Urnm mount -t tmpfs none /run` works (docs/reference/sandbox.md)"
     )]
     Refused(String),
     /// The machine has no block device that could stand for those of the device.
     #[error(
-        "it checks that its disks are block devices, and /dev of this machine has none to show it; \
-         give a container one, as with `--device /dev/loop0`"
+        "the agent checks that its disks are block devices, but there is no block device in this machine's \
+         /dev; in a container, add one, for example with `--device /dev/loop0`"
     )]
     NoBlockDevice,
     /// Its files or its process cannot be made.

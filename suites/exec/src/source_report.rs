@@ -86,7 +86,7 @@ impl ReachGap {
             ReachGap::NeverTrue => "was changed, and its condition was never true",
             ReachGap::NeverFalse => "was changed, and its condition was never false",
             ReachGap::RemovedUnseen => "was removed, and never ran in the earlier version",
-            ReachGap::NotFollowed => "is in a changed program whose lines cannot be followed",
+            ReachGap::NotFollowed => "is in a changed program whose lines cannot be traced",
         }
     }
 }
@@ -137,15 +137,18 @@ impl LineEvidence {
         match self {
             LineEvidence::Traceback => "the traceback names this line",
             LineEvidence::State => {
-                "this line returns the false state, and forcing the other one removes the finding"
+                "this line returns the wrong state, and forcing it to return the other state removes the \
+                 finding"
             }
             LineEvidence::Branch => "forcing this decision the other way removes the finding",
             LineEvidence::Wait => "the agent was waiting here when it was killed",
-            LineEvidence::End => "the script has ended with success after this line",
+            LineEvidence::End => "the script exited successfully after this line",
             LineEvidence::Secret => "no other line of the agent uses the secret in this way",
-            LineEvidence::Change => "this is the last changed line that ran before the versions parted",
-            LineEvidence::Compiler => "compiling the file shows it, without a run",
-            LineEvidence::ControlCase => "the run has reached this known bug, and shows nothing else",
+            LineEvidence::Change => {
+                "this is the last changed line that ran before the two versions behaved differently"
+            }
+            LineEvidence::Compiler => "compiling the file shows the error, without running the agent",
+            LineEvidence::ControlCase => "the run hit this known bug, and showed no other problem",
         }
     }
 }

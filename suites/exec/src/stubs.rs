@@ -60,7 +60,8 @@ pub fn query_metadata(
         return Err(MetadataFailure::Crash(flaw.message.clone()));
     }
 
-    let program = agent.program().ok_or_else(|| MetadataFailure::Unknown("it is no program".to_owned()))?;
+    let program =
+        agent.program().ok_or_else(|| MetadataFailure::Unknown("it is not a program".to_owned()))?;
     let folder = tempfile::tempdir()?;
     let mut path = flaws::python_path(agent, environment);
     path.push(folder.path().display().to_string());

@@ -93,7 +93,7 @@ pub fn refuse_confined(words: &[String]) -> Result<(), String> {
         return Ok(());
     };
     Err(format!(
-        "{} sends packets to addresses that it is not given, so it runs only in a sandbox; \
+        "{} sends packets to addresses other than the one it is given, so it may run only in a sandbox; \
          use `fencelab test`, or `fencelab emulate DEVICE --run COMMAND` (docs/reference/sandbox.md)",
         agent.display()
     ))

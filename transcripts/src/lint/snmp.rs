@@ -5,10 +5,11 @@ use serde_json::Value;
 use crate::RecordedBytes;
 use crate::scan::hex_element;
 
-const PDU_HINT: &str = "write \"get\", \"response\" …, as in 6.5 of the format";
+const PDU_HINT: &str =
+    "write a PDU type such as \"get\" or \"response\" (section 6.5 of the transcript format)";
 const VARS_HINT: &str = "write a list of [object], [object, type] or [object, type, value]";
-const OBJECT_HINT: &str = "write an object identifier without a dot in front: \"1.3.6.1.2.1.1.1.0\"";
-const HEX_HINT: &str = "write two hex digits a byte, and `xx` for a redacted one";
+const OBJECT_HINT: &str = "write an object identifier without a leading dot: \"1.3.6.1.2.1.1.1.0\"";
+const HEX_HINT: &str = "write two hex digits per byte, and `xx` for a redacted byte";
 
 /// An error in an `snmp` body.
 pub(super) struct Problem {
@@ -24,10 +25,10 @@ pub(super) fn find_problems(body: &Value) -> Vec<Problem> {
         problems.push(Problem { field, what: what.to_owned(), hint });
     };
     if !body.get("pdu").is_some_and(Value::is_string) {
-        report("snmp.pdu", "is missing, or no name", PDU_HINT);
+        report("snmp.pdu", "is missing, or is not a name", PDU_HINT);
     }
     let Some(vars) = body.get("vars").and_then(Value::as_array) else {
-        report("snmp.vars", "is missing, or no list", VARS_HINT);
+        report("snmp.vars", "is missing, or is not a list", VARS_HINT);
         return problems;
     };
     for (index, binding) in vars.iter().enumerate() {
@@ -38,12 +39,12 @@ pub(super) fn find_problems(body: &Value) -> Vec<Problem> {
                 if !object.as_str().is_some_and(is_object_identifier) {
                     report(
                         "snmp.vars",
-                        &format!("{place} begins with {object}, no object identifier"),
+                        &format!("{place} begins with {object}, which is not an object identifier"),
                         OBJECT_HINT,
                     );
                 }
             }
-            _ => report("snmp.vars", &format!("{place} is no variable binding"), VARS_HINT),
+            _ => report("snmp.vars", &format!("{place} is not a variable binding"), VARS_HINT),
         }
         let hex = hex_element(list).and_then(|at| list.get(at)).and_then(Value::as_str);
         if let Some(Err(why)) = hex.map(str::parse::<RecordedBytes>) {

@@ -71,7 +71,8 @@ fn a_newer_minor_is_read_and_kept_but_never_written() {
 fn an_unknown_major_is_refused() {
     for version in ["2.0", "0.9"] {
         let error = Transcript::parse("f", &HEADER.replace("\"1.0\"", &format!("{version:?}"))).unwrap_err();
-        let expected = format!("f:1:2: field `transcript` is {version}, and this program reads only 1.x");
+        let expected =
+            format!("f:1:2: field `transcript` is {version}, but this release of fencelab reads only 1.x");
         assert!(error.to_string().starts_with(&expected), "{error}");
     }
 }
@@ -87,15 +88,15 @@ fn errors_point_to_line_column_and_field() {
         (r#"{"t":0.0,"s":1,"from":"agent"}"#, "f:2:16: field `from` says nothing"),
         (
             r#"{"t":0.0,"s":1,"from":"agent","text":"a","hex":"00"}"#,
-            "f:2:42: field `hex` is a second body beside `text`",
+            "f:2:42: field `hex` is a second body in an event that already has `text`",
         ),
         (
             r#"{"t":0.0,"s":1,"from":"agent","ipmi":{},"asf":{}}"#,
-            "f:2:41: field `asf` is a second body beside `ipmi`",
+            "f:2:41: field `asf` is a second body in an event that already has `ipmi`",
         ),
         (r#"{"t":0.0,"s":1,"from":"nobody","text":""}"#, "f:2:16: field `from` is \"nobody\""),
         (r#"{"t":0.0,"s":1,"open":{},"close":"agent"}"#, "f:2:26: field `close` stands beside `open`"),
-        (r#"{"t":-1,"s":1,"open":{}}"#, "f:2:2: field `t` is not a time of a recording"),
+        (r#"{"t":-1,"s":1,"open":{}}"#, "f:2:2: field `t` is not a valid time in a recording"),
         (r#"{"t":"0","s":1,"open":{}}"#, "f:2:2: field `t` is not a number"),
         (r#"{"s":1,"open":{}}"#, "f:2:1: field `t` is missing"),
         (r#"{"t":0.0,"s":-1,"open":{}}"#, "f:2:10: field `s` is -1"),
@@ -133,52 +134,52 @@ fn lint_reports_the_problem_its_place_and_a_hint() {
         ),
         (
             "{\"t\":1.0,\"s\":1,\"open\":{}}\n{\"t\":1.0,\"s\":1,\"close\":\"agent\"}\n{\"t\":1.0,\"s\":1,\"from\":\"agent\",\"text\":\"x\"}",
-            "f:4:10: error: field `s` is 1, which is closed already",
+            "f:4:10: error: field `s` is 1, which is already closed",
         ),
         (
             "{\"t\":1.0,\"s\":1,\"open\":{}}\n{\"t\":1.0,\"s\":1,\"open\":{}}",
             "f:3:10: error: field `s` is 1, which was opened before",
         ),
-        (r#"{"t":1.0,"s":0,"open":{}}"#, "f:2:10: error: field `s` is 0, which is outside any session"),
+        (r#"{"t":1.0,"s":0,"open":{}}"#, "f:2:10: error: field `s` is 0, which means \"no session\""),
         (
             r#"{"t":1.0,"s":0,"mark":"pause"}"#,
-            "f:2:16: warning: field `mark` is \"pause\", which no reader knows",
+            "f:2:16: warning: field `mark` is \"pause\", which is not a known mark",
         ),
         (
             r#"{"t":1.0,"s":0,"mark":"end","action":"off"}"#,
-            "f:2:16: error: field `mark` ends what has not begun",
+            "f:2:16: error: field `mark` ends an action that has no `begin` mark",
         ),
         (
             r#"{"t":1.0,"s":0,"mark":"begin","action":"off"}"#,
-            "f:2:1: warning: field `mark` begins what never ends",
+            "f:2:1: warning: field `mark` begins an action that has no `end` mark",
         ),
         (
             "{\"t\":1.0,\"s\":0,\"mark\":\"begin\",\"action\":\"on\",\"plug\":\"1\"}\n{\"t\":1.0,\"s\":0,\"mark\":\"end\",\"action\":\"on\",\"plug\":\"2\"}",
-            "f:3:16: error: field `mark` ends what has not begun",
+            "f:3:16: error: field `mark` ends an action that has no `begin` mark",
         ),
         (
             r#"{"t":1.0,"s":0,"mark":"note","before":{"1":"ON"}}"#,
-            "f:2:40: error: field `before.1` is \"ON\", not a state of power",
+            "f:2:40: error: field `before.1` is \"ON\", which is not a power state",
         ),
         (
             r#"{"t":1.0,"s":0,"from":"agent","text":"it is calvin"}"#,
-            "f:2:31: error: field `text` holds the secret `password`",
+            "f:2:31: error: field `text` contains the secret `password`",
         ),
         (
             r#"{"t":1.0,"s":0,"from":"agent","hex":"63616c76696e"}"#,
-            "f:2:31: error: field `hex` holds the secret `password`",
+            "f:2:31: error: field `hex` contains the secret `password`",
         ),
         (
             r#"{"t":1.0,"s":0,"from":"agent","ipmi":{"netfn":4,"cmd":1,"seq":0,"data":"0063616c76696e"}}"#,
-            "f:2:65: error: field `ipmi.data` holds the secret `password`",
+            "f:2:65: error: field `ipmi.data` contains the secret `password`",
         ),
         (
             r#"{"t":1.0,"s":1,"open":{"community":"public"}}"#,
-            "f:2:24: error: field `open.community` holds a secret by its name",
+            "f:2:24: error: field `open.community` has a name that indicates a secret",
         ),
         (
             r#"{"t":1.0,"s":0,"from":"agent","rmcp+":{"payload":"rakp-3","data":"000000000000000001"}}"#,
-            "f:2:59: error: field `rmcp+.data` holds an authentication code or password in bytes 8 to 8",
+            "f:2:59: error: field `rmcp+.data` contains an authentication code or password in bytes 8 to 8",
         ),
         (
             r#"{"t":1.0,"s":0,"from":"agent","asf":{"type":"ping","data":"0"}}"#,
@@ -270,7 +271,7 @@ fn what_still_holds_a_secret_is_not_saved() {
     let error = transcript.save_scanned(&path, &scan).unwrap_err();
     assert_eq!(
         error.to_string(),
-        "the transcript still holds a secret: password in line 2, `text`; redact it first"
+        "the transcript still contains a secret: password in line 2, `text`; redact it first"
     );
     assert_eq!(std::fs::read_dir(directory.path()).unwrap().count(), 0, "nothing is written");
     let mut writer = Writer::guarded(Vec::new(), &transcript.header, scan.clone()).unwrap();
@@ -335,16 +336,16 @@ fn an_snmp_body_is_looked_at() {
         ),
         (r#"{"id":7,"vars":[]}"#, Some("field `snmp.pdu` is missing")),
         (r#"{"pdu":"get","id":7}"#, Some("field `snmp.vars` is missing")),
-        (r#"{"pdu":"get","id":7,"vars":["1.3.6"]}"#, Some("element 1 is no variable binding")),
+        (r#"{"pdu":"get","id":7,"vars":["1.3.6"]}"#, Some("element 1 is not a variable binding")),
         (r#"{"pdu":"get","id":7,"vars":[["1.3.6"],[".1.3.6"]]}"#, Some("element 2 begins with \".1.3.6\"")),
         (r#"{"pdu":"get","id":7,"vars":[["1.3.6","hex","0"]]}"#, Some("element 1: ")),
         (
             r#"{"pdu":"get","id":7,"vars":[["1.3.6","hex","63616c76696e"]]}"#,
-            Some("holds the secret `password`"),
+            Some("contains the secret `password`"),
         ),
         (
             r#"{"pdu":"get","id":7,"vars":[["1.3.6","string","is calvin"]]}"#,
-            Some("holds the secret `password`"),
+            Some("contains the secret `password`"),
         ),
     ] {
         let all = findings(&line(body));

@@ -17,17 +17,20 @@ use crate::{input, output};
 // These options of `import` say what was done in the recording.
 #[derive(Args, Debug)]
 pub(crate) struct MarkArgs {
-    /// Mark the recording with the action that was done in it, for `fencelab learn`. An off and then an on are `reboot`. For a
-    /// log of several runs, give one for each: `status,off,on`. The file may be a transcript already.
+    /// Mark the recording with the action that it shows, for `fencelab learn`. Use `reboot` for an off followed by
+    /// an on. For a log of several runs, give one action for each run, for example `status,off,on`. You can also
+    /// mark an existing transcript.
     #[arg(long, value_name = "ACTION", value_delimiter = ',', value_parser = ActionKind::NAMED.map(|(name, _)| name), conflicts_with = "folder")]
     action: Vec<String>,
-    /// The plug of that action. For several actions, give it once, or once for each.
+    /// The plug of that action. For several actions, give one plug for all of them, or one for each.
     #[arg(long, value_name = "PLUG", requires = "action", value_parser = clap::builder::NonEmptyStringValueParser::new())]
     plug: Vec<String>,
-    /// The exit code of each action. Without it, the agent's log decides; otherwise an action is taken to have succeeded.
+    /// The exit code of each action. The default is the result in the agent's log, or success if the log shows
+    /// none.
     #[arg(long, value_name = "CODE", value_delimiter = ',', requires = "action")]
     exit: Vec<u8>,
-    /// The power that each `status` found. Without it, the agent's log decides; otherwise `learn` reads it from the answers.
+    /// The power state that each `status` found. The default is the state in the agent's log. If the log shows
+    /// none, `learn` reads the state from the device's answers.
     #[arg(long, value_enum, value_delimiter = ',', requires = "action", conflicts_with = "exit")]
     state: Vec<FoundState>,
 }

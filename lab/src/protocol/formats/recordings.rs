@@ -19,22 +19,23 @@ use crate::terminal::print_notice;
 #[derive(Args, Debug)]
 #[command(next_help_heading = "Reading recordings")]
 pub(crate) struct RecordingArgs {
-    /// The format of the files. Without it, each format is recognised by the contents.
+    /// The format of the files. By default, each file's format is detected from its contents.
     #[arg(long, value_enum)]
     from: Option<ImportFormat>,
-    /// The protocol in a packet capture, or the one that carried a console session.
+    /// The protocol of a packet capture or console session.
     #[arg(long, value_enum)]
     link: Option<ImportLink>,
-    /// The port of the device in a packet capture. It is only needed for a console without telnet.
+    /// The device's port in a packet capture. This is needed only for a console on plain TCP, without telnet.
     #[arg(long, value_name = "N")]
     port: Option<u16>,
     /// The timing file of a typescript (`script --log-timing`).
     #[arg(long, value_name = "FILE")]
     timing: Option<PathBuf>,
-    /// What was typed or sent, if that is in a file of its own (`script --log-in`, `logfile_send` of pexpect).
+    /// The file with the typed or sent input, if it was logged separately (`script --log-in`, pexpect's
+    /// `logfile_send`).
     #[arg(long, value_name = "FILE")]
     input: Option<PathBuf>,
-    /// A file with the logins of the recorded device, as for `import`. A packet capture also needs --link.
+    /// A file with the logins of the recorded device, as for `import`. For a packet capture, also give --link.
     #[arg(long, value_name = "FILE")]
     credentials: Option<PathBuf>,
 }

@@ -13,9 +13,9 @@ use crate::exit::{ExitKind, VerbError};
 /// How a client selects one of the devices behind one port.
 #[derive(Clone, Copy, Debug, Eq, PartialEq, ValueEnum)]
 pub(crate) enum SharePort {
-    /// SNMP v1 and v2c: @ and the number of the device after the community.
+    /// SNMP v1 and v2c: append @ and the device's number to the community.
     Community,
-    /// SNMP v3: the number of the device as the context. All devices have the engine id of the first one.
+    /// SNMP v3: use the device's number as the context. All devices share the first device's engine id.
     Context,
 }
 

@@ -31,15 +31,16 @@ const SNMP_PORT: u16 = 161;
 // These are options of `record`.
 #[derive(clap::Args, Debug)]
 pub(crate) struct WalkArgs {
-    /// Read all objects below this one from an SNMP device, for example 1.3.6.1. Can be given more than once.
+    /// Read all objects below this OID from an SNMP device, for example 1.3.6.1. May be repeated.
     ///
-    /// The processes of the device and their arguments are left out, unless you name their subtree.
+    /// The device's processes and their arguments are left out, unless you name their subtree.
     #[arg(long, value_name = "OBJECT", conflicts_with = "command")]
     walk: Vec<Oid>,
-    /// With --walk: also read what the device names out of order, as snmpwalk -Cc does. The walk ends when an object comes again.
+    /// With --walk: accept objects that the device returns out of order, as snmpwalk -Cc does. The walk stops when
+    /// an object is repeated.
     #[arg(long, requires = "walk")]
     any_order: bool,
-    /// The SNMP version for --walk. Without it, 3 if the login is a user, else 2c.
+    /// The SNMP version for --walk. The default is 3 if the login has a user name, and 2c otherwise.
     #[arg(long, value_name = "1|2c|3", requires = "walk")]
     snmp_version: Option<Version>,
 }

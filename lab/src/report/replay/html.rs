@@ -50,7 +50,8 @@ fn chart(rows: &[ReplayRow]) -> Markup {
     let longest = times.fold(0.001, f64::max);
 
     html! {
-        p.caption { "The grey bar is the recording. The virtual clock counts only the time that an agent waits." }
+        p.caption { "The grey bar shows the recorded time. The virtual clock counts only the time that an agent \
+             spends waiting." }
         div.scroll { table {
             thead { tr { th { "result" } th { "transcript" } th.number { "recorded" } th.number { "replayed" } th {} } }
             tbody { @for row in rows { tr {

@@ -26,19 +26,20 @@ const SHOWN_LENGTH: usize = 70;
 #[derive(Args, Debug)]
 #[command(next_help_heading = "Private data")]
 pub(super) struct PrivacyArgs {
-    /// Replace this word, name or address. Give the option once for each.
+    /// Replace this word, name or address. May be repeated.
     #[arg(long, value_name = "WORD", value_parser = word)]
     replace: Vec<String>,
-    /// Do not replace this value. Spell it as the lists do, and give the option once for each.
+    /// Do not replace this value. Spell the value as in the printed lists. May be repeated.
     #[arg(long, value_name = "WORD", value_parser = word)]
     keep: Vec<String>,
-    /// Keep all words that are not understood, that the device may need, and that --replace does not name.
+    /// Keep every unrecognised word that the device may need, unless --replace names it.
     #[arg(long)]
     keep_rest: bool,
-    /// Replace all such words that --keep does not name. An agent that needs one of them will not work with the device.
+    /// Replace every unrecognised word that the device may need, unless --keep names it. An agent that needs one of
+    /// these words will not work with the device.
     #[arg(long, conflicts_with = "keep_rest")]
     replace_rest: bool,
-    /// List all replacements and all words that are not understood, however many there are.
+    /// List all replacements and all unrecognised words, however many there are.
     #[arg(long)]
     all: bool,
 }

@@ -16,26 +16,27 @@ const CORPUS_LICENCE: &str = "CC0-1.0";
 #[derive(Args, Debug)]
 #[command(next_help_heading = "About the device (asked for at a terminal)")]
 pub(super) struct FactArgs {
-    /// The vendor of the device, as it spells its own name. With --device, it is that of the device.
+    /// The device's vendor, in the vendor's own spelling. With --device, the default is that device's vendor.
     #[arg(long, value_name = "NAME")]
     vendor: Option<String>,
-    /// The model, as the vendor spells it. With --device, it is that of the device.
+    /// The model, as the vendor spells it. With --device, the default is that device's model.
     #[arg(long, value_name = "NAME")]
     model: Option<String>,
-    /// The version of its firmware, or `unknown`.
+    /// The device's firmware version, or `unknown`.
     #[arg(long, value_name = "VERSION")]
     firmware: Option<String>,
-    /// The licence under which you publish the recordings, as an SPDX expression. The corpus takes CC0-1.0.
+    /// The licence under which you publish the recordings, as an SPDX expression. fencelab's device corpus accepts
+    /// CC0-1.0.
     #[arg(long, alias = "license", value_name = "SPDX")]
     licence: Option<String>,
-    /// The person or company that contributes them. This name is published.
+    /// The person or company that contributes the recordings. This name is published.
     #[arg(long, value_name = "NAME")]
     contributor: Option<String>,
-    /// Where the recordings come from, in a few words. It is not asked for.
+    /// Where the recordings come from, in a few words. fencelab does not prompt for this.
     #[arg(long, value_name = "TEXT")]
     provenance: Option<String>,
-    /// The time of recordings that have none, such as 2026-11-22T13:10:04Z. It is not asked for: by default it is the time
-    /// of the file.
+    /// The start time for recordings that lack one, such as 2026-11-22T13:10:04Z. fencelab does not prompt for
+    /// this. The default is the file's modification time.
     #[arg(long, value_name = "TIME")]
     captured: Option<jiff::Timestamp>,
 }

@@ -25,13 +25,13 @@ use crate::{output, report, signals};
 pub(in crate::verb) struct HardwareArgs {
     #[command(flatten)]
     files: LabFileArgs,
-    /// The id that `fencelab lab plan` has printed. Without it, the plan is only shown.
+    /// The id that `fencelab lab plan` printed. Without this option, fencelab only shows the plan.
     #[arg(long, value_name = "ID")]
     plan: Option<String>,
-    /// The device of the node that the agent talks to, if the agent does not make that clear.
+    /// Which of the node's devices the agent talks to, if that is not clear from the agent.
     #[arg(long, value_name = "DEVICE")]
     via: Option<String>,
-    /// Confirm this finding from emulation: run only its case.
+    /// Confirm a finding from emulation, by running only its case.
     #[arg(long, value_name = "ID", requires = "report", conflicts_with_all = ["fault", "action", "power", "suite", "property"])]
     finding: Option<String>,
     /// Read the finding from this JSON report. To write a report, use --json or --html.

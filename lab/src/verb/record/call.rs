@@ -84,7 +84,7 @@ impl PendingCall {
         if path.is_file()
             && let Err(error) = self.try_save(path)
         {
-            print_notice(format!("the call of the agent is not kept for `fencelab test`: {error}"));
+            print_notice(format!("the agent's command line was not saved for `fencelab test`: {error}"));
         }
     }
 
@@ -98,7 +98,8 @@ impl PendingCall {
         draft_proof::note_agent(&self.program, &self.login, &mut transcript.header);
         anyhow::ensure!(
             is_safe && self.secrets.header(&transcript.header).is_empty(),
-            "it may hold a secret; give the login by --credentials, and the password in an option of its own"
+            "the command line may contain a secret; give the login with --credentials, and pass the \
+             password in a separate option"
         );
 
         save_in_place(&transcript, path)

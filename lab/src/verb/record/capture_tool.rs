@@ -73,7 +73,8 @@ impl LiveCapture {
         }
 
         let words = format!(
-            "cannot capture on {}; it needs dumpcap or tcpdump, the right to capture, and an interface that is up{failures}",
+            "cannot capture on {}; capturing needs dumpcap or tcpdump, permission to capture, and an \
+             interface that is up{failures}",
             request.interface
         );
         Err(VerbError::new(ExitKind::Network, words))
@@ -135,14 +136,16 @@ impl LiveCapture {
         let said: Vec<String> = std::iter::from_fn(|| messages.blocking_recv()).collect();
         if let Some(count) = said.iter().find_map(|line| dropped_packets(line).filter(|count| *count > 0)) {
             print_notice(format!(
-                "{program} has dropped {count} packets, which the recording lacks; capture less with --filter"
+                "{program} dropped {count} packets, so they are missing from the recording; use --filter \
+                 to capture less traffic"
             ));
         }
 
         let outcome = match copied {
             Err(error) => {
-                let words =
-                    format!("the capture broke off: {error}; set TMPDIR to a folder with room for it");
+                let words = format!(
+                    "the capture stopped early: {error}; set TMPDIR to a folder with enough free space"
+                );
                 Err(VerbError::new(ExitKind::System, words))
             }
             Ok(_) if has_broken_off => {

@@ -38,16 +38,17 @@ const WHOLE_PACKET_BYTES: u32 = 256 << 10;
 // These options of `record` are for the links of a cluster.
 #[derive(Args, Debug, Default, PartialEq)]
 pub(super) struct ClusterArgs {
-    /// The key with which corosync is decrypted, usually /etc/corosync/authkey. It is written nowhere.
+    /// The key to decrypt corosync traffic, usually /etc/corosync/authkey. The key is never saved.
     #[arg(long, value_name = "FILE", help_heading = HEADING)]
     authkey: Option<PathBuf>,
-    /// End after this time. Without it, the recording ends with the command, or when you press Ctrl-C.
+    /// Stop after this time. By default, the recording stops when the command exits, or when you press Ctrl-C.
     #[arg(long, value_name = "N", conflicts_with = "command", help_heading = HEADING)]
     seconds: Option<std::num::NonZeroU32>,
-    /// The port of corosync or RoCE, if it is unusual. With --link ip, only the traffic of this port is kept.
+    /// The port of corosync or RoCE, if it is not the standard one. With --link ip, only traffic on this port is
+    /// kept.
     #[arg(long, value_name = "N", help_heading = HEADING)]
     port: Option<u16>,
-    /// Capture only what this filter of pcap-filter(7) matches, such as 'not port 22'.
+    /// Capture only packets that match this pcap-filter(7) expression, such as 'not port 22'.
     #[arg(long, value_name = "EXPRESSION", help_heading = HEADING)]
     filter: Option<String>,
 }
@@ -89,9 +90,11 @@ pub(super) fn check_options(args: &RecordArgs) -> Result<(), VerbError> {
     {
         "--authkey needs --link corosync"
     } else if !is_cluster && args.cluster != ClusterArgs::default() {
-        "--seconds, --port and --filter need --link corosync, infiniband or ip; a device's port goes into --device"
+        "--seconds, --port and --filter need --link corosync, infiniband or ip; to set a device's port, \
+         use --device HOST:PORT"
     } else if is_cluster && has_device_options {
-        "--walk, --crawl, --credentials, --ca, --action and --plug are for devices; corosync's key goes into --authkey"
+        "--walk, --crawl, --credentials, --ca, --action and --plug apply only to devices, not to cluster \
+         traffic; give corosync's key with --authkey"
     } else {
         return Ok(());
     };

@@ -99,8 +99,8 @@ impl LoginSearch {
     /// Returns the error for a command that was stopped because its traffic could not be read.
     pub(super) fn failure(&self) -> Option<VerbError> {
         let words = format!(
-            "the recorder cannot read the command's requests ({}). It has stopped the command, and has not passed that \
-             request on to the device. Give the login with --credentials FILE",
+            "the recorder cannot decode the command's requests ({}), so it stopped the command and did not \
+             forward the request to the device. Give the device's login with --credentials FILE",
             self.gate.refusal()?
         );
         Some(VerbError::new(ExitKind::Refused, words))

@@ -39,8 +39,8 @@ impl EmptyRecording<'_> {
             None if summary.to_device == 0 && !summary.warnings.is_empty() => summary.warnings.join(". "),
             None if summary.to_device == 0 && summary.from_device > 0 => self.describe_no_client(command),
             None if *link == LinkName::Ssh && !command.is_empty() => format!(
-                "the device at {device} never answered; {}. If the client has refused the recorder's host key, let it \
-                 accept an unknown one",
+                "the device at {device} never answered; {}. If the client rejected the recorder's host \
+                 key, configure the client to accept unknown host keys",
                 link.facts().if_silent
             ),
             None => format!("the device at {device} never answered; {}", link.facts().if_silent),
@@ -49,7 +49,7 @@ impl EmptyRecording<'_> {
         let file = if summary.from_device == 0 {
             "No transcript was written"
         } else {
-            "The transcript has no request"
+            "The transcript contains no request"
         };
         VerbError::new(ExitKind::Network, format!("{words}. {file}."))
     }
@@ -66,33 +66,36 @@ impl EmptyRecording<'_> {
 
         let reason = match self.ended.and_then(exit_code) {
             _ if !self.other_hosts.is_empty() => format!(
-                "the command tried to reach {}, and never connected to the recorder at {place}; write {placeholders} in its \
-                 arguments in place of the device's address",
+                "the command tried to reach {}, and never connected to the recorder at {place}; replace \
+                 the device's address in the command with {placeholders}",
                 self.other_hosts.join(", ")
             ),
             Some(code) if self.has_placeholders => format!(
-                "the command ended with exit code {code} before it connected to the recorder at {place}; its own messages say why"
+                "the command exited with {code} before it connected to the recorder at {place}; see the \
+                 command's own output for the reason"
             ),
             _ => format!(
-                "the command never connected to the recorder at {place}; write {placeholders} in its arguments in place of the \
-                 device's address"
+                "the command never connected to the recorder at {place}; replace the device's address in \
+                 the command with {placeholders}"
             ),
         };
         if !self.has_placeholders && place.address().is_none() {
             return format!(
-                "{reason}. If it opens another port, it may have reached a device: check the power"
+                "{reason}. If the command opened another serial port, it may have reached a real device, \
+                 so check the power state"
             );
         }
         if self.is_isolated {
             return format!(
-                "{reason}, or give --device the host and the port that it uses. The recorder has sent nothing to the device. \
-                 If the command has another way to the device, such as a Unix socket, check the power"
+                "{reason}, or set --device to the host and port that the command uses. The recorder sent \
+                 nothing to the device. If the command can reach the device in another way, such as a Unix \
+                 socket, check the power state"
             );
         }
         if self.has_placeholders && place.address().is_some() {
             return format!(
-                "{reason}. If it ignores that address, it may have reached the device directly: check the power, and \
-                 leave out {placeholders}"
+                "{reason}. If the command ignores that address, it may have reached the device directly. \
+                 Check the power state, and record again without {placeholders}"
             );
         }
         reason
@@ -105,9 +108,9 @@ pub(super) fn check_complete(path: &Path, other_hosts: &[String]) -> Result<(), 
         return Ok(());
     }
     let words = format!(
-        "{} is incomplete: the command also tried to reach {}, and fencelab refused that. A transcript holds one device, so \
-         record the part of the command for each device by itself. If the command needs a service such as a vault, write \
-         {{host}} and {{port}} in its arguments",
+        "{} is incomplete: the command also tried to reach {}, which fencelab blocked. A transcript covers \
+         one device, so record the commands for each device separately. If the command needs a service \
+         such as a password vault, replace the device's address in the command with {{host}} and {{port}}",
         path.display(),
         other_hosts.join(", ")
     );
@@ -120,7 +123,7 @@ pub(super) fn with_kept_file(failure: VerbError, path: &Path) -> VerbError {
         return failure;
     }
     let words =
-        format!("{:#}, and add --force. {} holds the earlier requests", failure.error, path.display());
+        format!("{:#}, and add --force. {} contains the earlier requests", failure.error, path.display());
     VerbError::new(failure.exit, words)
 }
 
@@ -180,9 +183,7 @@ pub(super) fn report(
             wire_marks::advice(path, has_one_plug)
         );
     } else if intent.is_unclear(!has_one_plug) {
-        eprintln!(
-            "fencelab: {name} names no plug, which is right for a device with one; otherwise add --plug"
-        );
+        eprintln!("fencelab: {name} does not name a plug. If the device has more than one plug, add --plug");
     }
     Ok(())
 }

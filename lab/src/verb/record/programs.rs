@@ -29,7 +29,7 @@ pub(super) const LOGINS: LoginFileFormat = LoginFileFormat {
 
 pub(super) fn run(args: &RecordArgs, path: &Path) -> Result<ExitKind, VerbError> {
     if args.command.is_empty() {
-        let words = "--link command records the programs that a command runs; give that command after `--`";
+        let words = "--link command records the programs that a command runs; put the command after `--`";
         return Err(VerbError::new(ExitKind::Usage, words));
     }
     let programs: Vec<PathBuf> = args.device.split(',').map(find_program).collect::<Result<_, _>>()?;
@@ -45,8 +45,9 @@ pub(super) fn run(args: &RecordArgs, path: &Path) -> Result<ExitKind, VerbError>
     let login = login.fold(SecretScan::new(), |scan, secret| scan.with("secret", secret));
     let call = super::call::PendingCall::new(args, &command, &login);
     let mut writer = super::start(path, args.force, header, &secrets)?;
-    let (folder, mut recorder) =
-        wrap(&programs).context("cannot write the stand-ins").or_exit(ExitKind::System)?;
+    let (folder, mut recorder) = wrap(&programs)
+        .context("cannot write the wrapper scripts for the programs")
+        .or_exit(ExitKind::System)?;
     let runtime = runtime()?;
     let mut signals = runtime.block_on(async { ShutdownSignals::catch() })?;
     recorder.mark(intent.mark(ActionMark::BEGIN));
@@ -64,8 +65,7 @@ pub(super) fn run(args: &RecordArgs, path: &Path) -> Result<ExitKind, VerbError>
         if summary.clients == 0 {
             args.mark_unsent();
         }
-        let why =
-            if summary.clients == 0 { args.link.facts().if_silent } else { "the program has never ended" };
+        let why = if summary.clients == 0 { args.link.facts().if_silent } else { "the program never exited" };
         return Err(VerbError::new(
             ExitKind::Command,
             format!("nothing was recorded: {why}. No transcript was written."),
@@ -90,7 +90,7 @@ fn find_program(name: &str) -> Result<PathBuf, VerbError> {
     };
     paths.into_iter().find(is_program).and_then(|path| std::path::absolute(path).ok()).ok_or_else(|| {
         let words = format!(
-            "there is no program `{name}`; with --link command, --device names the programs to record"
+            "cannot find the program `{name}`; with --link command, --device names the programs to record"
         );
         VerbError::new(ExitKind::Input, words)
     })

@@ -34,7 +34,7 @@ impl RecordedDevice {
         let device = address::resolve(&args.device, usual)?;
         if device.port() == 0 {
             let words =
-                format!("{} has no usual port; name the device as HOST:PORT", link.protocol().spelling());
+                format!("{} has no default port; give the device as HOST:PORT", link.protocol().spelling());
             return Err(VerbError::new(ExitKind::Usage, words));
         }
         Ok((Self::At(named(&args.device, device)), link))

@@ -103,7 +103,8 @@ impl Surroundings {
             Ok(sandbox) => Some(sandbox),
             Err(error) if is_confined => {
                 let words = format!(
-                    "the agent contacts hosts that it is not given, so it runs only in a sandbox: {error}"
+                    "this agent contacts hosts other than the one it is given, so it may run only in a \
+                     sandbox: {error}"
                 );
                 return Err(VerbError::new(ExitKind::Refused, words));
             }
@@ -164,7 +165,10 @@ impl Surroundings {
     pub(super) fn finish(self, summary: &RecordingSummary) -> Vec<String> {
         let Some(sandbox) = self.sandbox.filter(|_| self.is_watched) else { return Vec::new() };
         let hosts = sandbox.finish().unwrap_or_else(|| {
-            print_notice("warning: this machine cannot show whether the command has tried other hosts");
+            print_notice(
+                "warning: on this machine, fencelab cannot detect whether the command tried to reach other \
+                 hosts",
+            );
             Vec::new()
         });
         hosts.iter().map(ToString::to_string).chain(summary.refused_servers.iter().cloned()).collect()

@@ -82,8 +82,9 @@ impl NamedAgents {
             earlier.add_checkout(&path, checkout.map_err(checkout_failure)?)?;
         }
         if earlier.agents.is_empty() {
-            let words =
-                format!("--against {against}: there is no such agent, and a revision needs --agent PATH");
+            let words = format!(
+                "--against {against}: there is no such agent; if you meant a git revision, add --agent PATH"
+            );
             return Err(VerbError::new(ExitKind::Input, words));
         }
         Ok(earlier)
@@ -106,7 +107,11 @@ impl NamedAgents {
         let mut names = checkout.names();
         names.retain(|name| checkout.is_one_agent() || self.recorded.contains(name));
         if names.is_empty() {
-            let words = format!("no transcript is of an agent in {}; name one of its agents", path.display());
+            let words = format!(
+                "none of the transcripts was recorded with an agent in {}; give --agent the path of one of \
+                 the agents there",
+                path.display()
+            );
             return Err(VerbError::new(ExitKind::Input, words));
         }
 
@@ -130,7 +135,7 @@ impl NamedAgents {
         }
 
         if choices.is_empty() {
-            choices.push(recorded_agent(client.ok_or("it names no agent")?)?);
+            choices.push(recorded_agent(client.ok_or("the transcript does not name an agent")?)?);
         }
         Ok(choices)
     }
@@ -155,13 +160,14 @@ fn recorded_agent(client: &ClientIdentity) -> Result<AgentChoice, String> {
     // A header must not be able to start any program on this machine.
     if !is_named_like_agent(name) {
         return Err(format!(
-            "its client `{name}` is not named like a fence agent, and starts only if you name it"
+            "the recorded client `{name}` is not named like a fence agent, so fencelab does not start it \
+             automatically"
         ));
     }
 
     let path = if Path::new(name).is_file() { Some(name.into()) } else { find_program(name) };
     let path = path.ok_or_else(|| {
-        format!("{name} is neither in the current folder nor installed; give its path by --agent")
+        format!("{name} is neither in the current folder nor installed; give its path with --agent")
     })?;
     Ok(absolute(AgentChoice::Path(path)))
 }
@@ -176,7 +182,9 @@ pub(super) fn with_advice(why: String, client: Option<&ClientIdentity>) -> Strin
     if client.is_some_and(|client| is_named_like_agent(&client.name)) {
         return why;
     }
-    format!("{why}. Any client runs with `fencelab replay PATH -- COMMAND`, and a fence agent with --agent")
+    format!(
+        "{why}. Run any client with `fencelab replay PATH -- COMMAND`, or choose a fence agent with --agent"
+    )
 }
 
 fn file_name(name: &str) -> &str {

@@ -106,8 +106,9 @@ impl TranscriptClient {
             row.reason = reason;
         } else if let Some(line) = self.gap.filter(|_| differs || !replayed.run.exit.is_success()) {
             row.notes.push(format!(
-                "line {line}: the agent did not log what the device said here, so the replay cannot say it; if the agent \
-                 waits for that, record the dialogue with `fencelab record`"
+                "line {line}: the agent's log lacks the device's output at this point, so the replay \
+                 cannot send it; if the agent waits for that output, record the dialogue with `fencelab \
+                 record`"
             ));
         }
 
@@ -115,11 +116,13 @@ impl TranscriptClient {
         match other_hosts {
             Some(hosts @ [_, ..]) if !matches!(replayed.verdict, ActionVerdict::Undecided(_)) => {
                 let hosts = Vec::from_iter(hosts.iter().map(ToString::to_string)).join(", ");
-                row.notes.push(format!("the command also tried to reach {hosts}, which the replay refused"));
+                row.notes.push(format!("the command also tried to reach {hosts}, which fencelab blocked"));
             }
             None if !self.route.has_host_network() => {
-                row.notes
-                    .push("this machine cannot show whether the command has tried other hosts".to_owned());
+                row.notes.push(
+                    "on this machine, fencelab cannot detect whether the command tried to reach other hosts"
+                        .to_owned(),
+                );
             }
             _ => {}
         }
@@ -135,7 +138,9 @@ impl TranscriptClient {
     fn find_cause(&self, replayed: &ReplayedAction) -> Option<String> {
         let outcome = replayed.run.device.as_ref()?.replay.as_ref()?;
         if replayed.run.exit == AgentExit::Killed && outcome.divergences.is_empty() {
-            return Some("the command did not end, and was killed; it may have waited for input".to_owned());
+            return Some(
+                "the command did not exit and was killed; it may have been waiting for input".to_owned(),
+            );
         }
         if !replayed.run.made_contact {
             return Some(format!("the command never reached the replay; {}", self.route.advice(&*self.face)));

@@ -111,7 +111,8 @@ impl<'a> UserCommand<'a> {
             let mut row = ReplayRow::of_job(job, result);
             client.explain(&mut row, replayed);
             if has_passed && is_fixed && matches!(replayed.verdict, ActionVerdict::Differs(_)) {
-                let advice = "another transcript fits the command; if this one is of another command, name a single file";
+                let advice = "another transcript matches the command; if this transcript was recorded with a \
+                     different command, replay a single file instead of the folder";
                 row.notes.push(advice.to_owned());
             }
             rows.push(row);
@@ -169,10 +170,14 @@ impl<'a> UserCommand<'a> {
         let FoundTranscript { name, transcript, .. } = found;
         let link = &transcript.header.link;
         let face = ReplayFace::new(transcript.clone(), &[]).ok_or_else(|| {
-            (RowResult::NotReplayed, format!("a transcript of `{}` cannot be replayed", link.protocol))
+            (
+                RowResult::NotReplayed,
+                format!("a transcript of the protocol `{}` cannot be replayed", link.protocol),
+            )
         })?;
         if login::is_unreadable(transcript) {
-            let why = "the recorder could not decrypt its requests; record it again with --credentials FILE";
+            let why = "the recorder could not decrypt the requests in this transcript; record it again with \
+                 --credentials FILE";
             return Err((RowResult::NotReplayed, why.to_owned()));
         }
         let route = ClientRoute::choose((self.args.listen, self.args.is_plain), &self.command, link, &face);
@@ -199,7 +204,10 @@ impl<'a> UserCommand<'a> {
         let values = [(ACTION, action.and_then(|it| it.name())), (PLUG, action.and_then(|it| it.plug()))];
         for (placeholder, value) in values.into_iter().filter(|(it, _)| self.command.has_placeholder(it)) {
             let value = value.filter(|value| is_plain_name(value)).ok_or_else(|| {
-                format!("its marks have no single, plain value for {placeholder}; mark it with `fencelab import`, or --exclude it")
+                format!(
+                    "the transcript has no single, plain value for {placeholder}; mark its action and plug \
+                     with `fencelab import`, or skip it with --exclude"
+                )
             })?;
             for text in words.iter_mut().skip(1).chain([&mut options]) {
                 *text = text.replace(placeholder, value);
@@ -226,11 +234,11 @@ enum CommandFeature {
 impl CommandFeature {
     fn reason(self) -> &'static str {
         match self {
-            Self::Client => "it is of another client than the command",
+            Self::Client => "it was recorded with a different client",
             Self::Action => {
-                "it is of another action; with {action} in the command, each transcript is replayed"
+                "it records a different action; put {action} in the command to replay every transcript"
             }
-            Self::Plug => "it is of another plug; with {plug} in the command, each transcript is replayed",
+            Self::Plug => "it records a different plug; put {plug} in the command to replay every transcript",
         }
     }
 }
@@ -253,7 +261,8 @@ fn lead_to_terminal(words: &mut [String], port: Option<&str>) -> Result<(), Stri
     }
     let port = port.map(|port| format!(" {port}")).unwrap_or_default();
     Err(format!(
-        "the command was not started, because it does not name the recorded port{port}; write {{path}} in its place"
+        "the command was not started, because it does not name the recorded serial port{port}; replace the \
+         port in the command with {{path}}"
     ))
 }
 

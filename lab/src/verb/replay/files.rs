@@ -51,7 +51,8 @@ pub(super) fn read_one(path: &Path) -> Result<Transcript, VerbError> {
     let mut transcript = input::transcript(path)?;
     wire_marks::complete(&mut transcript);
     if fencelab_recorder::fabric::Counter::new(&transcript.header).is_some() {
-        let words = "this is a recording of a cluster, not of a device; name the transports for its load, for example `--transport udp,rc`";
+        let words = "this is a recording of cluster traffic, not of a device; choose the transports to replay it \
+             over, for example `--transport udp,rc`";
         return Err(VerbError::new(ExitKind::Usage, format!("{}: {words}", path.display())));
     }
     Ok(transcript)
@@ -69,7 +70,7 @@ impl FolderWalk<'_> {
     fn visit(&mut self, path: &Path, device: Option<&Arc<DeviceSpec>>) {
         let name = self.name(path);
         if self.excluded.iter().any(|excluded| excluded == path) {
-            self.found.skipped.push((name, "--exclude names it"));
+            self.found.skipped.push((name, "it is excluded by --exclude"));
             return;
         }
 
@@ -93,7 +94,7 @@ impl FolderWalk<'_> {
         for name in names.collect::<io::Result<BTreeSet<_>>>()? {
             let path = folder.join(&name);
             if FINDING_FOLDERS.iter().any(|findings| name == *findings) {
-                self.found.skipped.push((self.name(&path), "it holds the findings of a test"));
+                self.found.skipped.push((self.name(&path), "it contains the findings of a test"));
             } else if !name.as_encoded_bytes().starts_with(b".") {
                 self.visit(&path, device.as_ref().or(outer));
             }
@@ -110,20 +111,24 @@ impl FolderWalk<'_> {
             _ if !is_expected => return Ok(()),
             // A transcript that has lost its header begins with an event.
             Some(object) if !(object.contains_key("t") && object.contains_key("s")) => {
-                self.found.skipped.push((name, "it is no transcript"));
+                self.found.skipped.push((name, "it is not a transcript"));
                 return Ok(());
             }
-            _ if !path.is_file() => return Err("it is no regular file, or its link leads nowhere".to_owned()),
+            _ if !path.is_file() => {
+                return Err("it is not a regular file, or it is a broken symbolic link".to_owned());
+            }
             _ => {}
         }
 
         let mut transcript = input::transcript(path).map_err(|failure| format!("{:#}", failure.error))?;
         wire_marks::complete(&mut transcript);
         if fencelab_recorder::fabric::Counter::new(&transcript.header).is_some() {
-            return Err("it is a recording of a cluster; replay it alone with --transport".to_owned());
+            return Err(
+                "it is a recording of cluster traffic; replay it separately with --transport".to_owned()
+            );
         }
         if transcript.header.extra.contains_key(TRIAL) {
-            self.found.skipped.push((name, "its login or its plug is wrong on purpose"));
+            self.found.skipped.push((name, "it was recorded with a deliberately wrong login or plug"));
             return Ok(());
         }
 

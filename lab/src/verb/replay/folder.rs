@@ -83,7 +83,7 @@ pub(super) fn run(args: &ReplayArgs) -> Result<ExitKind, VerbError> {
     if args.no_delays && args.folder.speed.is_given() {
         return Err(VerbError::new(
             ExitKind::Usage,
-            "speed is judged with the recorded times; leave out --no-delays",
+            "comparing speed needs the recorded delays; remove --no-delays",
         ));
     }
     let is_timed = args.folder.speed.is_given() || args.over.json.is_some() && !args.no_delays;
@@ -101,7 +101,7 @@ pub(super) fn run(args: &ReplayArgs) -> Result<ExitKind, VerbError> {
         // From here on, all temporary files are in a folder that is cleaned up.
         scratch::program_folder_until_exit().or_exit(ExitKind::System)?;
         let stop = plan.stop.clone();
-        signals::stop_on_signal("the command is ended", move || stop.request())?;
+        signals::stop_on_signal("stopping the command", move || stop.request())?;
         None
     } else {
         let scratch = ScratchFolder::start();
@@ -171,7 +171,7 @@ fn read_contents(args: &ReplayArgs) -> Result<FolderContents, VerbError> {
 
     let contents = files::read(&args.file, &args.folder.exclude);
     if contents.transcripts.is_empty() && contents.unusable.is_empty() {
-        let words = "it has no transcript to replay; `fencelab record` and `fencelab import` make one";
+        let words = "no transcript was found; create one with `fencelab record` or `fencelab import`";
         return Err(VerbError::new(ExitKind::Input, format!("{}: {words}", args.file.display())));
     }
     Ok(contents)
@@ -243,7 +243,9 @@ fn publish(
         written = written.and(output::to_stdout(&printed.stdout));
         let _ = std::io::stderr().write_all(&printed.stderr);
         if printed.is_cut {
-            eprintln!("note: the command's output is cut short: it has over 64 MiB, or was left open");
+            eprintln!(
+                "note: the command's output is truncated, because it exceeded 64 MiB or a process kept it open"
+            );
         }
     }
     for (path, render) in report_files(args) {

@@ -118,9 +118,9 @@ fn name_password(
     credentials: &Credentials,
 ) -> String {
     let name = match (own, variable(LAB_PASSWORD)) {
-        (Some(LoginSource::Options), _) => "that of the command".to_owned(),
-        (Some(source), _) => format!("that of {source}"),
-        (None, Some(_)) => format!("that of {LAB_PASSWORD}"),
+        (Some(LoginSource::Options), _) => "the one in the command's options".to_owned(),
+        (Some(source), _) => format!("the one in {source}"),
+        (None, Some(_)) => format!("the one in {LAB_PASSWORD}"),
         (None, None) => {
             format!("`{}`, unless --credentials or {LAB_PASSWORD} gives another", credentials.password)
         }

@@ -40,7 +40,8 @@ impl ExpectedLogin<'_> {
         let when = match (end, stages.max()) {
             (LoginEnd::Refused, _) => {
                 return format!(
-                    "the client sent another user or password; the replay expects the user {expected}, and as the password {}",
+                    "the client sent a wrong user or password; the replay expects the user {expected}, and \
+                     the expected password is {}",
                     self.password_name
                 );
             }
@@ -48,10 +49,15 @@ impl ExpectedLogin<'_> {
             (_, Some(LoginStage::Begun)) => "at the start of its login",
             (_, Some(LoginStage::Accepted)) => "after its login was accepted",
             // A client can find out by itself that its password is wrong, and then leaves without a word.
-            _ => return format!("{wrong}. Or the recorded device is too slow for it; try --no-delays"),
+            _ => {
+                return format!(
+                    "{wrong}. The recorded device may also be too slow for the client; try --no-delays"
+                );
+            }
         };
         format!(
-            "the client gave up {when}; if the recorded device is too slow for it, raise its timeout or try --no-delays"
+            "the client gave up {when}; if the recorded device is too slow for the client, raise the \
+             client's timeout or try --no-delays"
         )
     }
 
@@ -103,7 +109,7 @@ mod tests {
             "the client logged in as root; the replay expects admin or lab"
         );
         assert!(!explain(&open("apc"), LoginEnd::Refused).contains("apc"));
-        assert!(explain(&open("admin"), LoginEnd::Refused).ends_with("as the password `fencelab`"));
+        assert!(explain(&open("admin"), LoginEnd::Refused).ends_with("the expected password is `fencelab`"));
     }
 
     #[test]

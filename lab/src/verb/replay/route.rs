@@ -80,21 +80,21 @@ impl ClientRoute {
 
     /// Returns what to do about a command that has not reached the replay.
     pub(super) fn advice(&self, face: &dyn FaceSpec) -> String {
-        let placeholders = "write {host} and {port} in its arguments";
+        let placeholders = "put {host} and {port} in the command";
         match self {
             Self::Given(_) | Self::StandIns { .. } if !face.programs().is_empty() => {
-                "write {stand-ins}/NAME in its arguments in place of the program's path".to_owned()
+                "replace the program's path in the command with {stand-ins}/NAME".to_owned()
             }
             Self::Given(_) if face.line().is_none() => {
                 format!("{placeholders} in place of the device's address")
             }
             Self::Given(_) | Self::StandIns { .. } | Self::SerialPort(_) => {
-                "its own messages may say why".to_owned()
+                "the command's own output may show why".to_owned()
             }
             Self::Isolated { address, name } => {
                 let place =
                     name.as_ref().map_or(address.to_string(), |name| format!("{name}:{}", address.port()));
-                format!("it can reach only {place}, so give it that address, or {placeholders}")
+                format!("the command can reach only {place}, so use that address, or {placeholders}")
             }
         }
     }

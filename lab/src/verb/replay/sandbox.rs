@@ -11,8 +11,8 @@ use crate::exit::{ExitKind, OrExit, VerbError};
 use crate::ssh_wrapper::SshWrapper;
 
 /// What a failed command is told about its sandbox.
-pub(super) const ADVICE: &str = "the command cannot use the Unix sockets and named pipes of this machine. If it needs one, \
-                                 for example that of a password manager, add --allow-socket PATH";
+pub(super) const ADVICE: &str = "the sandbox hides this machine's Unix sockets and named pipes from the command. If the command needs \
+     one, for example a password manager's socket, add --allow-socket PATH";
 
 /// A command that is to get a sandbox.
 pub(super) struct SealedCommand<'a> {
@@ -66,7 +66,8 @@ impl SealedCommand<'_> {
             Err(error) => {
                 let placeholders = if terminal.is_some() { "{path}" } else { "{host} and {port}" };
                 let words = format!(
-                    "{}: the command might reach the real device, so {error}; or write {placeholders} in its arguments",
+                    "{}: the command might reach the real device, so {error}; or put {placeholders} in the \
+                     command",
                     self.name
                 );
                 Err(VerbError::new(ExitKind::Refused, words))

@@ -32,7 +32,7 @@ pub(super) fn run(args: &ReplayArgs) -> Result<ExitKind, VerbError> {
         let place = divergence.line.map_or_else(|| name.clone(), |line| format!("{name}:{line}:1"));
         let at = divergence.at.as_secs_f64();
         let (came, expected) = (harmless(&divergence.came), harmless(&divergence.expected));
-        eprintln!("{place}: at {at:.6} s the client said {came}; recorded is {expected}");
+        eprintln!("{place}: at {at:.6} s the client sent {came}, but the recording has {expected}");
     }
     Ok(if divergences.is_empty() { ExitKind::Success } else { ExitKind::Findings })
 }

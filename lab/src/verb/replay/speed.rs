@@ -19,7 +19,8 @@ use crate::verb::suite_run::args::check_file;
 /// The options that judge the speed of a folder.
 #[derive(Args, Debug)]
 pub(super) struct FolderSpeedArgs {
-    /// Replay to this agent, source tree or git revision of --agent too. The exit code is 1 if it was faster.
+    /// Compare speed with this agent, source tree or git revision of --agent. fencelab exits with 1 if that version
+    /// is faster.
     #[arg(long, value_name = "OTHER", conflicts_with = "baseline")]
     pub(super) against: Option<String>,
     #[command(flatten)]

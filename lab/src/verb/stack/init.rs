@@ -63,7 +63,7 @@ const KILL_LIMIT: Duration = Duration::from_secs(60);
 pub(super) struct InitArgs {
     /// The init script. Its service must be stopped.
     script: PathBuf,
-    /// The file with the daemon's process id. With it, the daemon is also killed once.
+    /// The file with the daemon's process id. With this option, the test also kills the daemon once.
     #[arg(long, value_name = "FILE")]
     pidfile: Option<PathBuf>,
 }

@@ -19,10 +19,10 @@ const BOOT_TIME: Duration = Duration::from_secs(10);
 // Options of `stack pacemaker`.
 #[derive(clap::Args, Debug)]
 pub(super) struct PacemakerArgs {
-    /// Use the agents in /usr/sbin instead of ours.
+    /// Use the agents in /usr/sbin instead of fencelab's agents.
     #[arg(long)]
     installed_agents: bool,
-    /// Run our fencing daemon instead of Pacemaker's on these nodes.
+    /// Run fencelab-fenced instead of Pacemaker's fencing daemon on these nodes.
     #[arg(long, value_name = "NODE", value_delimiter = ',', value_parser = ["n1", "n2", "n3"])]
     our_fencer: Vec<String>,
     /// Copy the logs and flight recorders of the nodes into this folder.

@@ -12,11 +12,11 @@ use crate::{output, signals};
 
 #[derive(Clone, Copy, Debug, clap::ValueEnum)]
 enum SearchedPart {
-    /// Our fencing daemon.
+    /// fencelab's fencing daemon.
     Fencing,
-    /// The rules of votequorum, with our quorum device and arbiter.
+    /// The rules of votequorum, with fencelab's quorum device and arbiter.
     Quorum,
-    /// Our ticket daemon.
+    /// fencelab's ticket daemon.
     Tickets,
     /// A model of booth.
     Booth,
@@ -36,7 +36,7 @@ pub(super) struct SeedArgs {
     /// The number of scenarios.
     #[arg(long, value_name = "N", default_value_t = 10_000, value_parser = clap::value_parser!(u64).range(1..))]
     scenarios: u64,
-    /// The seed of the first one.
+    /// The seed of the first scenario.
     #[arg(long, value_name = "N", default_value_t = 1)]
     seed: u64,
 }

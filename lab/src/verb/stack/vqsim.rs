@@ -13,7 +13,7 @@ use crate::output;
 pub(super) struct VqsimArgs {
     #[command(flatten)]
     seeds: SeedArgs,
-    /// The number of sequences that run at the same time. They mostly wait.
+    /// The number of sequences that run in parallel. A sequence spends most of its time waiting.
     #[arg(long, value_name = "N", default_value_t = 24, value_parser = clap::value_parser!(u8).range(1..))]
     jobs: u8,
     /// Leave out last_man_standing and the quorum device, whose timers a busy machine can disturb.

@@ -32,50 +32,57 @@ pub(crate) struct SearchArgs {
     pub(crate) given: AgentArgs,
     /// Limit the search to N cases. The same seed and N give the same cases on any machine.
     ///
-    /// The cases are divided equally among the agents on the devices, over all shards. There is no time limit, unless --budget is
-    /// given too: then the limit that is reached first ends the search.
+    /// The cases are divided equally among the pairs of agent and device, across all shards. There is no time limit
+    /// unless you also give --budget. With both options, the search stops at whichever limit it reaches first.
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(1..))]
     pub(crate) cases: Option<u64>,
     /// The seed of all random choices.
     #[arg(long, value_name = "N", default_value_t = 1)]
     pub(crate) seed: u64,
-    /// The number of external agents that may run at the same time. Without it: 16 for each core, of which 2 in virtual time.
+    /// The number of external agents that may run in parallel. The default is 16 per core, of which 2 may run in
+    /// virtual time.
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..=1024))]
     pub(crate) jobs: Option<u32>,
-    /// Run external agents in real time, without the virtual clock. Their timeouts then take their whole time.
+    /// Run external agents in real time, without the virtual clock. Every timeout then takes its full length.
     #[arg(long)]
     pub(crate) real_time: bool,
-    /// Compare with the JSON report of an earlier run, and end with 1 only for what is worse.
+    /// Compare with the JSON report of an earlier run, and exit with 1 only if something is worse.
     ///
-    /// The cases of its findings run first, beyond the limits of the search. The exit code is 8 if this run has a finding in a
-    /// case that the baseline did not have, unless the baseline's format is older than 1.7.
+    /// The cases of the baseline's findings run first, and do not count towards the search limits. fencelab exits
+    /// with 8 if this run has a finding in a case that the baseline did not run, unless the baseline's format is
+    /// older than 1.7.
     #[arg(long, value_name = "REPORT")]
     pub(crate) baseline: Option<PathBuf>,
-    /// Test only the agents of a checkout that the change since this git revision touches (docs/regressions/checkout.md).
+    /// Test only the agents in a checkout that are affected by changes since this git revision
+    /// (docs/regressions/checkout.md).
     ///
-    /// As for a pull request, the change begins at the merge base. Uncommitted and untracked files are part of it.
+    /// As in a pull request, changes are counted from the merge base. Uncommitted and untracked files are included.
     #[arg(long, value_name = "REV")]
     pub(crate) changed: Option<String>,
     /// Report only what differs from the agent at this git revision.
     ///
-    /// A path with a slash names another checkout or program instead. The exit code is 1 only for what is worse (docs/regressions/against.md).
+    /// To compare with another checkout or program, give a path that contains a slash. fencelab exits with 1 only
+    /// if something is worse (docs/regressions/against.md).
     #[arg(long, value_name = "REV|PATH", conflicts_with = "baseline")]
     pub(crate) against: Option<String>,
     /// With --against: also fail for changed lines that no case reached, and for differences that must be checked on hardware.
     #[arg(long, requires = "against")]
     pub(crate) strict: bool,
-    /// With --against: end with 0 in place of 8 if something could not be tested (docs/regressions/ci.md).
+    /// With --against: exit with 0 instead of 8 if something could not be tested (docs/regressions/ci.md).
     ///
-    /// This has no effect with --strict, after a signal, or if the change removes an agent or keeps one from starting.
+    /// This has no effect with --strict, after a signal, or if the change removes an agent or prevents one from
+    /// starting.
     #[arg(long, requires = "against")]
     pub(crate) allow_untested: bool,
-    /// Install the known Python modules that the agents of a checkout or a path lack, with pip, in ~/.cache/fencelab.
+    /// Use pip to install missing Python modules that fencelab knows into ~/.cache/fencelab. This applies to agents
+    /// that are given as a checkout or a path.
     #[arg(long)]
     pub(crate) install_modules: bool,
     /// Stop the search at its first finding.
     #[arg(long)]
     pub(crate) first: bool,
-    /// The folder for findings: each is saved as a transcript of the dialogue, and as a text for a bug report.
+    /// The folder for findings. Each finding is saved as a transcript of the dialogue, and as text for a bug
+    /// report.
     #[arg(long, value_name = "DIR", default_value = super::FINDINGS_FOLDER)]
     pub(crate) findings: PathBuf,
 }
@@ -86,10 +93,11 @@ pub(crate) struct AgentArgs {
     /// Give the agent this option in every case. May be repeated.
     #[arg(long, value_name = "KEY=VALUE", value_parser = parse_option)]
     pub(crate) option: Vec<(String, String)>,
-    /// Give external agents this variable, or the one of this name in your environment. May be repeated.
+    /// Set this environment variable for external agents. Give only a name to pass on the value from your own
+    /// environment. May be repeated.
     ///
-    /// Agents start with an almost empty environment. Reports show only the name of a variable that is named like a secret, or
-    /// whose value is not written here.
+    /// Agents start with an almost empty environment. Reports hide a variable's value if its name suggests a
+    /// secret, or if the value came from your environment.
     #[arg(long, value_name = "NAME[=VALUE]", value_parser = parse_variable)]
     pub(crate) env: Vec<AgentVariable>,
     #[command(flatten)]
@@ -148,10 +156,10 @@ pub(crate) struct ReportArgs {
     /// Write the causes and the unreached lines as SARIF 2.1.0 to this file, for editors and code scanning.
     #[arg(long, value_name = "FILE")]
     pub(crate) sarif: Option<PathBuf>,
-    /// Write the lines and branches of the agents that ran to this file, in the format of LCOV (docs/agents/coverage.md).
+    /// Write the agents' line and branch coverage to this file, in LCOV format (docs/agents/coverage.md).
     #[arg(long, value_name = "FILE")]
     pub(crate) lcov: Option<PathBuf>,
-    /// Show a finding of each cause in full, and also the agents and checks without findings.
+    /// Show one finding of each cause in full, and also list the agents and checks without findings.
     #[arg(long, short)]
     pub(crate) verbose: bool,
     /// When to use colours.

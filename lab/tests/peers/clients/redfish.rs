@@ -55,7 +55,7 @@ fn what_is_recorded_replays_with_another_login() {
             assert_eq!(same.code, Some(0), "{action} of {}: {same:?}", program.display());
             let refused = replay("wrong");
             assert!(
-                refused.code == Some(1) && refused.stderr.contains("another user or password"),
+                refused.code == Some(1) && refused.stderr.contains("a wrong user or password"),
                 "{refused:?}"
             );
         }

@@ -61,7 +61,7 @@ fn a_guest_whose_init_is_the_static_heartbeat_is_rebooted_by_fence_ipmilan() {
     rack.expect(
         &rack.plan("node1 --agent fence_ipmilan --action reboot --fault= --property no-false-off"),
         0,
-        "all holds",
+        "all passed",
     );
     assert_eq!(rack.states(), "on on on on");
 }

@@ -106,7 +106,7 @@ pub(super) fn read(
         && !source.bytes[..first.at].trim_ascii().is_empty()
     {
         warnings.push(format!(
-            "{}: what stands before the first record ({} bytes) is no record of a fence agent; it is left out",
+            "{}: the text before the first record ({} bytes) is not from a fence agent, and is left out",
             source.position(0),
             first.at
         ));
@@ -395,7 +395,7 @@ mod tests {
         assert_eq!((sessions.len(), warnings), (2, Vec::new()));
         assert_eq!(sessions[1].error.as_deref(), Some("Unable to connect/login"));
         let (sessions, warnings) = parse_log(&format!("Status: ON\n{}", &one[..one.len() - 3]));
-        assert!(warnings[0].starts_with("log:1:1: what stands before"), "{warnings:?}");
+        assert!(warnings[0].starts_with("log:1:1: the text before"), "{warnings:?}");
         assert!(warnings[1].starts_with("log:4:1: this record was cut off"), "{warnings:?}");
         assert_eq!(words(&sessions[0]), ["d:password:", "a:gehei"]);
         let (sessions, warnings) = parse_log(&one[one.find('\n').unwrap() + 1..]);

@@ -42,7 +42,7 @@ pub(super) fn read(
         3 => read_json_lines(source, TimeBase::SinceLast, warnings),
         other => {
             return Err(format!(
-                "{}: this is a cast of version {other}; versions 1, 2 and 3 are known",
+                "{}: this asciinema recording has version {other}; only versions 1, 2 and 3 are supported",
                 source.position(0)
             ));
         }
@@ -68,7 +68,7 @@ fn read_v1(source: SourceFile<'_>, warnings: &mut Vec<String>) -> ImportedSessio
     let mut session = session_from_header(serde_json::from_slice::<Value>(source.bytes).ok().as_ref());
     let mut now = Duration::ZERO;
     let Some(mut at) = find_frames(source.bytes) else {
-        warnings.push(format!("{}: there is no list named `stdout` in it", source.position(0)));
+        warnings.push(format!("{}: the file has no list named `stdout`", source.position(0)));
         return session;
     };
     loop {
@@ -84,7 +84,7 @@ fn read_v1(source: SourceFile<'_>, warnings: &mut Vec<String>) -> ImportedSessio
             Some(Ok((delay, text))) => seconds(delay)
                 .and_then(|delay| add_duration(now, delay))
                 .map(|time| (time, text))
-                .ok_or_else(|| "its delay is impossible".to_owned()),
+                .ok_or_else(|| "its delay is invalid".to_owned()),
             Some(Err(error)) => Err(describe_error(&error)),
             None => Err("the file ends here".into()),
         };
@@ -141,7 +141,7 @@ fn read_json_lines(source: SourceFile<'_>, times: TimeBase, warnings: &mut Vec<S
             TimeBase::SinceLast => seconds(time).and_then(|delay| add_duration(now, delay)),
         };
         let Some(time) = time else {
-            warnings.push(format!("{}: the event is left out: its time is impossible", source.position(at)));
+            warnings.push(format!("{}: the event is left out: its time is invalid", source.position(at)));
             continue;
         };
         // With two writers, events may be slightly out of order.
@@ -157,7 +157,7 @@ fn read_json_lines(source: SourceFile<'_>, times: TimeBase, warnings: &mut Vec<S
             "x" => session
                 .push(now, SessionEventKind::Note(format!("the recorded command ended with status {text}"))),
             other => warnings.push(format!(
-                "{}: an event `{}` is not known; it is left out",
+                "{}: the unknown event `{}` is left out",
                 source.position(at),
                 other.escape_debug()
             )),
@@ -225,9 +225,9 @@ mod tests {
         assert_eq!(events(&session)[1], (1750, "d:admin\\r\\n".into()));
         assert!(warnings[0].starts_with("c:3:8: the event is left out: "), "{warnings:?}");
         let (_, warnings) = parse_cast(&V3.replace("1.5", "-1.5"));
-        assert_eq!(warnings, ["c:4:1: the event is left out: its time is impossible"]);
+        assert_eq!(warnings, ["c:4:1: the event is left out: its time is invalid"]);
         let (_, warnings) = parse_cast(&V3.replace("\"x\"", "\"y\""));
-        assert_eq!(warnings, ["c:6:1: an event `y` is not known; it is left out"]);
+        assert_eq!(warnings, ["c:6:1: the unknown event `y` is left out"]);
     }
 
     #[test]
@@ -237,6 +237,9 @@ mod tests {
         }
         let new = "{\"version\": 9, \"term\": {}}\n";
         let error = read(SourceFile { name: "c", bytes: new.as_bytes() }, 9, &mut Vec::new()).unwrap_err();
-        assert_eq!(error, "c:1:1: this is a cast of version 9; versions 1, 2 and 3 are known");
+        assert_eq!(
+            error,
+            "c:1:1: this asciinema recording has version 9; only versions 1, 2 and 3 are supported"
+        );
     }
 }

@@ -43,7 +43,8 @@ pub(super) fn read_separate(
         let next = find_secret_prompt(before, prompts).or(echo);
         if next.is_none() {
             warnings.push(format!(
-                "{}: this was sent, but the device did not echo it: it stands where the last line before it stands",
+                "{}: the device did not echo this input, so it is placed at the same position as the \
+                 previous line",
                 sent.position(place)
             ));
         }
@@ -132,7 +133,7 @@ pub(super) fn read_combined(
             input_start.is_none() && ends_in_bare_lf && !text.is_empty() && !after.starts_with(b"\r");
         if is_unknown {
             warnings.push(format!(
-                "{}: something was sent in this line that the device did not show; it is masked",
+                "{}: this line contains input that the device did not echo, so the input is masked",
                 log.position(at)
             ));
         }
@@ -198,7 +199,7 @@ mod tests {
         assert_eq!(describe_events(&carriage)[1].1, "a:st\\r\\n");
         let hidden = read_combined(source("log", "\r\nmore st\non\r\n"), &Prompts::new(), &mut warnings);
         assert_eq!(describe_events(&hidden)[1..3], [(0, "s".into()), (0, "a:more st\\n".into())]);
-        assert!(warnings[0].starts_with("log:2:1: something was sent"), "{warnings:?}");
+        assert!(warnings[0].starts_with("log:2:1: this line contains input"), "{warnings:?}");
     }
 
     #[test]
@@ -218,6 +219,6 @@ mod tests {
             "d:st\\r\\non\\r\\n> ",
         ];
         assert_eq!(words(&session), expected);
-        assert!(warnings[0].starts_with("sent:4:1: this was sent"), "{warnings:?}");
+        assert!(warnings[0].starts_with("sent:4:1: the device did not echo"), "{warnings:?}");
     }
 }

@@ -27,7 +27,8 @@ pub(super) fn read(source: SourceFile<'_>, warnings: &mut Vec<String>) -> Import
     for (at, line) in lines(source.bytes).filter(|(_, line)| !line.trim_ascii().is_empty()) {
         let Some((time, side, bytes)) = parse_line(line) else {
             warnings.push(format!(
-                "{}: this is no line of the form `TIME client|server 0xHEX`, or a part of a wrapped one; it is left out",
+                "{}: this line is left out, because it is neither of the form `TIME client|server 0xHEX` \
+                 nor a part of a wrapped line",
                 source.position(at)
             ));
             continue;

@@ -58,7 +58,8 @@ pub(super) fn read(
             session.push_bytes(Duration::ZERO, Side::Device, log.rest);
             if let Some(typed) = typed.filter(|typed| !typed.rest.is_empty()) {
                 warnings.push(format!(
-                    "{}: without the timing file it is not known when this was typed, so it is left out; give the file with --timing",
+                    "{}: this input is left out, because only the timing file shows when it was typed; \
+                     give that file with --timing",
                     typed.name()
                 ));
             }
@@ -90,7 +91,8 @@ fn read_with_timing(
             TimingEntry::parse(line).and_then(|(entry, delay)| Some((entry, add_duration(now, delay)?)))
         else {
             warnings.push(format!(
-                "{}: this is no line of a timing file; what follows is kept, but has no times",
+                "{}: this is not a valid line of a timing file; the rest of the recording is kept without \
+                 times",
                 timing.position(at)
             ));
             break;
@@ -134,13 +136,14 @@ fn read_with_timing(
     }
     if has_unread_input {
         let file = names.input.as_deref().unwrap_or("another file");
-        warnings
-            .push(format!("what was typed is in {file}; name it by --input to have it in the transcript"));
+        warnings.push(format!(
+            "the typed input is in {file}; give that file with --input to include it in the transcript"
+        ));
     }
     for (side, script) in [(Side::Agent, typed.as_ref()), (Side::Device, Some(&log))] {
         if let Some(script) = script.filter(|script| !script.rest.is_empty()) {
             warnings.push(format!(
-                "{}: {} bytes from here on have no time; they stand at the end",
+                "{}: the remaining {} bytes have no time, and are placed at the end",
                 script.position(),
                 script.rest.len()
             ));
@@ -287,17 +290,20 @@ mod tests {
     fn what_was_typed_but_not_named_is_reported() {
         let (session, warnings) = parse_typescript(OUT, None, Some(ADVANCED));
         assert!(session.omissions.is_some() && !session.has_agent_input);
-        assert_eq!(warnings, ["what was typed is in in; name it by --input to have it in the transcript"]);
+        assert_eq!(
+            warnings,
+            ["the typed input is in in; give that file with --input to include it in the transcript"]
+        );
         let (_, warnings) = parse_typescript(OUT, Some(IN), None);
-        assert!(warnings[0].contains("without the timing file"), "{warnings:?}");
+        assert!(warnings[0].contains("only the timing file shows"), "{warnings:?}");
     }
 
     #[test]
     fn damage_is_reported_with_its_place_and_the_rest_is_kept() {
         let bad = "0.5 7\n0.5 x\n1.0 2\n";
         let (session, warnings) = parse_typescript(OUT, None, Some(bad));
-        assert!(warnings[0].starts_with("timing:2:1: this is no line"), "{warnings:?}");
-        assert!(warnings[1].starts_with("out:2:8: 9 bytes from here"), "{warnings:?}");
+        assert!(warnings[0].starts_with("timing:2:1: this is not a valid line"), "{warnings:?}");
+        assert!(warnings[1].starts_with("out:2:8: the remaining 9 bytes"), "{warnings:?}");
         assert_eq!(text_sent_by(&session, Side::Device), "login: admin\r\n> ");
         let (session, warnings) =
             parse_typescript(&OUT[..OUT.find("\r\n> ").unwrap()], None, Some("0.5 7\n0.5 9\n"));

@@ -56,7 +56,7 @@ impl<R: Read + Seek> RereadableCapture<R> {
             }
             Some(count) if read < count && goes_on.is_continue() => {
                 return Err(format!(
-                    "the file was changed while it was read: of its {count} packets {read} are left"
+                    "the file changed while it was being read: it had {count} packets, and now has {read}"
                 ));
             }
             Some(_) => {}
@@ -96,7 +96,7 @@ mod tests {
         *packets.source.get_mut() = capture(5);
         assert_eq!(count(&mut packets), Ok(3), "the capture goes on, and nobody knows yet what comes");
         *packets.source.get_mut() = capture(2);
-        assert!(count(&mut packets).unwrap_err().contains("of its 3 packets 2 are left"));
+        assert!(count(&mut packets).unwrap_err().contains("it had 3 packets, and now has 2"));
         assert_eq!(packets.read_while(|_| ControlFlow::Break(())), Ok(()), "who breaks off misses nothing");
     }
 }

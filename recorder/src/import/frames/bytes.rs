@@ -54,7 +54,7 @@ impl<R: Read> CountingReader<R> {
     pub(super) fn read_all(&mut self, length: u32, buffer: &mut Vec<u8>) -> Result<(), String> {
         match self.read(length, buffer) {
             Ok(read) if as_length(read) == u64::from(length) => Ok(()),
-            Ok(read) => Err(format!("{length} bytes should follow, and there are {read}")),
+            Ok(read) => Err(format!("expected {length} more bytes, but found {read}")),
             Err(error) => Err(error.to_string()),
         }
     }
@@ -68,7 +68,7 @@ impl<R: Read> CountingReader<R> {
                 if read == wanted {
                     Ok(())
                 } else {
-                    Err(format!("{length} bytes should follow, and there are {read}"))
+                    Err(format!("expected {length} more bytes, but found {read}"))
                 }
             }
             Err(error) => Err(error.to_string()),

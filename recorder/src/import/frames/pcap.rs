@@ -28,7 +28,7 @@ pub(super) fn read(
             let first = order.read_u32(&header, 0)?;
             MAGIC.iter().find(|(magic, _)| *magic == first).map(|(_, unit)| (order, *unit))
         })
-        .ok_or("it does not begin like one")?;
+        .ok_or("it does not begin with a capture header")?;
     let link = order.read_u32(&header, LINK_TYPE_OFFSET).ok_or("it ends within its header")?;
     // The upper half gives the size of the checksum after each frame. It is ignored, because a packet states
     // its own length.
@@ -76,7 +76,7 @@ fn read_record(
     let record = RecordHeader { seconds: word(0)?, fraction: word(4)?, length: word(12)? };
     let captured = word(8)?;
     if captured > PACKET_BYTES_MAX {
-        return Err(format!("a packet of {captured} bytes cannot be"));
+        return Err(format!("a packet has the impossible length of {captured} bytes"));
     }
     source.read_all(captured, data)?;
     Ok(Some(record))

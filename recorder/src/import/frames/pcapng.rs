@@ -120,14 +120,14 @@ impl<R: Read> BlockReader<R> {
             self.order = [CaptureByteOrder::Big, CaptureByteOrder::Little]
                 .into_iter()
                 .find(|known| known.read_u32(&order, 0) == Some(BYTE_ORDER))
-                .ok_or("a section begins without its order of bytes")?;
+                .ok_or("a section has no byte-order mark")?;
             self.interfaces.clear();
         }
         let word = |at| self.order.read_u32(&head, at).ok_or("it ends within the header of a block");
         let kind = word(0)?;
         let length = word(4)?;
         if length < header_bytes + 4 || !length.is_multiple_of(4) {
-            return Err(format!("a block of {length} bytes cannot be"));
+            return Err(format!("a block has the impossible length of {length} bytes"));
         }
         let contents = length - header_bytes - 4;
         match kind {
@@ -141,7 +141,7 @@ impl<R: Read> BlockReader<R> {
         let mut end = Vec::new();
         self.source.read_all(4, &mut end)?;
         if self.order.read_u32(&end, 0) != Some(length) {
-            return Err("a block has another length at its end than at its beginning".to_owned());
+            return Err("the lengths at the start and at the end of a block differ".to_owned());
         }
         Ok(Some(kind))
     }
@@ -153,7 +153,7 @@ impl<R: Read> BlockReader<R> {
         number: u64,
         previous_time: Duration,
     ) -> Result<Option<CapturedPacket<'_>>, String> {
-        const SHORT: &str = "it is too short or too long for what it should hold";
+        const SHORT: &str = "its length does not match its contents";
         let order = self.order;
         let word = |at| order.read_u32(&self.block, at).ok_or(SHORT);
         let short = |at| order.read_u16(&self.block, at).ok_or(SHORT);

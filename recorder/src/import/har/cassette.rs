@@ -37,7 +37,8 @@ pub(super) fn is_cassette(bytes: &[u8]) -> bool {
 pub(super) fn entries(name: &str, bytes: &[u8], losses: &mut ArchiveLosses) -> Result<Vec<Value>, String> {
     let bytes = to_utf8(bytes);
     let text = String::from_utf8_lossy(&bytes);
-    let damaged = |line: usize, reason: &str| format!("{name}:{line}: this is no whole cassette: {reason}");
+    let damaged =
+        |line: usize, reason: &str| format!("{name}:{line}: this is not a complete cassette: {reason}");
     let cassette: Value = if text.trim_start().starts_with('{') {
         serde_json::from_str(&text).map_err(|error| damaged(error.line(), &error.to_string()))?
     } else {
@@ -212,11 +213,11 @@ mod tests {
     #[test]
     fn a_damaged_cassette_is_refused_with_its_line() {
         let cut = imported("interactions:\n- request:\n    body: 'abc").unwrap_err();
-        assert!(cut.starts_with("c.yml:3: this is no whole cassette"), "{cut}");
+        assert!(cut.starts_with("c.yml:3: this is not a complete cassette"), "{cut}");
         let deep = imported(&format!("interactions:\n{}x", "- ".repeat(200))).unwrap_err();
         assert!(deep.contains("nested too deeply"), "{deep}");
         let level = |n: usize| format!("- &a{} [{}]\n", n + 1, format!("*a{n},").repeat(9));
         let repeated = format!("interactions:\n- &a0 x\n{}", (0..20).map(level).collect::<String>());
-        assert!(imported(&repeated).unwrap_err().contains("aliases repeat too much"));
+        assert!(imported(&repeated).unwrap_err().contains("aliases expand to too much data"));
     }
 }

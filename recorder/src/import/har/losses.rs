@@ -28,37 +28,43 @@ pub(super) enum EntryLoss {
 impl EntryLoss {
     pub(super) fn describe(self) -> &'static str {
         match self {
-            Self::NoRequest => "the request has no valid method or no valid address; it is left out",
+            Self::NoRequest => "the request is left out, because its method or URL is invalid",
             Self::OtherScheme => {
-                "the address is neither http nor https, such as data: or ws:; it is left out"
+                "the request is left out, because its URL is neither http nor https (for example data: or \
+                 ws:)"
             }
             Self::Cached => {
-                "the browser answered by itself, as from its cache, and the device was not asked; it is left out"
+                "the request is left out, because the browser answered it without asking the device, for \
+                 example from its cache"
             }
-            Self::Blocked => "the browser blocked the request, and the device was not asked; it is left out",
-            Self::NoTime => "the time cannot be read; that of the entry before it is used",
+            Self::Blocked => {
+                "the request is left out, because the browser blocked it before it reached the device"
+            }
+            Self::NoTime => "the time cannot be read, so the time of the previous entry is used",
             Self::NoZone => {
-                "the time has no zone; the entries keep their distances, and the transcript gets no date"
+                "the time has no time zone; the intervals between entries are kept, but the transcript \
+                 gets no date"
             }
             Self::Untimed => {
-                "the cassette has no time for it; it is put a second after the entry before it, so delays are not known"
+                "the cassette has no time for this entry, so it is placed one second after the previous \
+                 entry, and the real delays are unknown"
             }
             Self::NoAnswer => "the request failed or was cancelled; it is kept without an answer",
             Self::BadStatus => {
-                "the status is no number from 100 to 599; the request is kept without an answer"
+                "the status is not a number from 100 to 599; the request is kept without an answer"
             }
             Self::BadField => "a header field has no valid name or no value; that field is left out",
             Self::NoRequestContent => {
-                "the request is without all or some of its content, such as an uploaded file"
+                "all or part of the request's body is missing, such as an uploaded file"
             }
-            Self::NoContent => "the answer is without its content; save the archive with contents",
+            Self::NoContent => "the answer's body is missing; save the HAR file again with content",
             Self::BadEncoding => {
-                "the content is damaged Base64, or in an unknown encoding; that content is left out"
+                "the body is left out, because it is invalid Base64 or has an unknown encoding"
             }
             Self::Transcoded => {
-                "the browser has converted the answer to UTF-8; its Content-Type is changed to say so"
+                "the browser converted the answer to UTF-8, so its Content-Type is changed to match"
             }
-            Self::Frames => "messages of WebSocket are left out, because they cannot be replayed",
+            Self::Frames => "WebSocket messages are left out, because they cannot be replayed",
         }
     }
 }

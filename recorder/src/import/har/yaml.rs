@@ -55,7 +55,10 @@ impl YamlReader<'_> {
     }
 
     fn take_room(&mut self, size: usize) -> Result<(), YamlError> {
-        self.room = self.room.checked_sub(size).ok_or_else(|| self.error("its aliases repeat too much"))?;
+        self.room = self
+            .room
+            .checked_sub(size)
+            .ok_or_else(|| self.error("its YAML aliases expand to too much data"))?;
         Ok(())
     }
 

@@ -166,7 +166,7 @@ fn parse_file(bytes: &[u8]) -> (ParsedFile, TextNotes) {
     let (text, mut notes) = JsonLines::read(bytes);
     let file = parse(&decode(&text).text);
     if !file.values.is_empty() {
-        file.unknown.iter().for_each(|line| notes.add("this line is no JSON, and is left out", *line));
+        file.unknown.iter().for_each(|line| notes.add("this line is not JSON, and is left out", *line));
     }
     (file, notes)
 }

@@ -174,7 +174,7 @@ impl LimitUsage {
         let excess = if size > FILE_BYTES_MAX {
             format!("{name:?} is larger than {} MiB", FILE_BYTES_MAX >> 20)
         } else if self.bytes > TOTAL_BYTES_MAX {
-            format!("its JSON files hold more than {} MiB", TOTAL_BYTES_MAX >> 20)
+            format!("its JSON files contain more than {} MiB", TOTAL_BYTES_MAX >> 20)
         } else {
             return Ok(());
         };

@@ -26,21 +26,26 @@ pub(super) enum Remark {
 impl From<Remark> for &'static str {
     fn from(remark: Remark) -> Self {
         match remark {
-            Remark::NoJson => "files that are no JSON are left out",
+            Remark::NoJson => "files that are not JSON are left out",
             Remark::ErrorBody => "errors that were saved in place of a resource are left out",
-            Remark::Unplaced => "files that hold no resource with a known address are left out",
+            Remark::Unplaced => "files that contain no resource with a known address are left out",
             Remark::OtherService => {
-                "folders that are outside of the service, or hold another one, are left out"
+                "folders that are outside the service, or contain another service, are left out"
             }
-            Remark::OtherVersion => "second versions of a resource are left out",
-            Remark::Expanded => "resources are taken from others in which they are expanded",
-            Remark::Paged => "collections in pages are served as one page, with the members that were saved",
-            Remark::Absolute => "links that named a host now lead to the device itself, in these resources",
-            Remark::MadeUp => "resources that lead to the others are missing or incomplete, and are made up",
+            Remark::OtherVersion => "additional versions of a resource are left out",
+            Remark::Expanded => {
+                "these resources were extracted from other resources, which contain them in expanded form"
+            }
+            Remark::Paged => "paged collections are served as one page, with the members that were saved",
+            Remark::Absolute => {
+                "links that named a host now point to the emulated device, in these resources"
+            }
+            Remark::MadeUp => "these parent resources were missing or incomplete, so fencelab generated them",
             Remark::Relisted => {
-                "collections whose members were not saved list those that were, in their place"
+                "these collections list members that were not saved, so they now list the saved members \
+                 instead"
             }
-            Remark::Dangling => "links lead to resources that the mockup does not have",
+            Remark::Dangling => "links point to resources that the mockup does not have",
         }
     }
 }
@@ -72,7 +77,7 @@ impl Remarks {
 
     fn line_warnings(&self) -> impl Iterator<Item = String> {
         let more = self.warnings.len().checked_sub(WARNINGS_MAX).filter(|more| *more > 0);
-        let more = more.map(|more| format!("there are {more} more warnings about lines of files"));
+        let more = more.map(|more| format!("{more} more warnings about individual lines are not shown"));
         self.warnings.iter().take(WARNINGS_MAX).cloned().chain(more)
     }
 

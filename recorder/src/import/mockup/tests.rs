@@ -36,7 +36,7 @@ fn a_folder_is_read_wherever_the_service_begins() {
         assert_eq!(addresses, ["/redfish/v1", "/redfish/v1/Systems", "/redfish/v1/Systems/A B"]);
         let warnings = mockup.warnings.join("; ");
         assert!(
-            warnings.contains("no JSON")
+            warnings.contains("not JSON")
                 && warnings.contains("masked: Password (1)")
                 && warnings.contains("does not have (1): /redfish/v1/Bios"),
             "{warnings}"
@@ -186,7 +186,7 @@ fn a_missing_root_and_collection_are_made_up_and_named() {
     for root in ["null", "", r#"{"error":{"code":"Base.1.0.GeneralError"}}"#] {
         let warnings = assert_whole_folder(&[("m/index.json", root), ("m/Systems/a_1/index.json", SYSTEM)]);
         assert!(
-            warnings.contains("made up") && warnings.contains("/redfish/v1, /redfish/v1/Systems"),
+            warnings.contains("generated them") && warnings.contains("/redfish/v1, /redfish/v1/Systems"),
             "{warnings}"
         );
         assert!(warnings.contains("m/index.json"), "{warnings}");
@@ -288,5 +288,5 @@ fn a_file_that_is_named_after_its_kind_does_not_replace_the_collection() {
 fn a_collection_that_leads_to_no_saved_member_lists_the_saved_ones() {
     let others = SYSTEMS.replace("a_1", "b_2");
     let warnings = assert_whole_folder(&[("a.json", SERVICE), ("b.json", &others), ("c.json", SYSTEM)]);
-    assert!(warnings.contains("list those that were, in their place (1): /redfish/v1/Systems"), "{warnings}");
+    assert!(warnings.contains("list the saved members instead (1): /redfish/v1/Systems"), "{warnings}");
 }

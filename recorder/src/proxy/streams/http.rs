@@ -141,7 +141,8 @@ async fn pass<C: HttpTransport>(
 fn warning(problem: &RelayProblem) -> String {
     match problem {
         RelayProblem::OtherHost(_) => format!(
-            "{problem}, so requests that follow such a link are not recorded; if that host is the device, give this name to --device"
+            "{problem}, so requests that follow such a link are not recorded; if that host is the device, \
+             use its name in --device"
         ),
         _ => format!(
             "{problem}, so it was passed on with its links unchanged; requests that follow a link to the device are not recorded"

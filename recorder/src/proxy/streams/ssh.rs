@@ -35,8 +35,8 @@ const BACKLOG_MAX: usize = 1 << 20;
 /// The room that is made for each read.
 const READ_BYTES: usize = 16_384;
 
-const MISSING_KEY: &str = "the client has offered a key that the recorder cannot read, for example one with a passphrase \
-                           or in ssh-agent; give --credentials a file with identity=FILE and password=PASSPHRASE";
+const MISSING_KEY: &str = "the client offered a key that the recorder cannot read, for example one with a passphrase or in \
+     ssh-agent; give --credentials a file with identity=FILE and password=PASSPHRASE";
 
 /// Relays between one client and its device until one of them ends the connection. `accepted` is when the
 /// client has connected.

@@ -28,8 +28,8 @@ const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(20);
 /// In TLS 1.3, a device refuses a certificate only after the handshake. That is how long this may take.
 const REFUSAL_TIME: Duration = Duration::from_millis(500);
 
-const ASKS_FOR_CERTIFICATE: &str = "the device asks for a client certificate; with `new`, name it and its key in the \
-                                    agent's options, or write certificate=FILE and identity=FILE in the file of --credentials";
+const ASKS_FOR_CERTIFICATE: &str = "the device asks for a client certificate; with `fencelab new`, give the certificate and its key in \
+     the agent's options; otherwise, add certificate=FILE and identity=FILE to the --credentials file";
 
 /// The TLS settings for the client of an old device, because such a client may insist on an old version.
 const OLD: OldServer = OldServer { version: OldVersion::Tls12, rsa_bits: 2048 };
@@ -54,8 +54,9 @@ pub(super) async fn relay(
     let client = match accept(client, &route.names(), is_old).await {
         Ok(client) => client,
         Err(error) => {
-            let hint = "a client that checks certificates must trust the file of --ca";
-            return reporters.refuse(Map::new(), format!("the client breaks off TLS: {error}; {hint}"));
+            let hint = "a client that verifies certificates must trust the certificate that --ca writes";
+            return reporters
+                .refuse(Map::new(), format!("the client aborted the TLS connection: {error}; {hint}"));
         }
     };
     http::relay(client, device, &route, reporters.open(details)).await;

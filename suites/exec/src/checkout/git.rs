@@ -18,7 +18,10 @@ impl GitRepository {
     /// Finds the repository that has this folder in its work tree.
     pub(super) fn containing(folder: &Path) -> Result<Self, CheckoutError> {
         let output = run(git(folder).args(["rev-parse", "--show-toplevel"])).map_err(|why| {
-            CheckoutError::Git(format!("a revision needs a git clone, and for {} {why}", folder.display()))
+            CheckoutError::Git(format!(
+                "a git revision can be used only in a git clone, but for {} {why}",
+                folder.display()
+            ))
         })?;
         let top = Path::new(OsStr::from_bytes(output.strip_suffix(b"\n").unwrap_or(&output)));
         Ok(GitRepository { top: top.canonicalize().map_err(CheckoutError::at(top))? })
@@ -38,10 +41,10 @@ impl GitRepository {
             let advice = if self.is_shallow() {
                 format!("the clone is shallow, so {UNSHALLOW}")
             } else {
-                String::from("check the name, or get it with `git fetch`")
+                String::from("check the name, or run `git fetch`")
             };
             CheckoutError::Git(format!(
-                "git knows no commit {revision:?} in {}; {advice}",
+                "git cannot find the commit {revision:?} in {}; {advice}",
                 self.top.display()
             ))
         })
@@ -53,7 +56,7 @@ impl GitRepository {
             let advice = if self.is_shallow() {
                 format!("the clone is shallow, so {UNSHALLOW}")
             } else {
-                String::from("name the branch that this one started from")
+                String::from("name the branch from which the current branch was created")
             };
             let top = self.top.display();
             CheckoutError::Git(format!("HEAD and {revision:?} have no commit in common in {top}; {advice}"))

@@ -196,7 +196,7 @@ impl TreeLayout {
         };
         match self.agents.insert(name.to_owned(), source) {
             Some(other) => Err(io::Error::other(format!(
-                "{} and {} both make the agent {name}; remove one of them",
+                "{} and {} both build the agent {name}; remove one of them",
                 other.file.display(),
                 file.display()
             ))),

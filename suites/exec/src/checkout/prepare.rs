@@ -24,8 +24,9 @@ pub(super) fn prepare(checkout: &Checkout, name: &str, source: &AgentSource) -> 
     let mut path = checkout.prepared.join(name);
     match source.kind {
         SourceKind::Compiled if layout.needs_build(source) => {
-            origin.defect =
-                Some(String::from("it is written in C and is not built from its sources; run make"));
+            origin.defect = Some(String::from(
+                "the agent is written in C, and fencelab does not compile it; run make first",
+            ));
             return Ok(Agent::Prepared { origin: Arc::new(origin), path });
         }
         // The link gives an alias its name.
@@ -104,8 +105,8 @@ pub(super) fn placeholder_value(checkout: &Checkout, file: &Path, name: &str) ->
         }
         _ => checkout.placeholders.get(name).ok_or_else(|| {
             format!(
-                "{} has the placeholder @{name}@, whose value is not known; define it in configure.ac, by AC_PATH_PROG \
-                 or a plain assignment",
+                "{} contains the placeholder @{name}@, whose value is unknown; define it in configure.ac \
+                 with AC_PATH_PROG or a plain assignment",
                 file.display()
             )
         }),

@@ -21,7 +21,7 @@ pub(super) fn choose(layout: &TreeLayout, environment: &AgentVariables) -> Resul
         let path = if name.contains('/') { std::path::absolute(name).ok() } else { find_program(name) };
         let answer = path.and_then(|path| ask(&path, &[], environment));
         return answer.map(|(_, path)| path).ok_or_else(|| {
-            String::from("the variable PYTHON names no Python 3 that runs; correct --env PYTHON")
+            String::from("the variable PYTHON does not name a working Python 3; correct --env PYTHON")
         });
     }
     let library = layout.libraries.get(MAIN_LIBRARY).map(|file| layout.text(file)).unwrap_or_default();

@@ -54,7 +54,7 @@ impl FileRules {
 /// Keeps this process from sending signals to the processes outside, and from connecting to their Unix sockets other
 /// than `allowed`, as far as the kernel can. The process must have all rights in its user namespace.
 pub(super) fn cut_off(allowed: &[OsString]) -> io::Result<()> {
-    step("closing the ways to other processes", try_cut_off(allowed))
+    step("isolating the sandbox from other processes", try_cut_off(allowed))
 }
 
 fn try_cut_off(allowed: &[OsString]) -> Result<(), RulesetError> {

@@ -23,7 +23,7 @@ impl<'a> ScriptFile<'a> {
             (first.strip_prefix(STARTED).unwrap_or(first), whole.len().min(above + first.len() + 1))
         } else {
             warnings.push(format!(
-                "{}: the line `Script started on …` is missing; the file is taken as it is",
+                "{}: the line `Script started on …` is missing, so the whole file is imported",
                 source.position(0)
             ));
             (&[][..], 0)
@@ -36,14 +36,16 @@ impl<'a> ScriptFile<'a> {
         let body_end = is_last(last_line).then_some(last_feed.unwrap_or_default());
         if body_end.is_none() {
             warnings.push(format!(
-                "{}: the line `Script done on …` is missing: the recording was cut off; what there is is kept",
+                "{}: the line `Script done on …` is missing, so the recording was cut off; the existing \
+                 part is kept",
                 source.position(whole.len())
             ));
         }
         let rest = body.get(..body_end.unwrap_or(body.len())).unwrap_or_default();
         if let Some(second_start) = find_second_recording(rest) {
             warnings.push(format!(
-                "{}: another recording was appended here (script --append); they are kept as one, with script's own lines",
+                "{}: another recording was appended here (script --append); both are imported as one, \
+                 including the lines that script wrote between them",
                 source.position(at + second_start)
             ));
         }

@@ -41,13 +41,13 @@ pub(super) fn parse_payload(bytes: &[u8], expected: bool) -> Result<CorosyncPayl
         return Ok(Knet::parse(bytes).map_or_else(CorosyncPayload::Malformed, CorosyncPayload::Knet));
     }
     if is_old(bytes) {
-        return Err("totem of corosync 1 or 2, which is not read");
+        return Err("totem traffic of corosync 1 or 2, which is not supported");
     }
     if looks_encrypted(bytes) {
         return Ok(CorosyncPayload::Encrypted);
     }
     if !expected {
-        return Err("UDP of corosync's port, and not corosync's");
+        return Err("UDP on corosync's port that is not corosync traffic");
     }
     // The flow carries corosync, but this is no plausible packet. It is of an unknown type, or else it is malformed.
     Ok(match Knet::parse(bytes) {

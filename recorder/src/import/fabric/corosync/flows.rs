@@ -77,7 +77,7 @@ impl CorosyncFlows {
             None => is_usual_port || is_after_proof,
         };
         if !is_wanted {
-            return Err("UDP of another port, and not corosync's".into());
+            return Err("UDP on another port that is not corosync traffic".into());
         }
         let payload = self.decrypt(payload).map_or(Cow::Borrowed(payload), Cow::Owned);
         let content = datagram::parse_payload(&payload, self.port.is_some() || proven.is_some())?;
@@ -93,7 +93,7 @@ fn skip_reason(unusable: UnusablePacket, cut: bool) -> Cow<'static, str> {
     match unusable {
         UnusablePacket::Fragment => "fragment of an IP packet".into(),
         UnusablePacket::Link(link) => format!("link-layer type {link} is not supported").into(),
-        UnusablePacket::Else if cut => "captured too short to tell what it is".into(),
+        UnusablePacket::Else if cut => "captured too short to identify".into(),
         UnusablePacket::Else => "not UDP".into(),
     }
 }

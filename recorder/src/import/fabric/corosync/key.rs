@@ -48,8 +48,8 @@ impl ClusterKey {
         let length = source.take(KEY_BYTES_MAX).read_to_end(&mut bytes)?;
         if length < KEY_BYTES_MIN {
             return Err(io::Error::other(format!(
-                "it has {length} bytes, and a key of corosync has at least {KEY_BYTES_MIN}; \
-                 the key is usually /etc/corosync/authkey"
+                "it has {length} bytes, but a corosync key has at least {KEY_BYTES_MIN}; the key is \
+                 usually /etc/corosync/authkey"
             )));
         }
         Ok(Self { secret: Secret::new(bytes), last_hash: Cell::new(0) })

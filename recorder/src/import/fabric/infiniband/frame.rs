@@ -70,7 +70,7 @@ pub(super) fn find(packet: &CapturedPacket<'_>, port: u16) -> Result<TransportFr
         return Ok(ethernet(bytes, packet.data.len() >= packet.length));
     }
     if link == link::IPOIB {
-        return Err("IPoIB without InfiniBand's headers; import what IP carries".into());
+        return Err("IPoIB without InfiniBand headers; import it as IP traffic".into());
     }
     let ip = ip::packet(link, bytes).map_err(|unusable| skip_reason(unusable, packet))?;
     match &ip.transport {
@@ -95,9 +95,7 @@ fn skip_reason(unusable: UnusablePacket, packet: &CapturedPacket<'_>) -> String 
     match unusable {
         UnusablePacket::Fragment => "fragment of an IP packet".into(),
         UnusablePacket::Link(link) => format!("link-layer type {link} is not supported"),
-        UnusablePacket::Else if packet.data.len() < packet.length => {
-            "captured too short to tell what it is".into()
-        }
+        UnusablePacket::Else if packet.data.len() < packet.length => "captured too short to identify".into(),
         UnusablePacket::Else => "neither InfiniBand nor RoCE".into(),
     }
 }
@@ -110,7 +108,7 @@ fn fabric(bytes: &[u8]) -> Result<TransportFrame, String> {
         bytes.get(offset..offset + 2).map_or(0, |two| u16::from(two[0]) << 8 | u16::from(two[1]))
     };
     match Ib::parse(bytes) {
-        Ok(Ib { body: PacketBody::Raw(_), .. }) => Err("raw packet of InfiniBand".into()),
+        Ok(Ib { body: PacketBody::Raw(_), .. }) => Err("raw InfiniBand packet".into()),
         Ok(Ib { lrh, body: PacketBody::Transport(grh, transport), .. }) => {
             let header_bytes = LRH_BYTES + if grh.is_some() { GRH } else { 0 };
             Ok(TransportFrame {

@@ -47,14 +47,16 @@ impl SizedPacket {
             return Err(format!("link-layer type {link} is not supported"));
         }
         let net = layers.ok().and_then(|layers| layers.net);
-        let layer = net.as_ref().and_then(IpLayer::new).ok_or("it has no whole IP header")?;
+        let layer = net.as_ref().and_then(IpLayer::new).ok_or("it has no complete IP header")?;
         if layer.is_later_fragment && layer.payload.ip_number == IpNumber::UDP {
-            return Err("further fragment of a UDP datagram, whose first one gives its size".into());
+            return Err(
+                "later fragment of a UDP datagram, whose size is taken from the first fragment".into()
+            );
         }
 
         let sized = layer.sized(packet).ok_or("its TCP or UDP header is cut off or damaged")?;
         if port.is_some_and(|port| port != sized.from.port() && port != sized.to.port()) {
-            return Err("traffic of another port".into());
+            return Err("traffic on another port".into());
         }
         Ok(sized)
     }

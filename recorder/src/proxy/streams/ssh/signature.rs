@@ -25,7 +25,7 @@ pub(super) fn verify(key: &[u8], data: &[u8], mut signature: &[u8]) -> io::Resul
     let verified = Signature::decode(&mut signature)
         .ok()
         .and_then(|decoded| Verifier::verify(&key, data, &decoded).ok());
-    verified.ok_or_else(|| invalid("the signature of the host is wrong"))
+    verified.ok_or_else(|| invalid("the host's signature is invalid"))
 }
 
 /// Returns the public half of a key.

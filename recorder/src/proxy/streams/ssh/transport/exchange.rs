@@ -116,7 +116,8 @@ impl KeyExchange {
     ) -> io::Result<(SshMessage, KexResult)> {
         let is_rsa = self.chosen.signature.contains("rsa");
         let host_key = fencelab_link::ssh::keys().into_iter().find(|key| key.algorithm().is_rsa() == is_rsa);
-        let host_key = host_key.ok_or_else(|| io::Error::other("the lab has no such host key"))?;
+        let host_key =
+            host_key.ok_or_else(|| io::Error::other("the recorder has no host key of that type"))?;
         let public_host_key = signature::public(&host_key)?;
 
         let reply = SshMessage::new(self.reply_number()).string(&public_host_key).string(&ours.public);
