@@ -89,7 +89,7 @@ pub(super) fn serve(args: &BenchNodeArgs) -> Result<ExitKind, VerbError> {
     let listener = TcpListener::bind(args.listen).map_err(cannot_listen).or_exit(ExitKind::Network)?;
     let address = listener.local_addr().map_err(cannot_listen).or_exit(ExitKind::Network)?;
     output::line(format_args!(
-        "Listening on {address}. On the controlling host, run \
+        "Node listening on {address}; on the controlling host, run \
          `fencelab bench fabric --node {address} ...`"
     ))?;
     let mut worker = worker_command()?;
