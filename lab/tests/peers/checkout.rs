@@ -82,7 +82,7 @@ fn an_agent_that_cannot_run_says_why_and_hides_no_other() {
     );
     tree.write("agents/alom/fence_alom.py", &agent("1 / 0"));
     let run = tree.fencelab("test . --suite conformance --action metadata");
-    let run = run.ends(8, "agents/wti/fence_wti.py has the placeholder @ODD_PATH@");
+    let run = run.ends(8, "agents/wti/fence_wti.py contains the placeholder @ODD_PATH@");
     let run = run.ends(8, "lacks the module `no_such_module`; install it");
     let run = run.ends(8, "elsewhere/fencing.py instead of the one in its checkout");
     let run = run.ends(8, &format!("{}\", line 4", tree.shown("agents/alom/fence_alom.py")));

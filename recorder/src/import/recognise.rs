@@ -126,7 +126,7 @@ mod tests {
             (b"{\\rtf1", Err("RTF")),
             (b"", Err("empty")),
             (b"PK\x03\x04", Err("a ZIP archive")),
-            (b"login: lab\r\n", Err("nothing")),
+            (b"login: lab\r\n", Err("format is not recognised")),
             (b"{\"transcript\":\"1.0\"}\n", Err("a transcript already")),
             (b"\x1f\x8b\x08", Err("packed by gzip")),
             (b"H 0.000000 SHELL /bin/sh\n", Err("the timing file")),

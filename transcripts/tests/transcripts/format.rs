@@ -95,7 +95,10 @@ fn errors_point_to_line_column_and_field() {
             "f:2:41: field `asf` is a second body in an event that already has `ipmi`",
         ),
         (r#"{"t":0.0,"s":1,"from":"nobody","text":""}"#, "f:2:16: field `from` is \"nobody\""),
-        (r#"{"t":0.0,"s":1,"open":{},"close":"agent"}"#, "f:2:26: field `close` stands beside `open`"),
+        (
+            r#"{"t":0.0,"s":1,"open":{},"close":"agent"}"#,
+            "f:2:26: field `close` cannot be in the same event as `open`",
+        ),
         (r#"{"t":-1,"s":1,"open":{}}"#, "f:2:2: field `t` is not a valid time in a recording"),
         (r#"{"t":"0","s":1,"open":{}}"#, "f:2:2: field `t` is not a number"),
         (r#"{"s":1,"open":{}}"#, "f:2:1: field `t` is missing"),

@@ -275,7 +275,7 @@ fn an_order_that_may_only_be_staged_is_not_certain() {
     let staged = learned(&strip("3", 3, |is_on| vec![order(is_on), "commit".to_owned()]));
     assert!(
         says(&staged, Certainty::Likely, "`set 3 off`")
-            && says(&staged, Certainty::Unknown, "without `commit`")
+            && says(&staged, Certainty::Unknown, "without the `commit`")
     );
 }
 
