@@ -1,6 +1,7 @@
 //! Describes a host before a benchmark: its addresses, its adapters, and the settings that affect a
 //! measurement. `shared_networks` and `warnings` compare the descriptions of several hosts.
 
+mod cause;
 mod networks;
 mod omissions;
 #[cfg(test)]
@@ -19,6 +20,7 @@ use crate::device::{LinkLayer, RdmaDevice, data_megabits, entry_names, read_valu
 use crate::interface::{self, InterfaceAddress, NetworkInterface};
 use crate::transport::verbs::{self, VerbsPort};
 
+pub(crate) use cause::WarningKind;
 pub use networks::{NetworkEnd, SharedNetwork, Subnet};
 pub(crate) use networks::{infiniband_without_ip, network_of_nodes, shared_networks};
 pub(crate) use omissions::{omitted_networks, omitted_ports, unused_ipoib};
@@ -119,11 +121,14 @@ impl HostSurvey {
                 String::from("name a device that `ibv_devinfo` shows on every host, or leave out --device")
             }
         };
-        let problem = match device {
-            Some(name) => format!("the RDMA device {name} cannot be opened"),
-            None => String::from("no RDMA device can be opened"),
+        let (cause, problem) = match device {
+            Some(name) => (
+                WarningKind::NoDeviceOpened.with(&[&name]),
+                format!("the RDMA device {name} cannot be opened"),
+            ),
+            None => (WarningKind::NoDeviceOpened.with(&[]), String::from("no RDMA device can be opened")),
         };
-        Some(SetupWarning { host: self.host.clone(), problem, fix })
+        Some(SetupWarning { host: self.host.clone(), cause: Some(cause), problem, fix })
     }
 
     /// Reads sysfs and procfs under a root folder (Documentation/ABI/stable/sysfs-class-infiniband of Linux).

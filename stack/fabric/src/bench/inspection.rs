@@ -8,7 +8,7 @@ use super::rdma_probe::RdmaProbe;
 use crate::node_group::{NodeGroup, NodePlacement};
 use crate::order::{NodeAnswer, NodeOrder};
 use crate::stop::BenchStop;
-use crate::survey::{self, HostSurvey, HostTuning, SetupWarning, SharedNetwork, Subnet};
+use crate::survey::{self, HostSurvey, HostTuning, SetupWarning, SharedNetwork, Subnet, WarningKind};
 use crate::transport::Error;
 
 /// How long a node may take to describe its host.
@@ -112,6 +112,7 @@ pub fn inspect(nodes: &NodePlacement, wanted: &[Subnet], stop: &BenchStop) -> Re
             Err(Error::Unfit(why)) => {
                 let warning = SetupWarning {
                     host: addresses.iter().map(ToString::to_string).collect::<Vec<_>>().join(", "),
+                    cause: Some(WarningKind::OldNode.with(&[])),
                     problem: format!(
                         "the hosts' settings are not checked, and locks, RDMA write \
                          and RDMA read are not measured: {why}"
@@ -163,6 +164,7 @@ fn shared_address(network: &SharedNetwork) -> Option<SetupWarning> {
     let end = network.ends.iter().find(|end| !end.interface.is_loopback() && is_shared(end.ip))?;
     Some(SetupWarning {
         host: end.host.clone(),
+        cause: Some(WarningKind::SharedAddress.with(&[&end.ip])),
         problem: format!(
             "several nodes have the address {}, so they talk over loopback and not over {}",
             end.ip, end.interface.name

@@ -4,7 +4,7 @@ use super::pairs::run_ping_pong;
 use crate::load::{PairRole, PingPongLoad};
 use crate::node_group::{LinkRequest, NodeGroup, NodePlacement};
 use crate::stop::BenchStop;
-use crate::survey::{SetupWarning, SharedNetwork};
+use crate::survey::{SetupWarning, SharedNetwork, WarningKind};
 use crate::transport::{Error, NodeId, TransportKind, WaitMode};
 
 /// The number of messages that must all be lost before a host counts as unreachable.
@@ -38,6 +38,7 @@ impl IpProber<'_> {
         if let Some((node, why)) = self.choose_binding(&mut network)? {
             let warning = SetupWarning {
                 host: host_of(&network, node),
+                cause: Some(WarningKind::SilentNetwork.with(&[&subnet])),
                 problem: format!("{subnet} is not measured: {why}"),
                 fix: format!(
                     "try `ping` between the hosts in {subnet}; if that works, allow \
@@ -80,6 +81,7 @@ impl IpProber<'_> {
             self.exchange(network, TransportKind::Udp, bytes)?.and_then(|(node, _)| network.ends.get(node));
         Ok(end.map(|end| SetupWarning {
             host: end.host.clone(),
+            cause: Some(WarningKind::LongPacketsLost.with(&[&end.interface.name, &bytes])),
             problem: format!(
                 "{} has an MTU of {}, but packets of {bytes} bytes are lost",
                 end.interface.name, end.interface.mtu
@@ -123,6 +125,7 @@ pub(super) fn unbound_note(network: &SharedNetwork) -> Option<SetupWarning> {
     let first = network.ends.first().filter(|_| network.unbound)?;
     Some(SetupWarning {
         host: first.host.clone(),
+        cause: Some(WarningKind::UnboundSockets.with(&[&first.interface.name, &network.name()])),
         problem: format!(
             "sockets that are bound to {} do not reach all hosts in {}, so IP traffic \
              follows the routing table and is not compared with RDMA",
@@ -145,6 +148,7 @@ pub(super) fn firewall_warning(
     let subnet = network.name();
     SetupWarning {
         host,
+        cause: Some(WarningKind::Firewall.with(&[&subnet, &blocked])),
         problem: format!(
             "a firewall seems to block {blocked} on {subnet}, because {open} gets through on the same link"
         ),

@@ -5,7 +5,7 @@ use super::inspection::HostInspection;
 use super::ip_probe::{PROBE_BYTES, firewall_warning, silent_node};
 use super::subject::PlannedNetwork;
 use crate::node_group::{LinkRequest, NodeGroup};
-use crate::survey::{SetupWarning, SharedNetwork};
+use crate::survey::{SetupWarning, SharedNetwork, WarningKind};
 use crate::transport::{Error, NodeId, RdmaEndpoint, TransportKind, WaitMode};
 
 /// The networks over which a message is sent.
@@ -177,6 +177,7 @@ impl RdmaProbe {
         };
         SetupWarning {
             host,
+            cause: Some(WarningKind::SilentRdma.with(&[&self.network])),
             problem: format!("RC does not get through on {}: {why}", self.network),
             fix: fix.to_owned(),
         }
@@ -188,6 +189,7 @@ impl RdmaProbe {
         let ((first, _), (second, _)) = (limited.next()?, limited.next()?);
         Some(SetupWarning {
             host: second.clone(),
+            cause: Some(WarningKind::LimitedMembers.with(&[&self.network, first])),
             problem: format!(
                 "on {}, this host and {first} are both limited members of their \
                  partition, so they cannot talk to each other",

@@ -12,6 +12,7 @@ use super::key_figures::KEY_FIGURES;
 use super::place::FaultPlace;
 use super::wording::list;
 use crate::bench::{self, FabricReport, FigureComparison, LoadKind, TransportResults};
+use crate::survey::SetupWarning;
 
 /// The most missing figures of one transport that are named.
 const NAMED_MAX: usize = 4;
@@ -57,7 +58,8 @@ impl BaselineComparison {
     /// Compares two reports. With `is_strict`, a comparison that noise leaves undecided does not pass.
     pub fn new(before: &FabricReport, now: &FabricReport, is_strict: bool) -> Self {
         let known = [&before.warnings[..], &before.notes].concat();
-        let new_warnings = now.warnings.iter().chain(&now.notes).filter(|warning| !known.contains(warning));
+        let is_new = |warning: &&SetupWarning| !known.iter().any(|old| old.is_same_problem(warning));
+        let new_warnings = now.warnings.iter().chain(&now.notes).filter(is_new);
         let mut comparison = Self {
             verdict: FabricChange::Undecided,
             figures: Vec::new(),

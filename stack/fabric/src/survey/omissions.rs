@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use super::networks::may_connect_hosts;
-use super::{HostAddress, HostSurvey, SetupWarning, SharedNetwork, Subnet};
+use super::{HostAddress, HostSurvey, SetupWarning, SharedNetwork, Subnet, WarningKind};
 
 /// Returns a warning for each host that keeps a network from being among the `shared` ones.
 pub(crate) fn omitted_networks(hosts: &[HostSurvey], shared: &[SharedNetwork]) -> Vec<SetupWarning> {
@@ -47,6 +47,7 @@ pub(crate) fn omitted_ports(hosts: &[HostSurvey], networks: &[SharedNetwork]) ->
             };
             warnings.push(SetupWarning {
                 host: host.host.clone(),
+                cause: Some(WarningKind::OmittedPort.with(&[&port.device, &port.number])),
                 problem: format!("port {} of {} is not measured: {why}", port.number, port.device),
                 fix: format!("{fix}, or choose the networks with --network"),
             });
@@ -69,19 +70,26 @@ fn hosts_outside(hosts: &[HostSurvey], subnet: Subnet) -> Vec<SetupWarning> {
 fn host_outside(host: &HostSurvey, subnet: Subnet) -> Option<SetupWarning> {
     let inside = host.addresses.iter().filter(|address| subnet.contains(address.ip));
     // An address that is up is preferred.
-    let (why, fix) = match inside.min_by_key(|address| address.is_down) {
+    let (cause, why, fix) = match inside.min_by_key(|address| address.is_down) {
         // One that is up needs no warning, and an IPoIB interface that is down has a warning of its own.
         Some(address) if !address.is_down || address.interface.is_ipoib() => return None,
         Some(HostAddress { interface, .. }) => (
+            WarningKind::SubnetDown.with(&[&subnet, &interface.name]),
             format!("{} is down", interface.name),
             format!("`ip link set {} up`, and check its cable", interface.name),
         ),
         None => (
+            WarningKind::NoAddress.with(&[&subnet]),
             String::from("this host has no address in that subnet"),
             String::from("add an address with `ip address add`, or choose the networks with --network"),
         ),
     };
-    Some(SetupWarning { host: host.host.clone(), problem: format!("{subnet} is not measured: {why}"), fix })
+    Some(SetupWarning {
+        host: host.host.clone(),
+        cause: Some(cause),
+        problem: format!("{subnet} is not measured: {why}"),
+        fix,
+    })
 }
 
 /// Warns if all hosts are on InfiniBand, but RDMA cannot be compared with IPoIB.
@@ -97,6 +105,7 @@ fn missing_ipoib(hosts: &[HostSurvey], shared: &[SharedNetwork]) -> Option<Setup
     let host = hosts.iter().find(|host| !has_ipoib(host)).or(hosts.first())?;
     Some(SetupWarning {
         host: host.host.clone(),
+        cause: Some(WarningKind::NoSharedIpoib.with(&[])),
         problem: String::from("the hosts have InfiniBand but share no IPoIB, so real IPoIB is not measured"),
         fix: String::from(
             "run `modprobe ib_ipoib`; then, on each host, bring up the interface that `ip link \
@@ -114,6 +123,7 @@ pub(crate) fn unused_ipoib(hosts: &[HostSurvey], measured: &[SharedNetwork]) -> 
         let name = &host.addresses.iter().find(|address| address.interface.is_ipoib())?.interface.name;
         Some(SetupWarning {
             host: host.host.clone(),
+            cause: Some(WarningKind::UnusedIpoib.with(&[name])),
             problem: format!("{name} is real IPoIB, but it does not connect the nodes, so only an emulation is measured"),
             fix: String::from(
                 "name hosts that share IPoIB with --hosts, or ask for the emulation with `--transport ipoib-ud,ipoib-rc`",

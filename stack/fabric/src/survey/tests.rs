@@ -236,6 +236,26 @@ fn a_pcie_link_is_no_problem_if_it_carries_the_payload_or_cannot_be_better() {
 }
 
 #[test]
+fn each_warning_is_recognised_in_a_report_that_has_only_its_text() {
+    let changes = [
+        ("PORT/rate", "25 Gb/sec (1X EDR)"),
+        ("sys/class/infiniband/mlx5_1/ports/1/state", "2: INIT"),
+        ("sys/class/net/eth0/mtu", "9000"),
+        ("sys/class/net/ib0/mode", "connected"),
+        ("sys/devices/system/cpu/cpu5/cpufreq/scaling_governor", "powersave"),
+        ("proc/self/limits", "Max locked memory         8388608              8388608              bytes"),
+    ];
+    let hosts = [host(1, &pcie("8")), host(2, &changes), host(3, &deep_state("0"))];
+    let found = warnings(&hosts, &shared_networks(&hosts, &[]).unwrap());
+    assert_eq!(found.len(), 8, "{found:#?}");
+
+    for warning in &found {
+        let stored = SetupWarning { cause: None, ..warning.clone() };
+        assert_eq!(Vec::from_iter(found.iter().filter(|other| other.is_same_problem(&stored))), [warning]);
+    }
+}
+
+#[test]
 fn the_warnings_about_one_network_leave_out_the_others() {
     let changes = [("sys/class/net/eth0/mtu", "9000"), SECOND_IS_ACTIVE, ("PORT/rate", "25 Gb/sec (1X EDR)")];
     let hosts = [host(1, &[]), host(2, &changes)];

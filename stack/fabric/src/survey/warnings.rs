@@ -5,6 +5,7 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
+use super::cause::{WarningCause, WarningKind};
 use super::{HostSurvey, NetworkEnd, PortSurvey, SharedNetwork, Subnet};
 
 /// The locked memory that is enough for the longest messages between a few nodes.
@@ -15,10 +16,26 @@ const LOCKED_MEMORY_NEEDED: u64 = 64 << 20;
 pub struct SetupWarning {
     /// The host on which it is fixed.
     pub host: String,
+    /// What identifies the problem in a comparison. Reports before format 1.13 lack it.
+    #[serde(default)]
+    pub(crate) cause: Option<WarningCause>,
     /// What is wrong.
     pub problem: String,
     /// How to fix it.
     pub fix: String,
+}
+
+impl SetupWarning {
+    /// Returns whether two warnings are about the same problem on the same host, whatever their wording.
+    pub(crate) fn is_same_problem(&self, other: &Self) -> bool {
+        let has_same_cause = match (&self.cause, &other.cause) {
+            (Some(cause), Some(other_cause)) => cause == other_cause,
+            (Some(cause), None) => cause.matches_earlier_text(&other.problem),
+            (None, Some(other_cause)) => other_cause.matches_earlier_text(&self.problem),
+            (None, None) => self.problem == other.problem,
+        };
+        self.host == other.host && has_same_cause
+    }
 }
 
 impl fmt::Display for SetupWarning {
@@ -27,8 +44,8 @@ impl fmt::Display for SetupWarning {
     }
 }
 
-/// A problem, and its fix.
-type Finding = (String, String);
+/// The cause of a problem, its description, and its fix.
+type Finding = (WarningCause, String, String);
 
 /// Returns the warnings about some hosts and the networks between them, in the order of the hosts.
 pub(crate) fn warnings(hosts: &[HostSurvey], networks: &[SharedNetwork]) -> Vec<SetupWarning> {
@@ -53,8 +70,8 @@ pub(crate) fn warnings(hosts: &[HostSurvey], networks: &[SharedNetwork]) -> Vec<
                 found.extend(port_checks.into_iter().flatten());
             }
         }
-        for (problem, fix) in found {
-            let warning = SetupWarning { host: host.host.clone(), problem, fix };
+        for (cause, problem, fix) in found {
+            let warning = SetupWarning { host: host.host.clone(), cause: Some(cause), problem, fix };
             if !all.contains(&warning) {
                 all.push(warning);
             }
@@ -74,8 +91,8 @@ pub(crate) fn notes(hosts: &[HostSurvey], networks: &[SharedNetwork]) -> Vec<Set
                 smaller_port_mtu(node, hosts, network),
                 second_interface(host, end, network),
             ];
-            for (problem, fix) in found.into_iter().flatten() {
-                all.push(SetupWarning { host: host.host.clone(), problem, fix });
+            for (cause, problem, fix) in found.into_iter().flatten() {
+                all.push(SetupWarning { host: host.host.clone(), cause: Some(cause), problem, fix });
             }
         }
     }
@@ -105,6 +122,7 @@ fn inactive_ports<'a>(host: &'a HostSurvey, hosts: &'a [HostSurvey]) -> impl Ite
         // The link is trained, and waits to be configured.
         if port.is_infiniband && matches!(state.as_str(), "INIT" | "ARMED") {
             return Some((
+                WarningKind::NoSubnetManager.with(&[device, number, state]),
                 format!(
                     "port {number} of {device} is in the state {state}: no subnet manager has configured it"
                 ),
@@ -126,7 +144,11 @@ fn inactive_ports<'a>(host: &'a HostSurvey, hosts: &'a [HostSurvey]) -> impl Ite
                  that `rdma link show {device}/{number}` names"
             ),
         };
-        Some((format!("port {number} of {device} is {state} ({physical_state})"), fix))
+        Some((
+            WarningKind::InactivePort.with(&[device, number, state, physical_state]),
+            format!("port {number} of {device} is {state} ({physical_state})"),
+            fix,
+        ))
     })
 }
 
@@ -155,9 +177,17 @@ fn down_interfaces(host: &HostSurvey) -> impl Iterator<Item = Finding> + '_ {
             let fix = String::from(
                 "`ibstat` must show its port as Active, which needs a cable and a subnet manager",
             );
-            return (format!("the IPoIB interface {name} has no carrier"), fix);
+            return (
+                WarningKind::NoCarrier.with(&[name]),
+                format!("the IPoIB interface {name} has no carrier"),
+                fix,
+            );
         }
-        (format!("the IPoIB interface {name} is down"), format!("`ip link set {name} up`"))
+        (
+            WarningKind::InterfaceDown.with(&[name]),
+            format!("the IPoIB interface {name} is down"),
+            format!("`ip link set {name} up`"),
+        )
     })
 }
 
@@ -166,6 +196,7 @@ fn missing_adapter(host: &HostSurvey, hosts: &[HostSurvey]) -> Option<Finding> {
         .iter()
         .find(|other| host.devices.is_empty() && other.ports.iter().any(PortSurvey::is_active))?;
     Some((
+        WarningKind::NoAdapter.with(&[]),
         format!("this host has no RDMA device, but {} has one, so RDMA is not measured", other.host),
         String::from("load the driver of its adapter until `ibv_devinfo` shows it, or leave this host out"),
     ))
@@ -176,7 +207,8 @@ fn closed_device(host: &HostSurvey, end: &NetworkEnd) -> Option<Finding> {
     let (device, opened) = (end.device.as_ref()?, host.verbs.as_ref().ok()?);
     opened.iter().all(|port| port.device != *device).then(|| {
         (
-            format!("{device} cannot be used"),
+            WarningKind::UnusableDevice.with(&[device]),
+ format!("{device} cannot be used"),
             format!(
                 "install its provider and give this user access to /dev/infiniband/uverbs*, until `ibv_devinfo -d {device}` shows it"
             ),
@@ -187,13 +219,16 @@ fn closed_device(host: &HostSurvey, end: &NetworkEnd) -> Option<Finding> {
 /// Finds a host that has an active port, but on which libibverbs shows no device at all.
 fn missing_provider(host: &HostSurvey) -> Option<Finding> {
     let device = host.ports.iter().find(|port| port.is_active()).map(|port| &port.device)?;
-    host.verbs.as_ref().err().map(|why| (format!("{device} cannot be used"), why.clone()))
+    host.verbs.as_ref().err().map(|why| {
+        (WarningKind::UnusableDevice.with(&[device]), format!("{device} cannot be used"), why.clone())
+    })
 }
 
 fn locked_memory(host: &HostSurvey) -> Option<Finding> {
     let limit =
         host.locked_memory.filter(|limit| *limit < LOCKED_MEMORY_NEEDED && !host.devices.is_empty())?;
     Some((
+        WarningKind::LockedMemory.with(&[&(limit >> 10)]),
         format!(
             "only {} KiB of memory may be locked, which is too little for long RDMA messages",
             limit >> 10
@@ -210,6 +245,7 @@ fn locked_memory(host: &HostSurvey) -> Option<Finding> {
 fn governor(host: &HostSurvey) -> Option<Finding> {
     let governor = host.governors.iter().find(|governor| *governor != "performance")?;
     Some((
+        WarningKind::Governor.with(&[governor]),
         format!("the processor governor is {governor}, so latencies depend on the load"),
         String::from("`cpupower frequency-set --governor performance`"),
     ))
@@ -222,6 +258,7 @@ fn distant_adapter(host: &HostSurvey, port: &PortSurvey) -> Option<Finding> {
         return None;
     }
     Some((
+        WarningKind::DistantAdapter.with(&[&port.device, node]),
         format!("{} is on NUMA node {node}, but the bench is restricted to another NUMA node", port.device),
         String::from(
             "start the bench without `numactl` or `taskset`; with Slurm, \
@@ -236,6 +273,7 @@ fn narrow_pcie(host: &HostSurvey, port: &PortSurvey) -> Option<Finding> {
     let rate =
         port.megabits().map(|megabits| f64::from(megabits) / 1e3).filter(|rate| link.gigabits() < *rate)?;
     Some((
+        WarningKind::NarrowPcie.with(&[&port.device, &link.gigatransfers, &format!("x{}", link.lanes)]),
         format!(
             "the PCIe link of {} ({} GT/s x{}) carries at most {:.0} of the port's {rate} Gbit/s",
             port.device,
@@ -253,6 +291,7 @@ fn narrow_pcie(host: &HostSurvey, port: &PortSurvey) -> Option<Finding> {
 fn deep_sleep(host: &HostSurvey) -> Option<Finding> {
     let state = host.tuning.idle_state.as_ref().filter(|state| state.is_slow())?;
     Some((
+        WarningKind::DeepSleep.with(&[&state.name]),
         format!(
             "the processors use the idle state {}, which adds up to {} us to the latency of a sleeping node",
             state.name, state.wake_up_us
@@ -265,6 +304,7 @@ fn moderation(host: &HostSurvey, end: &NetworkEnd) -> Option<Finding> {
     let name = &end.interface.name;
     let setting = host.tuning.moderation.iter().find(|it| it.interface == *name && it.is_long())?;
     Some((
+        WarningKind::Moderation.with(&[name, &setting.delay_us]),
         format!("the interrupt moderation of {name} adds up to {} us to the latency of IP", setting.delay_us),
         format!("`ethtool -C {name} adaptive-rx on`, or a lower `rx-usecs`"),
     ))
@@ -277,6 +317,7 @@ fn second_interface(host: &HostSurvey, end: &NetworkEnd, network: &SharedNetwork
     let name = &end.interface.name;
     let other = &inside.find(|address| address.interface != end.interface)?.interface.name;
     Some((
+        WarningKind::SecondInterface.with(&[name, other, &subnet]),
         format!("{name} and {other} are both in {subnet}, and IP is measured only on {name}"),
         format!("to measure {other}, give --network a subnet that contains only its addresses"),
     ))
@@ -293,6 +334,7 @@ fn different_interface(end: &NetworkEnd, network: &SharedNetwork) -> Option<Find
         let other = network.ends.iter().find(|end| end.interface.mode.as_deref() == Some("datagram"))?;
         let mode = end.interface.mode.as_ref().filter(|mode| *mode != "datagram")?;
         return Some((
+            WarningKind::DifferentMode.with(&[name, mode]),
             format!("{name} is in {mode} mode, but that of {} is in datagram mode", other.host),
             format!("`echo datagram > /sys/class/net/{name}/mode`"),
         ));
@@ -301,6 +343,7 @@ fn different_interface(end: &NetworkEnd, network: &SharedNetwork) -> Option<Find
     let lowest =
         network.ends.iter().min_by_key(|end| end.interface.mtu).filter(|low| low.interface.mtu < mtu)?;
     Some((
+        WarningKind::DifferentMtu.with(&[name, &mtu, &lowest.interface.mtu]),
         format!("{name} has an MTU of {mtu}, but that of {} is {}", lowest.host, lowest.interface.mtu),
         format!("`ip link set {name} mtu {}`, or raise it on all hosts", lowest.interface.mtu),
     ))
@@ -344,6 +387,7 @@ fn slower_port(node: usize, hosts: &[HostSurvey], network: &SharedNetwork) -> Op
         _ => format!("iblinkinfo -C {device} -P {number}"),
     };
     Some((
+        WarningKind::SlowerPort.with(&[device, number, rate]),
         format!(
             "port {number} of {device} runs at {rate}, but that of {} at {}",
             fast.host.host, fast.port.rate
@@ -360,6 +404,7 @@ fn smaller_port_mtu(node: usize, hosts: &[HostSurvey], network: &SharedNetwork) 
     let mut others = (0..hosts.len()).filter_map(|other| ComparedPort::find(other, hosts, network));
     let other = others.find(|other| other.mtu > Some(mtu))?;
     Some((
+        WarningKind::SmallerPortMtu.with(&[device, number, &mtu]),
         format!(
             "port {number} of {device} has an MTU of {mtu}, but that of {} is {}",
             other.host.host, other.mtu?

@@ -5,6 +5,7 @@ use serde_json::json;
 use super::*;
 use crate::bench::{HostPair, PairRun};
 use crate::judge::{FabricAnswer, HostMatrix};
+use crate::survey::WarningKind;
 
 /// Returns a stored report of UDP between two nodes, without a matrix.
 fn old_report() -> FabricReport {
@@ -184,6 +185,113 @@ fn an_old_baseline_says_which_pair_it_covers() {
         answer(&old_report(), &changed(&[1, 2], |run| run.latency_us *= 20.0)),
         "THE SAME as the baseline, in 3 of 3 key figures, for the pair of the first two nodes."
     );
+}
+
+#[test]
+fn an_old_baseline_does_not_hide_a_slow_host() {
+    let now = changed(&[1, 2], |run| run.gigabits_per_s = [2.0; 2]);
+    let comparison = BaselineComparison::new(&old_report(), &now, false);
+
+    assert_eq!(
+        FabricAnswer::new(&now, Some(&comparison)).cautions[0],
+        "Host c is an outlier with udp: the bandwidth falls from 8.00 to 2.00 Gbit/s on every link of c."
+    );
+}
+
+#[test]
+fn a_dead_port_with_a_detour_is_not_the_same() {
+    let mut now = report();
+    now.transports[0].may_leave_interface = true;
+
+    assert!(BaselineComparison::new(&report(), &now, false).lacks_answer());
+    assert_eq!(
+        answer(&report(), &now),
+        "UNDECIDED: only some of the results could be compared with the baseline.\n\
+         Not compared: udp events: its packets now get through only if they are allowed to use another interface."
+    );
+    assert!(answer(&now, &now).starts_with("THE SAME"));
+}
+
+/// Returns a report of all networks of three hosts. The first host has this name for its interface.
+fn on_network(subnet: &str, first_interface: &str) -> FabricReport {
+    let ends = [("a", first_interface), ("b", "eth1"), ("c", "eth1")].map(|(host, name)| {
+        json!({"host": host, "ip": "10.0.0.1", "interface": {"name": name, "kind": 1, "mtu": 1500}})
+    });
+    let mut report = report();
+    report.networks = vec![serde_json::from_value(json!({"subnet": subnet, "ends": ends})).unwrap()];
+    report.transports[0].network = Some(0);
+    report.all_networks = true;
+    report
+}
+
+#[test]
+fn another_name_for_an_interface_is_no_dead_network() {
+    let before = on_network("10.0.0.0/8", "eth1");
+    let verdict = |subnet| BaselineComparison::new(&before, &on_network(subnet, "enp3s0"), false).verdict;
+
+    assert_eq!(verdict("10.0.0.0/8"), FabricChange::Same);
+    assert_ne!(verdict("192.168.0.0/24"), FabricChange::Same);
+}
+
+#[test]
+fn too_few_runs_do_not_pass() {
+    // Without the cases, which refuse a comparison of their own accord, only the matrix is left.
+    let mut enough = report();
+    enough.transports[0].cases.clear();
+    let mut few = enough.clone();
+    few.settings.repeat = 4;
+    few.transports[0].pairs.iter_mut().for_each(|pair| pair.runs.truncate(4));
+    assert!(!BaselineComparison::new(&enough, &enough, false).lacks_answer());
+
+    for (before, now) in [(&enough, &few), (&few, &enough)] {
+        assert!(BaselineComparison::new(before, now, false).lacks_answer());
+        assert!(answer(before, now).contains("need --repeat 5 or more"), "{}", answer(before, now));
+    }
+}
+
+/// Returns the warnings that the answer calls new when host c is dead and the baseline has one stored warning.
+fn new_warnings(stored: serde_json::Value) -> Vec<String> {
+    let (mut before, mut now) = (report(), report());
+    before.warnings = vec![serde_json::from_value(stored).unwrap()];
+    now.warnings = vec![SetupWarning {
+        host: String::from("c"),
+        cause: Some(WarningKind::DistantAdapter.with(&[&"mlx5_1", &0])),
+        problem: String::from("today's wording"),
+        fix: String::from("today's fix"),
+    }];
+    for pair in &mut now.transports[0].pairs[1..] {
+        (pair.runs, pair.failure) = (Vec::new(), Some(String::from("no answer")));
+    }
+
+    let reasons = BaselineComparison::new(&before, &now, false).reasons();
+    reasons.into_iter().filter(|line| line.starts_with("New since")).collect()
+}
+
+const NEW_WARNING: &str = "New since the baseline: c: today's wording. Fix: today's fix";
+
+#[test]
+fn a_warning_is_new_by_its_cause_and_not_by_its_wording() {
+    let stored = |host: &str, kind: &str, device: &str| {
+        let cause = json!({"kind": kind, "values": [device, "0"]});
+        json!({"host": host, "cause": cause, "problem": "another wording", "fix": "another fix"})
+    };
+
+    assert_eq!(new_warnings(stored("c", "distant-adapter", "mlx5_1")), [""; 0]);
+    assert_eq!(new_warnings(stored("b", "distant-adapter", "mlx5_1")), [NEW_WARNING]);
+    assert_eq!(new_warnings(stored("c", "distant-adapter", "mlx5_0")), [NEW_WARNING]);
+    assert_eq!(new_warnings(stored("c", "of-a-later-version", "mlx5_1")), [NEW_WARNING]);
+}
+
+#[test]
+fn a_reworded_warning_is_not_new_beside_a_baseline_without_causes() {
+    let stored = |problem: &str| json!({"host": "c", "problem": problem, "fix": "another fix"});
+    let distant = |device: &str| {
+        stored(&format!("{device} is on NUMA node 0, and the bench may only run on another one"))
+    };
+
+    assert_eq!(new_warnings(distant("mlx5_1")), [""; 0]);
+    assert_eq!(new_warnings(distant("mlx5_10")), [NEW_WARNING]);
+    assert_eq!(new_warnings(stored("port 0 of mlx5_1 is DOWN (Polling)")), [NEW_WARNING]);
 }
 
 /// Returns a replayed ring whose token is always equally fast.
