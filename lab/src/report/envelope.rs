@@ -59,6 +59,21 @@ impl ReportKind {
         }
     }
 
+    /// Returns the command that writes this kind of report.
+    pub(crate) const fn command(self) -> &'static str {
+        match self {
+            Self::Test => "test",
+            Self::Compare => "compare",
+            Self::Replay => "replay",
+            Self::BenchAgent => "bench agent",
+            Self::BenchFabric => "bench fabric",
+            Self::Check => "check",
+            Self::Drill => "drill",
+            Self::Ocf => "ocf",
+            Self::Verify => "verify",
+        }
+    }
+
     /// Refuses a version that this program would misread. `name` is the name of the file.
     pub(crate) fn check_format(self, format: &str, name: &str) -> anyhow::Result<()> {
         let major = self.format().split('.').next().unwrap_or_default();

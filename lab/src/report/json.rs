@@ -5,12 +5,13 @@ use std::collections::BTreeMap;
 use std::path::Path;
 
 use anyhow::Context;
+use fencelab_base::encoding::to_utf8;
 use fencelab_base::input::InputKind;
 use fencelab_base::text::read_json;
 use fencelab_suites::{Finding, GraveTrouble, Harm, Report, SafetyVerdict, Suite, UntestedReason, Verdict};
 use serde::{Deserialize, Serialize};
 
-use super::envelope::{Envelope, ReportKind};
+use super::envelope::{self, Envelope, ReportKind};
 use super::{advice, answer, marked_dialogue, similarities};
 use crate::exit::{ExitKind, OrExit, VerbError};
 use crate::outcome::RunOutcome;
@@ -121,6 +122,9 @@ pub(crate) fn load(path: &Path) -> Result<RunOutcome, VerbError> {
 pub(crate) fn parse(bytes: &[u8], name: &str) -> anyhow::Result<RunOutcome> {
     let file =
         input::json::<ReportFile>(name, bytes, "give a report that `--json` of `test` or `hunt` has written");
+    if file.is_err() {
+        refuse_other_kind(bytes, name)?;
+    }
     // A later format may have another shape, and its number explains more than the first field that differs.
     let format = match &file {
         Ok(file) => Some(file.format.clone()),
@@ -157,6 +161,22 @@ pub(crate) fn parse(bytes: &[u8], name: &str) -> anyhow::Result<RunOutcome> {
         started: file.started,
         command: file.command,
     })
+}
+
+/// Says what a file is and what to do with it, if it is the report of another command.
+fn refuse_other_kind(bytes: &[u8], name: &str) -> anyhow::Result<()> {
+    let Ok(Some(head)) = envelope::recognise(&to_utf8(bytes), name) else { return Ok(()) };
+    let advice = match head.kind {
+        ReportKind::Test => return Ok(()),
+        ReportKind::BenchFabric => {
+            "To compare two fabric reports, run `fencelab bench fabric --report NEW.json --baseline OLD.json`"
+        }
+        _ => "To read the report, give it to `fencelab show`",
+    };
+    anyhow::bail!(
+        "{name} is a report of `fencelab {}`, but this command needs a report of `test` or `hunt`. {advice}",
+        head.kind.command()
+    )
 }
 
 /// The version field alone, which is read if the rest of a report cannot be parsed.

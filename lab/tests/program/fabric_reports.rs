@@ -142,6 +142,15 @@ fn each_earlier_format_is_a_baseline() {
 }
 
 #[test]
+fn compare_names_the_command_for_fabric_reports() {
+    let run = with_reports(&limited_link(), &limited_link()).run("compare before.json now.json");
+
+    run.assert_exit(Exit::Input)
+        .assert_prints("before.json is a report of `fencelab bench fabric`")
+        .assert_prints("`fencelab bench fabric --report NEW.json --baseline OLD.json`");
+}
+
+#[test]
 fn a_busy_machine_is_named_without_a_search_for_timeouts() {
     let folder = with_reports(&Value::Null, &limited_link());
     folder.run("bench fabric --report now.json").assert_prints("The machine was busy");
