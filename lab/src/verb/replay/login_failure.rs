@@ -40,7 +40,7 @@ impl ExpectedLogin<'_> {
         let when = match (end, stages.max()) {
             (LoginEnd::Refused, _) => {
                 return format!(
-                    "the client sent a wrong user or password; the replay expects the user {expected}, and \
+                    "the client sent a wrong user or password; the expected user is {expected}, and \
                      the expected password is {}",
                     self.password_name
                 );
