@@ -14,7 +14,7 @@ if [ ! -x "$tools/bin/cargo-zigbuild" ]; then
   python3 -m venv "$tools"
   "$tools/bin/pip" install --quiet cargo-zigbuild==0.24.1 ziglang==0.17.1
 fi
-PATH=$(realpath "$tools")/bin:$PATH cargo zigbuild --locked --profile "$profile" --target "$triple.$glibc" --package fencelab --bin fencelab
+FENCELAB_PACKAGING=1 PATH=$(realpath "$tools")/bin:$PATH cargo zigbuild --locked --profile "$profile" --target "$triple.$glibc" --package fencelab --bin fencelab
 [ "$profile" != dev ] || profile=debug
 built=$target/$triple/$profile
 

@@ -9,8 +9,5 @@ set -eu
 case " $* " in
 *" --crate-name searches "*) ;;
 *" --test "*) set -- "$@" -C opt-level=0 ;;
-# The program starts itself for each agent and for each stand-in of a tool. At a fixed address, it does not have to
-# relocate 400,000 pointers each time. The programs of packages keep their random addresses.
-*" --crate-name fencelab "*" --crate-type bin "*) [ -n "${FENCELAB_PACKAGING:-}" ] || set -- "$@" -C relocation-model=static ;;
 esac
 exec clippy-driver "$@" -D warnings

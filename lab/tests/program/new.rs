@@ -4,6 +4,7 @@ mod calls;
 mod harmless;
 mod replays;
 mod second_plug;
+mod shared;
 
 use std::os::unix::process::CommandExt;
 use std::process::Command;
@@ -372,8 +373,7 @@ fn a_plug_stays_on_if_nothing_could_confirm_that_it_is_restored() {
 
 #[test]
 fn a_new_request_is_to_be_recorded_by_the_same_command() {
-    let site = Site::new();
-    site.run(AGREED).assert_success();
+    let site = shared::PLAIN.copy();
     site.fixture.write_program("fence_web", &AGENT.replace("switch() {", "switch() { (ask GET /version)"));
 
     let run = site.fixture.run(&format!("test ./fence_web my/web {SHORT_TEST}"));
@@ -384,8 +384,7 @@ fn a_new_request_is_to_be_recorded_by_the_same_command() {
 
 #[test]
 fn a_draft_that_differs_from_its_recording_is_blamed_and_not_the_agent() {
-    let site = Site::new();
-    site.run(AGREED).assert_success();
+    let site = shared::PLAIN.copy();
     site.fixture.edit("my/web/device.toml", "off = \"OFF\"", "off = \"DARK\"");
 
     let run = site.fixture.run_with_report(&format!("test ./fence_web my/web {SHORT_TEST}"));
@@ -396,8 +395,7 @@ fn a_draft_that_differs_from_its_recording_is_blamed_and_not_the_agent() {
 
 #[test]
 fn a_list_that_follows_only_the_recorded_plug_is_the_fault_of_the_draft() {
-    let site = Site::new();
-    site.run(AGREED).assert_success();
+    let site = shared::PLAIN.copy();
     site.fixture.edit("my/web/device.toml", "p.shows", "p.shows if p.id == '3' else 'ON'");
 
     let run = site.fixture.run("test ./fence_web my/web --suite conformance --action list-status");
@@ -407,8 +405,7 @@ fn a_list_that_follows_only_the_recorded_plug_is_the_fault_of_the_draft() {
 
 #[test]
 fn an_agent_that_has_changed_is_blamed_and_not_the_draft() {
-    let site = Site::new();
-    site.run(AGREED).assert_success();
+    let site = shared::PLAIN.copy();
     site.fixture.write_program("fence_web", &AGENT.replace("put \"$plug\" \"$1\"", "return 0"));
 
     let run = site.fixture.run(&format!("test ./fence_web my/web {SHORT_TEST}"));
@@ -483,10 +480,7 @@ fn a_plug_is_not_restored_on_the_device_behind_another_port() {
 
 /// Returns a site whose draft shows a word for off that the agent does not know.
 fn with_wrong_draft() -> Site {
-    let site = Site::new();
-    site.fixture.write("library.sh", "# one\n");
-    site.fixture.edit("fence_web", "\n# ask METHOD", "\nsource \"${0%/*}/library.sh\"\n# ask METHOD");
-    site.run(AGREED).assert_success();
+    let site = shared::WITH_LIBRARY.copy();
     site.fixture.edit("my/web/device.toml", "off = \"OFF\"", "off = \"DARK\"");
     site
 }
@@ -512,8 +506,7 @@ fn an_agent_whose_library_has_changed_does_not_prove_the_draft() {
 
 #[test]
 fn a_draft_with_an_unreadable_recording_judges_nothing() {
-    let site = Site::new();
-    site.run(AGREED).assert_success();
+    let site = shared::PLAIN.copy();
     site.fixture.write("my/web/plug-3-2-off.jsonl", "<<<<<<< HEAD\n");
 
     let run = site.fixture.run(&format!("test ./fence_web my/web {SHORT_TEST}"));
@@ -523,8 +516,7 @@ fn a_draft_with_an_unreadable_recording_judges_nothing() {
 
 #[test]
 fn a_draft_without_its_recordings_judges_nothing() {
-    let site = Site::new();
-    site.run(AGREED).assert_success();
+    let site = shared::PLAIN.copy();
     site.fixture.edit("my/web/device.toml", "\nevidence =", "\n# evidence =");
 
     let run = site.fixture.run(&format!("test ./fence_web my/web {SHORT_TEST}"));
@@ -615,8 +607,7 @@ fn a_program_is_recorded_although_an_option_or_its_default_has_its_path() {
 
 #[test]
 fn an_agent_need_not_take_values_in_quotes() {
-    let site = Site::new();
-    site.run(AGREED).assert_success();
+    let site = shared::PLAIN.copy();
 
     let run = site.fixture.run("test ./fence_web my/web --property every-action --action status --cases 30");
 

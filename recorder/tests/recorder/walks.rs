@@ -159,13 +159,14 @@ fn a_large_walk_is_imported() {
 fn what_is_imported_can_be_read_again() {
     let long = |bytes: usize| "00".repeat(bytes);
     let mut text = String::new();
-    for index in 0..20 {
+    // In hex, nine of these values exceed the 16 MiB of one line, so the importer must split them.
+    for index in 0..9 {
         let _ = writeln!(text, "1.3.6.1.4.1.318.1.{index}|4x|{}", long(1 << 20));
     }
     let imported = read(&text);
     let again = Transcript::parse("again", &imported.transcript.canonical())
         .unwrap_or_else(|error| panic!("{error}"));
-    assert_eq!(bindings(&again).len(), 20);
+    assert_eq!(bindings(&again).len(), 9);
 
     let text = format!("1.3.6.1.4.1.318.1|4x|{}\n", long(3 << 20));
     let error = import("walk", text.as_bytes(), &options()).unwrap_err().to_string();

@@ -76,8 +76,6 @@ impl PackageArgs {
 /// When they can't be built.
 pub(crate) fn build_trial_programs(shared_features: &BTreeSet<CargoFeature>) -> anyhow::Result<()> {
     let mut command = step::linting(cargo());
-    // xtask/rustc.sh then links the programs as those of a release are linked.
-    command.env("FENCELAB_PACKAGING", "1");
     // With a test and this feature, the libraries get the features that they have in the other steps.
     command.args(["build", step::OPTIMIZED, "--workspace", "--test=tidy"]);
     command.args(shared_features.get(&CargoFeature::OldTls).map(|feature| feature.option()));
@@ -119,6 +117,8 @@ fn programs() -> PathBuf {
 
 /// Builds the programs with a command of cargo, and copies them to [`programs`].
 fn build_programs(cargo: &mut Command, profile: &str) -> anyhow::Result<()> {
+    // lab/build.rs then links the program as that of a release is linked.
+    cargo.env("FENCELAB_PACKAGING", "1");
     let entries = manifest::read()?;
     let names = || entries.iter().flat_map(manifest::PackageEntry::programs);
     cargo.args(["--locked", FEATURES]).args(names().map(|program| format!("--bin={program}")));

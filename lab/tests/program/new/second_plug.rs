@@ -1,6 +1,6 @@
 //! `fencelab new` calls the agent for a second plug, which it never switches.
 
-use super::{AGREED, SHORT_TEST, Site};
+use super::{AGREED, SHORT_TEST, Site, shared};
 use crate::fixture::{Exit, Run};
 
 const COMMAND: &str = r#"put "$plug" "$1""#;
@@ -70,8 +70,7 @@ fn a_list_of_one_line_does_not_hide_a_fixed_plug() {
 
 #[test]
 fn a_change_that_fixes_or_shifts_the_plug_is_worse() {
-    let site = Site::without_list(&[]);
-    site.run(AGREED).assert_success();
+    let site = shared::WITHOUT_LIST.copy();
 
     for plug in ["3", "7", "$((plug + 1))", "$((plug - 1))"] {
         for (old, new) in [(COMMAND, format!(r#"put {plug} "$1""#)), (START, format!("\nplug={plug}{START}"))]
@@ -87,8 +86,7 @@ fn a_change_that_fixes_or_shifts_the_plug_is_worse() {
 
 #[test]
 fn a_change_that_reads_further_plugs_is_not_worse() {
-    let site = Site::without_list(&[]);
-    site.run(AGREED).assert_success();
+    let site = shared::WITHOUT_LIST.copy();
 
     let run = site.test_change("switch() {", "switch() { (ask GET /outlets/1); (ask GET /version)");
 
