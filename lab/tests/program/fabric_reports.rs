@@ -63,7 +63,7 @@ fn more_bandwidth_is_better_but_does_not_make_up_for_loss() {
         with_reports(&limited_link(), &changed(faster.clone(), "ping-pong", sign, |_| 4.0))
             .run(COMPARE)
             .assert_exit(Exit::Findings)
-            .assert_prints("loss (ping-pong 1 KiB) was 0 %, and is 0.943 %");
+            .assert_prints("loss (ping-pong 1 KiB) was 0 %, and is now 0.943 %");
     }
 }
 
@@ -139,6 +139,15 @@ fn each_earlier_format_is_a_baseline() {
         let slower = changed(now, load, figure, |time| time * 1000.0);
         with_reports(&stored(version), &slower).run(COMPARE).assert_exit(Exit::Findings);
     }
+}
+
+#[test]
+fn compare_names_the_command_for_fabric_reports() {
+    let run = with_reports(&limited_link(), &limited_link()).run("compare before.json now.json");
+
+    run.assert_exit(Exit::Input)
+        .assert_prints("before.json is a report of `fencelab bench fabric`")
+        .assert_prints("`fencelab bench fabric --report NEW.json --baseline OLD.json`");
 }
 
 #[test]
